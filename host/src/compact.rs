@@ -1,22 +1,24 @@
-//! From a snapshot and the log to a newer snapshot, without the process.
+//! Snapshots: writing them, restoring processes from them, and merging the log into them.
 //!
-//! A process that only replays records has the same state as the one that wrote them. So a thread beside the host
-//! can write snapshots while the process goes on, and then remove the files of the log that they cover.
+//! Compaction reads only files, so a background thread can do it while the processes keep running.
 
-use crate::batch::is_intact;
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::log::{Log, Unusable, name};
+use crate::log::{Log, Unusable, name, scan};
 use crate::machine::{Machine, Restoring};
 use pasc_vm::Program;
 use pasc_vm::process::Options;
+use pasc_vm::record::Merge;
 use pasc_vm::recovery::RecoverError;
 use std::fmt;
-use std::io::{self, ErrorKind};
+use std::hint::black_box;
+use std::io::{self, ErrorKind, Read};
 
 /// What names of snapshots begin with, and those of snapshots that are not known to be intact yet.
 const SNAPSHOT: &str = "snapshot-";
 const NEXT: &str = "next-";
+/// The CRC-32 of any bytes that end with their own CRC-32.
+const RESIDUE: u32 = 0x2144_df1c;
 
 /// What a process is made from.
 #[derive(Clone, Debug)]
@@ -83,11 +85,15 @@ pub fn write_snapshot<D: Disk>(disk: &D, address: &str, machine: &mut Machine) -
     let snapshot = machine.snapshot();
     let snapshot = snapshot
         .map_err(|failure| Lost::Process(address.to_owned(), RecoverError::Failure(failure)))?;
+    replace_snapshot(disk, address, &snapshot)
+}
+
+/// Replaces the old snapshot, but only after the new one has been read back intact.
+fn replace_snapshot<D: Disk>(disk: &D, address: &str, snapshot: &[u8]) -> Result<(), Lost> {
     let name = snapshot_name(address);
-    // The old one goes only when the new one is known to be intact on the disk.
     let next = name.replacen(SNAPSHOT, NEXT, 1);
-    let written = disk.replace(&next, &snapshot).and_then(|()| {
-        let is_intact = is_intact(&disk.read(&next)?);
+    let written = disk.replace(&next, snapshot).and_then(|()| {
+        let is_intact = crc_of(disk.reader(&next)?)? == RESIDUE;
         let damaged = || io::Error::other("it was damaged before it was written");
         is_intact.then_some(()).ok_or_else(damaged)?;
         disk.rename(&next, &name)
@@ -95,17 +101,43 @@ pub fn write_snapshot<D: Disk>(disk: &D, address: &str, machine: &mut Machine) -
     written.map_err(|error| Unusable::Io(name, error).into())
 }
 
+fn crc_of(mut file: impl Read) -> io::Result<u32> {
+    let mut hasher = crc32fast::Hasher::new();
+    let mut piece = vec![0; 64 << 10];
+    loop {
+        match file.read(&mut piece)? {
+            0 => return Ok(hasher.finalize()),
+            count => hasher.update(&piece[..count]),
+        }
+    }
+}
+
+/// Reads the snapshot of a process, reusing the memory of `buffer`.
+fn read_snapshot<D: Disk>(
+    disk: &D,
+    address: &str,
+    mut buffer: Vec<u8>,
+) -> Result<Vec<u8>, Unusable> {
+    let name = snapshot_name(address);
+    buffer.clear();
+    let read = disk
+        .reader(&name)
+        .and_then(|mut file| file.read_to_end(&mut buffer));
+    match read {
+        Ok(_) => Ok(buffer),
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(Unusable::Missing(name)),
+        Err(error) => Err(Unusable::Io(name, error)),
+    }
+}
+
 /// The process as it was after the last batch of a log. If another version of the program wrote it, the converted state
 /// is on the disk then.
 pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine, Lost> {
     let address = &origin.options.own_address;
     let lost = |error| Lost::Process(address.clone(), error);
-    let name = snapshot_name(address);
-    let snapshot = disk.read(&name).map_err(|error| match error.kind() {
-        ErrorKind::NotFound => Unusable::Missing(name),
-        _ => Unusable::Io(name, error),
-    })?;
+    let snapshot = read_snapshot(disk, address, Vec::new())?;
     let restoring = Restoring::new(origin.mode, &origin.program, &origin.options, &snapshot);
+    drop(snapshot);
     let mut restoring = restoring.map_err(lost)?;
     log.each_record(address, |record| restoring.replay(record).map_err(lost))?;
     let is_upgrade = restoring.is_upgrade();
@@ -117,17 +149,58 @@ pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine,
     Ok(machine)
 }
 
-/// Writes snapshots that cover all files of the log before this one, and removes those.
-pub fn compact<D: Disk>(disk: &D, processes: &[Origin], before: u64) -> Result<(), Lost> {
-    let log = Log::read(disk, Some(before))?;
-    for origin in processes {
-        let mut machine = restore(disk, &log, origin)?;
-        write_snapshot(disk, &origin.options.own_address, &mut machine)?;
+/// Merges the log's files before `before` into the snapshots, and removes them. Returns the total size of the snapshots.
+///
+/// The merge runs twice. Each snapshot gets the bytes of the second run and the CRC of the first, so a fault in either
+/// run is detected when the file is read back.
+pub fn compact<D: Disk>(disk: &D, processes: &[Origin], before: u64) -> Result<u64, Lost> {
+    let (first, files) = merge(disk, processes, before, Vec::new())?;
+    let crcs: Vec<Option<[u8; 4]>> = first
+        .iter()
+        .map(|bytes| bytes.last_chunk().copied())
+        .collect();
+    let (second, same_files) = merge(disk, black_box(processes), black_box(before), first)?;
+    let (mut replaced, mut size) = (0, 0);
+    for ((origin, mut snapshot), crc) in processes.iter().zip(second).zip(&crcs) {
+        if let (Some(end), Some(crc)) = (snapshot.last_chunk_mut(), crc) {
+            *end = *crc;
+            replace_snapshot(disk, &origin.options.own_address, &snapshot)?;
+            replaced = black_box(replaced + 1);
+            size += snapshot.len() as u64;
+        }
     }
-    for segment in &log.segments {
-        let name = name(segment.header.file);
+    if files != same_files || replaced != black_box(processes).len() {
+        return Err(Unusable::Memory(name(before)).into());
+    }
+    for name in files.into_iter().map(name) {
         disk.remove(&name)
             .map_err(|error| Unusable::Io(name, error))?;
     }
-    Ok(())
+    Ok(size)
+}
+
+/// Returns a new snapshot for each process, and the numbers of the files that they cover. Reuses `buffers`.
+fn merge<D: Disk>(
+    disk: &D,
+    processes: &[Origin],
+    before: u64,
+    buffers: Vec<Vec<u8>>,
+) -> Result<(Vec<Vec<u8>>, Vec<u64>), Lost> {
+    let lost = |address: &str, error| Lost::Process(address.to_owned(), RecoverError::Data(error));
+    let mut buffers = buffers.into_iter();
+    let mut merges = Vec::new();
+    for Origin { options, .. } in processes {
+        let address = options.own_address.as_str();
+        let snapshot = read_snapshot(disk, address, buffers.next().unwrap_or_default())?;
+        let merge = Merge::new(snapshot, options.limits.state_words);
+        merges.push((address, merge.map_err(|error| lost(address, error))?));
+    }
+    let files = scan(disk, before, |address, record| {
+        match merges.iter_mut().find(|(own, _)| *own == address) {
+            Some((_, merge)) => merge.apply(record).map_err(|error| lost(address, error)),
+            None => Ok(()),
+        }
+    })?;
+    let snapshots = merges.into_iter().map(|(_, merge)| merge.finish());
+    Ok((snapshots.collect(), files))
 }

@@ -1,6 +1,6 @@
 //! The disk as a host needs it: one directory of files. A node has a real one, tests one that fails.
 
-use std::io;
+use std::io::{self, Read};
 
 /// A directory.
 pub trait Disk: Clone {
@@ -10,8 +10,15 @@ pub trait Disk: Clone {
     /// The names of all files.
     fn list(&self) -> io::Result<Vec<String>>;
 
-    /// A whole file; an error of the kind `NotFound` if there is none.
-    fn read(&self, name: &str) -> io::Result<Vec<u8>>;
+    /// Opens a file for reading. If it does not exist, the error has the kind `NotFound`.
+    fn reader(&self, name: &str) -> io::Result<impl Read>;
+
+    /// Reads a whole file.
+    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.reader(name)?.read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
 
     /// Creates or replaces a file. Once this returns, the new content is on the disk; if it fails, the old one is.
     fn replace(&self, name: &str, content: &[u8]) -> io::Result<()>;

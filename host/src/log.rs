@@ -13,13 +13,15 @@ use crate::disk::Disk;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
-use std::io::{self, ErrorKind};
+use std::io::{self, BufReader, ErrorKind, Read};
 
 /// The file that holds the number of the last synced batch.
 pub const MARK: &str = "synced";
 const PREFIX: &str = "log-";
 const MAGIC: [u8; 4] = *b"PSCL";
 const VERSION: u32 = 1;
+/// How much [`scan`] reads at once.
+const BUFFER: usize = 128 << 10;
 
 /// What a file of the log begins with: `PSCL`, its length in 4 bytes, this as JSON, and the CRC-32 of it all.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -271,14 +273,9 @@ impl Log {
         last.map_or(0, |segment| segment.header.file)
     }
 
-    /// Reads the files before `before`; all, without it.
-    pub fn read<D: Disk>(disk: &D, before: Option<u64>) -> Result<Log, Unusable> {
-        let names = disk.list().map_err(|e| Unusable::Io(".".to_owned(), e))?;
-        let numbers = names.iter().filter_map(|name| name.strip_prefix(PREFIX));
-        let numbers = numbers.filter_map(|number| number.parse().ok());
-        let wanted = |number: &u64| before.is_none_or(|before| *number <= before);
-        let mut numbers: Vec<u64> = numbers.filter(wanted).collect();
-        numbers.sort_unstable();
+    /// Reads all files of the log.
+    pub fn read<D: Disk>(disk: &D) -> Result<Log, Unusable> {
+        let numbers = numbers(disk)?;
         let mark = match disk.read(MARK) {
             Ok(bytes) => Some(bytes),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
@@ -293,44 +290,27 @@ impl Log {
             (bytes == self::mark(number)).then_some(number)
         });
         let mut files = Vec::new();
-        for pair in numbers.windows(2) {
-            if pair[0] + 1 != pair[1] {
-                return Err(Unusable::Missing(name(pair[0] + 1)));
-            }
-        }
         for number in numbers {
             let name = name(number);
             let bytes = disk
                 .read(&name)
                 .map_err(|e| Unusable::Io(name.clone(), e))?;
-            let Some((header, start)) = Header::parse(&bytes) else {
-                return Err(Unusable::Damaged {
-                    file: name,
-                    offset: 0,
-                });
-            };
+            let (header, start) = Header::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
             if header.version != VERSION {
                 return Err(Unusable::Version(name));
             }
             files.push((header, start, bytes));
         }
-        Log::of(files, synced.unwrap_or(0), before)
+        Log::of(files, synced.unwrap_or(0))
     }
 
-    fn of(
-        files: Vec<(Header, usize, Vec<u8>)>,
-        synced: u64,
-        before: Option<u64>,
-    ) -> Result<Log, Unusable> {
+    fn of(files: Vec<(Header, usize, Vec<u8>)>, synced: u64) -> Result<Log, Unusable> {
         let ends: Vec<u64> = files.iter().skip(1).map(|(next, ..)| next.after).collect();
         let mut log = Log {
             segments: Vec::new(),
             synced,
         };
         for (index, (header, start, bytes)) in files.into_iter().enumerate() {
-            if before.is_some_and(|before| header.file >= before) {
-                break;
-            }
             let end = ends.get(index).copied();
             let mut at = start;
             let mut last = header.after;
@@ -363,6 +343,70 @@ impl Log {
     }
 }
 
+/// The numbers of the log's files, in order. Fails if there is a gap.
+fn numbers<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
+    let names = disk.list().map_err(|e| Unusable::Io(".".to_owned(), e))?;
+    let numbers = names.iter().filter_map(|name| name.strip_prefix(PREFIX));
+    let mut numbers: Vec<u64> = numbers.filter_map(|number| number.parse().ok()).collect();
+    numbers.sort_unstable();
+    match numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
+        Some(pair) => Err(Unusable::Missing(name(pair[0] + 1))),
+        None => Ok(numbers),
+    }
+}
+
+/// Visits every record in the files before `before`, with the address of its process, and returns the numbers of these
+/// files. Only one batch is in memory at a time.
+pub(crate) fn scan<D: Disk, E: From<Unusable>>(
+    disk: &D,
+    before: u64,
+    mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
+) -> Result<Vec<u64>, E> {
+    let mut files = numbers(disk)?;
+    files.retain(|file| *file < before);
+    let mut bytes = Vec::new();
+    for file in &files {
+        let (file, next) = (name(*file), name(file + 1));
+        let (next, ..) = open(disk, &next)?;
+        let (header, mut offset, mut reader) = open(disk, &file)?;
+        for number in header.after + 1..=next.after {
+            read_item(&mut reader, &mut bytes).map_err(|e| Unusable::Io(file.clone(), e))?;
+            let batch = Sealed::parse(&bytes).filter(|batch| batch.number == number);
+            for (of, entry) in batch.ok_or_else(|| damaged(&file, offset))?.entries() {
+                if let (Some(address), Entry::Record(record)) = (header.processes.get(of), entry) {
+                    visit(address, record)?;
+                }
+            }
+            offset += bytes.len();
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the header of a file, the header's length, and a reader for the batches.
+fn open<D: Disk>(disk: &D, file: &str) -> Result<(Header, usize, impl Read), Unusable> {
+    let failed = |error| Unusable::Io(file.to_owned(), error);
+    let mut reader = BufReader::with_capacity(BUFFER, disk.reader(file).map_err(failed)?);
+    let mut bytes = Vec::new();
+    read_item(&mut reader, &mut bytes).map_err(failed)?;
+    let (header, length) = Header::parse(&bytes).ok_or_else(|| damaged(file, 0))?;
+    Ok((header, length, reader))
+}
+
+/// Reads the next header or batch. Both have their length in the bytes 4 to 8.
+fn read_item(reader: &mut impl Read, bytes: &mut Vec<u8>) -> io::Result<()> {
+    bytes.resize(8, 0);
+    reader.read_exact(bytes)?;
+    let length = u32::from_le_bytes([bytes[4], bytes[5], bytes[6], bytes[7]]);
+    let mut rest = reader.take(length.saturating_sub(8).into());
+    rest.read_to_end(bytes).map(drop)
+}
+
+fn damaged(file: &str, offset: usize) -> Unusable {
+    let file = file.to_owned();
+    Unusable::Damaged { file, offset }
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -378,7 +422,7 @@ mod tests {
             bytes.extend_from_slice(batch.seal(number));
         }
         let (header, start) = Header::parse(&bytes).unwrap();
-        let mut log = Log::of(vec![(header, start, bytes)], 3, None).unwrap();
+        let mut log = Log::of(vec![(header, start, bytes)], 3).unwrap();
         let none = |_: &[u8]| Ok::<(), Unusable>(());
         assert!(log.each_record("p", none).is_ok());
         *log.segments[0].bytes.last_mut().unwrap() ^= 1;

@@ -90,10 +90,10 @@ impl Disk for Memory {
         Ok(self.files.borrow().keys().cloned().collect())
     }
 
-    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
+    fn reader(&self, name: &str) -> io::Result<impl io::Read> {
         let files = self.files.borrow();
         let file = files.get(name).ok_or(ErrorKind::NotFound)?;
-        Ok(file.content.clone())
+        Ok(io::Cursor::new(file.content.clone()))
     }
 
     fn replace(&self, name: &str, content: &[u8]) -> io::Result<()> {

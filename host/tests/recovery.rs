@@ -24,8 +24,8 @@ use std::io;
 const SOURCE: &str = "
 message Add {}
 message Sum { sum: int }
-state { sum: int = 0 }
-on Add { sum += 1; reply Sum { sum } }
+state { sum: int = 0, sums: list<int> }
+on Add { sum += 1; sums.push(sum); reply Sum { sum } }
 ";
 
 fn origin() -> Origin {
@@ -49,7 +49,7 @@ struct Host {
 impl Host {
     /// Begins, or goes on where the last one ended. The error is what a user is told.
     fn start(disk: &Memory, origin: &Origin) -> Result<Host, String> {
-        let log = Log::read(disk, None).map_err(|error| error.to_string())?;
+        let log = Log::read(disk).map_err(|error| error.to_string())?;
         let machine = if log.knows("sum") {
             restore(disk, &log, origin).map_err(|error| error.to_string())?
         } else {
@@ -240,4 +240,46 @@ fn a_log_is_compacted_while_the_process_goes_on() {
     );
     host.add(&origin).unwrap();
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered + 3);
+}
+
+#[test]
+fn compaction_writes_the_snapshot_that_the_process_would_write() {
+    let (origin, disk, _) = used();
+    let mut host = Host::start(&disk, &origin).unwrap();
+    // The list outgrows the old snapshot.
+    for _ in 6..512 {
+        host.add(&origin).unwrap();
+    }
+    let old = disk.read("snapshot-sum").unwrap();
+    let file = host.store.rotate(Vec::new()).unwrap();
+    compact(&disk, std::slice::from_ref(&origin), file).unwrap();
+    let new = disk.read("snapshot-sum").unwrap();
+    assert!(new.len() > old.len());
+    assert_eq!(new, host.process.machine().snapshot().unwrap());
+}
+
+#[test]
+fn compaction_changes_nothing_if_a_file_is_damaged() {
+    let (origin, disk, _) = used();
+    for damaged in [name(1), "snapshot-sum".to_owned()] {
+        for at in 0..disk.files()[&damaged].len() {
+            let mut files = disk.files();
+            files.get_mut(&damaged).unwrap()[at] ^= 1 << (at % 8);
+            let disk = Memory::of(files.clone());
+            let error = compact(&disk, std::slice::from_ref(&origin), 2).unwrap_err();
+            assert!(error.to_string().contains(&damaged), "{error}");
+            assert_eq!(disk.files(), files);
+        }
+    }
+}
+
+#[test]
+fn compaction_can_be_repeated_after_a_crash() {
+    let (origin, disk, answered) = used();
+    let log = disk.read(&name(1)).unwrap();
+    compact(&disk, std::slice::from_ref(&origin), 2).unwrap();
+    // The snapshot was replaced, but the log was not removed yet.
+    disk.replace(&name(1), &log).unwrap();
+    compact(&disk, std::slice::from_ref(&origin), 2).unwrap();
+    assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
 }

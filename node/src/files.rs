@@ -52,8 +52,8 @@ impl Disk for Files {
         Ok(names)
     }
 
-    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
-        fs::read(self.directory.join(name))
+    fn reader(&self, name: &str) -> io::Result<impl io::Read> {
+        File::open(self.directory.join(name))
     }
 
     fn replace(&self, name: &str, content: &[u8]) -> io::Result<()> {

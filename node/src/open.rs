@@ -95,7 +95,7 @@ fn recover(
     let unusable = |error| lost(Lost::Files(error));
     let opened = Files::open(directory).map_err(|e| unusable(Unusable::Io(".".to_owned(), e)));
     let (files, lock) = opened?;
-    let log = Log::read(&files, None).map_err(unusable)?;
+    let log = Log::read(&files).map_err(unusable)?;
     // Processes that keep nothing have no name in the log.
     let name = |resident: &Resident| match is_kept(&resident) {
         true => resident.address(),

@@ -8,11 +8,12 @@ use pasc_host::compact::{Origin, compact};
 use pasc_host::store::Store;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 
-/// A file of the log that is longer is followed by a new one.
+/// The log is compacted once it exceeds both this size and a quarter of the snapshots. Compaction rewrites the snapshots,
+/// so large states would spend most of their time on it otherwise.
 const LOG_BYTES: u64 = 64 << 20;
 
 /// Each start begins a file. If there are more, they are made one snapshot.
@@ -97,10 +98,10 @@ fn work(
     jobs: &Receiver<Job>,
     done: &Sender<Written>,
 ) {
-    let compacting = Arc::new(AtomicBool::new(false));
+    let longest = Arc::new(AtomicU64::new(LOG_BYTES));
     if needs.earlier.0 > LOG_BYTES || needs.earlier.1 > MOST_FILES {
         // If that fails, the log is only longer than it has to be.
-        let _ = compact_before(store.file(), needs, &compacting);
+        let _ = compact_before(store.file(), needs, &longest);
     }
     while let Ok(Job {
         mut batch,
@@ -111,9 +112,9 @@ fn work(
         if written.is_ok() && long.swap(false, Ordering::Relaxed) {
             written = store
                 .rotate(connections)
-                .and_then(|file| compact_before(file, needs, &compacting));
+                .and_then(|file| compact_before(file, needs, &longest));
         }
-        let is_long = store.length() > LOG_BYTES && !compacting.load(Ordering::Relaxed);
+        let is_long = store.length() > longest.load(Ordering::Relaxed);
         long.store(is_long, Ordering::Relaxed);
         batch.clear();
         let failed = written.is_err();
@@ -123,19 +124,20 @@ fn work(
     }
 }
 
-/// Starts a thread that makes the files before this one unnecessary.
-fn compact_before(file: u64, needs: &Needs, compacting: &Arc<AtomicBool>) -> io::Result<()> {
-    compacting.store(true, Ordering::Relaxed);
+/// Starts a thread that compacts the files before this one. When it is done, it sets how long the log may grow next.
+fn compact_before(file: u64, needs: &Needs, longest: &Arc<AtomicU64>) -> io::Result<()> {
+    longest.store(u64::MAX, Ordering::Relaxed);
     let (files, origins) = (needs.files.clone(), needs.origins.clone());
-    let (report, compacting) = (needs.report.clone(), compacting.clone());
+    let (report, longest) = (needs.report.clone(), longest.clone());
     let work = move || {
-        if let Err(lost) = compact(&files, &origins, file) {
+        let size = compact(&files, &origins, file).unwrap_or_else(|lost| {
             report(
                 Level::Warning,
                 &format!("the log cannot be shortened: {lost}"),
             );
-        }
-        compacting.store(false, Ordering::Relaxed);
+            0
+        });
+        longest.store(LOG_BYTES.max(size / 4), Ordering::Relaxed);
     };
     thread::Builder::new()
         .name("snapshots".to_owned())

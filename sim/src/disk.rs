@@ -191,7 +191,7 @@ impl Disk {
     /// Reads everything again after a crash. The error is a sentence.
     pub(crate) fn recover(&mut self) -> Result<Recovered, String> {
         let text = |error: io::Error| error.to_string();
-        let log = Log::read(&self.files, None).map_err(|error| error.to_string())?;
+        let log = Log::read(&self.files).map_err(|error| error.to_string())?;
         let snapshot = self.files.read(&snapshot_name(&self.address));
         let snapshot = snapshot.map_err(text)?;
         let mut records = Vec::new();

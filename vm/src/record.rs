@@ -27,6 +27,10 @@
 //! All integers are little-endian. Bytes come from the first lane or copy, the CRC from the second
 //! one's bytes, so a record or snapshot that one of them spoilt does not pass.
 
+mod merge;
+
+pub use merge::Merge;
+
 use crate::delta::{Delta, PAGE_WORDS, Page};
 use crate::fill::make_room;
 use crate::lane::Constants;
@@ -181,6 +185,19 @@ fn word_at(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(bytes.get(at..at + 8)?.try_into().ok()?))
 }
 
+/// The content of a record, if it is intact and is the next one for a state with this schema and epoch.
+fn following(bytes: &[u8], schema: u64, state: u64) -> Result<&[u8], RecoveryError> {
+    let content = checked(bytes, RECORD_MAGIC, RECORD_HEADER)?;
+    let record = word_at(content, 8).ok_or(RecoveryError::Damaged)?;
+    if record != state {
+        return Err(RecoveryError::Gap { state, record });
+    }
+    if word_at(content, 32) != Some(schema) {
+        return Err(RecoveryError::Program);
+    }
+    Ok(content)
+}
+
 /// Applies a record to a copy: everything or nothing.
 pub(crate) fn replay(
     bytes: &[u8],
@@ -188,18 +205,7 @@ pub(crate) fn replay(
     copy: &mut StateCopy,
     limit_words: u64,
 ) -> Result<(), RecoveryError> {
-    let damaged = RecoveryError::Damaged;
-    let content = checked(bytes, RECORD_MAGIC, RECORD_HEADER)?;
-    let record = word_at(content, 8).ok_or(damaged)?;
-    if record != copy.epoch() {
-        return Err(RecoveryError::Gap {
-            state: copy.epoch(),
-            record,
-        });
-    }
-    if word_at(content, 32) != Some(schema) {
-        return Err(RecoveryError::Program);
-    }
+    let content = following(bytes, schema, copy.epoch())?;
     let end = each_word(content, |_, _| {})?;
     if end > limit_words || !copy.reserve(end as usize) {
         return Err(RecoveryError::TooLarge);
