@@ -174,7 +174,9 @@ impl Client {
     fn value(&self, key: usize, version: u64) -> String {
         let key = self.number * self.keys.len() as u64 + key as u64 + 1;
         let text = format!("{key}.{version}.");
-        text.chars().cycle().take(self.size).collect()
+        let mut value = text.repeat(self.size.div_ceil(text.len()));
+        value.truncate(self.size);
+        value
     }
 
     /// Checks the answer that some bytes begin with. Returns its length, or `None` if more has to come. The error says

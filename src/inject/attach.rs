@@ -146,9 +146,6 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
             ..Counts::default()
         },
     ];
-    counts
-        .iter_mut()
-        .for_each(|counts| counts.of = [0; OUTCOMES.len()]);
     let wanted = match args.only.as_deref() {
         None => vec![0, 1],
         Some("registers") => vec![0],
@@ -255,16 +252,14 @@ fn strike(
         Reply::Lost => {}
     }
     let since = Instant::now();
-    std::thread::sleep(Duration::from_millis(1));
-    if !server.is_there() {
-        if server.command.is_none() {
+    while !client.connect() {
+        let has_exited = !server.is_there();
+        if since.elapsed() > PATIENCE || has_exited && server.command.is_none() {
             return Ok(Some((fault, Outcome::Gone, None)));
         }
-        server.start()?;
-    }
-    while !client.connect() {
-        if since.elapsed() > PATIENCE {
-            return Ok(Some((fault, Outcome::Gone, None)));
+        // A server can take a while to exit after a fault, for example to write a crash report.
+        if has_exited {
+            server.start()?;
         }
         std::thread::sleep(Duration::from_millis(1));
     }

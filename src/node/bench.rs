@@ -84,6 +84,9 @@ pub(crate) struct BenchArgs {
     /// Number of requests that a client sends at once
     #[arg(long, value_name = "N", default_value_t = 1, requires = "load", value_parser = clap::value_parser!(u16).range(1..), help_heading = SERVER)]
     pub(crate) pipeline: u16,
+    /// Number of keys that each client uses; they are all written once before the measurement
+    #[arg(long, value_name = "N", default_value_t = 100, requires = "load", value_parser = clap::value_parser!(u16).range(1..), help_heading = SERVER)]
+    pub(crate) keys: u16,
     /// Percentage of requests that write; the others read
     #[arg(long, value_name = "PERCENT", default_value_t = 50, requires = "load", value_parser = clap::value_parser!(u8).range(..=100), help_heading = SERVER)]
     pub(crate) writes: u8,

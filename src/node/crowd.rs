@@ -8,8 +8,6 @@ use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 
-/// How many keys each client uses, unless it sends more requests at once.
-const KEYS: u16 = 100;
 /// How much is read at once.
 const PIECE: usize = 64 << 10;
 /// How often to look at the time while nothing happens.
@@ -29,7 +27,7 @@ struct One {
 
 impl One {
     fn connect(args: &BenchArgs, load: &Load, number: u16) -> io::Result<One> {
-        let keys = usize::from(KEYS.max(args.pipeline));
+        let keys = usize::from(args.keys.max(args.pipeline));
         let (size, writes) = (args.size as usize, u64::from(args.writes));
         let client = Client::new(load, u64::from(number), keys, size, writes);
         let mut talk = Talk::new(load, client);

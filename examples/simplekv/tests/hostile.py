@@ -9,23 +9,18 @@ compare with Redis under the same attack. Also compares how both answer invalid 
 
 import argparse
 import contextlib
-import json
 import multiprocessing
-import os
-import pathlib
 import random
 import resource
 import select
-import socket
 import statistics
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-TICK = os.sysconf("SC_CLK_TCK")
+import servers
+from servers import connect, measure
+
 IDLE = 10_000
 BIG = 1 << 20                           # the length of the value that slow readers ask for
 
@@ -56,14 +51,18 @@ INVALID = [
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--pasc", default="pasc", help="the command to run [default: pasc]")
-    parser.add_argument("--port", type=int, default=25150, help="the first of three free ports [default: 25150]")
+    parser.add_argument("--port", type=int, default=25150, help="the first of 20 free ports; a multiple of 10 [default: 25150]")
     parser.add_argument("--seconds", type=int, default=2, help="how long to measure each time [default: 2]")
     parser.add_argument("--rounds", type=int, default=2, help="how often to measure each attack; the median counts [default: 2]")
     parser.add_argument("--attacks", default=",".join(ATTACKS), help=f"which attacks to try [default: {','.join(ATTACKS)}]")
     options = parser.parse_args()
     allow_files(IDLE + 1000)
-    with simplekv(options) as ours, redis(options) as theirs:
+    # Redis is set to disconnect slow readers as early as SimpleKV does.
+    limits = ["--maxclients", str(IDLE + 500), "--client-output-buffer-limit", "normal 67108864 0 0"]
+    with servers.simplekv(options.port) as (_, (node,)), servers.redis(options.port + 2, *limits) as redis:
+        ours, theirs = (options.port + 1, node), (options.port + 2, redis)
+        for port, _ in ours, theirs:
+            assert servers.call(port, b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s" % (BIG, b"x" * BIG)) == b"+OK\r\n"
         is_alike = compare_errors(ours[0], theirs[0])
         print("\n| attack | server | rate kept | attackers' CPU | memory before | at most | after |")
         print("| --- | --- | --- | --- | --- | --- | --- |")
@@ -74,9 +73,7 @@ def main():
                 print("| {} | {} | {:.2f} | {:.0%} of a core | {:.0f} MB | {:.0f} MB | {:.0f} MB |".format(attack, name, *result), flush=True)
                 if name == "SimpleKV":
                     kept.append(result[0])
-    is_met = is_alike and min(kept) >= 0.8
-    print(f"\n{'PASS' if is_met else 'FAIL'}: other clients keep at least {min(kept):.2f} of their rate; 0.80 are required")
-    return 0 if is_met else 1
+    measure.verdict(is_alike and min(kept) >= 0.8, f"other clients keep at least {min(kept):.2f} of their rate; 0.80 are required")
 
 
 def allow_files(count):
@@ -87,58 +84,6 @@ def allow_files(count):
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
 
 
-# ---- servers
-
-
-@contextlib.contextmanager
-def simplekv(options):
-    with tempfile.TemporaryDirectory() as folder:
-        cluster = pathlib.Path(folder, "cluster.toml")
-        cluster.write_text(f"""
-extends = "{HERE.parent / 'cluster.toml'}"
-process = [{{ name = "store", count = 1 }}]
-nodes = {{ port = {options.port}, directory = "{folder}/data" }}
-port = [{{ process = "store", listen = "127.0.0.1:{options.port + 1}" }}]
-""")
-        with running([options.pasc, "node", cluster], options.port + 1) as server:
-            yield server
-
-
-@contextlib.contextmanager
-def redis(options):
-    """Starts Redis, set to disconnect slow readers as early as SimpleKV does."""
-    port = options.port + 2
-    with tempfile.TemporaryDirectory() as folder:
-        command = ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", folder, "--save", ""]
-        command += ["--maxclients", str(IDLE + 500), "--client-output-buffer-limit", "normal 67108864 0 0"]
-        with running(command, port) as server:
-            yield server
-
-
-@contextlib.contextmanager
-def running(command, port):
-    log = tempfile.TemporaryFile()
-    server = subprocess.Popen(command, stdout=log, stderr=log)
-    try:
-        deadline = time.monotonic() + 20
-        while ask(port, b"PING\r\n", 1) != b"+PONG\r\n":
-            if time.monotonic() > deadline or server.poll() is not None:
-                log.seek(0)
-                sys.exit(f"{command[0]} does not start: {log.read().decode()}")
-            time.sleep(0.1)
-        with connect(port) as connection:
-            connection.sendall(b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s\r\n" % (BIG, b"x" * BIG))
-            connection.recv(100)
-        yield port, server.pid
-    finally:
-        server.terminate()
-        server.wait()
-
-
-def connect(port):
-    return socket.create_connection(("127.0.0.1", port), timeout=10)
-
-
 def ask(port, data, patience):
     """Everything that the server answers on a new connection, and whether it closes the connection."""
     answer = b""
@@ -147,8 +92,6 @@ def ask(port, data, patience):
         connection.sendall(data)
         while part := connection.recv(65536):
             answer += part
-            if data == b"PING\r\n":
-                return answer
         return answer + b"(closed)"
     return answer
 
@@ -228,27 +171,26 @@ ATTACKS = {"idle": idle, "garbage": garbage, "slow-readers": slow_readers, "floo
 # ---- measurements
 
 
-def try_attack(options, attack, port, pid):
+def try_attack(options, attack, port, process):
     """The part of the rate that is left, the attackers' processor time, and the server's memory before, at most and after."""
     kept, used = [], []
-    before = memory(pid)
-    with watched_memory(pid) as sizes:
+    before = memory(process)
+    with watched_memory(process) as sizes:
         peace = rate(options, port)
         for _ in range(options.rounds):
             with attacked(attack, port) as attacker:
-                start, spent = time.monotonic(), cpu(attacker)
+                start, spent = time.monotonic(), measure.cpu_seconds(attacker)
                 during = rate(options, port)
-                used.append((cpu(attacker) - spent) / (time.monotonic() - start))
+                used.append((measure.cpu_seconds(attacker) - spent) / (time.monotonic() - start))
             time.sleep(1)               # the server closes the connections
             before_attack, peace = peace, rate(options, port)
             kept.append(during / statistics.mean([before_attack, peace]))
-    return statistics.median(kept), statistics.median(used), before, max(sizes), memory(pid)
+    return statistics.median(kept), statistics.median(used), before, max(sizes), memory(process)
 
 
 def rate(options, port):
-    command = [options.pasc, "bench", "--load", f"redis=127.0.0.1:{port}", "--clients", "8", "--json"]
-    command += ["--for", f"{options.seconds}s", "--warmup", "200ms"]
-    return json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=60).stdout)["per_second"]
+    load = ["--load", f"redis=127.0.0.1:{port}", "--clients", 8]
+    return measure.pasc("bench", *load, "--for", f"{options.seconds}s", "--warmup", "200ms")["per_second"]
 
 
 @contextlib.contextmanager
@@ -260,20 +202,20 @@ def attacked(attack, port):
         if not is_ready.wait(30):
             sys.exit(f"the attack `{attack}` does not start")
         time.sleep(0.5)
-        yield attacker.pid
+        yield attacker
     finally:
         attacker.kill()
         attacker.join()
 
 
 @contextlib.contextmanager
-def watched_memory(pid):
-    sizes = [memory(pid)]
+def watched_memory(process):
+    sizes = [memory(process)]
     is_over = threading.Event()
 
     def watch():
         while not is_over.wait(0.05):
-            sizes.append(memory(pid))
+            sizes.append(memory(process))
 
     watcher = threading.Thread(target=watch)
     watcher.start()
@@ -284,16 +226,10 @@ def watched_memory(pid):
         watcher.join()
 
 
-def memory(pid):
-    """In megabytes, without files that are mapped."""
-    with open(f"/proc/{pid}/status") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("RssAnon")) * 1024 / 1e6
-
-
-def cpu(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICK
+def memory(process):
+    """In megabytes."""
+    return measure.memory_bytes(process) / 1e6
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

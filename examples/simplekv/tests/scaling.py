@@ -3,34 +3,33 @@
 
     scaling.py --json scaling.json --svg scaling.svg
 
-Real nodes show how much processor time a message takes, in a cluster of three and for a node on its own. The simulator then runs
-larger clusters, in which every node has a core of its own and takes this time for each message.
+Real clusters of up to six nodes show how much processor time a message takes. The simulator then runs clusters in which every node
+has a core of its own and takes this time for each message.
 """
 
 import argparse
+import concurrent.futures
 import contextlib
 import json
 import math
-import os
 import pathlib
-import socket
-import statistics
 import subprocess
 import sys
-import tempfile
 import time
+import urllib.request
 
-HERE = pathlib.Path(__file__).resolve().parent
+import servers
+from servers import HERE, measure
+
 MODES = ["hardened", "plain"]
-REAL = 3                                # how many nodes run on this machine at a time
-TICK = os.sysconf("SC_CLK_TCK")
+REAL = [1, 2, 4, 6]                     # sizes of real clusters; larger ones take the times of the last
 SIMULATED_CLIENTS = 24                  # per node; more do not get more done
 LOAD_BEGINS_MS = 500                    # the parameter `delay` of `load.pasc`
 
 
 def main():
     options = parse_options()
-    real = measure(options)
+    real = measure_real(options)
     simulated = simulate(options, real)
     result = {"real": real, "simulated": simulated}
     print_table(result)
@@ -38,17 +37,15 @@ def main():
         pathlib.Path(options.json).write_text(json.dumps(result, indent=2) + "\n")
     if options.svg:
         pathlib.Path(options.svg).write_text(draw(result))
-    return judge(simulated)
+    judge(simulated)
 
 
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--pasc", default="pasc", help="the command to run [default: pasc]")
-    parser.add_argument("--port", type=int, default=25100, help="the first of 40 free ports [default: 25100]")
+    parser.add_argument("--port", type=int, default=25100, help="the first of 40 free ports; a multiple of 10 [default: 25100]")
     parser.add_argument("--nodes", type=numbers, default="1,2,4,8,16,32", help="numbers of simulated nodes [default: 1,2,4,8,16,32]")
     parser.add_argument("--clients", type=int, default=64, help="clients per real node [default: 64]")
-    parser.add_argument("--seconds", type=int, default=3, help="how long to measure real nodes each time [default: 3]")
-    parser.add_argument("--rounds", type=int, default=3, help="how often to measure them; the median counts [default: 3]")
+    parser.add_argument("--seconds", type=int, default=12, help="how long to measure each real cluster [default: 12]")
     parser.add_argument("--window", type=int, default=100, help="how many simulated milliseconds to measure [default: 100]")
     parser.add_argument("--json", help="write the results to this file")
     parser.add_argument("--svg", help="draw the results in this file")
@@ -62,81 +59,50 @@ def numbers(text):
 # ---- real nodes
 
 
-def measure(options):
-    """The modes take turns, so that other work on this machine disturbs both alike. For the same reason, three nodes always run at
-    the same time, either as a cluster or each on its own."""
-    samples = {(mode, nodes): [] for nodes in (1, REAL) for mode in MODES}
-    for _ in range(options.rounds):
-        for mode, nodes in samples:
-            samples[mode, nodes].append(measure_once(options, mode, nodes))
-    return [
-        {"mode": mode, "nodes": nodes}
-        | {name: round(statistics.median(sample[name] for sample in taken), 1) for name in taken[0]}
-        for (mode, nodes), taken in samples.items()
-    ]
+def measure_real(options):
+    """Both modes run at the same time, so that other work on this machine disturbs them alike."""
+    results = []
+    for nodes in REAL:
+        print(f"measuring {nodes} real nodes", file=sys.stderr)
+        with contextlib.ExitStack() as stack:
+            clusters = [Cluster(stack, options.port + 20 * index, mode, nodes) for index, mode in enumerate(MODES)]
+            loads = [cluster.load(options) for cluster in clusters]
+            measure.wait_for("the clients", lambda: all(cluster.least("clients") >= options.clients for cluster in clusters))
+            time.sleep(0.5)
+            before = [cluster.work() for cluster in clusters]
+            time.sleep(options.seconds)
+            after = [cluster.work() for cluster in clusters]
+            for mode, load, first, last in zip(MODES, loads, before, after):
+                cpu, handled, seconds = (b - a for a, b in zip(first, last))
+                rate = load.result()["per_second"]
+                times = {"us_per_message": round(1e6 * cpu / handled, 1), "us_per_operation": round(1e6 * cpu / seconds / rate, 1)}
+                results.append({"mode": mode, "nodes": nodes, "operations_per_second": round(rate)} | times)
+    return results
 
 
-def measure_once(options, mode, nodes):
-    with running_cluster(options, mode, nodes) as (cluster, processes):
-        before = work_of(options, cluster, processes)
-        servers = ",".join(f"127.0.0.1:{options.port + 20 + n}" for n in range(1, REAL + 1))
-        command = [options.pasc, "bench", "--load", f"redis={servers}", "--json", "--clients", str(REAL * options.clients)]
-        load = subprocess.run([*command, "--for", f"{options.seconds}s", "--warmup", "0s"], stdout=subprocess.PIPE, check=True)
-        report = json.loads(load.stdout)
-        after = work_of(options, cluster, processes)
-    cpu_us, handled = (after[0] - before[0]) * 1e6, after[1] - before[1]
-    return {
-        "us_per_message": cpu_us / handled,
-        "us_per_operation": cpu_us / report["operations"],
-        "operations_per_second": report["per_second"],
-    }
+class Cluster:
+    def __init__(self, stack, port, mode, nodes):
+        # The nodes share the processor, so periodic work would weigh too much. A longer `cycle` prevents that.
+        settings = f'mode = "{mode}"\nparams = {{ cycle = 1_000_000 }}'
+        _, self.processes = stack.enter_context(servers.simplekv(port, nodes, settings))
+        self.ports = range(port, port + nodes)
+        self.thread = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))
+        measure.wait_for("all nodes to join", lambda: self.least("serving") == nodes)
 
+    def load(self, options):
+        addresses = ",".join(f"127.0.0.1:{port + 1}" for port in self.ports)
+        load = ["--load", f"redis={addresses}", "--clients", len(self.ports) * options.clients, "--keys", 10]
+        return self.thread.submit(measure.pasc, "bench", *load, "--for", f"{options.seconds}s", "--warmup", "2s")
 
-@contextlib.contextmanager
-def running_cluster(options, mode, nodes):
-    """Starts nodes on this machine, and waits until they serve clients.
+    def status(self):
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        return [json.load(direct.open(f"http://127.0.0.1:{port + 10}/status"))["processes"][0] for port in self.ports]
 
-    The nodes share the processor, so work that they do at regular intervals would weigh too much. A longer `cycle` prevents that.
-    """
-    members = "@store" if nodes == REAL else "s{n}"
-    with tempfile.TemporaryDirectory() as folder:
-        cluster = pathlib.Path(folder, "cluster.toml")
-        cluster.write_text(f"""
-extends = "{HERE.parent / 'cluster.toml'}"
-process = [{{ name = "store", count = {REAL}, mode = "{mode}", params = {{ nodes = ["{members}"], cycle = 1_000_000 }} }}]
-nodes = {{ port = {options.port}, directory = "{folder}/data" }}
-port = [{{ process = "store", listen = "127.0.0.1:{(options.port + 20) // 10}{{n}}" }}]
-""")
-        up = subprocess.Popen([options.pasc, "up", cluster], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        try:
-            for n in range(1, REAL + 1):
-                wait_until_ready(options.port + 20 + n)
-            children = pathlib.Path(f"/proc/{up.pid}/task/{up.pid}/children").read_text().split()
-            yield cluster, [int(child) for child in children]
-        finally:
-            up.terminate()
-            up.wait()
+    def least(self, figure):
+        return min(process["Observed"][figure] for process in self.status())
 
-
-def wait_until_ready(port):
-    deadline = time.monotonic() + 20
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), timeout=5) as connection:
-            connection.sendall(b"GET key\r\n")
-            if connection.recv(100).startswith(b"$"):
-                return
-        time.sleep(0.1)
-    sys.exit(f"no node serves clients on port {port}")
-
-
-def work_of(options, cluster, processes):
-    """The processor time of all nodes in seconds, and how many messages they have handled."""
-    seconds = 0
-    for process in processes:
-        fields = pathlib.Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
-        seconds += (int(fields[11]) + int(fields[12])) / TICK
-    status = subprocess.run([options.pasc, "status", cluster, "--json"], stdout=subprocess.PIPE, check=True)
-    return seconds, sum(process["handled"] for node in json.loads(status.stdout) for process in node["processes"])
+    def work(self):
+        return measure.cpu_seconds(*self.processes), sum(process["handled"] for process in self.status()), time.monotonic()
 
 
 # ---- simulated nodes
@@ -147,22 +113,23 @@ def simulate(options, real):
     results = []
     for nodes in options.nodes:
         for mode in MODES:
-            size = 1 if nodes == 1 else REAL
-            takes = next(round(e["us_per_message"]) for e in real if e["mode"] == mode and e["nodes"] == size)
+            size = max(size for size in REAL if size <= nodes)
+            takes = next(e["us_per_message"] for e in real if e["mode"] == mode and e["nodes"] == size)
             results.append({"mode": mode, "nodes": nodes, "us_per_message": takes, "operations_per_second": run(options, nodes, takes)})
     return results
 
 
 def run(options, nodes, takes):
     """How many commands a second the simulated nodes answer."""
-    settings = {"store.count": nodes, "load.count": nodes * SIMULATED_CLIENTS, "store.takes": f'"{takes}us"'}
-    command = [options.pasc, "sim", HERE / "scaling.toml", "--json", "-", "--for", f"{LOAD_BEGINS_MS + options.window}ms"]
+    settings = {"store.count": nodes, "load.count": nodes * SIMULATED_CLIENTS, "store.takes": f'"{round(takes)}us"'}
+    command = [measure.PASC, "sim", HERE / "scaling.toml", "--json", "-", "--for", f"{LOAD_BEGINS_MS + options.window}ms"]
     for key, value in settings.items():
         command += ["--set", f"process.{key}={value}"]
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     if done.returncode != 0:
         sys.exit(done.stderr.decode())
-    return round(json.loads(done.stdout)["sent"]["Write"] * 1000 / options.window)
+    # The simulator counts whole microseconds, so correct for the rounding.
+    return round(json.loads(done.stdout)["sent"]["Write"] * 1000 / options.window * round(takes) / takes)
 
 
 # ---- results
@@ -179,11 +146,10 @@ def growth(simulated, mode):
 
 
 def print_table(result):
-    print("| real nodes | mode | CPU time per message | CPU time per command | commands per second of all three |")
+    print("| real nodes | mode | CPU time per message | CPU time per command | commands per second on this machine |")
     print("| --- | --- | --- | --- | --- |")
     for entry in result["real"]:
-        kind = "three on their own" if entry["nodes"] == 1 else "a cluster of three"
-        print("| {} | {mode} | {us_per_message} µs | {us_per_operation} µs | {operations_per_second:,.0f} |".format(kind, **entry))
+        print("| {nodes} | {mode} | {us_per_message} µs | {us_per_operation} µs | {operations_per_second:,.0f} |".format(**entry))
     print("\n| simulated nodes | hardened, commands per second | plain | hardened, relative to one node | plain |")
     print("| --- | --- | --- | --- | --- |")
     rates = [throughputs(result["simulated"], mode) for mode in MODES]
@@ -197,10 +163,8 @@ def judge(simulated):
     hardened, plain = (growth(simulated, mode) for mode in MODES)
     differences = {nodes: abs(hardened[nodes] / plain[nodes] - 1) for nodes in plain}
     worst = max(differences, key=differences.get)
-    is_met = differences[worst] <= 0.1
-    print(f"\n{'PASS' if is_met else 'FAIL'}: relative to one node, hardened and plain differ by at most "
-          f"{differences[worst]:.1%} (with {worst} nodes); 10% are allowed")
-    return 0 if is_met else 1
+    text = f"relative to one node, hardened and plain differ by at most {differences[worst]:.1%} (with {worst} nodes)"
+    measure.verdict(differences[worst] <= 0.1, f"{text}; 10% are allowed")
 
 
 STYLE = (
@@ -253,4 +217,4 @@ def draw(result):
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
