@@ -28,6 +28,8 @@ pub(crate) struct Client {
     /// Whether the process was told, or will be, that the connection is closed. Nothing more is read then.
     pub(crate) is_over: bool,
     /// Whether it has to take what waits for it before more is read.
+    pub(crate) is_behind: bool,
+    /// Whether the process has asked not to read from it.
     pub(crate) is_paused: bool,
     /// Whether it has taken more than its share, and will be read later.
     pub(crate) is_resting: bool,
@@ -91,6 +93,7 @@ impl Client {
             address,
             words,
             is_over: false,
+            is_behind: false,
             is_paused: false,
             is_resting: false,
             share,

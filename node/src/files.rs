@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 
 /// What files are called that are not complete yet.
 const UNFINISHED: &str = ".new";
-/// So much is written or freed before it is synced. When the log is synced, many file systems first complete whatever else
+/// So much is written before it is synced. When the log is synced, many file systems first complete whatever else
 /// waits, and clients wait as long.
 const PIECE: usize = 1 << 20;
+/// The same for freeing space, which is faster.
+const FREED_PIECE: u64 = 8 << 20;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Files {
@@ -90,9 +92,9 @@ impl Disk for Files {
 
 /// Frees the disk space of a file that has been deleted or replaced, a piece at a time.
 fn free(file: File) -> io::Result<()> {
-    let pieces = file.metadata()?.len() / PIECE as u64;
+    let pieces = file.metadata()?.len() / FREED_PIECE;
     for pieces in (0..pieces).rev() {
-        file.set_len(pieces * PIECE as u64)?;
+        file.set_len(pieces * FREED_PIECE)?;
         file.sync_data()?;
     }
     Ok(())

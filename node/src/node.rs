@@ -125,6 +125,8 @@ pub(crate) struct Group {
     pub(crate) batch: Batch,
     /// Whether outputs have to wait until the batch is on the disk.
     pub(crate) must_sync: bool,
+    /// When to write the batch even if no output waits for it.
+    pub(crate) deadline: Option<Instant>,
     /// Frames for others.
     pub(crate) outputs: Vec<u8>,
 }

@@ -40,8 +40,9 @@ impl Node {
             };
             socket.is_ready = false;
             match &mut socket.role {
-                Role::Client(client) if client.is_over || client.is_resting => {}
-                Role::Client(client) if client.waiting() > pause => client.is_paused = true,
+                Role::Client(client) if client.is_over || client.is_resting || client.is_paused => {
+                }
+                Role::Client(client) if client.waiting() > pause => client.is_behind = true,
                 Role::Client(_) => self.read_client(index)?,
                 Role::Guest(_) => self.read_guest(index)?,
                 Role::Web(_) => {}

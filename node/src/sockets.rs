@@ -225,7 +225,7 @@ impl Node {
         self.buffered = self.buffered.saturating_sub(before - client.waiting());
         match flow {
             Flow::Done => {
-                if std::mem::take(&mut client.is_paused) {
+                if std::mem::take(&mut client.is_behind) {
                     self.ready(index);
                 }
             }

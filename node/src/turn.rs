@@ -25,6 +25,8 @@ const INPUTS: usize = 10_000;
 const FIRINGS: usize = 500;
 /// Records that nobody waits for are written once they take so much.
 const LAZY_BYTES: usize = 256 << 10;
+/// How long changes of an `early` process may wait for a sync that is needed anyway.
+const EARLY_DELAY: Duration = Duration::from_millis(20);
 /// So much may wait for the disk before nothing more is read.
 const MOST_WAITING: usize = 64 << 20;
 /// How long a node that stops waits for others to take what it sends.
@@ -114,6 +116,7 @@ impl Node {
                 .chain(leaving)
                 .chain(stalled)
                 .chain(self.accepts_again)
+                .chain(self.group.deadline.filter(|_| self.held.is_none()))
                 .map(|when| when.saturating_duration_since(soon));
             timers.chain(others).min()
         };
@@ -207,7 +210,16 @@ impl Node {
         let durability = self.processes[process].durability;
         if durability != Durability::None {
             self.group.batch.push(process, Entry::Record(record));
-            self.group.must_sync |= needs_sync(record);
+            match durability {
+                _ if !needs_sync(record) => {}
+                Durability::Synced => self.group.must_sync = true,
+                _ => {
+                    _ = self
+                        .group
+                        .deadline
+                        .get_or_insert_with(|| Instant::now() + EARLY_DELAY)
+                }
+            }
         }
         for frame in Outputs::new(outputs) {
             let sender = &mut self.processes[process];
@@ -228,6 +240,10 @@ impl Node {
                 }) = self.sockets.get_mut(index)
             {
                 client.promised.push_back(expected);
+                if let Some(pauses) = client.words.pauses(frame) {
+                    client.is_paused = pauses;
+                    self.ready(index);
+                }
             }
             match route {
                 Some(Route::Process(process)) => {
@@ -344,6 +360,7 @@ impl Node {
 impl Group {
     /// Whether it has to be written now.
     fn is_due(&self) -> bool {
-        self.must_sync || self.batch.length() > LAZY_BYTES
+        let is_late = self.deadline.is_some_and(|when| when <= Instant::now());
+        self.must_sync || is_late || self.batch.length() > LAZY_BYTES
     }
 }

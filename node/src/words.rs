@@ -16,6 +16,8 @@ pub(crate) struct Words {
     received: u64,
     write: u64,
     close: Option<u64>,
+    pause: Option<u64>,
+    unpause: Option<u64>,
 }
 
 /// Stands in a frame that ends a connection after what the process wrote before; no message has it.
@@ -77,6 +79,8 @@ impl Words {
             received: bytes("Received")?,
             write: bytes("Write")?,
             close: fingerprint("Close"),
+            pause: fingerprint("Pause"),
+            unpause: fingerprint("Unpause"),
         })
     }
 
@@ -109,6 +113,12 @@ impl Words {
         let (content, crc) = frame.split_at_mut(length as usize - frame::CRC_BYTES);
         crc.copy_from_slice(&crc32fast::hash(content).to_le_bytes());
         frame
+    }
+
+    /// True if the frame is `Pause`, false if it is `Unpause`, and otherwise `None`.
+    pub(crate) fn pauses(&self, frame: &[u8]) -> Option<bool> {
+        let word = Some(u64::from_le_bytes(*frame.get(8..)?.first_chunk()?));
+        (word == self.pause || word == self.unpause).then_some(word == self.pause)
     }
 
     /// What a frame says to the connection with this address; `None` if it is damaged or for another one.

@@ -137,10 +137,21 @@ fn compact_before(file: u64, needs: &Needs, longest: &Arc<AtomicU64>) -> io::Res
             );
             0
         });
+        release_memory();
         longest.store(LOG_BYTES.max(size / 4), Ordering::Relaxed);
     };
     thread::Builder::new()
         .name("snapshots".to_owned())
         .spawn(work)
         .map(drop)
+}
+
+/// Returns freed memory to the system. glibc would otherwise keep the buffers of a compaction for good.
+#[allow(unsafe_code, reason = "no safe interface exists")]
+fn release_memory() {
+    // SAFETY: `malloc_trim` is thread-safe, and touches only memory that is free.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    unsafe {
+        nix::libc::malloc_trim(0);
+    }
 }

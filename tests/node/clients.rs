@@ -147,3 +147,34 @@ on timer later(number) { fired += 1 }
     seen.dedup();
     assert!(seen.len() > 20, "{seen:?}");
 }
+
+#[test]
+fn a_process_can_pause_a_client() {
+    let folder = folder("node_pause");
+    let program = r#"
+        message Received { data: bytes }
+        message Write { data: bytes }
+        message Pause {}
+        message Unpause {}
+        state { paused: address = self, seen: bytes }
+        on Received(m) {
+            seen += m.data
+            if m.data == b"p" { paused = sender; reply Pause }
+            if m.data == b"u" { send paused, Unpause }
+            reply Write { data: seen }
+        }"#;
+    file(&folder, "gate.pasc", program);
+    let cluster = r#"
+        name = "gate"
+        nodes = { port = 0 }
+        process = [{ name = "gate", program = "gate.pasc" }]
+        port = [{ listen = "127.0.0.1:0", process = "gate" }]"#;
+    let node = Running::start(&["node", &file(&folder, "cluster.toml", cluster)]);
+    let address = node.wait_for("`gate` listens on ");
+    let (mut ann, mut bob) = (connect(&address), connect(&address));
+    assert_answer(&mut ann, &[b"p"], b"p");
+    ann.write_all(b"a").unwrap();
+    assert_answer(&mut bob, &[b"b"], b"pb");
+    assert_answer(&mut bob, &[b"u"], b"pbu");
+    assert_answer(&mut ann, &[], b"pbua");
+}
