@@ -7,21 +7,15 @@ Each attack runs between two measurements without one. The attackers need proces
 compare with Redis under the same attack. Also compares how both answer invalid requests.
 """
 
-import argparse
 import contextlib
-import multiprocessing
-import random
-import resource
 import select
-import statistics
-import sys
-import threading
 import time
 
 import servers
 from servers import connect, measure
 
-IDLE = 10_000
+import attacks
+
 BIG = 1 << 20                           # the length of the value that slow readers ask for
 
 # Each is sent on a connection of its own, which both servers have to answer alike.
@@ -50,38 +44,18 @@ INVALID = [
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = attacks.parser(__doc__, ATTACKS)
     parser.add_argument("--port", type=int, default=25150, help="the first of 20 free ports; a multiple of 10 [default: 25150]")
-    parser.add_argument("--seconds", type=int, default=2, help="how long to measure each time [default: 2]")
-    parser.add_argument("--rounds", type=int, default=2, help="how often to measure each attack; the median counts [default: 2]")
-    parser.add_argument("--attacks", default=",".join(ATTACKS), help=f"which attacks to try [default: {','.join(ATTACKS)}]")
     options = parser.parse_args()
-    allow_files(IDLE + 1000)
     # Redis is set to disconnect slow readers as early as SimpleKV does.
-    limits = ["--maxclients", str(IDLE + 500), "--client-output-buffer-limit", "normal 67108864 0 0"]
+    limits = ["--maxclients", str(attacks.IDLE + 500), "--client-output-buffer-limit", "normal 67108864 0 0"]
     with servers.simplekv(options.port) as (_, (node,)), servers.redis(options.port + 2, *limits) as redis:
         ours, theirs = (options.port + 1, node), (options.port + 2, redis)
         for port, _ in ours, theirs:
             assert servers.call(port, b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s" % (BIG, b"x" * BIG)) == b"+OK\r\n"
         is_alike = compare_errors(ours[0], theirs[0])
-        print("\n| attack | server | rate kept | attackers' CPU | memory before | at most | after |")
-        print("| --- | --- | --- | --- | --- | --- | --- |")
-        kept = []
-        for attack in options.attacks.split(","):
-            for name, server in ("SimpleKV", ours), ("Redis", theirs):
-                result = try_attack(options, attack, *server)
-                print("| {} | {} | {:.2f} | {:.0%} of a core | {:.0f} MB | {:.0f} MB | {:.0f} MB |".format(attack, name, *result), flush=True)
-                if name == "SimpleKV":
-                    kept.append(result[0])
-    measure.verdict(is_alike and min(kept) >= 0.8, f"other clients keep at least {min(kept):.2f} of their rate; 0.80 are required")
-
-
-def allow_files(count):
-    """Raises the limit of open files. Nodes inherit it."""
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if most != resource.RLIM_INFINITY and most < count:
-        sys.exit(f"{IDLE} connections need `ulimit -n {count}`")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+        kept = attacks.run(options, ATTACKS, "redis", {"SimpleKV": ours, "Redis": theirs})["SimpleKV"]
+    measure.verdict(is_alike and kept >= 0.8, f"other clients keep at least {kept:.2f} of their rate; 0.80 are required")
 
 
 def ask(port, data, patience):
@@ -107,26 +81,8 @@ def compare_errors(ours, theirs):
     return different == 0
 
 
-# ---- attacks; each runs in a process of its own until it is stopped
-
-
-def idle(port, is_ready):
-    """Connects 10,000 times, and then does nothing."""
-    connections = [connect(port) for _ in range(IDLE)]
-    is_ready.set()
-    time.sleep(1000)
-    connections.clear()
-
-
 def garbage(port, is_ready):
-    """Sends invalid requests and random bytes, 200 times a second."""
-    is_ready.set()
-    while True:
-        with contextlib.suppress(OSError), connect(port) as connection:
-            connection.sendall(random.choice(INVALID) if random.random() < 0.5 else random.randbytes(1000) + b"\r\n")
-            connection.settimeout(0.005)
-            connection.recv(1000)
-        time.sleep(0.005)
+    attacks.garbage(port, is_ready, INVALID)
 
 
 def slow_readers(port, is_ready):
@@ -150,85 +106,11 @@ def slow_readers(port, is_ready):
 
 
 def flood(port, is_ready):
-    """A client sends commands as fast as the server takes them, without waiting for replies."""
     block = b"".join(b"SET flood:%d %s\r\nGET flood:%d\r\n" % (n, b"x" * 50, n) for n in range(1000))
-    connection = connect(port)
-    connection.settimeout(None)
-    threading.Thread(target=discard, args=[connection], daemon=True).start()
-    is_ready.set()
-    while True:
-        connection.sendall(block)
+    attacks.flood(connect(port), is_ready, block)
 
 
-def discard(connection):
-    while connection.recv(1 << 20):
-        pass
-
-
-ATTACKS = {"idle": idle, "garbage": garbage, "slow-readers": slow_readers, "flood": flood}
-
-
-# ---- measurements
-
-
-def try_attack(options, attack, port, process):
-    """The part of the rate that is left, the attackers' processor time, and the server's memory before, at most and after."""
-    kept, used = [], []
-    before = memory(process)
-    with watched_memory(process) as sizes:
-        peace = rate(options, port)
-        for _ in range(options.rounds):
-            with attacked(attack, port) as attacker:
-                start, spent = time.monotonic(), measure.cpu_seconds(attacker)
-                during = rate(options, port)
-                used.append((measure.cpu_seconds(attacker) - spent) / (time.monotonic() - start))
-            time.sleep(1)               # the server closes the connections
-            before_attack, peace = peace, rate(options, port)
-            kept.append(during / statistics.mean([before_attack, peace]))
-    return statistics.median(kept), statistics.median(used), before, max(sizes), memory(process)
-
-
-def rate(options, port):
-    load = ["--load", f"redis=127.0.0.1:{port}", "--clients", 8]
-    return measure.pasc("bench", *load, "--for", f"{options.seconds}s", "--warmup", "200ms")["per_second"]
-
-
-@contextlib.contextmanager
-def attacked(attack, port):
-    is_ready = multiprocessing.Event()
-    attacker = multiprocessing.Process(target=ATTACKS[attack], args=[port, is_ready], daemon=True)
-    attacker.start()
-    try:
-        if not is_ready.wait(30):
-            sys.exit(f"the attack `{attack}` does not start")
-        time.sleep(0.5)
-        yield attacker
-    finally:
-        attacker.kill()
-        attacker.join()
-
-
-@contextlib.contextmanager
-def watched_memory(process):
-    sizes = [memory(process)]
-    is_over = threading.Event()
-
-    def watch():
-        while not is_over.wait(0.05):
-            sizes.append(memory(process))
-
-    watcher = threading.Thread(target=watch)
-    watcher.start()
-    try:
-        yield sizes
-    finally:
-        is_over.set()
-        watcher.join()
-
-
-def memory(process):
-    """In megabytes."""
-    return measure.memory_bytes(process) / 1e6
+ATTACKS = {"idle": attacks.idle, "garbage": garbage, "slow-readers": slow_readers, "flood": flood}
 
 
 if __name__ == "__main__":

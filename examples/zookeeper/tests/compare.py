@@ -12,7 +12,7 @@ import struct
 import sys
 
 from client import KINDS, OPEN, Connection, acl, buffer, long, number, text, vector
-from servers import Debian, Pasc, add_cluster, ensemble
+from servers import Debian, Pasc, add_cluster, ensemble, serving
 
 CLIENTS = 3
 NAMES = ["a", "b", "c", "d", "\u00e9"]
@@ -297,15 +297,8 @@ def main():
     options = parser.parse_args()
     ours = ensemble(options.port + 10, cluster=options.cluster) if options.ensemble else [Pasc(options.port + 10)]
     servers = ours + [Debian(options.port + 40)]
-    try:
-        for server in servers:
-            server.start()
-        for server in servers:
-            server.wait()
+    with serving(servers):
         sys.exit(not compare(ours[0], servers[-1], options.requests, options.seed, options.verbose))
-    finally:
-        for server in servers:
-            server.remove()
 
 
 if __name__ == "__main__":

@@ -1,70 +1,74 @@
-"""Kills servers of an ensemble under load, and cuts them off from the others, again and again. Checks that sessions
-survive, and that no acknowledged write is lost or happened twice.
+"""Kills servers of an ensemble, and cuts them off from the others, while kazoo clients use it. Checks that sessions survive,
+that no acknowledged write is lost, that writes are linearizable, that reads never go back, and that watches fire before the data.
 
+    pip install kazoo
     python3 failover.py --kills 5
     python3 failover.py --kills 5 --partitions 5        # needs permission to create network namespaces
 """
 
 import argparse
+import itertools
+import logging
 import random
 import statistics
 import struct
 import threading
 import time
 
+from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss
+
 import network
-from client import OPEN, Connection, buffer, number, text
-from servers import add_cluster, ensemble
+from client import Connection, text
+from servers import add_cluster, ensemble, measure, serving
+
+SHARED = "/shared"
 
 
 class Writer(threading.Thread):
-    """A client that creates one node after another, whatever happens to its connection."""
+    """A client that keeps creating nodes of its own, and writing and reading a shared one."""
 
-    def __init__(self, name, servers, seed):
-        super().__init__(daemon=True)
-        self.name, self.servers, self.random = name, servers, random.Random(seed)
-        self.session, self.password, self.zxid = 0, b"\0" * 16, 0
-        self.connection = None
-        self.acknowledged, self.unknown = [], set()
-        self.times = [time.time()]
-        self.lost_sessions = 0
-        self.is_done = False
-
-    def connect(self):
-        try:
-            server = self.random.choice(self.servers)
-            self.connection = Connection(server.port, self.session, self.password, self.zxid, 10_000, 3, server.host)
-        except OSError:
-            time.sleep(0.02)
-            return
-        if self.session and self.connection.session != self.session:
-            self.lost_sessions += 1
-        self.session, self.password = self.connection.session, self.connection.password
+    def __init__(self, name, servers):
+        super().__init__(name=name, daemon=True)
+        hosts = ",".join(f"{server.host}:{server.port}" for server in servers)
+        self.client = KazooClient(hosts, randomize_hosts=False)
+        self.client.start()
+        self.client.create(f"{SHARED}/{name}", ephemeral=True, makepath=True)
+        self.acknowledged, self.tried = set(), set()
+        self.writes = []            # of the shared node: version, start, end and data
+        self.reads = []             # version and data
+        self.is_done = self.has_passed = False
 
     def run(self):
-        n = 0
+        seen = 0
         while not self.is_done:
-            if not self.connection:
-                self.connect()
-                continue
-            path = f"/{self.name}-{n}"
-            n += 1
+            path = f"/{self.name}-{len(self.tried)}"
+            self.tried.add(path)
             try:
-                xid = self.connection.send("create", text(path) + buffer(b"") + OPEN + number(0))
-                reply = self.connection.receive()
-            except OSError:
-                reply = None
-            is_done = bool(reply) and reply[:3:2] == (xid, 0)
-            if is_done:
-                self.acknowledged.append(path)
-                self.zxid = reply[1]
-                self.times.append(time.time())
-            else:
-                self.unknown.add(path)
-            # Clients also change servers now and then. Otherwise, all of them could end up at the same one.
-            if not is_done or n % 500 == 0:
-                self.connection.close()
-                self.connection = None
+                self.acknowledged.add(self.client.create(path))
+                data, stat = self.client.get(SHARED, watch=lambda _: None)
+                assert stat.version >= seen, f"read version {stat.version} after {seen}"
+                self.reads.append((stat.version, data))
+                seen, start = stat.version, time.monotonic()
+                seen = self.client.set(SHARED, path.encode()).version
+                self.writes.append((seen, start, time.monotonic(), path.encode()))
+                # Callbacks run later in another thread, but kazoo forgets a watch as soon as its event arrives.
+                assert not self.client._data_watchers.get(SHARED), "a write was answered before the watch fired"
+            except ConnectionLoss:
+                pass
+        self.has_passed = True
+
+
+def check_history(writers):
+    """Versions give the order of writes. It has to agree with real time, and with what was read."""
+    writes = sorted(write for writer in writers for write in writer.writes)
+    written = {version: data for version, _, _, data in writes}
+    assert len(written) == len(writes), "two writes have the same version"
+    starts = itertools.accumulate((start for _, start, _, _ in writes), max)
+    assert all(end > start for (_, _, end, _), start in zip(writes, starts)), "a write was ordered after one that began later"
+    for version, data in (read for writer in writers for read in writer.reads):
+        assert written.setdefault(version, data) == data, f"version {version} has two values"
+    assert len(set(written.values())) == len(written), "a write happened twice"
 
 
 def connect(server, seconds=20):
@@ -122,17 +126,14 @@ def main():
     if options.partitions:
         network.enter()
     chance = random.Random(options.seed)
-    names = ["replica", "server"] + ["store"] * (options.cluster == "external.toml")
+    names = ["server", "store" if options.cluster == "external.toml" else "replica"]
     settings = [f"process.{name}.params.interval={options.interval}" for name in names]
     servers = ensemble(options.port, settings, options.cluster)
-    try:
-        if options.partitions:
-            network.isolate(servers)
-        for server in servers:
-            server.start()
-        for server in servers:
-            server.wait()
-        writers = [Writer(f"w{i}", servers, i) for i in range(6)]
+    if options.partitions:
+        network.isolate(servers)
+    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
+    with serving(servers):
+        writers = [Writer(f"w{i}", order) for i, order in enumerate(itertools.permutations(servers))]
         for writer in writers:
             writer.start()
         time.sleep(1)
@@ -140,30 +141,27 @@ def main():
         for how in chance.sample(["kill", "partition"], counts=[options.kills, options.partitions], k=options.kills + options.partitions):
             leaders = [server for server in servers if b"leader" in server.word(b"srvr")]
             victim = chance.choice(leaders or servers) if chance.random() < 0.7 else chance.choice(servers)
-            start = time.time()
+            start = time.monotonic()
             disturb(victim, how, chance)
-            times = sorted(t for writer in writers for t in writer.times if t > start - 0.5)
+            times = sorted(end for writer in writers for _, _, end, _ in writer.writes if end > start - 0.5)
+            times = [start - 0.5, *times, time.monotonic()]
             gaps.append(max(b - a for a, b in zip(times, times[1:])))
         for writer in writers:
             writer.is_done = True
         for writer in writers:
             writer.join(10)
-        acknowledged = {path for writer in writers for path in writer.acknowledged}
-        unknown = set().union(*(writer.unknown for writer in writers))
+        assert all(writer.has_passed for writer in writers), "a client failed or hangs"
+        check_history(writers)
+        acknowledged = set().union(*(writer.acknowledged for writer in writers))
+        tried = set().union(*(writer.tried for writer in writers))
         for server in servers:
-            found = children(server) - {"/zookeeper"}
-            lost, invented = acknowledged - found, found - acknowledged - unknown
-            assert not lost and not invented, f"{server.address}: lost {lost}, invented {invented}"
-        sessions = sum(writer.lost_sessions for writer in writers)
-        assert sessions == 0, f"{sessions} sessions were lost"
-        print(f"{options.kills} kills, {options.partitions} partitions, {len(acknowledged)} writes, none lost")
-        gaps = [1000 * gap for gap in gaps]
-        print(f"longest time without a write in ms: median {statistics.median(gaps):.0f}, worst {max(gaps):.0f}; all:", *map(round, gaps))
-    finally:
-        for server in servers:
-            server.stop()
-        for server in servers:
-            server.remove()
+            found = children(server) - {"/zookeeper", SHARED}
+            assert acknowledged <= found <= tried, f"{server.address}: lost {acknowledged - found}, invented {found - tried}"
+        assert len(writers[0].client.get_children(SHARED)) == len(writers), "a session was lost"
+    count = len(acknowledged) + sum(len(writer.writes) for writer in writers)
+    print(f"{options.kills} kills, {options.partitions} partitions, {count} writes; nothing was lost, and the history is correct")
+    print("longest times without a write, in ms:", *(round(1000 * gap) for gap in gaps))
+    measure.verdict(statistics.median(gaps) < 0.5, f"their median is {1000 * statistics.median(gaps):.0f} ms; it has to be below 500")
 
 
 if __name__ == "__main__":

@@ -1,14 +1,21 @@
 """Starts ZooKeeper servers for tests: ours, and Debian's (package `zookeeper`)."""
 
+import contextlib
+import glob
 import os
+import re
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-PASC = os.environ.get("PASC", "pasc")
+sys.path.append(os.path.join(HERE, "../../../benches"))
+
+import measure
+
 # The hash of the password `test`
 SUPER = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
 
@@ -88,7 +95,13 @@ directory = "{where}/data"
     def command(self):
         name = ["--name", f"n{self.node}"] if self.node else []
         settings = [f"--set={setting}" for setting in self.settings]
-        return [*self.prefix, PASC, "node", self.cluster, *name, *settings, *self.flags]
+        return [*self.prefix, measure.PASC, "node", self.cluster, *name, *settings, *self.flags]
+
+    def settled_memory(self):
+        """All memory that the node uses once it has finished writing snapshots."""
+        logs = os.path.join(os.path.dirname(self.cluster), f"data/n{self.node}/log-*")
+        measure.wait_for("the snapshots", lambda: len(glob.glob(logs)) == 1)
+        return measure.memory_bytes(self.process)
 
 
 def ensemble(port, settings=(), cluster="cluster.toml"):
@@ -102,15 +115,15 @@ def add_cluster(parser):
 
 
 class Debian(Server):
-    """Debian's ZooKeeper: alone, or number `node` of three."""
+    """Debian's ZooKeeper: alone, or number `node` of three. To measure it, let it sync writes and optimize its code."""
 
-    def __init__(self, port, node=None, syncs=False):
+    def __init__(self, port, node=None, measured=False):
         super().__init__(port)
-        self.node, self.syncs = node, syncs
+        self.node, self.measured = node, measured
 
     @classmethod
-    def ensemble(cls, port, syncs=False):
-        return [cls(port + 10 * (n - 1), n, syncs) for n in (1, 2, 3)]
+    def ensemble(cls, port, measured=False):
+        return [cls(port + 10 * (n - 1), n, measured) for n in (1, 2, 3)]
 
     def command(self):
         os.makedirs(f"{self.directory}/data", exist_ok=True)
@@ -136,7 +149,7 @@ localSessionsUpgradingEnabled={os.environ.get("ZOOKEEPER_LOCAL_SESSION_RO", "fal
         with open(config, "w") as file:
             file.write(lines)
         properties = {
-            "zookeeper.forceSync": "yes" if self.syncs else "no",
+            "zookeeper.forceSync": "yes" if self.measured else "no",
             "zookeeper.extendedTypesEnabled": "true",
             "znode.container.checkIntervalMs": "3600000",
             "zookeeper.DigestAuthenticationProvider.superDigest": SUPER,
@@ -144,5 +157,38 @@ localSessionsUpgradingEnabled={os.environ.get("ZOOKEEPER_LOCAL_SESSION_RO", "fal
             "file.encoding": "UTF-8",
         }
         flags = [f"-D{key}={value}" for key, value in properties.items()]
-        flags += ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
+        if self.measured:
+            flags += ["-Xmx1000m"]              # the default of zkServer.sh
+        else:
+            flags += ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]    # starts faster
         return ["java", "-cp", "/usr/share/java/zookeeper.jar", *flags, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
+
+    def settled_memory(self):
+        """The live objects on the heap, after a full garbage collection."""
+        histogram = subprocess.check_output(["jcmd", str(self.process.pid), "GC.class_histogram"], text=True)
+        return int(re.search(r"Total +\d+ +(\d+)", histogram)[1])
+
+
+DEBIAN = "ZooKeeper 3.8"
+PLAIN = ("process.replica.mode=plain", "process.server.mode=plain")
+ENSEMBLES = {
+    "internal": lambda port: ensemble(port),
+    "external": lambda port: ensemble(port, cluster="external.toml"),
+    "internal, plain": lambda port: ensemble(port, PLAIN),
+    "external, plain": lambda port: ensemble(port, PLAIN, "external.toml"),
+    DEBIAN: lambda port: Debian.ensemble(port, measured=True),
+}
+
+
+@contextlib.contextmanager
+def serving(servers):
+    """Starts servers and waits until they answer. Removes them at the end."""
+    try:
+        for server in servers:
+            server.start()
+        yield [server.wait(60) for server in servers]
+    finally:
+        for server in servers:
+            server.stop(kill=True)
+        for server in servers:
+            server.remove()

@@ -10,25 +10,18 @@ import argparse
 import json
 import pathlib
 import statistics
-import subprocess
+import sys
 
-from load import processor_time
-from servers import PASC, Debian, ensemble
+from servers import DEBIAN, ENSEMBLES, measure, serving
 
-PLAIN = ("process.replica.mode=plain", "process.server.mode=plain")
-ENSEMBLES = {
-    "internal": lambda port: ensemble(port),
-    "external": lambda port: ensemble(port, cluster="external.toml"),
-    "internal, plain": lambda port: ensemble(port, PLAIN),
-    "external, plain": lambda port: ensemble(port, PLAIN, "external.toml"),
-    "ZooKeeper 3.8": lambda port: Debian.ensemble(port, syncs=True),
-}
+WARMUP = 30     # seconds, in which Java optimizes its code
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--shares", default="0,25,50,75,100", help="percentages of writes [default: 0,25,50,75,100]")
     parser.add_argument("--clients", type=int, default=96, help="clients of all three servers together [default: 96]")
+    parser.add_argument("--keys", type=int, default=10, help="nodes per client [default: 10]")
     parser.add_argument("--seconds", type=int, default=3, help="how long to measure each time [default: 3]")
     parser.add_argument("--rounds", type=int, default=3, help="how often to measure; the median counts [default: 3]")
     parser.add_argument("--port", type=int, default=20110, help="the first of 500 free ports; the tens are 10 [default: 20110]")
@@ -38,40 +31,34 @@ def main():
     shares = [int(share) for share in options.shares.split(",")]
     running = {name: start(options.port + 100 * index) for index, (name, start) in enumerate(ENSEMBLES.items())}
     samples = {name: {share: [] for share in shares} for name in running}
-    try:
-        for servers in running.values():
-            for server in servers:
-                server.start()
-        for servers in running.values():
-            for server in servers:
-                server.wait(60)
-        for _ in range(options.rounds):
+    with serving(sum(running.values(), [])):
+        for name, servers in running.items():
+            sample(options, servers, 50, WARMUP if name == DEBIAN else 2)
+        for turn in range(options.rounds):
+            print(f"round {turn + 1} of {options.rounds}", file=sys.stderr)
             for share in shares:
                 for name, servers in running.items():
-                    samples[name][share].append(measure(options, servers, share))
-    finally:
-        for servers in running.values():
-            for server in servers:
-                server.stop()
-            for server in servers:
-                server.remove()
+                    samples[name][share].append(sample(options, servers, share, options.seconds))
     results = {name: {share: median(taken) for share, taken in of.items()} for name, of in samples.items()}
     print_table(shares, results)
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
     if options.svg:
         pathlib.Path(options.svg).write_text(draw(shares, results))
+    external, internal = (min(ratios(results, *pair)) for pair in [("external", "external, plain"), ("internal", DEBIAN)])
+    text = f"at worst, external reaches {external:.2f} of plain (0.8 required), and internal {internal:.2f} of ZooKeeper (1 required)"
+    measure.verdict(external >= 0.8 and internal > 1, text)
 
 
-def measure(options, servers, share):
-    """Requests per second, their median latency in milliseconds, and microseconds of the servers' processor time for each."""
-    command = [PASC, "bench", "--json", "--size", "1024", "--writes", str(share), "--clients", str(options.clients)]
-    command += ["--for", f"{options.seconds}s", "--warmup", "0s"]
-    command += ["--load", "zookeeper=" + ",".join(server.address for server in servers)]
-    used = processor_time(servers)
-    report = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
-    used = processor_time(servers) - used
-    return report["per_second"], report["latency_us"]["p50"] / 1000, 1e6 * used / report["operations"]
+def sample(options, servers, share, seconds):
+    """Requests per second, and their median and 99th percentile latency in milliseconds."""
+    load = ["--load", "zookeeper=" + ",".join(server.address for server in servers), "--size", 1024, "--writes", share]
+    report = measure.pasc("bench", *load, "--clients", options.clients, "--keys", options.keys, "--for", f"{seconds}s", "--warmup", "0s")
+    return report["per_second"], report["latency_us"]["p50"] / 1000, report["latency_us"]["p99"] / 1000
+
+
+def ratios(results, name, other):
+    return [ours[0] / theirs[0] for ours, theirs in zip(results[name].values(), results[other].values())]
 
 
 def median(samples):
@@ -81,11 +68,10 @@ def median(samples):
 def print_table(shares, results):
     print("| writes |", " | ".join(results), "|\n| --- |" + " --- |" * len(results))
     for share in shares:
-        cells = ("{:,.0f}/s, {:.1f} ms, {:.0f} µs".format(*of[share]) for of in results.values())
+        cells = ("{:,.0f}/s, {:.1f} / {:.0f} ms".format(*of[share]) for of in results.values())
         print(f"| {share} % |", " | ".join(cells), "|")
-    for name, other in [("external", "external, plain"), ("internal", "internal, plain"), ("internal", "ZooKeeper 3.8")]:
-        ratios = (f"{results[name][share][0] / results[other][share][0]:.2f}" for share in shares)
-        print(f"\n{name} to {other}: {', '.join(ratios)}")
+    for name, other in [("external", "external, plain"), ("internal", "internal, plain"), ("internal", DEBIAN)]:
+        print(f"\n{name} to {other}:", *(f"{ratio:.2f}" for ratio in ratios(results, name, other)))
 
 
 COLOURS = ["#c2255c", "#e8590c", "#e599b5", "#f2b48c", "#1f6fd6"]
