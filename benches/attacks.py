@@ -67,16 +67,16 @@ def flood(connection, is_ready, requests):
 
 
 def run(options, attacks, protocol, servers):
-    """Prints a table. `servers` has a port and a process for each name. Returns the lowest share of the rate that each kept."""
+    """Prints a table. `servers` has a port and a process for each name. Returns the rates kept, by name and attack."""
     measure.heading("attack", "server", "rate kept", "memory before", "peak so far")
-    kept = {name: [] for name in servers}
+    kept = {name: {} for name in servers}
     for attack in options.only or attacks:
         for name, (port, process) in servers.items():
             before = measure.memory_bytes(process)
-            kept[name].append(share_kept(options, attacks[attack], protocol, port))
+            kept[name][attack] = share_kept(options, attacks[attack], protocol, port)
             peak = measure.memory_bytes(process, "VmHWM")
-            measure.row(attack, name, f"{kept[name][-1]:.2f}", f"{before / 1e6:.0f} MB", f"{peak / 1e6:.0f} MB")
-    return {name: min(shares) for name, shares in kept.items()}
+            measure.row(attack, name, f"{kept[name][attack]:.2f}", f"{before / 1e6:.0f} MB", f"{peak / 1e6:.0f} MB")
+    return kept
 
 
 def share_kept(options, attack, protocol, port):

@@ -218,6 +218,10 @@ impl Node {
             Role::Web(_) | Role::Leaving => return Ok(()),
         };
         if socket.is_blocked {
+            // A process can keep writing to a client that sends nothing, such as a subscriber.
+            if client.waiting() > MOST_WAITING {
+                self.cut_off(index)?;
+            }
             return Ok(());
         }
         let before = client.waiting();

@@ -163,18 +163,31 @@ fn a_process_can_pause_a_client() {
             if m.data == b"u" { send paused, Unpause }
             reply Write { data: seen }
         }"#;
-    file(&folder, "gate.pasc", program);
-    let cluster = r#"
-        name = "gate"
-        nodes = { port = 0 }
-        process = [{ name = "gate", program = "gate.pasc" }]
-        port = [{ listen = "127.0.0.1:0", process = "gate" }]"#;
-    let node = Running::start(&["node", &file(&folder, "cluster.toml", cluster)]);
-    let address = node.wait_for("`gate` listens on ");
+    let (_node, address) = server(&folder, program);
     let (mut ann, mut bob) = (connect(&address), connect(&address));
     assert_answer(&mut ann, &[b"p"], b"p");
     ann.write_all(b"a").unwrap();
     assert_answer(&mut bob, &[b"b"], b"pb");
     assert_answer(&mut bob, &[b"u"], b"pbu");
     assert_answer(&mut ann, &[], b"pbua");
+}
+
+#[test]
+fn a_subscriber_that_never_reads_is_cut_off_once_too_much_waits() {
+    let program = r#"
+        message Received { data: bytes }
+        message Write { data: bytes }
+        message Closed {}
+        state { subscriber: address = self, is_gone: bool = false }
+        on Received(m) {
+            if m.data == b"s" { subscriber = sender }
+            if m.data == b"p" { send subscriber, Write { data: b"x".repeat(1000).repeat(1000) } }
+            reply Write { data: if m.data == b"?" and is_gone { b"y" } else { b"n" } }
+        }
+        on Closed { is_gone = true }"#;
+    let (_node, address) = server(&folder("node_subscriber"), program);
+    let (mut ann, mut bob) = (connect(&address), connect(&address));
+    assert_answer(&mut ann, &[b"s"], b"n");
+    (0..120).for_each(|_| assert_answer(&mut bob, &[b"p"], b"n"));
+    assert_answer(&mut bob, &[b"?"], b"y");
 }

@@ -54,7 +54,7 @@ def main():
         for port, _ in ours, theirs:
             assert servers.call(port, b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s" % (BIG, b"x" * BIG)) == b"+OK\r\n"
         is_alike = compare_errors(ours[0], theirs[0])
-        kept = attacks.run(options, ATTACKS, "redis", {"SimpleKV": ours, "Redis": theirs})["SimpleKV"]
+        kept = min(attacks.run(options, ATTACKS, "redis", {"SimpleKV": ours, "Redis": theirs})["SimpleKV"].values())
     measure.verdict(is_alike and kept >= 0.8, f"other clients keep at least {kept:.2f} of their rate; 0.80 are required")
 
 

@@ -134,6 +134,7 @@ class Requests:
     def __init__(self, seed):
         self.random = random.Random(seed)
         self.known = {"/a"}
+        self.planned = [(0, "create", text("/own") + buffer(b"") + OPEN + number(0))]
         self.keeps = False          # whether the next client has watches that stay
 
     def path(self):
@@ -233,7 +234,23 @@ class Requests:
         packed = [vector([text(path) for path in paths]) for paths in lists]
         return long(self.random.choice([0, 10, 1 << 40])) + b"".join(packed if is_long else packed[:3])
 
+    def life_of_a_node(self):
+        """Requests that nearly all succeed. By chance alone, most requests of these kinds would fail."""
+        path = text(f"/own/{self.random.getrandbits(48)}")
+        endings = {"create": number(0), "create2": number(1), "create_container": number(4), "create_ttl": number(5) + long(10**9)}
+        kind = self.random.choice(list(endings))
+        middle = self.random.choice([
+            [("get_data", b"\1"), ("check_watches", number(2)), ("remove_watches", number(2)), ("check_watches", number(3))],
+            [("set_data", buffer(self.data()) + number(0)), ("set_acl", OPEN + number(0))],
+        ])  # fmt: skip
+        steps = [(kind, buffer(self.data()) + OPEN + endings[kind]), *middle, ("delete", number(-1))]
+        return [(0, kind, path + body) for kind, body in steps]
+
     def next(self):
+        if not self.planned and self.random.random() < 0.1:
+            self.planned = self.life_of_a_node()
+        if self.planned:
+            return self.planned.pop(0)
         client = self.random.randrange(CLIENTS)
         self.keeps = client == CLIENTS - 1
         kind = self.random.choices(list(WEIGHTS), WEIGHTS.values())[0]
@@ -247,7 +264,7 @@ class Requests:
     def learn(self, kind, found):
         """Remembers which nodes exist, so that enough requests find something."""
         for entry in found:
-            if entry[1] == "reply" and entry[4] == 0 and kind.startswith("create"):
+            if entry[1] == "reply" and entry[4] == 0 and kind.startswith("create") and not entry[5][0].startswith(b"/own"):
                 self.known.add(entry[5][0].decode())
             elif entry[1] == "event" and entry[3] == 2 and len(self.known) > 1:
                 self.known.discard(entry[5])
@@ -255,12 +272,8 @@ class Requests:
             self.known.discard(self.random.choice(sorted(self.known)))
 
 
-WEIGHTS = {
-    "create": 8, "create2": 6, "create_container": 4, "create_ttl": 6, "delete": 12, "exists": 6, "get_data": 6, "set_data": 8,
-    "get_acl": 4, "set_acl": 4, "get_children": 4, "get_children2": 5, "sync": 3, "multi": 8, "multi_read": 5,
-    "remove_watches": 5, "auth": 3, "set_watches": 3, "set_watches2": 3, "get_ephemerals": 4, "get_all_children_number": 4,
-    "add_watch": 4, "who_am_i": 3, "reconfig": 1, "close": 2, UNKNOWN: 0.2,
-}  # fmt: skip
+# ZooKeeper 3.8 answers `check_watches` with yes if any client has a watch, so only `life_of_a_node` asks it.
+WEIGHTS = {kind: 4 for kind in KINDS if kind not in ("ping", "check", "check_watches")} | {"delete": 8, "reconfig": 0.5, UNKNOWN: 0.2}
 
 
 def compare(ours, theirs, count, seed, verbose=False):

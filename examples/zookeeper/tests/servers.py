@@ -86,7 +86,7 @@ extends = "{HERE}/../{cluster if node else "single.toml"}"
 port = [{{ listen = "{listen}", process = "server" }}]
 [[process]]
 name = "server"
-params = {{ super_digest = "{SUPER}" }}
+params = {{ super_digest = "{SUPER}", cleaning = 3_600_000_000 }}
 [nodes]
 port = {first + 5}
 directory = "{where}/data"

@@ -21,7 +21,7 @@ JAVA_SESSION = """create /a one; create /a two; create -s /a/s x; create -e /a/e
 ls -s -w /a; delete /a/e; delete /a; getAllChildrenNumber /a; addauth digest ann:1; setAcl /a auth::cdrwa; getAcl /a; deleteall /a; get /a; quit"""
 C_SESSION = "create /c; create /c; create -s /c/s; create -e /c/e; get /c; set /c two; exists /c; delete /c/e; ls /c; delete /c; get /d; quit"
 # Times, ids and addresses differ from one ensemble to the next.
-VARYING = r"0x[0-9a-f]+|\w{3} \w{3} +\d+ [\d:]+ (\w+ )?\d{4}|zxid=\w+|time = \d+ msec|127\.0\.0\.1:\d+"
+VARYING = r"0x[0-9a-f]+|\w{3} \w{3} +\d+ [\d:]+ (\w+ )?\d{4}|zxid=\w+|time = -?\d+ msec|127\.0\.0\.1:\d+"
 
 
 def shells(options):
@@ -86,7 +86,7 @@ def faults(options):
             with serving(ENSEMBLES[name](options.port)) as servers:
                 # The client talks to the server that gets the faults. `pasc inject` starts it, and restarts it if it exits.
                 victim = servers[index]
-                measure.pasc("bench", "--load", f"zookeeper={victim.address}", "--clients", 1, "--for", "1s")
+                measure.pasc("bench", "--load", f"zookeeper={victim.address}", "--keys", 1, "--for", "1s", "--warmup", "0s")
                 victim.stop()
                 count = (options.faults + index) // 3
                 campaigns.append(measure.inject(shlex.join(victim.command()), f"zookeeper={victim.address}", count, index))
