@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -53,12 +54,14 @@ def memory_bytes(process, field="RssAnon"):
         return 1024 * next(int(line.split()[1]) for line in status if line.startswith(field))
 
 
-def inject(command, load, faults, seed=0):
-    """Flips bits in the server that a shell command starts. Returns how often each of `OUTCOMES` happened."""
+def inject(command, load, data, faults, seed=0):
+    """Flips bits in the server that a shell command starts. Returns how often each of `OUTCOMES` happened.
+
+    The directory `data` is deleted after a wrong answer, or if the server cannot restart."""
     with tempfile.TemporaryDirectory() as folder:
         report = pathlib.Path(folder, "report.json")
         arguments = ["--server", command, "--load", load, "--samples", str(faults), "--seed", str(seed), "--json", report]
-        subprocess.run([PASC, "inject", *arguments], cwd=folder, check=False)
+        subprocess.run([PASC, "inject", *arguments, "--reset", shlex.join(["rm", "-rf", data])], cwd=folder, check=False)
         if not report.exists():
             sys.exit("FAIL: the campaign did not finish")
         kinds = json.loads(report.read_text())["faults"].values()

@@ -141,6 +141,9 @@ pub(crate) struct InjectArgs {
     /// Start the server with this command, and restart it after each fault that makes it fail
     #[arg(long, value_name = "COMMAND", conflicts_with = "attach", requires = "load", help_heading = SERVER)]
     pub(crate) server: Option<String>,
+    /// Shell command that deletes the server's data; runs after a wrong answer, or if the server cannot restart
+    #[arg(long, value_name = "COMMAND", requires = "server", help_heading = SERVER)]
+    pub(crate) reset: Option<String>,
     /// Server to send requests to during the test, as `redis=ADDRESS:PORT` or `zookeeper=ADDRESS:PORT`; every answer is checked
     #[arg(long, value_name = "PROTOCOL=ADDRESS", conflicts_with = "file", help_heading = SERVER)]
     pub(crate) load: Option<Load>,

@@ -195,6 +195,8 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
                 break;
             }
             // Whatever is wrong in it must not count for the next fault.
+            server.stop();
+            args.reset.as_deref().map_or(Ok(()), reset)?;
             server.start()?;
             client.fill(PATIENCE).map_err(unusable)?;
         }
@@ -202,6 +204,14 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
     }
     drop(told);
     report(args, &counts, &mut pauses)
+}
+
+fn reset(command: &str) -> Result<(), Failed> {
+    match Command::new("sh").args(["-c", command]).status() {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(Failed::new(Code::Io, format!("{command}: {status}"))),
+        Err(error) => Err(Failed::new(Code::Io, format!("{command}: {error}"))),
+    }
 }
 
 /// Injects one fault while the client is busy: what it was, what came of it, and the first wrong answer. Nothing if the

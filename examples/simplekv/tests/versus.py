@@ -65,13 +65,14 @@ def fill(name, process, port, keys, is_compacted=lambda: True):
 
 def faults(options):
     port, counts = options.port + 1, {}
-    with tempfile.TemporaryDirectory() as folder:
-        commands = {
-            "SimpleKV": servers.node_command(servers.cluster_file(folder, options.port), 1),
-            "Redis": servers.redis_command(folder, port, "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-min-size", "4mb"),
-        }
-        for name, command in commands.items():
-            counts[name] = measure.inject(shlex.join(command), f"redis=127.0.0.1:{port}", options.faults)
+    durable = ["--appendonly", "yes", "--appendfsync", "always", "--appenddirname", "data", "--auto-aof-rewrite-min-size", "4mb"]
+    commands = {
+        "SimpleKV": lambda folder: servers.node_command(servers.cluster_file(folder, options.port), 1),
+        "Redis": lambda folder: servers.redis_command(folder, port, *durable),
+    }
+    for name, command in commands.items():
+        with tempfile.TemporaryDirectory() as folder:
+            counts[name] = measure.inject(shlex.join(command(folder)), f"redis=127.0.0.1:{port}", f"{folder}/data", options.faults)
     measure.heading("server", *measure.OUTCOMES)
     for name, outcomes in counts.items():
         measure.row(name, *outcomes)

@@ -79,6 +79,7 @@ class Pasc(Server):
         first = port - 10 * (node - 1) if node else port
         where = directory or self.directory
         self.cluster = os.path.join(where, "cluster.toml")
+        self.data = f"{where}/data/n{node}"
         listen = f"127.0.0.1:{first // 100}{{n}}{first % 10}" if node else self.address
         with open(self.cluster, "w") as file:
             file.write(f"""
@@ -99,8 +100,7 @@ directory = "{where}/data"
 
     def settled_memory(self):
         """All memory that the node uses once it has finished writing snapshots."""
-        logs = os.path.join(os.path.dirname(self.cluster), f"data/n{self.node}/log-*")
-        measure.wait_for("the snapshots", lambda: len(glob.glob(logs)) == 1)
+        measure.wait_for("the snapshots", lambda: len(glob.glob(f"{self.data}/log-*")) == 1)
         return measure.memory_bytes(self.process)
 
 
@@ -120,6 +120,7 @@ class Debian(Server):
     def __init__(self, port, node=None, measured=False):
         super().__init__(port)
         self.node, self.measured = node, measured
+        self.data = f"{self.directory}/data/version-2"
 
     @classmethod
     def ensemble(cls, port, measured=False):

@@ -89,7 +89,7 @@ def faults(options):
                 measure.pasc("bench", "--load", f"zookeeper={victim.address}", "--keys", 1, "--for", "1s", "--warmup", "0s")
                 victim.stop()
                 count = (options.faults + index) // 3
-                campaigns.append(measure.inject(shlex.join(victim.command()), f"zookeeper={victim.address}", count, index))
+                campaigns.append(measure.inject(shlex.join(victim.command()), f"zookeeper={victim.address}", victim.data, count, index))
     measure.heading("ensemble", *measure.OUTCOMES)
     for name, campaigns in counts.items():
         measure.row(name, *map(sum, zip(*campaigns)))
