@@ -19,7 +19,7 @@ import servers
 from servers import measure
 
 # For each pipeline length: the number of requests, and the required share of Redis's throughput
-PIPELINES = {1: (50_000, 0.8), 16: (400_000, 0.25)}
+PIPELINES = {1: (50_000, 0.8), 16: (200_000, 0.25)}
 
 
 def speed(options):
@@ -84,7 +84,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("test", choices=tests)
     parser.add_argument("--keys", type=int, help="how many keys to use [default: one for speed, like redis-benchmark]")
-    parser.add_argument("--rounds", type=int, default=5, help="how often to measure the speed; the median counts [default: 5]")
+    parser.add_argument("--rounds", type=int, default=11, help="how often to measure the speed; the median counts [default: 11]")
     parser.add_argument("--faults", type=int, default=1000, help="how many bits to flip in each server [default: 1000]")
     parser.add_argument("--port", type=int, default=25200, help="the first of 20 free ports; a multiple of 10 [default: 25200]")
     options = parser.parse_args()
