@@ -81,7 +81,7 @@ pub(crate) enum Command {
     /// Compile a program into a file that `pasc` can run without the source code
     Build(BuildArgs),
     /// Inject faults, such as bit flips, while a program runs, and count their effects
-    Inject(InjectArgs),
+    Inject(Box<InjectArgs>),
     /// Simulate a cluster with crashes, partitions, lost messages and bit flips, and report what breaks
     Sim(crate::sim::SimArgs),
     /// Test a small cluster with every order in which messages can arrive

@@ -10,9 +10,11 @@ use pasc_host::batch::Entry;
 use pasc_host::config::Durability;
 use pasc_host::machine::End;
 use pasc_host::timers::Timers;
+use pasc_vm::frame::Frame;
 use pasc_vm::process::Outputs;
 use pasc_vm::record::needs_sync;
 use std::cmp::Reverse;
+use std::hint::black_box;
 use std::io::ErrorKind;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -244,6 +246,8 @@ impl Node {
                     client.is_paused = pauses;
                     self.ready(index);
                 }
+            } else {
+                self.check_route(frame, route)?;
             }
             match route {
                 Some(Route::Process(process)) => {
@@ -258,6 +262,19 @@ impl Node {
                 Some(_) => self.group.outputs.extend_from_slice(frame),
                 None => {}
             }
+        }
+        Ok(())
+    }
+
+    /// Confirms that an output is not for a connected client. If a fault had misled the first lookup, the client would
+    /// miss this answer, and mistake the next one for it.
+    fn check_route(&self, frame: &[u8], route: Option<Route>) -> Result<(), Halt> {
+        let again = self.route(black_box(frame));
+        let is_for_client = matches!(again, Some(Route::Socket(index))
+            if matches!(self.sockets.get(index), Some(Socket { role: Role::Client(_), .. })));
+        if again != route || is_for_client || again.is_none() && Frame::parse(frame).is_err() {
+            let why = "the destination of an output was damaged in memory";
+            return Err(Halt::Corrupted(why.to_owned()));
         }
         Ok(())
     }
