@@ -9,7 +9,7 @@ mod growth;
 
 use crate::error::{ErrorCode, Stop};
 use crate::exec::opaque;
-use crate::fill::GROUP;
+use crate::fill::{GROUP, append_many, copy_words};
 use crate::memory::{LANE, Memory, Role, at};
 use crate::probe::{point, touch};
 use crate::trap::Trap;
@@ -61,28 +61,41 @@ fn short_word(bytes: &[u8]) -> u64 {
 fn append_words(words: &[u64], length: usize, out: &mut Vec<u8>) {
     let end = out.len() + length;
     out.reserve(8 * words.len());
-    for word in words {
-        out.extend_from_slice(&word.to_le_bytes());
+    if words.len() > GROUP {
+        append_many(words, out);
+    } else {
+        for word in words {
+            out.extend_from_slice(&word.to_le_bytes());
+        }
     }
     out.truncate(end);
+}
+
+/// Turns bytes into words. Most strings are a word or two, so `opaque` keeps this loop simple.
+#[inline(always)]
+fn read_few(chunks: &[[u8; 8]], places: &mut [u64]) {
+    for (chunk, place) in chunks.iter().zip(places) {
+        *place = opaque(u64::from_le_bytes(*chunk));
+    }
+}
+
+/// The same as [`read_few`], but faster for long strings.
+#[inline(never)]
+fn read_many(chunks: &[[u8; 8]], places: &mut [u64]) {
+    let (groups, rest) = places.as_chunks_mut::<GROUP>();
+    let (from_groups, from_rest) = chunks.as_chunks::<GROUP>();
+    for (group, from) in groups.iter_mut().zip(from_groups) {
+        *group = from.map(u64::from_le_bytes);
+        group[0] = opaque(group[0]);
+    }
+    read_few(from_rest, rest);
 }
 
 /// Copies words to as many places, or one fewer, each `shift` bits nearer to the beginning.
 #[inline(always)]
 fn shift_words(places: &mut [u64], words: &[u64], shift: u32) {
     if shift == 0 {
-        // Most strings are a word or two, for which no call of `memcpy` is worth it.
-        let count = words.len().min(places.len());
-        let (groups, rest) = places[..count].as_chunks_mut::<GROUP>();
-        let (from_groups, from_rest) = words[..count].as_chunks::<GROUP>();
-        for (group, from) in groups.iter_mut().zip(from_groups) {
-            *group = *from;
-            group[0] = opaque(group[0]);
-        }
-        for (place, word) in rest.iter_mut().zip(from_rest) {
-            *place = opaque(*word);
-        }
-        return;
+        return copy_words(places, words);
     }
     for (place, pair) in places.iter_mut().zip(words.windows(2)) {
         *place = pair[0] >> shift | pair[1] << (64 - shift);
@@ -208,9 +221,10 @@ impl<R: Role> Memory<'_, R> {
         *first = header(bytes.len() as u64, capacity);
         let (chunks, rest) = bytes.as_chunks::<8>();
         let (whole, last) = places.split_at_mut(chunks.len().min(places.len()));
-        for (chunk, place) in chunks.iter().zip(whole) {
-            // A loop that is not made wide: most strings are a word or two.
-            *place = opaque(u64::from_le_bytes(*chunk));
+        if chunks.len() > GROUP {
+            read_many(chunks, whole);
+        } else {
+            read_few(chunks, whole);
         }
         if let Some(place) = last.first_mut() {
             *place = short_word(rest);

@@ -12,8 +12,7 @@ mod runs;
 
 use crate::check::Check;
 use crate::error::Stop;
-use crate::exec::opaque;
-use crate::fill::{lengthen, moved};
+use crate::fill::{copy_words, fill_words, lengthen, moved};
 use crate::probe::{keeps, point, touch};
 use crate::state::StateCopy;
 use crate::trap::Trap;
@@ -316,13 +315,7 @@ impl Delta {
         }
         let mut different = 0;
         for (a, b) in self.pages.iter().zip(&other.pages).take(self.used) {
-            different |= u64::from(a.number ^ b.number) | (a.written ^ b.written);
-            let mut written = a.written;
-            while written != 0 {
-                let word = written.trailing_zeros() as usize;
-                different |= a.words[word] ^ b.words[word];
-                written &= written - 1;
-            }
+            different |= a.difference(b);
         }
         different == 0
     }
@@ -371,13 +364,10 @@ impl Delta {
             touch(&page.written);
             let mut number = page.number as usize;
             let mut written = page.written;
-            if written == u64::MAX && !cfg!(pasc_probe) {
-                // The whole page: what the loop below does, word after word.
+            if page.is_full() {
                 let places = pages.get_mut(number).ok_or(Trap::Address)?;
-                for (place, logged) in places.iter_mut().zip(&mut page.words) {
-                    *place = opaque(*logged);
-                    *logged = self.poison;
-                }
+                copy_words(places, &page.words);
+                fill_words(&mut page.words, self.poison);
                 written = 0;
             }
             while written != 0 {

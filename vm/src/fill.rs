@@ -123,7 +123,34 @@ pub(crate) fn lengthen(table: &mut Vec<u32>, length: usize) {
     }
 }
 
-/// How many words are filled at once.
+/// Copies as many words as both slices have. `opaque` keeps the compiler from calling `memcpy` instead.
+#[inline(always)]
+pub(crate) fn copy_words(places: &mut [u64], words: &[u64]) {
+    let count = words.len().min(places.len());
+    let (groups, rest) = places[..count].as_chunks_mut::<GROUP>();
+    let (from_groups, from_rest) = words[..count].as_chunks::<GROUP>();
+    for (group, from) in groups.iter_mut().zip(from_groups) {
+        *group = *from;
+        group[0] = opaque(group[0]);
+    }
+    for (place, word) in rest.iter_mut().zip(from_rest) {
+        *place = opaque(*word);
+    }
+}
+
+/// Appends many words as little-endian bytes.
+#[inline(never)]
+pub(crate) fn append_many(words: &[u64], out: &mut Vec<u8>) {
+    let (groups, rest) = words.as_chunks::<GROUP>();
+    for group in groups {
+        out.extend_from_slice(group.map(u64::to_le_bytes).as_flattened());
+    }
+    for word in rest {
+        out.extend_from_slice(&word.to_le_bytes());
+    }
+}
+
+/// How many words are filled or copied at once.
 pub(crate) const GROUP: usize = 8;
 
 /// From this many words on the call is worth it.

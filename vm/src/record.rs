@@ -32,7 +32,7 @@ mod merge;
 pub use merge::Merge;
 
 use crate::delta::{Delta, PAGE_WORDS, Page};
-use crate::fill::make_room;
+use crate::fill::{append_many, make_room};
 use crate::lane::Constants;
 use crate::probe::{rest, touch};
 use crate::program::Program;
@@ -158,7 +158,11 @@ pub(crate) fn write_record(
         make_room(out, PAGE_BYTES, poison);
         out.extend(u64::from(page.number).to_le_bytes());
         out.extend(page.written.to_le_bytes());
-        page.each_word(|_, word| out.extend(word.to_le_bytes()));
+        if page.is_full() {
+            append_many(&page.words, out);
+        } else {
+            page.each_word(|_, word| out.extend(word.to_le_bytes()));
+        }
     }
     let length = (out.len() - start + CRC_BYTES) as u32;
     out[start + 4..start + 8].copy_from_slice(&length.to_le_bytes());
@@ -229,8 +233,17 @@ pub(crate) fn replay(
     Ok(())
 }
 
-/// Visits every address and word of a record; the address after the highest one.
+/// Visits every address and word of a record. Returns the address after the highest one.
 fn each_word(content: &[u8], mut visit: impl FnMut(u64, u64)) -> Result<u64, RecoveryError> {
+    each_run(content, |start, bytes| {
+        for (address, word) in (start..).zip(bytes.as_chunks().0) {
+            visit(address, u64::from_le_bytes(*word));
+        }
+    })
+}
+
+/// Like [`each_word`], but visits consecutive words of a page together, as bytes.
+fn each_run(content: &[u8], mut visit: impl FnMut(u64, &[u8])) -> Result<u64, RecoveryError> {
     let damaged = RecoveryError::Damaged;
     let mut at = RECORD_HEADER;
     let mut end = 0;
@@ -242,11 +255,14 @@ fn each_word(content: &[u8], mut visit: impl FnMut(u64, u64)) -> Result<u64, Rec
         }
         at += 16;
         while written != 0 {
-            let address = number * PAGE_WORDS + u64::from(written.trailing_zeros());
-            visit(address, word_at(content, at).ok_or(damaged)?);
-            end = end.max(address + 1);
-            at += 8;
-            written &= written - 1;
+            let first = written.trailing_zeros();
+            let count = (written >> first).trailing_ones();
+            let address = number * PAGE_WORDS + u64::from(first);
+            let bytes = content.get(at..at + 8 * count as usize).ok_or(damaged)?;
+            visit(address, bytes);
+            end = end.max(address + u64::from(count));
+            at += bytes.len();
+            written &= u64::MAX.unbounded_shl(first + count);
         }
     }
     Ok(end)

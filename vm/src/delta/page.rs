@@ -32,6 +32,24 @@ impl Page {
         (self.written >> word & 1 == 1).then(|| self.words[word])
     }
 
+    /// Whether all words were written, so that they can be handled together. Fault injection always takes them one by one.
+    #[inline]
+    pub(crate) fn is_full(&self) -> bool {
+        self.written == u64::MAX && !cfg!(pasc_probe)
+    }
+
+    /// Returns 0 if both pages have the same words in the same places.
+    #[inline]
+    pub(super) fn difference(&self, other: &Page) -> u64 {
+        let mut different = u64::from(self.number ^ other.number) | (self.written ^ other.written);
+        if self.is_full() {
+            let pairs = self.words.iter().zip(&other.words);
+            return pairs.fold(different, |all, (a, b)| all | (a ^ b));
+        }
+        self.each_word(|place, word| different |= word ^ other.words[place]);
+        different
+    }
+
     /// Calls `visit` for each written word: its place in the page, and the word.
     pub(crate) fn each_word(&self, mut visit: impl FnMut(usize, u64)) {
         let mut written = self.written;

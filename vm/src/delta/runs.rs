@@ -1,8 +1,7 @@
 //! Words that follow each other, a page at a time.
 
 use super::{Delta, PAGE_WORDS, Page};
-use crate::exec::opaque;
-use crate::fill::moved;
+use crate::fill::{copy_words, moved};
 
 impl Delta {
     /// The page of an address, if a word was written to it.
@@ -27,9 +26,7 @@ impl Delta {
             let used = self.used;
             if let Some(page) = self.pages.get_mut(index).filter(|_| index < used) {
                 page.written |= u64::MAX >> (PAGE_WORDS as usize - run.len()) << start;
-                for (place, word) in page.words[start..].iter_mut().zip(run) {
-                    *place = opaque(*word);
-                }
+                copy_words(&mut page.words[start..], run);
             }
             (address, words) = (address + run.len() as u64, rest);
         }

@@ -1,12 +1,12 @@
 //! Checksums and hashes.
 
-use super::{Words, read};
+use super::{Part, Words, read};
 use crate::error::Stop;
 use crate::memory::{Memory, Role};
 
 pub(super) fn crc32<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
-    let bytes = read(memory, a)?;
-    Ok(u64::from(crc32fast::hash(&bytes)))
+    let part = Part::whole(memory, a)?;
+    Ok(u64::from(crc32fast::hash(part.bytes(memory)?)))
 }
 
 pub(super) fn sha256<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {

@@ -4,7 +4,7 @@
 //! A merge is not hardened. To detect faults, merge twice and compare the CRCs.
 
 use super::{CRC_BYTES, RecoveryError, SNAPSHOT_HEADER};
-use super::{each_word, following, split_snapshot, word_at};
+use super::{each_run, following, split_snapshot, word_at};
 use crate::delta::PAGE_WORDS;
 use crate::state::EPOCH;
 
@@ -44,10 +44,11 @@ impl Merge {
             content => content?,
         };
         let mut fits = true;
-        each_word(content, |address, word| {
+        each_run(content, |address, run| {
             let at = SNAPSHOT_HEADER + 8 * address as usize;
-            if at < self.bytes.len() || self.grow(address + 1) {
-                self.set(at, word);
+            let end = at + run.len();
+            if end <= self.bytes.len() || self.grow(address + run.len() as u64 / 8) {
+                self.bytes[at..end].copy_from_slice(run);
             } else {
                 fits = false;
             }
