@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | 0 | 4 | `PSCB` |
 //! | 4 | 4 | length of the whole batch in bytes |
-//! | 8 | 8 | number of the batch, from 1 |
+//! | 8 | 8 | number of the batch, one more than that of the previous one |
 //! | 16 | … | entries: the number of a process in 4 bytes, then a redo record or a note about a connection |
 //! | last 4 | 4 | CRC-32 over all bytes before |
 //!
@@ -28,6 +28,8 @@ const CRC_BYTES: usize = 4;
 const OPENED: [u8; 4] = *b"PSCO";
 const CLOSED: [u8; 4] = *b"PSCX";
 const NOTE_BYTES: u32 = 16;
+/// How much memory an emptied batch keeps.
+const KEPT_BYTES: usize = 512 << 10;
 
 /// An entry of a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -102,6 +104,7 @@ impl Batch {
     /// Empties it, to be filled again.
     pub fn clear(&mut self) {
         self.bytes.truncate(HEADER_BYTES);
+        self.bytes.shrink_to(KEPT_BYTES);
         self.hasher.reset();
     }
 }
@@ -131,12 +134,11 @@ impl<'b> Sealed<'b> {
 
     /// A batch after this number that begins anywhere in these bytes.
     pub fn find(bytes: &'b [u8], after: u64) -> Option<Sealed<'b>> {
-        let starts = bytes.windows(HEADER_BYTES).enumerate();
-        let mut starts = starts.filter(|(_, header)| {
-            let number = word(header, 8).unwrap_or(0);
-            header.starts_with(&MAGIC) && (1..MOST_DAMAGED).contains(&number.wrapping_sub(after))
+        let mut starts = memchr::memmem::find_iter(bytes, &MAGIC).filter(|start| {
+            let number = word(bytes, start + 8).unwrap_or(0);
+            (1..MOST_DAMAGED).contains(&number.wrapping_sub(after))
         });
-        starts.find_map(|(start, _)| Sealed::parse(&bytes[start..]))
+        starts.find_map(|start| Sealed::parse(&bytes[start..]))
     }
 
     /// Whether the entries fill it, and all records are intact.

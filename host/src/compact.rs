@@ -4,7 +4,7 @@
 
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::log::{Log, Unusable, name, scan};
+use crate::log::{Log, SPARE, Unusable, name, scan};
 use crate::machine::{Machine, Restoring};
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -149,7 +149,8 @@ pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine,
     Ok(machine)
 }
 
-/// Merges the log's files before `before` into the snapshots, and removes them. Returns the total size of the snapshots.
+/// Merges the log's files before `before` into the snapshots, and keeps only the last one, for reuse. Returns the total
+/// size of the snapshots.
 ///
 /// The merge runs twice. Each snapshot gets the bytes of the second run and the CRC of the first, so a fault in either
 /// run is detected when the file is read back.
@@ -173,7 +174,7 @@ pub fn compact<D: Disk>(disk: &D, processes: &[Origin], before: u64) -> Result<u
         return Err(Unusable::Memory(name(before)).into());
     }
     for name in files.into_iter().map(name) {
-        disk.remove(&name)
+        disk.rename(&name, SPARE)
             .map_err(|error| Unusable::Io(name, error))?;
     }
     Ok(size)

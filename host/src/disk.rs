@@ -26,16 +26,13 @@ pub trait Disk: Clone {
     /// Gives a file another name; one that has this name is gone. Once this returns, that is on the disk.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
-    /// Opens a file that exists, to write at its end.
-    fn open(&self, name: &str) -> io::Result<Self::File>;
-
-    /// Removes a file.
-    fn remove(&self, name: &str) -> io::Result<()>;
+    /// Opens an existing file, to write from this offset on.
+    fn open(&self, name: &str, offset: usize) -> io::Result<Self::File>;
 }
 
-/// A file that grows.
+/// A file that is written from front to back.
 pub trait Append {
-    /// Writes at the end.
+    /// Writes after the previous bytes, over whatever is there.
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
 
     /// Returns once everything written so far is on the disk. After an error nobody knows what is, so it must not

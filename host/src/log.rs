@@ -7,6 +7,9 @@
 //!
 //! Whether a batch that cannot be read was synced, three witnesses tell: the file [`MARK`], which holds the number of
 //! the last synced batch; every later batch; and the next header.
+//!
+//! Files are reused, because overwriting one syncs faster than growing one. Old batches that remain at the end do not
+//! count, because their numbers are too low.
 
 use crate::batch::{Entry, Sealed};
 use crate::disk::Disk;
@@ -17,6 +20,8 @@ use std::io::{self, BufReader, ErrorKind, Read};
 
 /// The file that holds the number of the last synced batch.
 pub const MARK: &str = "synced";
+/// A compacted file of the log, which the next one overwrites.
+pub const SPARE: &str = "spare";
 const PREFIX: &str = "log-";
 const MAGIC: [u8; 4] = *b"PSCL";
 const VERSION: u32 = 1;
@@ -62,7 +67,8 @@ impl Header {
 
     /// Whether its file begins with it. A bit may have flipped before it got its CRC.
     pub fn check<D: Disk>(&self, disk: &D) -> io::Result<()> {
-        let bytes = disk.read(&name(self.file))?;
+        let mut bytes = Vec::new();
+        read_item(&mut disk.reader(&name(self.file))?, &mut bytes)?;
         match Header::parse(&bytes) {
             Some((header, _)) if header == *self => Ok(()),
             _ => {
@@ -191,6 +197,15 @@ pub struct Log {
 }
 
 impl Log {
+    /// An empty log whose batches are numbered from a random start. Otherwise, a client could store data that looks like a
+    /// future batch, and recovery could find it among the old bytes of a reused file.
+    pub fn new(random: u64) -> Log {
+        Log {
+            segments: Vec::new(),
+            synced: random / 2,
+        }
+    }
+
     /// Whether a process has written to it, or could have.
     pub fn knows(&self, address: &str) -> bool {
         let newest = self.segments.last();
@@ -199,7 +214,9 @@ impl Log {
 
     /// The last batch that counts.
     pub fn last(&self) -> u64 {
-        self.segments.last().map_or(0, |segment| segment.last)
+        self.segments
+            .last()
+            .map_or(self.synced, |segment| segment.last)
     }
 
     /// Hands over the records of a process, in order. An error if one is not there any more: what was read may have been
@@ -314,6 +331,7 @@ impl Log {
             let end = ends.get(index).copied();
             let mut at = start;
             let mut last = header.after;
+            log.synced = log.synced.max(last);
             while end.is_none_or(|end| last < end)
                 && let Some(batch) = Sealed::parse(&bytes[at..])
                 && batch.number == last + 1

@@ -11,8 +11,8 @@ struct File {
     content: Vec<u8>,
     /// How much of it survives a loss of power.
     synced: usize,
-    /// What its first bytes were before they were replaced, which may survive instead.
-    before: Vec<u8>,
+    /// Offsets and old bytes of what was overwritten since the last sync. A loss of power brings them back.
+    before: Vec<(usize, Vec<u8>)>,
 }
 
 impl File {
@@ -21,6 +21,17 @@ impl File {
             content: content.to_vec(),
             synced: content.len(),
             before: Vec::new(),
+        }
+    }
+
+    fn write(&mut self, offset: usize, bytes: &[u8]) {
+        let end = self.content.len().min(offset + bytes.len());
+        let old: Vec<u8> = self
+            .content
+            .splice(offset..end, bytes.iter().copied())
+            .collect();
+        if !old.is_empty() && self.before.iter().all(|(known, _)| *known != offset) {
+            self.before.push((offset, old));
         }
     }
 }
@@ -60,8 +71,10 @@ impl Memory {
     /// Only what was synced is left.
     pub fn lose_power(&self) {
         for file in self.files.borrow_mut().values_mut() {
+            for (offset, old) in file.before.drain(..).rev() {
+                file.content[offset..offset + old.len()].copy_from_slice(&old);
+            }
             file.content.truncate(file.synced);
-            file.content[..file.before.len()].copy_from_slice(&file.before);
         }
     }
 
@@ -70,6 +83,12 @@ impl Memory {
         if let Some(file) = self.files.borrow_mut().get_mut(name) {
             file.content.truncate(length);
         }
+    }
+
+    /// Removes a file.
+    pub fn remove(&self, name: &str) -> io::Result<()> {
+        let removed = self.files.borrow_mut().remove(name);
+        removed.map(drop).ok_or(ErrorKind::NotFound.into())
     }
 
     fn work(&self) -> io::Result<()> {
@@ -111,16 +130,12 @@ impl Disk for Memory {
         Ok(())
     }
 
-    fn open(&self, name: &str) -> io::Result<Open> {
+    fn open(&self, name: &str, offset: usize) -> io::Result<Open> {
         Ok(Open {
             disk: self.clone(),
             name: name.to_owned(),
+            offset,
         })
-    }
-
-    fn remove(&self, name: &str) -> io::Result<()> {
-        let removed = self.files.borrow_mut().remove(name);
-        removed.map(drop).ok_or(ErrorKind::NotFound.into())
     }
 }
 
@@ -128,6 +143,7 @@ impl Disk for Memory {
 pub struct Open {
     disk: Memory,
     name: String,
+    offset: usize,
 }
 
 impl Open {
@@ -146,7 +162,8 @@ impl Append for Open {
             Ok(()) => bytes.len(),
             Err(_) => bytes.len() / 2,
         };
-        self.change(|file| file.content.extend_from_slice(&bytes[..length]))?;
+        self.change(|file| file.write(self.offset, &bytes[..length]))?;
+        self.offset += length;
         worked
     }
 
@@ -159,12 +176,6 @@ impl Append for Open {
     }
 
     fn note(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.change(|file| {
-            let old = &mut file.content[..bytes.len()];
-            if file.before.is_empty() {
-                file.before = old.to_vec();
-            }
-            old.copy_from_slice(bytes);
-        })
+        self.change(|file| file.write(0, bytes))
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::batch::{Batch, Sealed};
 use crate::disk::{Append, Disk};
-use crate::log::{Header, Log, MARK, Unusable, mark, name};
+use crate::log::{Header, Log, MARK, SPARE, Unusable, mark, name};
 use std::hint::black_box;
 use std::io::{self, ErrorKind};
 
@@ -73,8 +73,8 @@ impl<D: Disk> Store<D> {
         let noted = disk.replace(MARK, &mark(last));
         noted.map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
         Ok(Store {
-            file: disk.open(&name).map_err(failed)?,
-            mark: disk.open(MARK).map_err(failed)?,
+            file: disk.open(&name, bytes.len()).map_err(failed)?,
+            mark: disk.open(MARK, 0).map_err(failed)?,
             disk,
             header,
             last,
@@ -120,9 +120,16 @@ impl<D: Disk> Store<D> {
         };
         let bytes = header.to_bytes()?;
         let name = name(header.file);
-        self.disk.replace(&name, &bytes)?;
+        if self.disk.list()?.iter().any(|name| name == SPARE) {
+            let mut spare = self.disk.open(SPARE, 0)?;
+            spare.append(&bytes)?;
+            spare.sync()?;
+            self.disk.rename(SPARE, &name)?;
+        } else {
+            self.disk.replace(&name, &bytes)?;
+        }
         header.check(&self.disk)?;
-        self.file = self.disk.open(&name)?;
+        self.file = self.disk.open(&name, bytes.len())?;
         self.length = bytes.len() as u64;
         self.header = header;
         Ok(self.header.file)

@@ -10,7 +10,7 @@ use pasc_host::batch::{Batch, Entry};
 use pasc_host::compact::{Origin, compact, restore, write_snapshot};
 use pasc_host::config::ModeName;
 use pasc_host::disk::Disk;
-use pasc_host::log::{Log, MARK, name};
+use pasc_host::log::{Log, MARK, SPARE, name};
 use pasc_host::machine::{End, Machine};
 use pasc_host::memory::Memory;
 use pasc_host::process::Hosted;
@@ -49,7 +49,10 @@ struct Host {
 impl Host {
     /// Begins, or goes on where the last one ended. The error is what a user is told.
     fn start(disk: &Memory, origin: &Origin) -> Result<Host, String> {
-        let log = Log::read(disk).map_err(|error| error.to_string())?;
+        let mut log = Log::read(disk).map_err(|error| error.to_string())?;
+        if log.segments.is_empty() {
+            log = Log::new(u64::MAX);
+        }
         let machine = if log.knows("sum") {
             restore(disk, &log, origin).map_err(|error| error.to_string())?
         } else {
@@ -234,10 +237,7 @@ fn a_log_is_compacted_while_the_process_goes_on() {
     host.add(&origin).unwrap();
     compact(&disk, std::slice::from_ref(&origin), file).unwrap();
     let left = disk.list().unwrap();
-    assert_eq!(
-        left,
-        [name(file), "snapshot-sum".to_owned(), MARK.to_owned()]
-    );
+    assert_eq!(left, [&name(file), "snapshot-sum", SPARE, MARK]);
     host.add(&origin).unwrap();
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered + 3);
 }
@@ -282,4 +282,63 @@ fn compaction_can_be_repeated_after_a_crash() {
     disk.replace(&name(1), &log).unwrap();
     compact(&disk, std::slice::from_ref(&origin), 2).unwrap();
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
+}
+
+/// Writes four files of the log, each shorter than the one that it overwrites. Counts the answers.
+fn reuse_files(disk: &Memory, origin: &Origin, answered: &mut i64) -> Option<()> {
+    let mut host = Host::start(disk, origin).ok()?;
+    for count in [6, 5, 3, 2] {
+        for _ in 0..count {
+            host.add(origin).ok()?;
+            *answered += 1;
+        }
+        if count > 2 {
+            let file = host.store.rotate(Vec::new()).ok()?;
+            compact(disk, std::slice::from_ref(origin), file).ok()?;
+        }
+    }
+    Some(())
+}
+
+#[test]
+fn reusing_files_costs_no_answer_wherever_the_disk_fails() {
+    let origin = origin();
+    for loses_power in [false, true] {
+        for after in 0.. {
+            let (disk, mut answered) = (Memory::default(), 0);
+            disk.fail_after(Some(after));
+            let finished = reuse_files(&disk, &origin, &mut answered);
+            disk.fail_after(None);
+            if loses_power {
+                disk.lose_power();
+            }
+            for _ in 0..2 {
+                let sum = Host::start(&disk, &origin).unwrap().sum();
+                assert!(
+                    sum == answered || sum == answered + 1,
+                    "{after}: {sum} of {answered}"
+                );
+            }
+            if finished.is_some() {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn damage_in_a_reused_file_matters_only_in_the_new_part() {
+    let (origin, disk, mut answered) = (origin(), Memory::default(), 0);
+    reuse_files(&disk, &origin, &mut answered).unwrap();
+    let log = Log::read(&disk).unwrap();
+    let segment = &log.segments[0];
+    let batches: usize = segment.batches().map(|batch| batch.bytes.len()).sum();
+    let new = segment.header.to_bytes().unwrap().len() + batches;
+    assert!(log.length() as usize > new);
+    for at in 0..log.length() as usize {
+        let mut files = disk.files();
+        files.get_mut(&name(4)).unwrap()[at] ^= 1;
+        let sum = Host::start(&Memory::of(files), &origin).map(|mut host| host.sum());
+        assert_eq!(sum.ok(), (at >= new).then_some(answered), "byte {at}");
+    }
 }

@@ -76,21 +76,13 @@ impl Disk for Files {
         replaced.map_or(Ok(()), free)
     }
 
-    fn open(&self, name: &str) -> io::Result<Open> {
-        let mut file = self.writable(name)?;
-        let end = file.seek(SeekFrom::End(0))?;
+    fn open(&self, name: &str, offset: usize) -> io::Result<Open> {
+        let (file, end) = (self.writable(name)?, offset as u64);
         Ok(Open { file, end })
-    }
-
-    fn remove(&self, name: &str) -> io::Result<()> {
-        let removed = self.writable(name);
-        fs::remove_file(self.directory.join(name))?;
-        self.sync()?;
-        removed.map_or(Ok(()), free)
     }
 }
 
-/// Frees the disk space of a file that has been deleted or replaced, a piece at a time.
+/// Frees the disk space of a file that has been replaced, a piece at a time.
 fn free(file: File) -> io::Result<()> {
     let pieces = file.metadata()?.len() / FREED_PIECE;
     for pieces in (0..pieces).rev() {

@@ -160,6 +160,8 @@ pub struct Node {
     pub(crate) disk: Option<OpenDisk>,
     pub(crate) recorder: Option<Recorder>,
     pub(crate) group: Group,
+    /// An empty batch whose memory the next group reuses.
+    pub(crate) spare: Batch,
     /// What leaves once the batch that is being written is on the disk.
     pub(crate) held: Option<Vec<u8>>,
     /// Inputs for processes of this node.
@@ -253,6 +255,7 @@ impl Node {
             disk: opened.disk,
             recorder,
             group: Group::default(),
+            spare: Batch::default(),
             held: None,
             waiting: VecDeque::new(),
             known: opened.connections.iter().copied().collect(),

@@ -12,6 +12,7 @@ use pasc_host::machine::Machine;
 use pasc_host::process::Hosted;
 use pasc_host::store::Store;
 use std::fs::File;
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -95,7 +96,11 @@ fn recover(
     let unusable = |error| lost(Lost::Files(error));
     let opened = Files::open(directory).map_err(|e| unusable(Unusable::Io(".".to_owned(), e)));
     let (files, lock) = opened?;
-    let log = Log::read(&files).map_err(unusable)?;
+    let mut log = Log::read(&files).map_err(unusable)?;
+    let is_new = log.segments.is_empty();
+    if is_new {
+        log = Log::new(RandomState::new().hash_one(()));
+    }
     // Processes that keep nothing have no name in the log.
     let name = |resident: &Resident| match is_kept(&resident) {
         true => resident.address(),
@@ -122,7 +127,7 @@ fn recover(
         Some((addresses.iter().position(|own| own == address)?, connection))
     });
     let connections: Vec<(usize, u64)> = known.collect();
-    if log.last() > 0 {
+    if !is_new {
         report(
             Level::Info,
             &format!("recovered from {}", directory.display()),

@@ -214,7 +214,7 @@ impl Node {
             self.group.batch.push(process, Entry::Record(record));
             match durability {
                 _ if !needs_sync(record) => {}
-                Durability::Synced => self.group.must_sync = true,
+                Durability::Synced => self.require_sync(),
                 _ => {
                     _ = self
                         .group
@@ -266,6 +266,18 @@ impl Node {
         Ok(())
     }
 
+    /// Makes all further outputs wait for the current batch. Earlier ones depend only on the batch before it.
+    fn require_sync(&mut self) {
+        if std::mem::replace(&mut self.group.must_sync, true) {
+            return;
+        }
+        let earlier = std::mem::take(&mut self.group.outputs);
+        match &mut self.held {
+            Some(held) => held.extend(earlier),
+            None => self.release(&earlier),
+        }
+    }
+
     /// Confirms that an output is not for a connected client. If a fault had misled the first lookup, the client would
     /// miss this answer, and mistake the next one for it.
     fn check_route(&self, frame: &[u8], route: Option<Route>) -> Result<(), Halt> {
@@ -288,6 +300,7 @@ impl Node {
             && self.group.is_due()
         {
             let Group { batch, outputs, .. } = std::mem::take(&mut self.group);
+            std::mem::swap(&mut self.group.batch, &mut self.spare);
             disk.writer
                 .commit(batch, || self.known.iter().copied().collect());
             self.held = Some(outputs);
@@ -304,7 +317,7 @@ impl Node {
             _ => None,
         };
         if let Some(written) = written {
-            written.map_err(Failed::Disk)?;
+            self.spare = written.map_err(Failed::Disk)?;
             let outputs = self.held.take().unwrap_or_default();
             self.syncs += 1;
             self.release(&outputs);
