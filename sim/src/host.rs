@@ -147,8 +147,11 @@ impl<'c> Host<'c> {
 
     /// Starts it again with what its disk has. The error is a sentence.
     pub(crate) fn restart(&mut self) -> Result<(), String> {
-        (self.spoilt, self.wary) = (false, false);
-        if std::mem::take(&mut self.anew) || self.kind.durability == Durability::None {
+        let is_empty = std::mem::take(&mut self.anew) || self.kind.durability == Durability::None;
+        // Corruption that nobody has noticed may have reached the disk.
+        self.spoilt &= !is_empty;
+        self.wary = self.spoilt;
+        if is_empty {
             self.options.incarnation += 1;
             self.options = self.options.clone().sealed();
             self.pair = None;
