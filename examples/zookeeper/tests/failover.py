@@ -119,8 +119,9 @@ def main():
     parser.add_argument("--kills", type=int, default=5)
     parser.add_argument("--partitions", type=int, default=0)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--port", type=int, default=24210, help="the first of 30 free ports; the tens are 10")
+    parser.add_argument("--port", type=int, default=24210, help="the first of 50 free ports; the tens are 10")
     parser.add_argument("--interval", type=int, default=1000, help="slots between two checkpoints")
+    parser.add_argument("--size", type=int, default=3, choices=[3, 5], help="how many servers there are")
     add_cluster(parser)
     options = parser.parse_args()
     if options.partitions:
@@ -128,12 +129,12 @@ def main():
     chance = random.Random(options.seed)
     names = ["server", "store" if options.cluster == "external.toml" else "replica"]
     settings = [f"process.{name}.params.interval={options.interval}" for name in names]
-    servers = ensemble(options.port, settings, options.cluster)
+    servers = ensemble(options.port, settings, options.cluster, options.size)
     if options.partitions:
         network.isolate(servers)
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     with serving(servers):
-        writers = [Writer(f"w{i}", order) for i, order in enumerate(itertools.permutations(servers))]
+        writers = [Writer(f"w{i}", servers[i // 2 :] + servers[: i // 2]) for i in range(2 * len(servers))]
         for writer in writers:
             writer.start()
         time.sleep(1)

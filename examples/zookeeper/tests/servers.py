@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, "../../../benches"))
@@ -69,7 +70,7 @@ class Server:
 
 
 class Pasc(Server):
-    """A node of one of our clusters: the only one, or number `node` of three, which run `cluster`."""
+    """A node of one of our clusters: the only one, or number `node` of an ensemble that runs `cluster`."""
 
     def __init__(self, port, node=None, directory=None, settings=(), cluster="cluster.toml"):
         super().__init__(port)
@@ -77,6 +78,7 @@ class Pasc(Server):
         self.settings = settings
         self.prefix, self.flags = [], []        # what the command begins and ends with
         first = port - 10 * (node - 1) if node else port
+        self.web = f"http://127.0.0.1:{first + 4 + (node or 1)}"
         where = directory or self.directory
         self.cluster = os.path.join(where, "cluster.toml")
         self.data = f"{where}/data/n{node}"
@@ -98,16 +100,26 @@ directory = "{where}/data"
         settings = [f"--set={setting}" for setting in self.settings]
         return [*self.prefix, measure.PASC, "node", self.cluster, *name, *settings, *self.flags]
 
+    def metrics(self, name):
+        """The values that the node's processes report under this name; none if it does not answer."""
+        try:
+            with urllib.request.urlopen(f"{self.web}/metrics", timeout=5) as page:
+                return [int(value) for value in re.findall(rf"pasc_program_{name}{{.*}} (\d+)", page.read().decode())]
+        except OSError:
+            return []
+
     def settled_memory(self):
         """All memory that the node uses once it has finished writing snapshots."""
         measure.wait_for("the snapshots", lambda: len(glob.glob(f"{self.data}/log-*")) == 1)
         return measure.memory_bytes(self.process)
 
 
-def ensemble(port, settings=(), cluster="cluster.toml"):
-    """Three nodes that listen on `port`, `port + 10` and `port + 20`; the tens of `port` are 10."""
+def ensemble(port, settings=(), cluster="cluster.toml", size=3):
+    """Nodes that listen on `port`, `port + 10` and so on; the tens of `port` are 10."""
+    names = ["replica", "server"] + ["store"] * (cluster == "external.toml")
+    settings = [*settings, *(f"process.{name}.count={size}" for name in names)]
     first = Pasc(port, 1, settings=settings, cluster=cluster)
-    return [first] + [Pasc(port + 10 * (n - 1), n, first.directory, settings, cluster) for n in (2, 3)]
+    return [first] + [Pasc(port + 10 * (n - 1), n, first.directory, settings, cluster) for n in range(2, size + 1)]
 
 
 def add_cluster(parser):

@@ -4,6 +4,7 @@
     python3 shares.py --svg shares.svg
 
 Clients read and write nodes with 1 KiB of data. All servers sync each write to disk. Only one ensemble has clients at a time.
+The speed of a virtual machine drifts, so each ratio is the median over pairs of samples that were taken one after the other.
 """
 
 import argparse
@@ -15,6 +16,8 @@ import sys
 from servers import DEBIAN, ENSEMBLES, measure, serving
 
 WARMUP = 30     # seconds, in which Java optimizes its code
+ORDER = ["external, plain", "external", "internal, plain", "internal", DEBIAN]
+PAIRS = [("external", "external, plain"), ("internal", "internal, plain"), ("internal", DEBIAN)]
 
 
 def main():
@@ -22,8 +25,8 @@ def main():
     parser.add_argument("--shares", default="0,25,50,75,100", help="percentages of writes [default: 0,25,50,75,100]")
     parser.add_argument("--clients", type=int, default=96, help="clients of all three servers together [default: 96]")
     parser.add_argument("--keys", type=int, default=10, help="nodes per client [default: 10]")
-    parser.add_argument("--seconds", type=int, default=3, help="how long to measure each time [default: 3]")
-    parser.add_argument("--rounds", type=int, default=3, help="how often to measure; the median counts [default: 3]")
+    parser.add_argument("--seconds", type=int, default=2, help="how long to measure each time [default: 2]")
+    parser.add_argument("--rounds", type=int, default=7, help="how often to measure; the median counts [default: 7]")
     parser.add_argument("--port", type=int, default=20110, help="the first of 500 free ports; the tens are 10 [default: 20110]")
     parser.add_argument("--json", help="write all samples to this file")
     parser.add_argument("--svg", help="draw the results in this file")
@@ -37,15 +40,17 @@ def main():
         for turn in range(options.rounds):
             print(f"round {turn + 1} of {options.rounds}", file=sys.stderr)
             for share in shares:
-                for name, servers in running.items():
-                    samples[name][share].append(sample(options, servers, share, options.seconds))
+                for name in reversed(ORDER) if turn % 2 else ORDER:
+                    samples[name][share].append(sample(options, running[name], share, options.seconds))
     results = {name: {share: median(taken) for share, taken in of.items()} for name, of in samples.items()}
     print_table(shares, results)
+    for name, other in PAIRS:
+        print(f"\n{name} to {other}:", *(f"{ratio:.2f}" for ratio in ratios(samples, name, other)))
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
     if options.svg:
         pathlib.Path(options.svg).write_text(draw(shares, results))
-    external, internal = (min(ratios(results, *pair)) for pair in [("external", "external, plain"), ("internal", DEBIAN)])
+    external, _, internal = (min(ratios(samples, *pair)) for pair in PAIRS)
     text = f"at worst, external reaches {external:.2f} of plain (0.8 required), and internal {internal:.2f} of ZooKeeper (1 required)"
     measure.verdict(external >= 0.8 and internal > 1, text)
 
@@ -57,8 +62,9 @@ def sample(options, servers, share, seconds):
     return report["per_second"], report["latency_us"]["p50"] / 1000, report["latency_us"]["p99"] / 1000
 
 
-def ratios(results, name, other):
-    return [ours[0] / theirs[0] for ours, theirs in zip(results[name].values(), results[other].values())]
+def ratios(samples, name, other):
+    pairs = (zip(samples[name][share], samples[other][share]) for share in samples[name])
+    return [statistics.median(ours[0] / theirs[0] for ours, theirs in taken) for taken in pairs]
 
 
 def median(samples):
@@ -70,8 +76,6 @@ def print_table(shares, results):
     for share in shares:
         cells = ("{:,.0f}/s, {:.1f} / {:.0f} ms".format(*of[share]) for of in results.values())
         print(f"| {share} % |", " | ".join(cells), "|")
-    for name, other in [("external", "external, plain"), ("internal", "internal, plain"), ("internal", DEBIAN)]:
-        print(f"\n{name} to {other}:", *(f"{ratio:.2f}" for ratio in ratios(results, name, other)))
 
 
 COLOURS = ["#c2255c", "#e8590c", "#e599b5", "#f2b48c", "#1f6fd6"]

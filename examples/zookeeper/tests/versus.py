@@ -64,12 +64,12 @@ def memory(options):
         measure.verdict(plain <= 1.1 and debian < 1, f"external needs {plain:.2f} times as much as plain, and {debian:.2f} times ZooKeeper's live heap")
 
 
-def fill(server, nodes):
-    """Creates nodes in groups of 1,000, each with one request."""
+def fill(server, nodes, separator="/"):
+    """Creates nodes in groups of 1,000, each with one request. With another separator, all are children of the root."""
     connection = Connection(server.port)
     header, end = number(KINDS["create"]) + b"\0" + number(-1), number(-1) + b"\1" + number(-1)
     for group in range(nodes // 1000):
-        paths = [f"/group-{group}"] + [f"/group-{group}/node-{n}" for n in range(999)]
+        paths = [f"/group-{group}"] + [f"/group-{group}{separator}node-{n}" for n in range(999)]
         operations = (header + text(path) + buffer(path.encode().ljust(100)) + OPEN + number(0) for path in paths)
         error, body = connection.call("multi", b"".join(operations) + end)
         assert error == 0 and body.startswith(number(KINDS["create"]))
