@@ -276,11 +276,11 @@ impl Log {
         open
     }
 
-    /// How many bytes its files have.
+    /// How many bytes of its files count.
     pub fn length(&self) -> u64 {
         self.segments
             .iter()
-            .map(|segment| segment.bytes.len() as u64)
+            .map(|segment| segment.batches.end as u64)
             .sum()
     }
 

@@ -330,12 +330,10 @@ fn reusing_files_costs_no_answer_wherever_the_disk_fails() {
 fn damage_in_a_reused_file_matters_only_in_the_new_part() {
     let (origin, disk, mut answered) = (origin(), Memory::default(), 0);
     reuse_files(&disk, &origin, &mut answered).unwrap();
-    let log = Log::read(&disk).unwrap();
-    let segment = &log.segments[0];
-    let batches: usize = segment.batches().map(|batch| batch.bytes.len()).sum();
-    let new = segment.header.to_bytes().unwrap().len() + batches;
-    assert!(log.length() as usize > new);
-    for at in 0..log.length() as usize {
+    let new = Log::read(&disk).unwrap().length() as usize;
+    let whole = disk.files()[&name(4)].len();
+    assert!(whole > new);
+    for at in 0..whole {
         let mut files = disk.files();
         files.get_mut(&name(4)).unwrap()[at] ^= 1;
         let sum = Host::start(&Memory::of(files), &origin).map(|mut host| host.sum());

@@ -3,8 +3,9 @@
 
     hostile.py
 
-First checks that invalid packets get the same error as from Debian's ZooKeeper, or a closed connection. A flood of valid
-writes is measured too, but not judged: it competes for the ensemble like any other load.
+First checks that invalid packets get the same error as from Debian's ZooKeeper, or a closed connection, and that
+valid but very costly requests do not stop the ensemble. A flood of valid writes is measured too, but not judged: it
+competes for the ensemble like any other load.
 """
 
 import contextlib
@@ -12,7 +13,7 @@ import random
 import socket
 import time
 
-from client import KINDS, OPEN, Connection, buffer, number, text
+from client import KINDS, OPEN, Connection, acl, buffer, number, text, vector
 from servers import Debian, add_cluster, ensemble, measure, serving
 
 import attacks
@@ -45,6 +46,39 @@ def compare_errors(ours, theirs):
         print(f"{packet}: {our_error}, but from ZooKeeper {their_error}")
     print(f"{len(errors) - len(wrong)} of {len(errors)} invalid packets get ZooKeeper's error or a closed connection")
     return not wrong
+
+
+def multi(operations, kind="multi"):
+    parts = (number(KINDS[name]) + b"\0" + number(-1) + body for name, body in operations)
+    return request(kind, b"".join(parts) + number(-1) + b"\1" + number(-1))
+
+
+def send_costly(server):
+    """Sends requests that refer to long data, access lists or identities many times. After each, a write must still work."""
+    owner = Connection(server.port)
+    long_acl = vector([acl(31, "ip", f"10.0.0.{n}") for n in range(255)] + [acl(31, "world", "anyone")])
+    for path, data, entries in [("/d", bytes(1_000_000), OPEN), ("/l", b"", long_acl), ("/o", b"", OPEN)]:
+        assert owner.call("create", text(path) + buffer(data) + entries + number(0))[0] == 0
+    watchers = [Connection(server.port) for _ in range(100)]
+    for watcher in watchers:
+        watcher.call("add_watch", text("/o") + number(1))
+    anyhow, everyone = number(-1), vector([acl(n, "auth", "") for n in range(1, 15)])
+    costly = {
+        "events": [multi([("set_data", text("/o") + buffer(b"") + anyhow)] * 45_000)],
+        "checks": [multi([("check", text("/zookeeper/config") + anyhow)] * 30_000)],
+        "access lists": [multi([("set_data", text("/l") + buffer(b"") + anyhow)] * 45_000)],
+        "identities": [multi([("create", text("/o/") + buffer(b"") + everyone + number(2))] * 4000)],
+        "undone writes": [multi([("delete", text("/d") + anyhow), ("check", text("/x") + anyhow)])] * 500,
+        "reads": [multi([("get_data", text(path) + b"\0")] * 60_000, "multi_read") for path in ("/d", "/l")],
+    }
+    for name, packets in costly.items():
+        client, start = Connection(server.port), time.monotonic()
+        for n in range(14):
+            assert client.call("auth", number(0) + text("digest") + text(f"{n:200}:x"))[0] == 0
+        client.socket.sendall(b"".join(packets))
+        assert all(client.receive() for _ in packets), f"{name}: no answer\n{server.log()}"
+        assert owner.call("set_data", text("/") + buffer(b"") + anyhow)[0] == 0
+        print(f"costly {name} took {time.monotonic() - start:.1f} s")
 
 
 def garbage(port, is_ready):
@@ -86,6 +120,7 @@ if __name__ == "__main__":
     with serving(ensemble(options.port, cluster=options.cluster)) as (server, *_):
         with serving([Debian(options.port + 40)]) as (debian,):
             is_alike = compare_errors(server, debian)
+        send_costly(server)
         kept = attacks.run(options, ATTACKS, "zookeeper", {"ours": (server.port, server.process)})["ours"]
     kept = min((share for attack, share in kept.items() if attack != "flood"), default=1)
     measure.verdict(is_alike and kept >= 0.8, f"except in a flood, other clients keep at least {kept:.2f} of their rate; 0.80 are required")

@@ -27,8 +27,8 @@ def main():
         measure.heading("server", "copying took", "writes meanwhile", "longest wait")
         for victim, other in zip(servers, servers[1:] + servers):
             replace(victim, Connection(other.port), options.nodes)
-        counts = [Connection(server.port).call("get_all_children_number", text("/")) for server in servers]
-    measure.verdict(set(counts) == {(0, number(options.nodes + 3))}, f"every server has to have all {options.nodes:,} nodes")
+        counts = [count(Connection(server.port), options.nodes, options.flat) for server in servers]
+    measure.verdict(set(counts) == {options.nodes}, f"every server has to have all {options.nodes:,} nodes")
 
 
 def replace(victim, client, nodes):
@@ -49,6 +49,13 @@ def replace(victim, client, nodes):
         times.append(time.monotonic())
     longest = max(b - a for a, b in itertools.pairwise(times))
     measure.row(victim.node, f"{times[-1] - times[0]:.1f} s", len(times) - 1, f"{1000 * longest:.0f} ms")
+
+
+def count(client, nodes, is_flat):
+    def below(path):
+        return int.from_bytes(client.call("get_all_children_number", text(path))[1])
+
+    return below("/") - 3 if is_flat else sum(1 + below(f"/group-{group}") for group in range(nodes // 1000))
 
 
 def write(client, data):

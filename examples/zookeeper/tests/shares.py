@@ -15,7 +15,7 @@ import sys
 
 from servers import DEBIAN, ENSEMBLES, measure, serving
 
-WARMUP = 30     # seconds, in which Java optimizes its code
+WARMUP = 120    # seconds, in which Java optimizes its code
 ORDER = ["external, plain", "external", "internal, plain", "internal", DEBIAN]
 PAIRS = [("external", "external, plain"), ("internal", "internal, plain"), ("internal", DEBIAN)]
 
@@ -36,7 +36,7 @@ def main():
     samples = {name: {share: [] for share in shares} for name in running}
     with serving(sum(running.values(), [])):
         for name, servers in running.items():
-            sample(options, servers, 50, WARMUP if name == DEBIAN else 2)
+            sample(options, servers, 50, WARMUP if name == DEBIAN else 10)
         for turn in range(options.rounds):
             print(f"round {turn + 1} of {options.rounds}", file=sys.stderr)
             for share in shares:
