@@ -8,17 +8,19 @@ use pasc_vm::frame::{self, Header};
 use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential};
 use pasc_vm::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::cell::Cell;
 
 /// The system's allocator, counting what is asked of it.
 struct Counting;
 
-static ALLOCATIONS: AtomicU64 = AtomicU64::new(0);
+thread_local! {
+    static ALLOCATIONS: Cell<u64> = const { Cell::new(0) };
+}
 
 // SAFETY: every call goes on to the system's allocator with the same arguments.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        ALLOCATIONS.fetch_add(1, Ordering::Relaxed);
+        ALLOCATIONS.set(ALLOCATIONS.get() + 1);
         // SAFETY: the caller's promises are the system allocator's.
         unsafe { System.alloc(layout) }
     }
@@ -29,7 +31,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        ALLOCATIONS.fetch_add(1, Ordering::Relaxed);
+        ALLOCATIONS.set(ALLOCATIONS.get() + 1);
         // SAFETY: as above.
         unsafe { System.realloc(pointer, layout, size) }
     }
@@ -92,14 +94,13 @@ fn steady_state_allocates_nothing<M: Mode>(program: &Program, frames: &[Vec<u8>]
     };
     round(&mut process);
     round(&mut process);
-    let before = ALLOCATIONS.load(Ordering::Relaxed);
+    let before = ALLOCATIONS.get();
     round(&mut process);
-    let after = ALLOCATIONS.load(Ordering::Relaxed);
+    let after = ALLOCATIONS.get();
     assert_eq!(after - before, 0, "{}", M::NAME);
     assert_eq!(sent, 3 * 3 * 64);
 }
 
-// One test, because the counter is the whole program's.
 #[test]
 fn an_acceptor_whose_keys_exist_allocates_nothing_in_any_mode() {
     let path = concat!(

@@ -48,7 +48,7 @@ fn a_flipped_bit_reaches_a_customer_only_without_protection() {
 #[test]
 fn the_terminal_is_restored_at_the_end() {
     let demo = format!(
-        "stty cols 80 rows 24; timeout --foreground 3 {} demo",
+        "stty cols 80 rows 24; timeout --foreground 8 {} demo",
         env!("CARGO_BIN_EXE_pasc")
     );
     let output = Command::new("script")

@@ -51,7 +51,7 @@ fn a_long_run_tells_how_far_it_is_and_takes_the_line_away() {
     let line = "{\"from\": \"a\", \"type\": \"A\", \"body\": {}}\n";
     let trace = file(&folder, "t.jsonl", line.repeat(300));
     // A trace that comes in two parts, so that the run is long however fast the machine is.
-    let slowly = format!("(cat {trace}; sleep 0.5; cat {trace}) | ");
+    let slowly = format!("(cat {trace}; sleep 3; cat {trace}) | ");
     let said = on_terminal(&slowly, &format!("run {program} --trace -"), &[]);
     // The clock is looked at every 256 inputs. On a busy machine it may be time already at the first look.
     let told = ["256 inputs, ", "512 inputs, "];

@@ -62,15 +62,22 @@ impl Talk {
             .keys
             .iter_mut()
             .for_each(|key| key.is_open = false);
+        // A slow disk is no reason to give up yet.
+        self.set_timeout(patience)?;
         let filled = self.for_all(|client, key, out| {
             client.create(key, out);
             client.write(key, out);
         });
         match filled {
-            Reply::Right => Ok(()),
+            Reply::Right => self.set_timeout(SILENCE),
             Reply::Wrong(text) => Err(io::Error::other(text)),
             Reply::Lost => Err(io::Error::other("the connection was lost")),
         }
+    }
+
+    fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
+        let stream = self.stream.as_ref();
+        stream.map_or(Ok(()), |stream| stream.set_read_timeout(Some(timeout)))
     }
 
     /// Reads and writes some keys.

@@ -91,6 +91,7 @@ fn server(folder: &Path, program: &str) -> (Running, String) {
     file(folder, "server.pasc", program);
     let cluster = "name = \"server\"\nnodes = { port = 0 }\n\
                    [[process]]\nname = \"server\"\nprogram = \"server.pasc\"\n\
+                   limits = { outputs = 100_000, instructions = 10_000_000 }\n\
                    [[port]]\nlisten = \"127.0.0.1:0\"\nprocess = \"server\"\n";
     let node = Running::start(&["node", &file(folder, "cluster.toml", cluster)]);
     let address = node.wait_for("`server` listens on ");
@@ -110,42 +111,34 @@ on Opened(m) { reply Write { data: m.ip.to_bytes() } }
 
 #[test]
 fn clients_are_served_while_many_timers_fire() {
-    let folder = folder("node_timers");
-    let program = "message Received { data: bytes }
-message Write { data: bytes }
-timer later(int)
-state {
-    count: int = 0
-    fired: int = 0
-}
-on Received(m) {
-    if m.data == b\"more\" {
-        for number in count..count + 500 { set later(number) in 1s }
-        count += 500
-    }
-    reply Write { data: \"{fired + 100_000}\".to_bytes() }
-}
-on timer later(number) { fired += 1 }
-";
-    let (_node, address) = server(&folder, program);
-    let mut client = connect(&address);
-    let mut ask = |request: &[u8]| {
-        let mut answer = [0; 6];
-        client.write_all(request).unwrap();
-        client.read_exact(&mut answer).unwrap();
-        let fired: usize = String::from_utf8_lossy(&answer).parse().unwrap();
-        fired - 100_000
-    };
-    for _ in 0..100 {
-        ask(b"more");
-    }
-    // Nearly all are due within a moment.
-    let mut seen = Vec::new();
-    while seen.last() != Some(&50_000) {
-        seen.push(ask(b"?"));
-    }
-    seen.dedup();
-    assert!(seen.len() > 20, "{seen:?}");
+    let program = r#"
+        message Received { data: bytes }
+        message Write { data: bytes }
+        message Pause {}
+        message Unpause {}
+        timer later(int)
+        state { paused: address = self, fired: int = 0 }
+        on Received(m) {
+            if m.data == b"p" { paused = sender; reply Pause }
+            if m.data == b"t" { for number in 0..50_000 { set later(number) in 1ms } }
+            reply Write { data: fired.to_be(4) }
+        }
+        on timer later(number) {
+            fired += 1
+            if fired == 1 { send paused, Unpause }
+            if fired == 50_000 { send paused, Write { data: fired.to_be(4) } }
+        }"#;
+    let (_node, address) = server(&folder("node_timers"), program);
+    let (mut ann, mut bob) = (connect(&address), connect(&address));
+    // Ann's request waits until the first timer fires, and all timers are due at once.
+    assert_answer(&mut ann, &[b"p"], &[0; 4]);
+    ann.write_all(b"?").unwrap();
+    assert_answer(&mut bob, &[b"t"], &[0; 4]);
+    let mut answer = [0; 4];
+    ann.read_exact(&mut answer).unwrap();
+    let fired = u32::from_be_bytes(answer);
+    assert!((1..=1000).contains(&fired), "{fired} timers came first");
+    assert_answer(&mut ann, &[], &50_000_u32.to_be_bytes());
 }
 
 #[test]

@@ -18,8 +18,9 @@ fn a_cluster_answers_a_command_and_stops() {
         assert_eq!(ran.code, 0, "{}", ran.err);
         ran.out
     };
-    // The node of the gateway may not listen yet.
-    up.wait_for("n1 | listening");
+    for _ in 0..3 {
+        up.wait_for("| listening");
+    }
     send("Call { number: 1, command: [\"put\", \"k\", \"42\"] }");
     let answer =
         send("{\"type\": \"Call\", \"body\": {\"number\": 2, \"command\": [\"get\", \"k\"]}}");
@@ -28,7 +29,7 @@ fn a_cluster_answers_a_command_and_stops() {
         "bench",
         cluster,
         "--for",
-        "1s",
+        "5s",
         "--warmup",
         "0ms",
         "--json",

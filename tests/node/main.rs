@@ -13,9 +13,10 @@ mod upgrades;
 
 use common::{command, file, text};
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Stdio};
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
@@ -113,19 +114,15 @@ fn assert_closed(mut stream: TcpStream, last: &str) {
     assert_eq!(rest, last);
 }
 
-/// So many ports in a row that nobody uses; the first.
+/// The first of several consecutive free ports. No other test gets them, and they lie below the range from which the
+/// system picks ports for other sockets.
 fn free_ports(count: u16) -> u16 {
+    static NEXT: AtomicU16 = AtomicU16::new(0);
+    let base = 10_000 + (std::process::id() % 200) as u16 * 50;
     loop {
-        let first = TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap()
-            .port();
-        let ports = first..first.saturating_add(count);
-        let bound: Vec<_> = ports
-            .map_while(|port| TcpListener::bind(("127.0.0.1", port)).ok())
-            .collect();
-        if bound.len() == usize::from(count) {
+        let first = base + NEXT.fetch_add(count, Ordering::Relaxed);
+        // Binding would not do: a child that another test is starting could keep the socket open.
+        if (first..first + count).all(|port| TcpStream::connect(("127.0.0.1", port)).is_err()) {
             return first;
         }
     }

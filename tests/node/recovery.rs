@@ -3,11 +3,11 @@
 use super::{Running, connect, free_ports, redis, redis_on};
 use crate::common::{file, folder, pasc, text};
 use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Adds one again and again until the server is gone; how often it answered is counted.
-fn add(address: &str, key: usize, answered: &AtomicU64) {
-    let mut stream = connect(address);
+fn add(mut stream: TcpStream, key: usize, answered: &AtomicU64) {
     let request = format!("INCR k{key}\r\n");
     let mut answer = [0; 64];
     while stream.write_all(request.as_bytes()).is_ok() {
@@ -47,8 +47,8 @@ fn what_was_acknowledged_survives_a_kill() {
                     "round {round}: {value}, not {known}"
                 );
                 answered.store(value, Ordering::SeqCst);
-                let address = &address;
-                scope.spawn(move || add(address, key, answered));
+                let stream = connect(&address);
+                scope.spawn(move || add(stream, key, answered));
             }
             let before: u64 = answered
                 .iter()
@@ -138,10 +138,11 @@ fn a_bit_that_flips_in_a_running_node_reaches_no_client() {
         "--samples",
         "40",
     ];
-    let ran = pasc(&args);
-    assert!(
-        ran.code == 0 && ran.err.contains("wrong answer"),
-        "{}",
-        ran.err
-    );
+    let report = text(&folder.join("report.json"));
+    let ran = pasc(&[&args[..], &["--json", &report]].concat());
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let report: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(report).unwrap()).unwrap();
+    let count = |outcome: &str| report["faults"]["memory"][outcome].as_u64().unwrap();
+    assert_eq!(count("wrong answer") + count("wrong after restart"), 0);
 }

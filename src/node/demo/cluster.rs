@@ -365,10 +365,18 @@ impl<'s> Cluster<'s> {
         }
         let flip = self.flip.take_if(|flip| {
             let waits = flip.since.is_some_and(|since| since.elapsed() < PATIENCE);
-            let shows = answer.is_wrong() || flip.is_noticed || !waits;
+            let shows = answer.is_wrong() || flip.is_noticed || !waits && self.leader.is_some();
             flip.since.is_some() && flip.customer == answer.customer && shows
         });
-        if flip.is_some() {
+        if let Some(flip) = flip {
+            if !answer.is_wrong() && !flip.is_noticed && self.leader != Some(flip.server) {
+                self.log(
+                    Tone::Neutral,
+                    "That server no longer leads,\n  so nobody reads the bit.",
+                );
+                self.inject(Fault::Flip(flip.customer));
+                return;
+            }
             let name = CUSTOMERS[answer.customer].0;
             self.log(Tone::Neutral, format!("{name} asks: what is my balance?"));
             if answer.is_wrong() {
