@@ -9,7 +9,9 @@ use crate::report::say;
 use pasc_inject_native::attach::{flip_memory, flip_register};
 use pasc_traces::random::Random;
 use serde_json::json;
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Faults, if nothing is said.
@@ -24,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const BUSY: Duration = Duration::from_millis(15);
 /// How often in a row a server may do nothing when a fault is due.
 const MOST_MISSED: u32 = 200;
-/// How many wrong answers are shown.
+/// How many wrong answers and outages are shown.
 const SHOWN: u64 = 5;
 
 /// What came of a fault.
@@ -67,6 +69,8 @@ struct Server<'a> {
     command: Option<&'a str>,
     child: Option<Child>,
     pid: i32,
+    /// The last line that it wrote to standard error.
+    last_line: Arc<Mutex<String>>,
 }
 
 impl Server<'_> {
@@ -86,9 +90,19 @@ impl Server<'_> {
         let child = shell
             .stdin(Stdio::null())
             .stdout(Stdio::null())
-            .stderr(Stdio::null())
+            .stderr(Stdio::piped())
             .spawn();
-        let child = child.map_err(|error| Failed::new(Code::Io, format!("{command}: {error}")))?;
+        let mut child =
+            child.map_err(|error| Failed::new(Code::Io, format!("{command}: {error}")))?;
+        if let Some(errors) = child.stderr.take() {
+            let last = self.last_line.clone();
+            std::thread::spawn(move || {
+                for line in BufReader::new(errors).split(b'\n').map_while(Result::ok) {
+                    *last.lock().unwrap_or_else(PoisonError::into_inner) =
+                        String::from_utf8_lossy(&line).into_owned();
+                }
+            });
+        }
         self.pid = child.id().cast_signed();
         self.child = Some(child);
         Ok(())
@@ -99,6 +113,14 @@ impl Server<'_> {
         match &mut self.child {
             Some(child) => matches!(child.try_wait(), Ok(None)),
             None => std::path::Path::new(&format!("/proc/{}", self.pid)).exists(),
+        }
+    }
+
+    /// Adds the server's last message to the description of a problem.
+    fn explain(&self, problem: &str) -> String {
+        match self.last_line.lock() {
+            Ok(line) if !line.is_empty() => format!("{problem}; its last message was: {line}"),
+            _ => problem.to_owned(),
         }
     }
 
@@ -130,12 +152,20 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
         command: args.server.as_deref(),
         child: None,
         pid: args.attach.unwrap_or(0),
+        last_line: Arc::default(),
     };
     server.start()?;
     let mut random = Random(args.seed.unwrap_or(0));
     let mut client = Talk::new(load, Client::new(load, 0, KEYS, VALUE_BYTES, WRITES));
-    let unusable = |error| Failed::new(Code::Io, format!("{}: {error}", load.address));
-    client.fill(PATIENCE).map_err(unusable)?;
+    let unusable = |server: &Server, error| {
+        Failed::new(
+            Code::Io,
+            server.explain(&format!("{}: {error}", load.address)),
+        )
+    };
+    client
+        .fill(PATIENCE)
+        .map_err(|error| unusable(&server, error))?;
     let mut counts = [
         Counts {
             name: "registers",
@@ -198,7 +228,9 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
             server.stop();
             args.reset.as_deref().map_or(Ok(()), reset)?;
             server.start()?;
-            client.fill(PATIENCE).map_err(unusable)?;
+            client
+                .fill(PATIENCE)
+                .map_err(|error| unusable(&server, error))?;
         }
         told.show(|_| format!("{sample} of {samples} faults"));
     }
@@ -262,10 +294,22 @@ fn strike(
         Reply::Lost => {}
     }
     let since = Instant::now();
-    while !client.connect() {
+    loop {
+        if client.connect() {
+            let pause = since.elapsed();
+            let reply = client.check();
+            if reply != Reply::Lost {
+                pauses.push(pause);
+                return Ok(Some(match reply {
+                    Reply::Wrong(text) => (fault, Outcome::WrongLater, Some(text)),
+                    _ => (fault, Outcome::Stopped, None),
+                }));
+            }
+        }
         let has_exited = !server.is_there();
         if since.elapsed() > PATIENCE || has_exited && server.command.is_none() {
-            return Ok(Some((fault, Outcome::Gone, None)));
+            let text = server.explain("the server no longer answers");
+            return Ok(Some((fault, Outcome::Gone, Some(text))));
         }
         // A server can take a while to exit after a fault, for example to write a crash report.
         if has_exited {
@@ -273,12 +317,6 @@ fn strike(
         }
         std::thread::sleep(Duration::from_millis(1));
     }
-    pauses.push(since.elapsed());
-    Ok(Some(match client.check() {
-        Reply::Right => (fault, Outcome::Stopped, None),
-        Reply::Wrong(text) => (fault, Outcome::WrongLater, Some(text)),
-        Reply::Lost => (fault, Outcome::Gone, None),
-    }))
 }
 
 fn report(args: &InjectArgs, counts: &[Counts], pauses: &mut [Duration]) -> Result<Code, Failed> {
