@@ -11,9 +11,10 @@ import argparse
 import json
 import pathlib
 import statistics
+import subprocess
 import sys
 
-from servers import DEBIAN, ENSEMBLES, measure, serving
+from servers import DEBIAN, ENSEMBLES, Debian, measure, serving
 
 WARMUP = 120    # seconds, in which Java optimizes its code
 ORDER = ["external, plain", "external", "internal, plain", "internal", DEBIAN]
@@ -26,7 +27,7 @@ def main():
     parser.add_argument("--clients", type=int, default=96, help="clients of all three servers together [default: 96]")
     parser.add_argument("--keys", type=int, default=10, help="nodes per client [default: 10]")
     parser.add_argument("--seconds", type=int, default=5, help="how long to measure each time; enough for two snapshots [default: 5]")
-    parser.add_argument("--rounds", type=int, default=5, help="how often to measure; the median counts [default: 5]")
+    parser.add_argument("--rounds", type=int, default=10, help="how often to measure; the median counts [default: 10]")
     parser.add_argument("--port", type=int, default=20110, help="the first of 500 free ports; the tens are 10 [default: 20110]")
     parser.add_argument("--json", help="write all samples to this file")
     parser.add_argument("--svg", help="draw the results in this file")
@@ -55,10 +56,17 @@ def main():
     measure.verdict(external >= 0.8 and internal > 1, text)
 
 
-def sample(options, servers, share, seconds):
+def sample(options, servers, share, seconds, attempts=3):
     """Requests per second, and their median and 99th percentile latency in milliseconds."""
     load = ["--load", "zookeeper=" + ",".join(server.address for server in servers), "--size", 1024, "--writes", share]
-    report = measure.pasc("bench", *load, "--clients", options.clients, "--keys", options.keys, "--for", f"{seconds}s", "--warmup", "0s")
+    try:
+        report = measure.pasc("bench", *load, "--clients", options.clients, "--keys", options.keys, "--for", f"{seconds}s", "--warmup", "0s")
+    except subprocess.CalledProcessError:
+        # ZooKeeper occasionally drops a connection under this load. If our servers do, the run fails.
+        if not isinstance(servers[0], Debian) or attempts == 1:
+            raise
+        print("repeating this sample of ZooKeeper", file=sys.stderr)
+        return sample(options, [server.wait(60) for server in servers], share, seconds, attempts - 1)
     return report["per_second"], report["latency_us"]["p50"] / 1000, report["latency_us"]["p99"] / 1000
 
 
