@@ -3,10 +3,12 @@
 use crate::config::ModeName;
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::process::{
-    self, Batch, Failure, Input, Lockstep, Options, Plain, Process, Sequential, StartError,
-    Statistics,
+    self, Batch, Failure, Input, Location, Lockstep, Options, Plain, Process, Sequential,
+    StartError, Statistics,
 };
+use pasc_vm::program::HandlerId;
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
+use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 
 /// How an input ended.
@@ -51,10 +53,24 @@ impl Machine {
         program: &Program,
         options: &Options,
     ) -> Result<Machine, StartError> {
+        let program = Verified::new(program).map_err(StartError::Program)?;
+        Machine::start_verified(mode, program, options)
+    }
+
+    /// Like [`Machine::start`], for a program that is already verified.
+    pub fn start_verified(
+        mode: ModeName,
+        program: Verified,
+        options: &Options,
+    ) -> Result<Machine, StartError> {
         Ok(match mode {
-            ModeName::Plain => Machine::Plain(Process::start(program, options)?.into()),
-            ModeName::Lockstep => Machine::Lockstep(Process::start(program, options)?.into()),
-            ModeName::Sequential => Machine::Sequential(Process::start(program, options)?.into()),
+            ModeName::Plain => Machine::Plain(Process::start_verified(program, options)?.into()),
+            ModeName::Lockstep => {
+                Machine::Lockstep(Process::start_verified(program, options)?.into())
+            }
+            ModeName::Sequential => {
+                Machine::Sequential(Process::start_verified(program, options)?.into())
+            }
         })
     }
 
@@ -111,6 +127,25 @@ impl Machine {
     pub fn armed_timers(&mut self) -> Result<Vec<u8>, Failure> {
         each!(Machine, self, process => process.armed_timers())
     }
+
+    /// Whether an invariant holds. One that fails with a runtime error does not.
+    pub fn holds(&mut self, invariant: HandlerId) -> Result<bool, Failure> {
+        each!(Machine, self, process => match process.probe(invariant) {
+            Ok((result, _)) => Ok(result == Some(1)),
+            Err(Failure::Error(_)) => Ok(false),
+            Err(failure) => Err(failure),
+        })
+    }
+
+    /// The words of each copy of the state.
+    pub fn copies(&mut self) -> Vec<Vec<u64>> {
+        each!(Machine, self, process => process.copies().into_iter().map(<[u64]>::to_vec).collect())
+    }
+
+    /// Injects a fault: flips a bit in one copy of the state, if that copy and word exist.
+    pub fn flip(&mut self, copy: usize, word: usize, bit: u32) {
+        each!(Machine, self, process => process.flip(Location::State { copy, word }, bit));
+    }
 }
 
 /// A process that comes back from a snapshot and the records after it.
@@ -131,13 +166,27 @@ impl Restoring {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Restoring, RecoverError> {
+        let program = Verified::new(program)
+            .map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
+        Restoring::of_verified(mode, program, options, snapshot)
+    }
+
+    /// Like [`Restoring::new`], for a program that is already verified.
+    pub fn of_verified(
+        mode: ModeName,
+        program: Verified,
+        options: &Options,
+        snapshot: &[u8],
+    ) -> Result<Restoring, RecoverError> {
         Ok(match mode {
-            ModeName::Plain => Restoring::Plain(Recovery::new(program, options, snapshot)?.into()),
+            ModeName::Plain => {
+                Restoring::Plain(Recovery::of_verified(program, options, snapshot)?.into())
+            }
             ModeName::Lockstep => {
-                Restoring::Lockstep(Recovery::new(program, options, snapshot)?.into())
+                Restoring::Lockstep(Recovery::of_verified(program, options, snapshot)?.into())
             }
             ModeName::Sequential => {
-                Restoring::Sequential(Recovery::new(program, options, snapshot)?.into())
+                Restoring::Sequential(Recovery::of_verified(program, options, snapshot)?.into())
             }
         })
     }

@@ -29,7 +29,7 @@ impl World<'_> {
         {
             let ordinal = host.last_ordinal();
             recording.input(ordinal, local, bytes);
-            recording.outputs(ordinal, crate::strike::frames(&given.outputs));
+            recording.outputs(ordinal, crate::strike::frames(&given.frames));
         }
         *self.given() = given;
         self.outcome.messages += 1;
@@ -104,9 +104,9 @@ impl World<'_> {
         let mut leaves = self.handled_at(member);
         if kind.durability != Durability::None {
             let takes = leaves - self.time + self.sync_takes();
-            let record = std::mem::take(&mut self.given().record);
+            let record = std::mem::take(&mut self.given().records);
             let written = self.hosts[member].disk.write(&record, self.time, takes);
-            self.given().record = record;
+            self.given().records = record;
             let synced = match written {
                 Ok(synced) => synced,
                 Err(error) => {

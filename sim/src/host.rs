@@ -3,20 +3,17 @@
 use crate::cluster::{Cluster, KindOf, Member};
 use crate::config::Durability;
 use crate::disk::Disk;
-use crate::machine::{End, Fast, Slow, of_copies};
+use crate::machine::{End, Slow, of_copies, recover};
 use crate::strike::{Came, Pair, Struck, frames, go_on, is_intact, quietly};
+use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
-use pasc_vm::process::{Input, Options};
-use pasc_vm::recovery::Released;
+use pasc_vm::process::{Batch, Input, Options};
 use pasc_vm::verify::Verified;
 use pasc_vm_probed as probed;
 use pasc_vm_probed::probe::Judged;
 
 /// After so many messages nothing of a fault can be left but words of the state.
 const SLOW_MESSAGES: u32 = 8;
-
-/// The word of the state that says whether the process has begun to work.
-const STARTED: usize = 13;
 
 /// The word of the state that counts outputs.
 const SENT: usize = 7;
@@ -29,18 +26,9 @@ enum Body {
     /// Nothing: the process is down.
     Down,
     /// The machine that ships.
-    Fast(Box<Fast>),
+    Fast(Machine),
     /// The machine of the campaigns, for so many messages more.
     Slow(u32),
-}
-
-/// What a message gave.
-#[derive(Default)]
-pub(crate) struct Given {
-    /// Frames and orders about timers.
-    pub(crate) outputs: Vec<u8>,
-    /// The redo record.
-    pub(crate) record: Vec<u8>,
 }
 
 /// A process with its host.
@@ -134,13 +122,13 @@ impl<'c> Host<'c> {
 
     /// Starts the process without memory. The error is a sentence.
     pub(crate) fn begin(&mut self) -> Result<(), String> {
-        let started = Fast::start(self.kind.mode, self.program, &self.options);
+        let started = Machine::start_verified(self.kind.mode, self.program, &self.options);
         let mut fast = started.map_err(|error| error.to_string())?;
         if self.kind.durability != Durability::None {
-            let snapshot = fast.snapshot().ok_or("no snapshot of a new state")?;
+            let snapshot = fast.snapshot().map_err(|error| error.to_string())?;
             self.disk = Disk::new(&self.options.own_address, &snapshot)?;
         }
-        self.body = Body::Fast(Box::new(fast));
+        self.body = Body::Fast(fast);
         self.ordinal = 0;
         Ok(())
     }
@@ -159,24 +147,23 @@ impl<'c> Host<'c> {
             return self.begin();
         }
         let (snapshot, records) = self.disk.recover()?;
-        let fast = Fast::recover(
+        let fast = recover(
             self.kind.mode,
             self.program,
             &self.options,
             &snapshot,
-            records.iter().map(Vec::as_slice),
-            Released::Lost,
+            &records,
         );
         let mut fast = fast.map_err(|error| error.to_string())?;
         self.ordinal = fast.last_input().0;
-        self.body = Body::Fast(Box::new(fast));
+        self.body = Body::Fast(fast);
         Ok(())
     }
 
     /// Whether the program has something to do before all else and has not done it.
     pub(crate) fn must_start(&mut self) -> bool {
         match &mut self.body {
-            Body::Fast(fast) if self.kind.starts => fast.copies()[0].get(STARTED) == Some(&0),
+            Body::Fast(fast) if self.kind.starts => !fast.has_started(),
             _ => false,
         }
     }
@@ -184,7 +171,7 @@ impl<'c> Host<'c> {
     /// The orders of all timers that are set.
     pub(crate) fn armed_timers(&mut self) -> Vec<u8> {
         match &mut self.body {
-            Body::Fast(fast) => fast.armed_timers(),
+            Body::Fast(fast) => fast.armed_timers().unwrap_or_default(),
             _ => Vec::new(),
         }
     }
@@ -241,10 +228,9 @@ impl<'c> Host<'c> {
         &mut self,
         frame: &[u8],
         local: u64,
-        given: &mut Given,
+        given: &mut Batch,
     ) -> (End, Option<Struck>) {
-        given.outputs.clear();
-        given.record.clear();
+        given.clear();
         self.ordinal += 1;
         self.handled += 1;
         let input = Input::new(self.ordinal, local, frame);
@@ -253,20 +239,17 @@ impl<'c> Host<'c> {
         }
         match &mut self.body {
             Body::Fast(fast) if self.wary => {
-                let end = quietly(|| fast.handle(&input, &mut given.outputs, &mut given.record));
+                let end = quietly(|| fast.handle(input, given).into());
                 (end.unwrap_or_else(crashed), None)
             }
-            Body::Fast(fast) => (
-                fast.handle(&input, &mut given.outputs, &mut given.record),
-                None,
-            ),
+            Body::Fast(fast) => (fast.handle(input, given).into(), None),
             Body::Slow(_) => (self.slowly(&input, given), None),
             Body::Down => (End::Stopped("it is down".to_owned()), None),
         }
     }
 
     /// A message after one with a fault.
-    fn slowly(&mut self, input: &Input, given: &mut Given) -> End {
+    fn slowly(&mut self, input: &Input, given: &mut Batch) -> End {
         let Some(pair) = &mut self.pair else {
             return End::Stopped("it is down".to_owned());
         };
@@ -286,14 +269,14 @@ impl<'c> Host<'c> {
         let Some(pair) = &self.pair else { return };
         let copies = pair.subject.copies();
         match of_copies(self.kind.mode, self.program, &self.options, &copies) {
-            Some(fast) => self.body = Body::Fast(Box::new(fast)),
+            Some(fast) => self.body = Body::Fast(fast),
             None => self.body = Body::Slow(SLOW_MESSAGES),
         }
     }
 
     /// What a slow message gave. A host does not release outputs whose record is damaged or missing. If the
     /// outputs are, it has lost some, orders about timers perhaps, and starts the process again.
-    fn take(&mut self, judged: Option<Judged>, given: &mut Given) -> End {
+    fn take(&mut self, judged: Option<Judged>, given: &mut Batch) -> End {
         match judged {
             Some(Judged::Done { outputs, record }) => {
                 if self.kind.durability != Durability::None {
@@ -301,7 +284,7 @@ impl<'c> Host<'c> {
                     if !is_intact(&record) || before.map(u64::from_le_bytes) != Some(self.epoch) {
                         return End::Stopped("its redo record is damaged".to_owned());
                     }
-                    given.record.extend(record);
+                    given.records.extend(record);
                 }
                 self.epoch += 1;
                 let sent = self.sent;
@@ -310,7 +293,7 @@ impl<'c> Host<'c> {
                 if left as u64 != self.sent.wrapping_sub(sent) {
                     return End::Stopped("its outputs are damaged".to_owned());
                 }
-                given.outputs.extend(outputs);
+                given.frames.extend(outputs);
                 End::Done
             }
             Some(Judged::Unhandled) => End::Unhandled,
@@ -329,7 +312,7 @@ impl<'c> Host<'c> {
     }
 
     /// A message with a fault.
-    fn strike(&mut self, input: &Input, seed: u64, given: &mut Given) -> (End, Option<Struck>) {
+    fn strike(&mut self, input: &Input, seed: u64, given: &mut Batch) -> (End, Option<Struck>) {
         let copies = match (&mut self.body, &self.pair) {
             (Body::Fast(fast), _) => {
                 self.epoch = fast.epoch();
@@ -349,7 +332,7 @@ impl<'c> Host<'c> {
         if struck.came == Came::Masked
             && let Body::Fast(fast) = &mut self.body
         {
-            let end = quietly(|| fast.handle(input, &mut given.outputs, &mut given.record));
+            let end = quietly(|| fast.handle(*input, given).into());
             return (end.unwrap_or_else(crashed), Some(struck));
         }
         self.wary = true;
@@ -405,7 +388,7 @@ impl<'c> Host<'c> {
             .collect();
         let (word, bit) = (*random.pick(&used)?, random.below(64) as u32);
         match (&mut self.body, &mut self.pair) {
-            (Body::Fast(fast), _) => fast.corrupt(word, bit),
+            (Body::Fast(fast), _) => (0..2).for_each(|copy| fast.flip(copy, word, bit)),
             (_, Some(pair)) => pair.subject.corrupt(word, bit),
             _ => {}
         }
@@ -420,7 +403,7 @@ impl<'c> Host<'c> {
             return Ok(());
         }
         let snapshot = match (&mut self.body, &mut self.pair) {
-            (Body::Fast(fast), _) => fast.snapshot(),
+            (Body::Fast(fast), _) => fast.snapshot().ok(),
             (Body::Slow(_), Some(pair)) => pair.subject.snapshot(),
             _ => return Ok(()),
         };
@@ -435,7 +418,7 @@ impl<'c> Host<'c> {
             return Ok(None);
         };
         for (handler, name) in &self.kind.invariants {
-            let holds = quietly(|| fast.holds(*handler));
+            let holds = quietly(|| fast.holds(*handler).map_err(|failure| failure.to_string()));
             if !holds.unwrap_or_else(|| Err("it crashed".to_owned()))? {
                 return Ok(Some(name));
             }
@@ -446,7 +429,7 @@ impl<'c> Host<'c> {
     /// The state, if it runs and can be read.
     pub(crate) fn state(&mut self) -> Option<pasc_vm::Value> {
         match &mut self.body {
-            Body::Fast(fast) => quietly(|| fast.state()).flatten(),
+            Body::Fast(fast) => quietly(|| fast.state().ok()).flatten(),
             _ => None,
         }
     }

@@ -15,13 +15,13 @@ mod variables;
 
 use crate::cluster::Cluster;
 use crate::log::Log;
-use crate::machine::{End, Fast};
+use crate::machine::{End, recover};
 use crate::strike::frames;
 use crate::template::whole_frame;
+use pasc_host::machine::Machine;
 use pasc_vm::frame::Frame;
-use pasc_vm::process::Input;
+use pasc_vm::process::{Batch, Input};
 use pasc_vm::program::HandlerKind;
-use pasc_vm::recovery::Released;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Value, timer};
 use std::collections::HashMap;
@@ -191,21 +191,17 @@ impl Network {
     fn begin(&self, member: usize) -> Result<(u32, Vec<u32>), String> {
         let spec = &self.cluster.members[member];
         let kind = &self.cluster.kinds[spec.kind];
-        let started = Fast::start(kind.mode, self.program(member), &spec.options);
+        let started = Machine::start_verified(kind.mode, self.program(member), &spec.options);
         let mut fast = started.map_err(|error| format!("{}: {error}", spec.address))?;
-        let mut outputs = Vec::new();
+        let mut given = Batch::default();
         if kind.starts {
-            let end = fast.handle(
-                &Input::new(1, 0, &timer::start_input()),
-                &mut outputs,
-                &mut Vec::new(),
-            );
+            let end = End::from(fast.handle(Input::new(1, 0, &timer::start_input()), &mut given));
             if end != End::Done {
                 return Err(format!("{}: `on start` failed: {end:?}", spec.address));
             }
         }
         let mut tables = self.tables_mut();
-        let sent = self.outputs(&mut tables, member, &outputs);
+        let sent = self.outputs(&mut tables, member, &given.frames);
         let part = self.part(&mut tables, member, &mut fast, None);
         Ok((part, sent))
     }
@@ -215,7 +211,7 @@ impl Network {
         &self,
         tables: &mut Tables,
         member: usize,
-        fast: &mut Fast,
+        fast: &mut Machine,
         origin: Option<(u32, u32)>,
     ) -> u32 {
         let spec = &self.cluster.members[member];
@@ -382,24 +378,15 @@ impl Network {
         };
         let spec = &self.cluster.members[member];
         let kind = &self.cluster.kinds[spec.kind];
-        let none = std::iter::empty();
         let program = self.program(member);
-        let mut fast = Fast::recover(
-            kind.mode,
-            program,
-            &spec.options,
-            &snapshot,
-            none,
-            Released::Lost,
-        )
-        .ok()?;
-        let mut outputs = Vec::new();
+        let mut fast = recover(kind.mode, program, &spec.options, &snapshot, &[]).ok()?;
+        let mut given = Batch::default();
         let input = Input::new(ordinal + 1, 0, &frame);
-        let end = fast.handle(&input, &mut outputs, &mut Vec::new());
+        let end = End::from(fast.handle(input, &mut given));
         let mut tables = self.tables_mut();
         let step = match end {
             End::Done => {
-                let sent = self.outputs(&mut tables, member, &outputs);
+                let sent = self.outputs(&mut tables, member, &given.frames);
                 let next = self.part(&mut tables, member, &mut fast, Some((part, id)));
                 (next, sent.into())
             }

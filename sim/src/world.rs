@@ -9,7 +9,7 @@ mod sending;
 use crate::client::Client;
 use crate::cluster::Cluster;
 use crate::history::{Outcome, Violation, Wrong};
-use crate::host::{Given, Host};
+use crate::host::Host;
 use crate::log::{Entry, Log, Sort};
 use crate::net::Net;
 use crate::queue::{Frames, Queue, What};
@@ -17,6 +17,7 @@ use crate::random::{Random, mix};
 use crate::recording::Recording;
 use crate::schedule::Schedule;
 use crate::strike::Pair;
+use pasc_vm::process::Batch;
 use pasc_vm::timer::Setting;
 use pasc_vm::verify::Verified;
 use std::collections::HashMap;
@@ -112,7 +113,7 @@ pub(crate) struct World<'c> {
     /// Numbers of messages, where a log wants them: by frame.
     ids: Vec<u32>,
     next_id: u32,
-    given: Given,
+    given: Batch,
     syncs: Random,
     /// Leader and term.
     pub(crate) leader: Option<(usize, Option<i64>)>,
@@ -186,7 +187,7 @@ impl<'c> World<'c> {
             log: settings.logs.then(Log::default),
             ids: Vec::new(),
             next_id: 0,
-            given: Given::default(),
+            given: Batch::default(),
             syncs: Random::new(seed, 0x78),
             leader: None,
             next: 0,
@@ -452,7 +453,7 @@ impl<'c> World<'c> {
     }
 
     /// What the last message gave, and where the next one's goes.
-    pub(crate) fn given(&mut self) -> &mut Given {
+    pub(crate) fn given(&mut self) -> &mut Batch {
         &mut self.given
     }
 }

@@ -9,7 +9,7 @@ use pasc_vm::frame::Frame;
 impl World<'_> {
     /// Sends what a process gave.
     pub(crate) fn send_all(&mut self, member: usize, leaves: u64) {
-        let outputs = std::mem::take(&mut self.given.outputs);
+        let outputs = std::mem::take(&mut self.given.frames);
         for bytes in crate::strike::frames(&outputs) {
             if bytes.starts_with(&pasc_vm::timer::MAGIC) {
                 self.order(member, bytes);
@@ -17,7 +17,7 @@ impl World<'_> {
                 self.send(member, bytes, leaves);
             }
         }
-        self.given.outputs = outputs;
+        self.given.frames = outputs;
     }
 
     /// An order about a timer.
