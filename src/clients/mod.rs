@@ -2,10 +2,14 @@
 //!
 //! `pasc inject --attach` and `pasc bench --load` talk to servers through them.
 
+mod expiry;
 mod redis;
+mod sessions;
 mod talk;
+mod ttl;
 mod zookeeper;
 
+pub(crate) use expiry::Expiry;
 pub(crate) use talk::{Reply, Talk};
 
 use pasc_traces::random::Random;

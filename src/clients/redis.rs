@@ -10,7 +10,7 @@ pub(super) struct Redis {
     pub(super) size: usize,
 }
 
-fn command(words: &[&str], out: &mut Vec<u8>) {
+pub(super) fn command(words: &[&str], out: &mut Vec<u8>) {
     out.extend(format!("*{}\r\n", words.len()).bytes());
     for word in words {
         out.extend(format!("${}\r\n{word}\r\n", word.len()).bytes());

@@ -21,6 +21,19 @@ pub(crate) enum Reply {
     Lost,
 }
 
+impl From<io::Error> for Reply {
+    fn from(_: io::Error) -> Reply {
+        Reply::Lost
+    }
+}
+
+pub(super) fn open(address: &str) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(address)?;
+    stream.set_read_timeout(Some(SILENCE))?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
 pub(crate) struct Talk {
     address: String,
     stream: Option<TcpStream>,
@@ -39,13 +52,7 @@ impl Talk {
 
     /// Connects; false if nobody answers.
     pub(crate) fn connect(&mut self) -> bool {
-        let connected = || -> io::Result<TcpStream> {
-            let stream = TcpStream::connect(&self.address)?;
-            stream.set_read_timeout(Some(SILENCE))?;
-            stream.set_nodelay(true)?;
-            Ok(stream)
-        };
-        self.stream = connected().ok();
+        self.stream = open(&self.address).ok();
         self.exchange(Client::begin) == Reply::Right
     }
 

@@ -3,9 +3,9 @@
 use super::{Answer, Protocol, Request};
 
 /// How long a server waits for a client that is gone.
-const TIMEOUT_MS: i32 = 30_000;
+pub(super) const TIMEOUT_MS: i32 = 30_000;
 
-const CREATE: i32 = 1;
+pub(super) const CREATE: i32 = 1;
 const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
 /// The error code if the node to be created exists already.
@@ -14,7 +14,7 @@ const NODE_EXISTS: i32 = -110;
 const HEADER_BYTES: usize = 16;
 const STAT_BYTES: usize = 68;
 /// No answer is longer, apart from its value.
-const LONGEST: usize = 1_000;
+pub(super) const LONGEST: usize = 1_000;
 
 pub(super) struct ZooKeeper {
     /// How long values are.
@@ -33,7 +33,7 @@ impl ZooKeeper {
         }
     }
 
-    fn request(&mut self, kind: i32, key: &str, rest: &[&[u8]], out: &mut Vec<u8>) {
+    pub(super) fn request(&mut self, kind: i32, key: &str, rest: &[&[u8]], out: &mut Vec<u8>) {
         self.sent += 1;
         let path = format!("/{key}");
         let number: &[u8] = &self.sent.to_be_bytes();
@@ -47,36 +47,62 @@ fn sized(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as i32).to_be_bytes(), bytes].concat()
 }
 
-fn int(bytes: &[u8], at: usize) -> Option<i32> {
+pub(super) fn int(bytes: &[u8], at: usize) -> Option<i32> {
     let bytes = bytes.get(at..at + 4)?;
     Some(i32::from_be_bytes(bytes.try_into().ok()?))
+}
+
+/// What a client needs to resume a session. All zeros ask for a new one.
+#[derive(Default)]
+pub(super) struct Credentials {
+    pub(super) id: [u8; 8],
+    password: [u8; 16],
+}
+
+impl Credentials {
+    /// Reads the answer to a greeting.
+    pub(super) fn of(answer: &[u8]) -> Option<Credentials> {
+        Some(Credentials {
+            id: answer.get(8..16)?.try_into().ok()?,
+            password: answer.get(20..36)?.try_into().ok()?,
+        })
+    }
+}
+
+pub(super) fn greeting(timeout_ms: i32, credentials: &Credentials) -> Vec<u8> {
+    // The version, the last transaction seen, the timeout, the session, its password, and whether reading is enough.
+    let parts: [&[u8]; 6] = [
+        &[0; 4],
+        &[0; 8],
+        &timeout_ms.to_be_bytes(),
+        &credentials.id,
+        &sized(&credentials.password),
+        &[0],
+    ];
+    sized(&parts.concat())
+}
+
+/// What follows the path in a request that creates an empty node.
+pub(super) fn creation(flags: i32) -> Vec<u8> {
+    // One rule: everybody may do everything.
+    let one: &[u8] = &1i32.to_be_bytes();
+    let acl = [
+        one,
+        &31i32.to_be_bytes(),
+        &sized(b"world"),
+        &sized(b"anyone"),
+    ];
+    [sized(b""), acl.concat(), flags.to_be_bytes().to_vec()].concat()
 }
 
 impl Protocol for ZooKeeper {
     fn hello(&mut self, out: &mut Vec<u8>) {
         (self.sent, self.answered) = (0, 0);
-        // The version, the last transaction seen, the timeout, no session yet, its password, and whether reading is enough.
-        let parts: [&[u8]; 6] = [
-            &[0; 4],
-            &[0; 8],
-            &TIMEOUT_MS.to_be_bytes(),
-            &[0; 8],
-            &sized(&[0; 16]),
-            &[0],
-        ];
-        out.extend(sized(&parts.concat()));
+        out.extend(greeting(TIMEOUT_MS, &Credentials::default()));
     }
 
     fn create(&mut self, key: &str, out: &mut Vec<u8>) -> bool {
-        // One rule: everybody may do everything.
-        let one: &[u8] = &1i32.to_be_bytes();
-        let acl = [
-            one,
-            &31i32.to_be_bytes(),
-            &sized(b"world"),
-            &sized(b"anyone"),
-        ];
-        self.request(CREATE, key, &[&sized(b""), &acl.concat(), &[0; 4]], out);
+        self.request(CREATE, key, &[&creation(0)], out);
         true
     }
 

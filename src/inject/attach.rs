@@ -2,7 +2,7 @@
 
 use super::table::aligned;
 use crate::cli::InjectArgs;
-use crate::clients::{Client, Load, Reply, Talk};
+use crate::clients::{Client, Expiry, Load, Reply, Talk};
 use crate::exit::{Code, Failed};
 use crate::progress::Shared;
 use crate::report::say;
@@ -139,6 +139,30 @@ impl Drop for Server<'_> {
     }
 }
 
+/// The clients that check the server.
+struct Clients {
+    values: Talk,
+    expiry: Option<Expiry>,
+    /// After the last fault, no later check would notice a lease that does not end.
+    is_last_fault: bool,
+}
+
+impl Clients {
+    fn fill(&mut self, load: &Load) -> std::io::Result<()> {
+        self.values.fill(PATIENCE)?;
+        self.expiry = Expiry::start(load, PATIENCE)?;
+        Ok(())
+    }
+
+    fn check(&mut self) -> Reply {
+        match (self.values.check(), &mut self.expiry) {
+            (Reply::Right, Some(expiry)) if self.is_last_fault => expiry.settle(),
+            (Reply::Right, Some(expiry)) => expiry.check(),
+            (reply, _) => reply,
+        }
+    }
+}
+
 /// How often each outcome happened, for one kind of fault.
 #[derive(Default)]
 struct Counts {
@@ -156,16 +180,23 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
     };
     server.start()?;
     let mut random = Random(args.seed.unwrap_or(0));
-    let mut client = Talk::new(load, Client::new(load, 0, KEYS, VALUE_BYTES, WRITES));
+    let mut clients = Clients {
+        values: Talk::new(load, Client::new(load, 0, KEYS, VALUE_BYTES, WRITES)),
+        expiry: None,
+        is_last_fault: false,
+    };
     let unusable = |server: &Server, error| {
         Failed::new(
             Code::Io,
             server.explain(&format!("{}: {error}", load.address)),
         )
     };
-    client
-        .fill(PATIENCE)
+    clients
+        .fill(load)
         .map_err(|error| unusable(&server, error))?;
+    if clients.expiry.is_none() {
+        say("the server does not support TTLs, so expiry is not checked");
+    }
     let mut counts = [
         Counts {
             name: "registers",
@@ -192,7 +223,8 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
     let (mut sample, mut missed) = (0, 0);
     while sample < samples {
         let kind = wanted[sample as usize % wanted.len()];
-        let struck = strike(&mut server, &mut client, kind, &mut random, &mut pauses)?;
+        clients.is_last_fault = sample + 1 == samples;
+        let struck = strike(&mut server, &mut clients, kind, &mut random, &mut pauses)?;
         let Some((fault, outcome, text)) = struck else {
             missed += 1;
             if missed > MOST_MISSED {
@@ -228,8 +260,8 @@ pub(super) fn attach(args: &InjectArgs, load: &Load) -> Result<Code, Failed> {
             server.stop();
             args.reset.as_deref().map_or(Ok(()), reset)?;
             server.start()?;
-            client
-                .fill(PATIENCE)
+            clients
+                .fill(load)
                 .map_err(|error| unusable(&server, error))?;
         }
         told.show(|_| format!("{sample} of {samples} faults"));
@@ -250,7 +282,7 @@ fn reset(command: &str) -> Result<(), Failed> {
 /// server did not compute at that moment.
 fn strike(
     server: &mut Server,
-    client: &mut Talk,
+    clients: &mut Clients,
     kind: usize,
     random: &mut Random,
     pauses: &mut Vec<Duration>,
@@ -269,15 +301,17 @@ fn strike(
         let since = Instant::now();
         let mut reply = Reply::Right;
         while reply == Reply::Right && (since.elapsed() < BUSY || !flip.is_finished()) {
-            reply = client.work();
+            reply = clients.values.work();
         }
         let fault = flip
             .join()
             .unwrap_or_else(|_| Err(std::io::Error::other("it panicked")));
         (fault, reply)
     });
+    // A fault that missed is tried again.
+    clients.is_last_fault &= !matches!(fault, Ok(None));
     let reply = if reply == Reply::Right {
-        client.check()
+        clients.check()
     } else {
         reply
     };
@@ -295,9 +329,9 @@ fn strike(
     }
     let since = Instant::now();
     loop {
-        if client.connect() {
+        if clients.values.connect() {
             let pause = since.elapsed();
-            let reply = client.check();
+            let reply = clients.check();
             if reply != Reply::Lost {
                 pauses.push(pause);
                 return Ok(Some(match reply {
