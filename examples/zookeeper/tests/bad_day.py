@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Runs three servers under load from kazoo, with a seeded mix of faults, one at a time.
+
+While a fault lasts, the healthy servers must take writes and end a dead client's session. After it, all servers must serve
+again. No lock may have two holders, no acknowledged write may be lost, and in the end the trees must be equal.
+Needs kazoo, a C compiler, and permission to create network namespaces."""
+
+import argparse
+import contextlib
+import random
+import time
+
+import faults
+import network
+from client import OPEN, Connection, buffer, number, text
+from machine import leader, machines, running
+from servers import add_cluster, measure
+from workload import Workload
+
+SHORT_SESSION_SECONDS = 4
+# Most faults outlast a short session. A few end during the election, or outlast the node's watchdog.
+DURATIONS_SECONDS = [0.2, 1, 7, 7, 7, 15]
+EPHEMERAL = 1
+
+
+def abandon_session(server, path):
+    """Creates an ephemeral node, and disappears without closing the session. Returns whether that worked."""
+    with contextlib.suppress(OSError):
+        connection = Connection(server.port, timeout=1000 * SHORT_SESSION_SECONDS, host=server.host)
+        with contextlib.closing(connection):
+            return connection.call("create", text(path) + buffer(b"") + OPEN + number(EPHEMERAL))[0] == 0
+    return False
+
+
+def endure(scene, kind, seconds, orphan):
+    """Causes a fault, and checks for progress if it lasts. Returns how long the servers take to serve after healing."""
+    load = scene.load
+
+    def has_session_ended():
+        time.sleep(0.2)
+        return not load.ask(healthy[0], lambda client: client.exists(orphan))
+
+    measure.wait_for("a session", lambda: abandon_session(scene.victim, orphan), load.patience)
+    with faults.KINDS[kind](scene) as healthy:
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            time.sleep(0.2)
+            if seconds > SHORT_SESSION_SECONDS:
+                load.wait_for_writes(healthy)
+        if healthy and seconds > SHORT_SESSION_SECONDS:
+            measure.wait_for("a dead client's session to end", has_session_ended, load.patience)
+        print("healed, ", end="", flush=True)
+    return load.wait_for_writes(load.servers)
+
+
+def schedule(kinds, chance):
+    """Every kind of fault comes once before any comes again, so that a short run has them all."""
+    while True:
+        yield from chance.sample(kinds, len(kinds))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--minutes", type=float, default=2, help="when to stop causing faults [default: 2]")
+    parser.add_argument("--seed", type=int, default=1, help="decides the faults, but not the servers' timing [default: 1]")
+    parser.add_argument("--patience", type=float, default=10, help="seconds within which servers must serve [default: 10]")
+    parser.add_argument("--only", nargs="+", choices=faults.KINDS, default=list(faults.KINDS), metavar="FAULT", help="%(choices)s")
+    parser.add_argument("--programs", help="the absolute path of another version of examples/zookeeper")
+    add_cluster(parser)
+    options = parser.parse_args()
+    network.enter()
+    chance = random.Random(options.seed)
+    servers = machines(24210, options.cluster)
+    for server in servers:
+        server.install(measure.PASC, options.programs or server.programs)
+    faults.prepare(servers)
+    with running(servers):
+        load = Workload(servers, options.patience, options.seed, SHORT_SESSION_SECONDS).start()
+        start, recoveries = time.monotonic(), []
+        for kind in schedule(options.only, chance):
+            head = leader(servers, options.patience)
+            victim = chance.choice([head, head, *(server for server in servers if server is not head)])
+            seconds, role = chance.choice(DURATIONS_SECONDS), "leader" if victim is head else "follower"
+            print(f"{time.strftime('%T', time.gmtime())} {kind} for {seconds} s, {role} {victim.name}: ", end="", flush=True)
+            recoveries.append(endure(faults.Scene(load, victim, chance), kind, seconds, f"/orphan-{len(recoveries)}"))
+            print(f"all serve after {recoveries[-1]:.1f} s", flush=True)
+            load.check()
+            load.wait_for_locks()
+            if time.monotonic() > start + 60 * options.minutes:
+                break
+        summary = load.finish()
+    slowest = max(recoveries)
+    measure.verdict(slowest <= options.patience, f"{len(recoveries)} faults, slowest recovery {slowest:.1f} s; {summary}")
+
+
+if __name__ == "__main__":
+    main()
