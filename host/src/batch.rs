@@ -42,6 +42,16 @@ pub enum Entry<'b> {
     Closed(u64),
 }
 
+impl Entry<'_> {
+    /// The epoch of the process after this entry, if it is a record.
+    pub(crate) fn epoch(&self) -> Option<u64> {
+        match self {
+            Entry::Record(record) => word(record, 8)?.checked_add(1),
+            Entry::Opened(_) | Entry::Closed(_) => None,
+        }
+    }
+}
+
 /// A batch that grows.
 #[derive(Clone, Debug)]
 pub struct Batch {
@@ -190,7 +200,7 @@ fn is_intact(bytes: &[u8]) -> bool {
     parts.is_some_and(|(content, crc)| crc32fast::hash(content) == u32::from_le_bytes(*crc))
 }
 
-fn word(bytes: &[u8], at: usize) -> Option<u64> {
+pub(crate) fn word(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 

@@ -2,9 +2,10 @@
 //!
 //! Compaction reads only files, so a background thread can do it while the processes keep running.
 
+use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::log::{Log, SPARE, Unusable, name, scan};
+use crate::log::{Log, SPARE, Stored, Unusable, header, name, present, scan};
 use crate::machine::{Machine, Restoring};
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -19,6 +20,9 @@ const SNAPSHOT: &str = "snapshot-";
 const NEXT: &str = "next-";
 /// The CRC-32 of any bytes that end with their own CRC-32.
 const RESIDUE: u32 = 0x2144_df1c;
+
+/// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
+const EPOCH_AT: usize = 32;
 
 /// What a process is made from.
 #[derive(Clone, Debug)]
@@ -133,6 +137,16 @@ fn read_snapshot<D: Disk>(
 /// The process as it was after the last batch of a log. If another version of the program wrote it, the converted state
 /// is on the disk then.
 pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine, Lost> {
+    let (mut machine, is_upgrade) = load(disk, log, origin)?;
+    if is_upgrade {
+        // Records from now on belong to the new version.
+        write_snapshot(disk, &origin.options.own_address, &mut machine)?;
+    }
+    Ok(machine)
+}
+
+/// Like [`restore`], but writes nothing. Also returns whether the state was converted, and so needs a new snapshot.
+pub fn load<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<(Machine, bool), Lost> {
     let address = &origin.options.own_address;
     let lost = |error| Lost::Process(address.clone(), error);
     let snapshot = read_snapshot(disk, address, Vec::new())?;
@@ -141,12 +155,38 @@ pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine,
     let mut restoring = restoring.map_err(lost)?;
     log.each_record(address, |record| restoring.replay(record).map_err(lost))?;
     let is_upgrade = restoring.is_upgrade();
-    let mut machine = restoring.finish().map_err(lost)?;
-    if is_upgrade {
-        // Records from now on belong to the new version.
-        write_snapshot(disk, address, &mut machine)?;
+    let machine = restoring.finish().map_err(lost)?;
+    // The conversion counts as a commit.
+    if Some(machine.epoch() - u64::from(is_upgrade)) < log.required_epoch(address) {
+        let oldest = log.segments.first().map_or(1, |oldest| oldest.header.file);
+        return Err(Unusable::Missing(name(oldest.saturating_sub(1))).into());
     }
-    Ok(machine)
+    Ok((machine, is_upgrade))
+}
+
+/// Replaces the snapshots and the log's files before `before`, which may be damaged, with snapshots taken from memory.
+/// Each comes with the address of its process.
+pub fn rewrite<D: Disk>(
+    disk: &D,
+    snapshots: &[(String, Vec<u8>)],
+    before: u64,
+) -> Result<(), Lost> {
+    for (address, snapshot) in snapshots {
+        replace_snapshot(disk, address, snapshot)?;
+    }
+    retire(
+        disk,
+        present(disk)?.into_iter().filter(|file| *file < before),
+    )
+}
+
+/// Drops files of the log, and keeps the last one for reuse.
+fn retire<D: Disk>(disk: &D, files: impl IntoIterator<Item = u64>) -> Result<(), Lost> {
+    for name in files.into_iter().map(name) {
+        disk.rename(&name, SPARE)
+            .map_err(|error| Unusable::Io(name, error))?;
+    }
+    Ok(())
 }
 
 /// Merges the log's files before `before` into the snapshots, and keeps only the last one, for reuse. Returns the total
@@ -173,10 +213,7 @@ pub fn compact<D: Disk>(disk: &D, processes: &[Origin], before: u64) -> Result<u
     if files != same_files || replaced != black_box(processes).len() {
         return Err(Unusable::Memory(name(before)).into());
     }
-    for name in files.into_iter().map(name) {
-        disk.rename(&name, SPARE)
-            .map_err(|error| Unusable::Io(name, error))?;
-    }
+    retire(disk, files)?;
     Ok(size)
 }
 
@@ -202,6 +239,16 @@ fn merge<D: Disk>(
             None => Ok(()),
         }
     })?;
-    let snapshots = merges.into_iter().map(|(_, merge)| merge.finish());
-    Ok((snapshots.collect(), files))
+    let Stored { header, epochs } = header(disk, before)?;
+    let mut snapshots = Vec::new();
+    for (address, merge) in merges {
+        let snapshot = merge.finish();
+        let index = header.processes.iter().position(|own| own == address);
+        if word(&snapshot, EPOCH_AT) < index.and_then(|index| epochs.get(index).copied()) {
+            let oldest = files.first().unwrap_or(&before);
+            return Err(Unusable::Missing(name(oldest - 1)).into());
+        }
+        snapshots.push(snapshot);
+    }
+    Ok((snapshots, files))
 }

@@ -28,6 +28,11 @@ pub trait Disk: Clone {
 
     /// Opens an existing file, to write from this offset on.
     fn open(&self, name: &str, offset: usize) -> io::Result<Self::File>;
+
+    /// Whether a file may be overwritten: nobody else has linked or opened it, as a backup would.
+    fn is_private(&self, _name: &str) -> bool {
+        true
+    }
 }
 
 /// A file that is written from front to back.
@@ -41,4 +46,9 @@ pub trait Append {
 
     /// Replaces the file's first bytes. They reach the disk some time later.
     fn note(&mut self, bytes: &[u8]) -> io::Result<()>;
+
+    /// How many names the file has: 0 if it was deleted, and more than 1 if a backup has linked it.
+    fn links(&self) -> io::Result<u64> {
+        Ok(1)
+    }
 }

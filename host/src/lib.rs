@@ -7,14 +7,20 @@
 //! | `process.rs`, `timers.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
 //! | `compact.rs` | the log stays bounded while processes go on |
+//! | `clock.rs` | elapsed time keeps advancing across restarts |
+//! | `control.rs` | every host exchanges the same messages with its processes |
+//! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
 //! No sockets, no files, no clock: a host brings them.
 
 pub mod batch;
+pub mod clock;
 pub mod compact;
 pub mod config;
+pub mod control;
 pub mod disk;
+pub mod guard;
 pub mod log;
 pub mod machine;
 pub mod members;

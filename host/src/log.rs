@@ -11,10 +11,15 @@
 //! Files are reused, because overwriting one syncs faster than growing one. Old batches that remain at the end do not
 //! count, because their numbers are too low.
 
+mod header;
+
+pub use header::Header;
+pub(crate) use header::Stored;
+
 use crate::batch::{Entry, Sealed};
 use crate::disk::Disk;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use header::VERSION;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, BufReader, ErrorKind, Read};
 
@@ -23,72 +28,8 @@ pub const MARK: &str = "synced";
 /// A compacted file of the log, which the next one overwrites.
 pub const SPARE: &str = "spare";
 const PREFIX: &str = "log-";
-const MAGIC: [u8; 4] = *b"PSCL";
-const VERSION: u32 = 1;
 /// How much [`scan`] reads at once.
 const BUFFER: usize = 128 << 10;
-
-/// What a file of the log begins with: `PSCL`, its length in 4 bytes, this as JSON, and the CRC-32 of it all.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Header {
-    /// The version of the format.
-    pub version: u32,
-    /// Which file of the log this is, from 1.
-    pub file: u64,
-    /// The last batch that counts in the files before.
-    pub after: u64,
-    /// The addresses of the processes, by their numbers in the entries.
-    pub processes: Vec<String>,
-    /// Connections that were open: process and number.
-    pub connections: Vec<(usize, u64)>,
-}
-
-impl Header {
-    /// The header of a new file.
-    pub fn new(file: u64, after: u64, processes: Vec<String>) -> Header {
-        Header {
-            version: VERSION,
-            file,
-            after,
-            processes,
-            connections: Vec::new(),
-        }
-    }
-
-    /// Its bytes.
-    pub fn to_bytes(&self) -> io::Result<Vec<u8>> {
-        let json = serde_json::to_vec(self)?;
-        let mut bytes = MAGIC.to_vec();
-        bytes.extend((json.len() as u32 + 12).to_le_bytes());
-        bytes.extend(json);
-        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
-        Ok(bytes)
-    }
-
-    /// Whether its file begins with it. A bit may have flipped before it got its CRC.
-    pub fn check<D: Disk>(&self, disk: &D) -> io::Result<()> {
-        let mut bytes = Vec::new();
-        read_item(&mut disk.reader(&name(self.file))?, &mut bytes)?;
-        match Header::parse(&bytes) {
-            Some((header, _)) if header == *self => Ok(()),
-            _ => {
-                let text = "it was damaged in memory before it was written";
-                Err(io::Error::new(ErrorKind::InvalidData, text))
-            }
-        }
-    }
-
-    /// The header at the beginning of a file, and where the batches begin.
-    fn parse(bytes: &[u8]) -> Option<(Header, usize)> {
-        let length = u32::from_le_bytes(*bytes.get(4..)?.first_chunk()?) as usize;
-        let (content, crc) = bytes.get(..length)?.split_last_chunk::<4>()?;
-        if !content.starts_with(&MAGIC) || crc32fast::hash(content) != u32::from_le_bytes(*crc) {
-            return None;
-        }
-        let header: Header = serde_json::from_slice(&content[8..]).ok()?;
-        Some((header, length))
-    }
-}
 
 /// The name of a file of the log.
 pub fn name(file: u64) -> String {
@@ -168,6 +109,7 @@ impl std::error::Error for Unusable {}
 pub struct Segment {
     /// What it begins with.
     pub header: Header,
+    epochs: Vec<u64>,
     bytes: Vec<u8>,
     /// Where the batches that count begin and end.
     batches: std::ops::Range<usize>,
@@ -276,6 +218,28 @@ impl Log {
         open
     }
 
+    /// The epoch that the newest header requires of a process.
+    pub(crate) fn required_epoch(&self, address: &str) -> Option<u64> {
+        let Segment { header, epochs, .. } = self.segments.last()?;
+        let index = header.processes.iter().position(|own| own == address)?;
+        epochs.get(index).copied()
+    }
+
+    /// The epoch that each of these processes has reached, or 0 if the log does not tell.
+    pub(crate) fn epochs(&self, processes: &[String]) -> Vec<u64> {
+        let mut reached = BTreeMap::<&String, u64>::new();
+        for segment in &self.segments {
+            let addresses = &segment.header.processes;
+            reached.retain(|address, _| addresses.contains(address));
+            reached.extend(addresses.iter().zip(segment.epochs.iter().copied()));
+            for (of, entry) in segment.batches().flat_map(|batch| batch.entries()) {
+                reached.extend(addresses.get(of).zip(entry.epoch()));
+            }
+        }
+        let epoch = |address: &String| reached.get(address).copied().unwrap_or(0);
+        processes.iter().map(epoch).collect()
+    }
+
     /// How many bytes of its files count.
     pub fn length(&self) -> u64 {
         self.segments
@@ -312,22 +276,26 @@ impl Log {
             let bytes = disk
                 .read(&name)
                 .map_err(|e| Unusable::Io(name.clone(), e))?;
-            let (header, start) = Header::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
-            if header.version != VERSION {
+            let (stored, start) = Stored::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
+            if !(1..=VERSION).contains(&stored.header.version) {
                 return Err(Unusable::Version(name));
             }
-            files.push((header, start, bytes));
+            files.push((stored, start, bytes));
         }
         Log::of(files, synced.unwrap_or(0))
     }
 
-    fn of(files: Vec<(Header, usize, Vec<u8>)>, synced: u64) -> Result<Log, Unusable> {
-        let ends: Vec<u64> = files.iter().skip(1).map(|(next, ..)| next.after).collect();
+    fn of(files: Vec<(Stored, usize, Vec<u8>)>, synced: u64) -> Result<Log, Unusable> {
+        let ends: Vec<u64> = files
+            .iter()
+            .skip(1)
+            .map(|(next, ..)| next.header.after)
+            .collect();
         let mut log = Log {
             segments: Vec::new(),
             synced,
         };
-        for (index, (header, start, bytes)) in files.into_iter().enumerate() {
+        for (index, (Stored { header, epochs }, start, bytes)) in files.into_iter().enumerate() {
             let end = ends.get(index).copied();
             let mut at = start;
             let mut last = header.after;
@@ -352,6 +320,7 @@ impl Log {
             let batches = start..at;
             log.segments.push(Segment {
                 header,
+                epochs,
                 bytes,
                 batches,
                 last,
@@ -361,12 +330,18 @@ impl Log {
     }
 }
 
-/// The numbers of the log's files, in order. Fails if there is a gap.
-fn numbers<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
+/// The numbers of the log's files, in order.
+pub(crate) fn present<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
     let names = disk.list().map_err(|e| Unusable::Io(".".to_owned(), e))?;
     let numbers = names.iter().filter_map(|name| name.strip_prefix(PREFIX));
     let mut numbers: Vec<u64> = numbers.filter_map(|number| number.parse().ok()).collect();
     numbers.sort_unstable();
+    Ok(numbers)
+}
+
+/// The same, but fails if there is a gap.
+fn numbers<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
+    let numbers = present(disk)?;
     match numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
         Some(pair) => Err(Unusable::Missing(name(pair[0] + 1))),
         None => Ok(numbers),
@@ -385,8 +360,8 @@ pub(crate) fn scan<D: Disk, E: From<Unusable>>(
     let mut bytes = Vec::new();
     for file in &files {
         let (file, next) = (name(*file), name(file + 1));
-        let (next, ..) = open(disk, &next)?;
-        let (header, mut offset, mut reader) = open(disk, &file)?;
+        let next = open(disk, &next)?.0.header;
+        let (Stored { header, .. }, mut offset, mut reader) = open(disk, &file)?;
         for number in header.after + 1..=next.after {
             read_item(&mut reader, &mut bytes).map_err(|e| Unusable::Io(file.clone(), e))?;
             let batch = Sealed::parse(&bytes).filter(|batch| batch.number == number);
@@ -401,13 +376,17 @@ pub(crate) fn scan<D: Disk, E: From<Unusable>>(
     Ok(files)
 }
 
+pub(crate) fn header<D: Disk>(disk: &D, file: u64) -> Result<Stored, Unusable> {
+    Ok(open(disk, &name(file))?.0)
+}
+
 /// Returns the header of a file, the header's length, and a reader for the batches.
-fn open<D: Disk>(disk: &D, file: &str) -> Result<(Header, usize, impl Read), Unusable> {
+fn open<D: Disk>(disk: &D, file: &str) -> Result<(Stored, usize, impl Read), Unusable> {
     let failed = |error| Unusable::Io(file.to_owned(), error);
     let mut reader = BufReader::with_capacity(BUFFER, disk.reader(file).map_err(failed)?);
     let mut bytes = Vec::new();
     read_item(&mut reader, &mut bytes).map_err(failed)?;
-    let (header, length) = Header::parse(&bytes).ok_or_else(|| damaged(file, 0))?;
+    let (header, length) = Stored::parse(&bytes).ok_or_else(|| damaged(file, 0))?;
     Ok((header, length, reader))
 }
 
@@ -439,7 +418,7 @@ mod tests {
             batch.push(0, Entry::Opened(number));
             bytes.extend_from_slice(batch.seal(number));
         }
-        let (header, start) = Header::parse(&bytes).unwrap();
+        let (header, start) = Stored::parse(&bytes).unwrap();
         let mut log = Log::of(vec![(header, start, bytes)], 3).unwrap();
         let none = |_: &[u8]| Ok::<(), Unusable>(());
         assert!(log.each_record("p", none).is_ok());

@@ -2,6 +2,7 @@
 //!
 //! In: frames and the time. Out: frames and redo records.
 
+use crate::guard::Guarded;
 use crate::machine::{End, Machine};
 use crate::timers::Timers;
 use pasc_vm::process::{Batch, Failure, Input, Outputs};
@@ -13,21 +14,20 @@ const MOST_REFUSED: u32 = 3;
 pub struct Hosted {
     machine: Machine,
     timers: Timers,
-    ordinal: u64,
-    time: u64,
+    /// Ordinal and time of the last input.
+    last: Guarded<(u64, u64)>,
     refused: u32,
 }
 
 impl Hosted {
     /// A process that has just started, or that came back.
     pub fn new(mut machine: Machine) -> Result<Hosted, Failure> {
-        let (ordinal, time) = machine.last_input();
+        let last = Guarded::new("the time or number of the last input", machine.last_input());
         let timers = Timers::new(&machine.armed_timers()?);
         Ok(Hosted {
             machine,
             timers,
-            ordinal,
-            time,
+            last,
             refused: 0,
         })
     }
@@ -35,9 +35,14 @@ impl Hosted {
     /// Handles an input at a time in microseconds since the epoch. Orders about timers stay here; they are still
     /// among what was given.
     pub fn handle(&mut self, bytes: &[u8], now: u64, given: &mut Batch) -> End {
-        self.ordinal += 1;
-        self.time = self.time.max(now);
-        let input = Input::new(self.ordinal, self.time, bytes);
+        let input = self.last.update(|(ordinal, time)| {
+            (*ordinal, *time) = (*ordinal + 1, now.max(*time));
+            Input::new(*ordinal, *time, bytes)
+        });
+        let input = match input {
+            Ok(input) => input,
+            Err(damaged) => return End::Stopped(damaged.to_string()),
+        };
         let end = self.machine.handle(input, given);
         if end == End::Done {
             self.refused = 0;
@@ -45,8 +50,11 @@ impl Hosted {
                 self.timers.take(order);
             }
         }
-        if matches!(end, End::Refused(_)) && Timers::is_order(bytes) {
-            return self.set_again(end);
+        match end {
+            _ if !Timers::is_order(bytes) => {}
+            End::Refused(_) => return self.set_again(end),
+            End::Failed(_) => _ = self.timers.failed(bytes, input.time),
+            _ => self.timers.succeeded(bytes),
         }
         end
     }
@@ -66,7 +74,12 @@ impl Hosted {
 
     /// Ordinal and time of the last input.
     pub fn last_input(&self) -> (u64, u64) {
-        (self.ordinal, self.time)
+        *self.last.unchecked()
+    }
+
+    /// The timers that are set.
+    pub fn timers(&self) -> &Timers {
+        &self.timers
     }
 
     /// How many inputs handlers have handled since it started.
@@ -79,7 +92,7 @@ impl Hosted {
         self.timers.due(u64::MAX).map(|(deadline, _)| deadline)
     }
 
-    /// A timer that is due, to be handed to the process. It waits no more, whatever its handler does.
+    /// A timer that is due, to be handed to the process. It fires again only if its handler fails.
     pub fn due(&mut self, now: u64) -> Option<Vec<u8>> {
         let order = self.timers.due(now)?.1.to_vec();
         self.timers.fired(&order);

@@ -1,8 +1,10 @@
 //! Writing the log: one sync for many messages.
 
-use crate::batch::{Batch, Sealed};
+use crate::batch::{Batch, Entry, Sealed};
 use crate::disk::{Append, Disk};
-use crate::log::{Header, Log, MARK, SPARE, Unusable, mark, name};
+use crate::guard::{Damaged, Guarded};
+use crate::log::{Header, Log, MARK, SPARE, Stored, Unusable, mark, name};
+use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::io::{self, ErrorKind};
 
@@ -23,7 +25,10 @@ pub struct Store<D: Disk> {
     disk: D,
     file: D::File,
     mark: D::File,
-    header: Header,
+    header: Guarded<Header>,
+    /// The epoch of each process, and the open connections, for the next header.
+    epochs: Guarded<Vec<u64>>,
+    connections: BTreeSet<(usize, u64)>,
     /// The last batch, and the same with all bits inverted, so that neither changes unnoticed.
     last: u64,
     before: u64,
@@ -48,7 +53,12 @@ impl<D: Disk> Store<D> {
         };
         let name = name(header.file);
         let failed = |error| Unusable::Io(name.clone(), error);
-        let mut bytes = header.to_bytes().map_err(failed)?;
+        let epochs = log.epochs(&header.processes);
+        let stored = Stored {
+            header: header.clone(),
+            epochs,
+        };
+        let mut bytes = stored.to_bytes().map_err(failed)?;
         let mut repeated = synced;
         for segment in &log.segments {
             for batch in segment.batches().filter(|batch| batch.number > synced) {
@@ -69,14 +79,16 @@ impl<D: Disk> Store<D> {
             return Err(Unusable::Memory(name));
         }
         disk.replace(&name, &bytes).map_err(failed)?;
-        header.check(&disk).map_err(failed)?;
+        Stored::check(&disk, header.file, |read| *read == stored).map_err(failed)?;
         let noted = disk.replace(MARK, &mark(last));
         noted.map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
         Ok(Store {
             file: disk.open(&name, bytes.len()).map_err(failed)?,
             mark: disk.open(MARK, 0).map_err(failed)?,
             disk,
-            header,
+            connections: header.connections.iter().copied().collect(),
+            header: Guarded::new("the header of the log", header),
+            epochs: Guarded::new("an epoch in the log", stored.epochs),
             last,
             before: !last,
             length: bytes.len() as u64,
@@ -86,23 +98,53 @@ impl<D: Disk> Store<D> {
     /// Returns once the batch is on the disk. After an error the log must be recovered before it is used again. An error
     /// of the kind `InvalidData` means that memory was damaged.
     pub fn commit(&mut self, batch: &mut Batch) -> io::Result<()> {
+        if self.mark.links()? != 1 {
+            // Leave the files to the backup that has linked them. Its mark must not get ahead of its log.
+            self.rotate(self.connections())?;
+            self.disk.replace(MARK, &mark(self.last))?;
+            self.mark = self.disk.open(MARK, 0)?;
+        }
         let bytes = seal(batch, self.last + 1, (!self.before).wrapping_add(1))?;
         self.file.append(bytes)?;
         self.file.sync()?;
         // What was written is what is still here. If that is damaged, recovery passes it over, so nobody must know of it.
-        if Sealed::parse(bytes).is_none() || self.last != !self.before {
+        let Some(sealed) = Sealed::parse(bytes).filter(|_| self.last == !self.before) else {
             let text = "a record was damaged in memory before it was written";
             return Err(io::Error::new(ErrorKind::InvalidData, text));
-        }
+        };
+        self.track(sealed)?;
         self.length += bytes.len() as u64;
         self.last += 1;
         self.before = !self.last;
         self.mark.note(&mark(self.last))
     }
 
+    fn track(&mut self, batch: Sealed) -> io::Result<()> {
+        Ok(self.epochs.update(|epochs| {
+            for (process, entry) in batch.entries() {
+                match (entry, epochs.get_mut(process)) {
+                    (Entry::Opened(number), _) => _ = self.connections.insert((process, number)),
+                    (Entry::Closed(number), _) => _ = self.connections.remove(&(process, number)),
+                    (Entry::Record(_), Some(epoch)) => *epoch = entry.epoch().unwrap_or(0),
+                    (Entry::Record(_), None) => {}
+                }
+            }
+        })?)
+    }
+
+    /// The connections that are open after the last batch: process and number.
+    pub fn connections(&self) -> Vec<(usize, u64)> {
+        self.connections.iter().copied().collect()
+    }
+
+    /// Whether somebody has deleted the current file, so that whatever is written to it is lost.
+    pub fn is_deleted(&self) -> io::Result<bool> {
+        Ok(self.file.links()? == 0)
+    }
+
     /// The number of the current file of the log.
     pub fn file(&self) -> u64 {
-        self.header.file
+        self.header.unchecked().file
     }
 
     /// How many bytes the current file of the log has.
@@ -112,15 +154,18 @@ impl<D: Disk> Store<D> {
 
     /// Begins a new file, so that the ones before can be compacted. Connections that are open are named again in it.
     pub fn rotate(&mut self, connections: Vec<(usize, u64)>) -> io::Result<u64> {
-        let header = Header {
-            file: self.header.file + 1,
-            after: self.last,
-            connections,
-            ..self.header.clone()
-        };
-        let bytes = header.to_bytes()?;
-        let name = name(header.file);
-        if self.disk.list()?.iter().any(|name| name == SPARE) {
+        let header = self.header.update(|header| {
+            header.file += 1;
+            (header.after, header.connections) = (self.last, connections);
+            header.clone()
+        })?;
+        if header.after != !self.before {
+            return Err(Damaged("the number of the last batch").into());
+        }
+        let (file, epochs) = (header.file, self.epochs.get()?.clone());
+        let stored = Stored { header, epochs };
+        let (bytes, name) = (stored.to_bytes()?, name(file));
+        if self.disk.list()?.iter().any(|name| name == SPARE) && self.disk.is_private(SPARE) {
             let mut spare = self.disk.open(SPARE, 0)?;
             spare.append(&bytes)?;
             spare.sync()?;
@@ -128,10 +173,9 @@ impl<D: Disk> Store<D> {
         } else {
             self.disk.replace(&name, &bytes)?;
         }
-        header.check(&self.disk)?;
+        Stored::check(&self.disk, file, |read| *read == stored)?;
         self.file = self.disk.open(&name, bytes.len())?;
         self.length = bytes.len() as u64;
-        self.header = header;
-        Ok(self.header.file)
+        Ok(file)
     }
 }

@@ -2,14 +2,37 @@
 //!
 //! In: outputs of a process, of which the orders stay here. Out: the orders, to be handed back as inputs.
 
+use crate::guard::{Damaged, checksum};
 use pasc_vm::process::Outputs;
 use pasc_vm::timer::{self, Order, Setting};
 use std::collections::BTreeMap;
+
+/// The pause before a failed timer fires again. It doubles with each failure, up to the second value.
+const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
+/// A timer counts as stuck after this many failures in a row.
+const STUCK_AFTER: u32 = 3;
 
 /// The orders of one process, as they are due.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Timers {
     orders: BTreeMap<Setting, Box<[u8]>>,
+    /// The checksums of all keys of `orders`, combined with XOR. The orders themselves have a CRC.
+    checksum: u64,
+    /// Timers whose handlers have failed, by generation.
+    retries: BTreeMap<u64, Retry>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Retry {
+    /// The key under which the order waits now.
+    setting: Setting,
+    failures: u32,
+}
+
+fn combined<'s>(settings: impl IntoIterator<Item = &'s Setting>) -> u64 {
+    settings.into_iter().fold(0, |sum, setting| {
+        sum ^ checksum(&(setting.deadline, setting.generation))
+    })
 }
 
 impl Timers {
@@ -17,8 +40,11 @@ impl Timers {
     pub fn new(armed: &[u8]) -> Timers {
         let orders = Outputs::new(armed)
             .filter_map(|bytes| Some((Order::parse(bytes).ok()?.0.now, bytes.into())));
+        let orders: BTreeMap<_, _> = orders.collect();
         Timers {
-            orders: orders.collect(),
+            checksum: combined(orders.keys()),
+            orders,
+            retries: BTreeMap::new(),
         }
     }
 
@@ -30,19 +56,75 @@ impl Timers {
     /// Takes an order of the process and forgets the one that it replaces. When it is due, if it sets a timer.
     pub fn take(&mut self, bytes: &[u8]) -> Option<Setting> {
         let (order, _) = Order::parse(bytes).ok()?;
-        self.orders.remove(&order.before);
+        self.remove(order.before);
+        self.retries.remove(&order.before.generation);
         if order.cancels() {
             return None;
         }
-        self.orders.insert(order.now, bytes.into());
+        self.insert(order.now, bytes);
         Some(order.now)
     }
 
     /// What has fired waits no more.
     pub fn fired(&mut self, bytes: &[u8]) {
         if let Ok((order, _)) = Order::parse(bytes) {
-            self.orders.remove(&order.now);
+            self.remove(order.now);
         }
+    }
+
+    /// Schedules an order again after its handler failed, and returns when it is due. The failure undid the handler's
+    /// `set`, so a periodic timer would otherwise end here.
+    pub fn failed(&mut self, bytes: &[u8], now: u64) -> Option<Setting> {
+        let generation = Order::parse(bytes).ok()?.0.now.generation;
+        let before = self
+            .retries
+            .get(&generation)
+            .map_or(0, |retry| retry.failures);
+        let pause = RETRY_MICROS[0].saturating_mul(2u64.saturating_pow(before));
+        let deadline = now + pause.min(RETRY_MICROS[1]);
+        let setting = Setting {
+            deadline,
+            generation,
+        };
+        let failures = before.saturating_add(1);
+        self.retries.insert(generation, Retry { setting, failures });
+        self.insert(setting, bytes);
+        Some(setting)
+    }
+
+    /// Forgets the earlier failures of an order whose handler has now succeeded.
+    pub fn succeeded(&mut self, bytes: &[u8]) {
+        if !self.retries.is_empty()
+            && let Ok((order, _)) = Order::parse(bytes)
+        {
+            self.retries.remove(&order.now.generation);
+        }
+    }
+
+    /// Whether the handler of any timer keeps failing.
+    pub fn is_stuck(&self) -> bool {
+        self.retries
+            .values()
+            .any(|retry| retry.failures >= STUCK_AFTER)
+    }
+
+    /// Checks all deadlines, and returns how many there are.
+    pub fn audit(&self) -> Result<usize, Damaged> {
+        match combined(self.orders.keys()) == self.checksum {
+            true => Ok(self.orders.len()),
+            false => Err(Damaged("the deadline of a timer")),
+        }
+    }
+
+    fn insert(&mut self, setting: Setting, order: &[u8]) {
+        if self.orders.insert(setting, order.into()).is_none() {
+            self.checksum ^= combined([&setting]);
+        }
+    }
+
+    fn remove(&mut self, setting: Setting) {
+        let retry = self.retries.get(&setting.generation);
+        self.fire(retry.map_or(setting, |retry| retry.setting));
     }
 
     /// The order that is due first, until a time.
@@ -53,7 +135,9 @@ impl Timers {
 
     /// The order with this setting, if it still waits. It waits no more.
     pub fn fire(&mut self, setting: Setting) -> Option<Vec<u8>> {
-        self.orders.remove(&setting).map(Vec::from)
+        let order = self.orders.remove(&setting)?;
+        self.checksum ^= combined([&setting]);
+        Some(order.into())
     }
 
     /// Finds the pending order for the same timer and key as the given one. Searches in the order of the deadlines, because
@@ -69,7 +153,7 @@ impl Timers {
 
     /// Forgets all.
     pub fn clear(&mut self) {
-        self.orders.clear();
+        *self = Timers::default();
     }
 }
 
@@ -132,6 +216,39 @@ mod tests {
         timers.take(&order(0, (0, 0), (10, 2), b"b"));
         assert_eq!(timers.due(10), None);
         assert_eq!(timers.same_timer(&b), None);
+    }
+
+    #[test]
+    fn a_failed_timer_fires_again_until_it_succeeds_or_is_cancelled() {
+        let mut timers = Timers::default();
+        let beat = order(0, (10, 1), (0, 0), b"");
+        timers.take(&beat);
+        for pause in [100_000, 200_000, 400_000] {
+            assert!(!timers.is_stuck());
+            timers.fired(&beat);
+            timers.failed(&beat, 10);
+            assert_eq!(timers.due(u64::MAX), Some((10 + pause, &beat[..])));
+        }
+        assert!(timers.is_stuck());
+        let mut cancelled = timers.clone();
+        cancelled.take(&order(0, (0, 0), (10, 1), b""));
+        assert_eq!(cancelled, Timers::default());
+        timers.fired(&beat);
+        timers.succeeded(&beat);
+        assert_eq!(timers, Timers::default());
+    }
+
+    #[test]
+    fn the_audit_finds_every_flipped_bit_in_a_deadline() {
+        for bit in 0..64 {
+            let mut timers = Timers::new(&order(0, (10, 1), (0, 0), b""));
+            timers.take(&order(1, (20, 2), (0, 0), b""));
+            assert_eq!(timers.audit(), Ok(2));
+            let (mut key, order) = timers.orders.pop_last().expect("two are set");
+            key.deadline ^= 1 << bit;
+            timers.orders.insert(key, order);
+            assert!(timers.audit().is_err());
+        }
     }
 
     #[test]

@@ -1,0 +1,97 @@
+//! Messages between a process and its host. A program declares only those that it needs.
+
+use pasc_vm::Program;
+use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::types::Type;
+
+/// The address of the host.
+pub const HOST: &str = "#node";
+
+/// What a process can tell its host. Each is a message with the field `line: text`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Event {
+    /// Something for the log.
+    Notice,
+    /// Something that needs an operator.
+    Alarm,
+    /// The process is about to replace its state, because it differs from that of the other replicas.
+    Diverged,
+    /// The process must not run with these parameters.
+    Misconfigured,
+}
+
+const EVENTS: [(&str, Event); 4] = [
+    ("Notice", Event::Notice),
+    ("Alarm", Event::Alarm),
+    ("Diverged", Event::Diverged),
+    ("Misconfigured", Event::Misconfigured),
+];
+
+/// The fingerprints of the control messages that a program declares.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Control {
+    wall_clock: Option<u64>,
+    booted: Option<u64>,
+    observe: Option<u64>,
+    events: [Option<u64>; EVENTS.len()],
+}
+
+impl Control {
+    /// Looks for the messages in a program. One with the right name but other fields is an ordinary message.
+    pub fn of(program: &Program) -> Control {
+        let find = |name: &str, wanted: &[(&str, Option<&Type>)]| {
+            let types = &program.types;
+            let record = program.message_record(program.find_message(name)?)?;
+            let fields = types.fields(record).iter();
+            let fields = fields.map(|field| (field.name.as_str(), types.get(field.ty)));
+            let matches = fields.eq(wanted.iter().copied());
+            matches.then(|| types.fingerprint(record))
+        };
+        Control {
+            wall_clock: find("WallClock", &[("offset", Some(&Type::Duration))]),
+            booted: find("Booted", &[]),
+            observe: find("Observe", &[]),
+            events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
+        }
+    }
+
+    pub(crate) fn has_wall_clock(&self) -> bool {
+        self.wall_clock.is_some()
+    }
+
+    /// The inputs that a process gets whenever its node starts.
+    pub fn boot(&self, to: &str, offset: i64) -> Vec<Vec<u8>> {
+        let frames = [self.wall_clock(to, offset), input(self.booted, to, &[])];
+        frames.into_iter().flatten().collect()
+    }
+
+    /// The input that says by how many microseconds wall time is ahead of `now`.
+    pub fn wall_clock(&self, to: &str, offset: i64) -> Option<Vec<u8>> {
+        input(self.wall_clock, to, &offset.to_le_bytes())
+    }
+
+    /// The input that asks a process for its figures.
+    pub fn observe(&self, to: &str) -> Option<Vec<u8>> {
+        input(self.observe, to, &[])
+    }
+
+    /// Reads an output that is addressed to the host.
+    pub fn event<'f>(&self, output: &'f [u8]) -> Option<(Event, &'f str)> {
+        let frame = Frame::parse(output).ok()?;
+        let mut events = self.events.iter();
+        let index = events.position(|known| *known == Some(frame.fingerprint))?;
+        let line = str::from_utf8(frame.body.get(4..)?).ok()?;
+        (frame.destination == HOST).then_some((EVENTS[index].1, line))
+    }
+}
+
+fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>> {
+    let header = Header {
+        fingerprint: fingerprint?,
+        incarnation: 0,
+        number: 0,
+        sender: HOST.as_bytes(),
+        destination: to.as_bytes(),
+    };
+    frame::build(&header, body).ok()
+}

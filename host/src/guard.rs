@@ -1,0 +1,109 @@
+//! Checksums for the host's own variables.
+//!
+//! Both lanes believe what the host tells them, so the machine cannot notice a flipped bit in a clock or a counter.
+
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::hint::black_box;
+
+/// A variable that no longer matches its checksum, with a name for the log.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Damaged(pub &'static str);
+
+impl fmt::Display for Damaged {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} was damaged in memory", self.0)
+    }
+}
+
+impl std::error::Error for Damaged {}
+
+impl From<Damaged> for std::io::Error {
+    fn from(damaged: Damaged) -> std::io::Error {
+        std::io::Error::new(std::io::ErrorKind::InvalidData, damaged)
+    }
+}
+
+/// A value that is compared with its checksum on every access.
+#[derive(Clone, Debug)]
+pub struct Guarded<T> {
+    value: T,
+    checksum: u64,
+    name: &'static str,
+}
+
+impl<T: Hash> Guarded<T> {
+    /// Guards a value. `name` appears in the error if it gets damaged.
+    pub fn new(name: &'static str, value: T) -> Guarded<T> {
+        Guarded {
+            checksum: checksum(&value),
+            value,
+            name,
+        }
+    }
+
+    /// Returns the value if it is intact.
+    pub fn get(&self) -> Result<&T, Damaged> {
+        match checksum(black_box(&self.value)) == self.checksum {
+            true => Ok(&self.value),
+            false => Err(Damaged(self.name)),
+        }
+    }
+
+    /// Changes the value. It is checked first, so that old damage does not get a valid checksum.
+    pub fn update<R>(&mut self, change: impl FnOnce(&mut T) -> R) -> Result<R, Damaged> {
+        self.get()?;
+        let result = change(&mut self.value);
+        self.checksum = checksum(&self.value);
+        Ok(result)
+    }
+
+    /// Returns the value without a check, for uses that decide no input or output.
+    pub fn unchecked(&self) -> &T {
+        &self.value
+    }
+}
+
+/// A checksum that changes whenever exactly one word of the value does. It is for memory only, not for files.
+pub fn checksum(value: &impl Hash) -> u64 {
+    let mut hasher = Checksum(1);
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+struct Checksum(u64);
+
+impl Hasher for Checksum {
+    #[inline]
+    fn write(&mut self, bytes: &[u8]) {
+        for piece in bytes.chunks(8) {
+            let mut word = [0; 8];
+            word[..piece.len()].copy_from_slice(piece);
+            // Each step can be inverted, so a difference never cancels out by itself.
+            let mixed = self.0.rotate_left(29) ^ u64::from_le_bytes(word);
+            self.0 = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        }
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_flipped_bit_is_noticed_and_an_update_does_not_hide_it() {
+        for bit in 0..192 {
+            let mut guarded = Guarded::new("the pair", [7u64, 0]);
+            assert_eq!(guarded.update(|pair| pair[0] += 1), Ok(()));
+            assert_eq!(guarded.get(), Ok(&[8, 0]));
+            let word = guarded.value.get_mut(bit / 64);
+            *word.unwrap_or(&mut guarded.checksum) ^= 1 << (bit % 64);
+            assert!(guarded.update(|pair| pair[0] += 1).is_err());
+            assert_eq!(guarded.get(), Err(Damaged("the pair")));
+        }
+    }
+}
