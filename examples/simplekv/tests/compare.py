@@ -183,6 +183,8 @@ WORDS = ["", "a", "b", "c", "hello", "x y", "3", "-7", "10", "2.5", "\r\n", "é"
 SCORES = ["0", "1", "2", "3", "-1", "1.5", "0.1", "0.2", "-2.5", "1e3", "3.14159", "1e-7", "100", "inf", "-inf", "12345678.9"]
 BOUNDS = SCORES + ["(" + score for score in SCORES] + ["-inf", "+inf"] * 8
 FAR = 4_000_000_000     # seconds: no test lasts until then
+# In seconds. If a key got the same TTL twice, GT and LT would depend on whether a millisecond has passed.
+TTLS = range(1000, 10**9, 1000)
 
 MAKE = {
     "value": lambda: random.choice(WORDS),
@@ -198,8 +200,8 @@ MAKE = {
     "bound": lambda: random.choice(BOUNDS),
     "lex": lambda: random.choice(["-", "+", "-", "+", "[a", "(b", "[c", "(d", "[g", "e"]),
     "pattern": lambda: random.choice(["*", "*", "a*", "?", "[a-c]*", "t*1", "h?", "[^h]*"]),
-    "seconds": lambda: random.choice(["1000", "2000", "50000", "70000", "1000", "2000", "300", "-1", "0", "x", "9223372036854775807"]),
-    "milliseconds": lambda: random.choice(["1000000", "2000000", "3000000", "-5", "x"]),
+    "seconds": lambda: random.choice([str(random.choice(TTLS))] * 7 + ["-1", "0", "x", "9223372036854775807"]),
+    "milliseconds": lambda: random.choice([str(1000 * random.choice(TTLS))] * 3 + ["-5", "x"]),
     "later": lambda: str(FAR + random.randrange(5)),
     "later_ms": lambda: str(1000 * FAR + random.randrange(2000)),
     "tiny": lambda: random.choice(["0.001", "0.002", "0.001", "0.001", "0.002", "0.001", "-1", "x"]),
