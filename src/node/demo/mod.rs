@@ -43,7 +43,7 @@ macro_rules! example {
 }
 
 /// The files of the cluster, which an installed command does not find anywhere else.
-const FILES: [(&str, &str); 8] = [
+const FILES: [(&str, &str); 14] = [
     ("demo.toml", include_str!("demo.toml")),
     example!("cluster.toml"),
     example!("three.toml"),
@@ -52,6 +52,12 @@ const FILES: [(&str, &str); 8] = [
     example!("gateway.pasc"),
     example!("messages.pasc"),
     example!("calls.pasc"),
+    example!("backup.pasc"),
+    example!("decrees.pasc"),
+    example!("digests.pasc"),
+    example!("membership.pasc"),
+    example!("node.pasc"),
+    example!("timing.pasc"),
 ];
 
 #[derive(Args)]
