@@ -27,6 +27,21 @@ fn clusters_keep_their_guarantees_under_faults() {
 }
 
 #[test]
+fn clusters_keep_serving_while_faults_last() {
+    for name in [
+        "paxos/bad-day",
+        "paxos/bad-day-slow",
+        "zookeeper/bad-day",
+        "zookeeper/bad-day-external",
+        "zookeeper/bad-day-slow",
+        "simplekv/bad-day",
+    ] {
+        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "4"]);
+        assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+    }
+}
+
+#[test]
 fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
     // The file, the correct code, the bug, and what the simulator has to report.
     let bugs = [

@@ -128,6 +128,11 @@ impl Client {
         Some(self.once.remove(place))
     }
 
+    /// Makes sure that it has another operation.
+    pub(crate) fn keep_going(&mut self) {
+        self.left = self.left.max(1);
+    }
+
     /// Reads all keys at the end.
     pub(crate) fn read_all(&mut self, keys: u32) {
         self.finals = (1..=keys).collect();

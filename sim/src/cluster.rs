@@ -8,6 +8,8 @@ mod names;
 use crate::config::{Clients, Config, Durability, Kind, ModeName, When};
 use crate::model::stale::StaleOf;
 use crate::template::{Path, Received, Template};
+use crate::world::Stream;
+use pasc_host::control::Control;
 pub use pasc_host::members::Member;
 use pasc_host::members::{self, Members, check_address};
 use pasc_traces::near::did_you_mean;
@@ -47,6 +49,12 @@ pub struct KindOf {
     pub starts: bool,
     /// The invariants: handler and name.
     pub invariants: Vec<(HandlerId, String)>,
+    /// Its messages to and from the host.
+    pub(crate) control: Control,
+    /// Whether it may use `now` as the date.
+    pub(crate) follows_wall: bool,
+    /// Its messages from connections.
+    pub(crate) stream: Option<Stream>,
 }
 
 impl KindOf {
@@ -111,6 +119,18 @@ pub(crate) struct AgreeOf {
     pub(crate) when: When,
 }
 
+/// `checks.sessions`, with its names resolved.
+pub(crate) struct SessionsOf {
+    pub(crate) server: usize,
+    /// The servers' map of sessions.
+    pub(crate) open: Path,
+    /// The type of its keys.
+    pub(crate) key: TypeId,
+    pub(crate) client: usize,
+    pub(crate) id: Path,
+    pub(crate) within: u64,
+}
+
 /// A message that is there at first.
 pub(crate) struct InputOf {
     /// From whom.
@@ -137,6 +157,8 @@ pub struct Cluster {
     pub(crate) clients: Option<ClientsOf>,
     /// Who leads.
     pub(crate) leader: Option<LeaderOf>,
+    /// Sessions that must end.
+    pub(crate) sessions: Option<SessionsOf>,
     /// Maps that agree.
     pub(crate) agree: Vec<AgreeOf>,
     /// Messages that agree, by what.
@@ -173,6 +195,7 @@ impl Cluster {
             at_risk: Vec::new(),
             clients: None,
             leader: None,
+            sessions: None,
             agree: Vec::new(),
             agree_messages: Vec::new(),
             stale: Vec::new(),
@@ -224,6 +247,9 @@ impl Cluster {
             corrupt: named(&faults.corrupt_in),
             starts: pasc_traces::jsonl::starts(&program),
             invariants: invariants.collect(),
+            control: Control::of(&program),
+            follows_wall: pasc_host::clock::follows_wall(&program),
+            stream: Stream::of(&program),
             program,
         });
         Ok(())
@@ -318,6 +344,11 @@ impl Cluster {
             .iter()
             .map(|(key, value)| (key, text(value)))
             .collect()
+    }
+
+    /// The kind of a process.
+    pub(crate) fn kind_of(&self, member: usize) -> &KindOf {
+        &self.kinds[self.members[member].kind]
     }
 
     /// How many clients there are.

@@ -66,6 +66,8 @@ pub struct Network {
     pub reorder_by: Span,
     /// Within a node.
     pub local_delay: Span,
+    /// The probability that bytes from a client arrive in pieces.
+    pub split: f64,
 }
 
 impl Default for Network {
@@ -77,6 +79,7 @@ impl Default for Network {
             reorder: 0.02,
             reorder_by: Span(20_000),
             local_delay: Span(20),
+            split: 0.0,
         }
     }
 }
@@ -87,12 +90,15 @@ impl Default for Network {
 pub struct Disk {
     /// How long a record takes.
     pub sync: Range<Span>,
+    /// Whether the processes of a node share one log, even if no fault requires it.
+    pub group_commit: bool,
 }
 
 impl Default for Disk {
     fn default() -> Disk {
         Disk {
             sync: Range::Between([Span(50), Span(1_000)]),
+            group_commit: false,
         }
     }
 }
@@ -143,6 +149,43 @@ pub struct Faults {
     pub nodes: Option<Vec<String>>,
     /// How partitions cut.
     pub shapes: Vec<Cut>,
+    /// Paused nodes.
+    pub pauses: Range<u32>,
+    /// Periods of slow syncs.
+    pub slow_disks: Range<u32>,
+    /// Periods in which no sync finishes.
+    pub hung_disks: Range<u32>,
+    /// Lasting one-way partitions between servers.
+    pub one_way: Range<u32>,
+    /// Restarts with an empty disk.
+    pub lost_disks: Range<u32>,
+    /// Restarts from a backup.
+    pub stale_disks: Range<u32>,
+    /// Steps of a wall clock.
+    pub clock_steps: Range<u32>,
+    /// How long an outage lasts.
+    pub lasts: Range<Span>,
+    /// The extra time that a slow sync takes.
+    pub slow_sync: Range<Span>,
+    /// How old the backup of a stale disk is.
+    pub backup_age: Range<Span>,
+    /// How far a wall clock is off after a step.
+    pub clock_error: Range<Span>,
+}
+
+impl Faults {
+    /// The faults that affect whole nodes, with their keys.
+    pub(crate) fn of_nodes(&self) -> [(&'static str, &Range<u32>); 7] {
+        [
+            ("faults.pauses", &self.pauses),
+            ("faults.slow_disks", &self.slow_disks),
+            ("faults.hung_disks", &self.hung_disks),
+            ("faults.one_way", &self.one_way),
+            ("faults.lost_disks", &self.lost_disks),
+            ("faults.stale_disks", &self.stale_disks),
+            ("faults.clock_steps", &self.clock_steps),
+        ]
+    }
 }
 
 /// How a partition cuts.
@@ -179,6 +222,17 @@ impl Default for Faults {
             at_most_down: None,
             nodes: None,
             shapes: vec![Cut::Isolate, Cut::Mute, Cut::Deafen, Cut::Split, Cut::Link],
+            pauses: Range::One(0),
+            slow_disks: Range::One(0),
+            hung_disks: Range::One(0),
+            one_way: Range::One(0),
+            lost_disks: Range::One(0),
+            stale_disks: Range::One(0),
+            clock_steps: Range::One(0),
+            lasts: Range::Between([Span(1_000_000), Span(30_000_000)]),
+            slow_sync: Range::Between([Span(50_000), Span(1_000_000)]),
+            backup_age: Range::Between([Span(1_000_000), Span(5_000_000)]),
+            clock_error: Range::Between([Span(1_000_000), Span(600_000_000)]),
         }
     }
 }
@@ -207,6 +261,38 @@ pub struct Checks {
     pub agree: Vec<Agree>,
     /// Messages that agree.
     pub agree_messages: Vec<AgreeMessages>,
+    /// How long a healthy majority may take to answer, even while a fault lasts.
+    pub available: Option<Span>,
+    /// Sessions that must end when their clients are gone.
+    pub sessions: Option<Sessions>,
+}
+
+impl Checks {
+    /// The shortest deadline that applies while faults last, in microseconds.
+    pub(crate) fn shortest_deadline(&self) -> Option<u64> {
+        let sessions = self.sessions.as_ref().map(|sessions| sessions.within);
+        self.available
+            .into_iter()
+            .chain(sessions)
+            .map(|span| span.0)
+            .min()
+    }
+}
+
+/// Where servers and clients keep their sessions.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sessions {
+    /// The kind of the servers.
+    pub process: String,
+    /// The path of their map of sessions.
+    pub variable: String,
+    /// The kind of the clients.
+    pub client: String,
+    /// The path of a client's key in that map.
+    pub id: String,
+    /// How long a session may outlive its client.
+    pub within: Span,
 }
 
 impl Default for Checks {
@@ -222,6 +308,8 @@ impl Default for Checks {
             final_reads: true,
             agree: Vec::new(),
             agree_messages: Vec::new(),
+            available: None,
+            sessions: None,
         }
     }
 }

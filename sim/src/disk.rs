@@ -146,9 +146,10 @@ impl Disk {
             && self.unsynced.is_empty()
             && let Some(log) = &mut self.log
         {
+            // A rotation that fails must not be repeated, because it has used up its file number.
+            self.is_long = false;
             log.rotate(Vec::new())?;
             self.safe.end = log.length();
-            self.is_long = false;
         }
         Ok(())
     }
@@ -158,13 +159,37 @@ impl Disk {
         self.files.fail_after(Some(u32::from(syncs)));
     }
 
+    /// A copy of everything written so far, from which a process can recover.
+    pub(crate) fn backup(&self) -> Disk {
+        Disk {
+            address: self.address.clone(),
+            files: Memory::of(self.files.files()),
+            records: self.records,
+            ..Disk::default()
+        }
+    }
+
+    /// A crash that loses exactly the records that were not synced.
+    pub(crate) fn drop_unsynced(&mut self, now: u64) -> Lost {
+        // A record whose sync failed is not listed in `unsynced`, but must go too.
+        if let Some(log) = &self.log {
+            let last = self.unsynced.back().unwrap_or(&self.safe);
+            self.files.cut(&name(log.file()), last.end as usize);
+        }
+        self.crash_keeping(now, |_| 0)
+    }
+
     /// A crash: records that were not synced are lost, or some of them are not.
     pub(crate) fn crash(&mut self, now: u64, random: &mut Random) -> Lost {
+        self.crash_keeping(now, |unsynced| random.below(unsynced as u64 + 1) as usize)
+    }
+
+    fn crash_keeping(&mut self, now: u64, keep: impl FnOnce(usize) -> usize) -> Lost {
         self.files.fail_after(None);
         // The disk works again, so this cannot fail.
         let _ = self.settle(now);
         let unsynced = self.unsynced.len();
-        let kept = random.below(unsynced as u64 + 1) as usize;
+        let kept = keep(unsynced);
         if let Some(log) = self.log.take() {
             // The first record that is lost may have been written in part.
             let end = |count: usize| match count.checked_sub(1) {

@@ -1,6 +1,6 @@
 //! What happens to processes in a run: messages, crashes, partitions, faults inside.
 
-use crate::config::{Durability, When};
+use crate::config::Durability;
 use crate::history::Wrong;
 use crate::log::{Entry, Sort};
 use crate::machine::End;
@@ -10,7 +10,6 @@ use crate::schedule::{Aim, Happening, Shape};
 use crate::strike::Came;
 use crate::world::World;
 use pasc_vm::frame::Frame;
-use pasc_vm::process::Outputs;
 
 /// How many partitions may be at a time.
 const MOST_CUTS: u32 = 2;
@@ -18,8 +17,7 @@ const MOST_CUTS: u32 = 2;
 impl World<'_> {
     /// A process handles a frame or firing.
     pub(crate) fn hand(&mut self, member: usize, bytes: &[u8]) -> Result<(), String> {
-        let node = self.cluster.members[member].node;
-        let local = self.schedule.clocks[node].shows(self.time);
+        let local = self.clock_of(member).now(self.time);
         let mut given = std::mem::take(self.given());
         let host = &mut self.hosts[member];
         let (end, struck) = host.handle(bytes, local, &mut given);
@@ -63,6 +61,9 @@ impl World<'_> {
                 self.violate(Wrong::Confinement, text);
             }
         }
+        if matches!(end, End::Done | End::Unhandled) {
+            self.hosts[member].timers.succeeded(bytes);
+        }
         match end {
             End::Done => self.commit(member),
             End::Unhandled => Ok(()),
@@ -80,6 +81,9 @@ impl World<'_> {
             }
             End::Error(text) => {
                 self.count("errors");
+                if let Some(due) = self.hosts[member].timers.failed(bytes, local) {
+                    self.plan_timer(member, due);
+                }
                 if self.log.is_some() {
                     // What went wrong, and where.
                     let lines: Vec<&str> = text.lines().take(2).map(str::trim).collect();
@@ -100,33 +104,40 @@ impl World<'_> {
 
     /// A handler ran: its record is written, its outputs leave.
     fn commit(&mut self, member: usize) -> Result<(), String> {
-        let kind = &self.cluster.kinds[self.cluster.members[member].kind];
-        let mut leaves = self.handled_at(member);
-        if kind.durability != Durability::None {
-            let takes = leaves - self.time + self.sync_takes();
-            let record = std::mem::take(&mut self.given().records);
-            let written = self.hosts[member].disk.write(&record, self.time, takes);
-            self.given().records = record;
-            let synced = match written {
-                Ok(synced) => synced,
-                Err(error) => {
-                    self.stop(member, &error.to_string());
-                    return Ok(());
-                }
-            };
-            if kind.durability == Durability::Synced {
-                leaves = synced;
-            }
-            if let Err(why) = self.hosts[member].snapshot(self.time) {
-                self.stop(member, &why);
-                return Ok(());
-            }
+        if !self.take_events(member) {
+            return Ok(());
         }
-        self.send_all(member, leaves);
+        let committed = match self.has_whole_nodes {
+            true => self.commit_in_group(member),
+            false => self.commit_alone(member),
+        };
+        if let Err(why) = committed {
+            self.stop(member, &why);
+            return Ok(());
+        }
         let every = u64::from(self.cluster.config.checks.invariants_every);
         if every > 0 && self.hosts[member].handled.is_multiple_of(every) {
             self.look_at_invariants(member);
         }
+        Ok(())
+    }
+
+    /// Commits to a log of the process's own, which syncs every record. The error says why the process must stop.
+    fn commit_alone(&mut self, member: usize) -> Result<(), String> {
+        let durability = self.cluster.kind_of(member).durability;
+        let mut leaves = self.handled_at(member);
+        if durability != Durability::None {
+            let takes = leaves - self.time + self.sync_takes();
+            let record = std::mem::take(&mut self.given().records);
+            let written = self.hosts[member].disk.write(&record, self.time, takes);
+            self.given().records = record;
+            let synced = written.map_err(|error| error.to_string())?;
+            if durability == Durability::Synced {
+                leaves = synced;
+            }
+            self.hosts[member].snapshot(self.time)?;
+        }
+        self.send_all(member, leaves);
         Ok(())
     }
 
@@ -153,64 +164,6 @@ impl World<'_> {
         }
     }
 
-    /// A process stops over a fault, and comes back later.
-    fn stop(&mut self, member: usize, why: &str) {
-        self.count("stopped");
-        self.at(member, Sort::Down, why.to_owned());
-        self.hosts[member].stopped();
-        self.take_down(member);
-        let after = self.cluster.config.faults.restart.draw(&mut self.chance);
-        let life = self.hosts[member].life;
-        let member = member as u16;
-        self.queue
-            .push(self.time + after, What::Restart { member, life });
-    }
-
-    fn take_down(&mut self, member: usize) {
-        let host = &mut self.hosts[member];
-        if host.is_up() {
-            self.down += 1;
-            self.well = None;
-        }
-        host.end(self.time);
-        let lost = host.disk.crash(self.time, &mut self.chance);
-        if lost.unsynced > 0 {
-            self.count("crashes_with_unsynced_records");
-        }
-        if lost.lost > 0 {
-            *self.outcome.faults.entry("records_lost").or_default() += lost.lost as u64;
-        }
-    }
-
-    /// A process starts again.
-    pub(crate) fn restart(&mut self, member: usize, life: u32) -> Result<(), String> {
-        let host = &mut self.hosts[member];
-        if host.life != life || host.is_up() {
-            return Ok(());
-        }
-        if let Err(why) = host.restart() {
-            let text = format!("{} cannot restart: {why}", self.cluster.address(member));
-            self.violate(Wrong::Recovery, text);
-            return Ok(());
-        }
-        self.down -= 1;
-        let host = &self.hosts[member];
-        if self.settings.records == Some(member)
-            && let Some(recording) = self.log.as_mut().and_then(|log| log.recording.as_mut())
-        {
-            recording.restarted(host.options(), host.last_ordinal());
-        }
-        self.at(member, Sort::Up, String::new());
-        let armed = self.hosts[member].armed_timers();
-        for order in Outputs::new(&armed) {
-            self.order(member, order);
-        }
-        self.look_at_invariants(member);
-        self.look_at_agreement(When::Always);
-        self.start(member)?;
-        self.happen()
-    }
-
     /// Lets happen what is planned for now, and what had to wait.
     pub(crate) fn happen(&mut self) -> Result<(), String> {
         for index in std::mem::take(&mut self.postponed) {
@@ -228,7 +181,7 @@ impl World<'_> {
         let settled = self.next == planned.len()
             && self.postponed.iter().all(is_asc)
             && self.is_network_done();
-        if settled && self.down == 0 && self.active_cuts == 0 {
+        if settled && self.down == 0 && self.active_cuts == 0 && self.outages.is_empty() {
             if self.well.is_none() {
                 self.well = Some(self.time);
                 self.net.calm();
@@ -255,6 +208,14 @@ impl World<'_> {
             Happening::Asc { process, draw } => self.aim_fault(*process, *draw),
             Happening::Corrupt { process, draw } => self.corrupt(*process, *draw),
             Happening::Disk { process, syncs } => self.fail_disk(*process, *syncs),
+            Happening::Outage { aim, kind, lasts } => {
+                self.begin_outage(index, self.node_of(*aim), *kind, *lasts)
+            }
+            Happening::ClockStep {
+                aim,
+                error,
+                restart,
+            } => self.step_clock(self.node_of(*aim), *error, *restart),
         };
         if done {
             self.outcome.happened.insert(index, self.time);
@@ -280,26 +241,44 @@ impl World<'_> {
         }
     }
 
-    fn is_down(&self, node: usize) -> bool {
+    pub(crate) fn is_down(&self, node: usize) -> bool {
         let members = self.cluster.members.iter().zip(&self.hosts);
         members
             .clone()
             .any(|(member, host)| member.node == node && !host.is_up())
     }
 
+    /// Whether a node is down, or has an outage that counts as being down.
+    pub(crate) fn is_out(&self, node: usize) -> bool {
+        self.nodes[node].is_impaired || self.is_down(node)
+    }
+
+    /// Whether `faults.at_most_down` allows this node to fail now.
+    pub(crate) fn can_spare(&self, node: usize) -> bool {
+        let most = self.cluster.config.faults.at_most_down;
+        let servers = if self.has_whole_nodes {
+            self.cluster.at_risk.len()
+        } else {
+            self.cluster.served
+        };
+        let most = most
+            .map_or(servers.saturating_sub(1) / 2, |most| most as usize)
+            .max(1);
+        let out = (0..self.cluster.served).filter(|node| self.is_out(*node));
+        out.count() < most && !self.is_out(node)
+    }
+
     fn crash(&mut self, aim: Aim, down: u64) -> bool {
         let node = self.node_of(aim);
-        let most = self.cluster.config.faults.at_most_down;
-        let most = most
-            .map_or((self.cluster.served - 1) / 2, |most| most as usize)
-            .max(1);
-        let now = (0..self.cluster.served)
-            .filter(|node| self.is_down(*node))
-            .count();
-        if now >= most || self.is_down(node) {
+        if !self.can_spare(node) {
             return false;
         }
         self.count("crashes");
+        if self.has_whole_nodes {
+            self.nodes[node].clock.boot += 1;
+            self.halt(node, "its node crashes", down);
+            return true;
+        }
         for member in 0..self.hosts.len() {
             if self.cluster.members[member].node == node {
                 self.at(member, Sort::Down, "its node crashes".to_owned());
@@ -364,6 +343,7 @@ impl World<'_> {
             .for_each(|(from, to)| self.net.cut(*from, *to, true));
         self.count("partitions");
         self.active_cuts += 1;
+        self.changed = self.time;
         self.well = None;
         let cut = self.cuts.len() as u32;
         self.cuts.push(links);
@@ -382,6 +362,7 @@ impl World<'_> {
             self.net.cut(from, to, false);
         }
         self.active_cuts -= 1;
+        self.changed = self.time;
         let text = format!("{} ends", cut + 1);
         self.note(Entry::All {
             sort: Sort::Cut,

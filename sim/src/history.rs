@@ -71,6 +71,10 @@ pub enum Wrong {
     Recovery,
     /// A handler failed.
     Errors,
+    /// A healthy majority does not answer in time.
+    Available,
+    /// A healthy majority keeps the session of a dead client.
+    Sessions,
 }
 
 impl Wrong {
@@ -85,6 +89,8 @@ impl Wrong {
             Wrong::Confinement => "confinement",
             Wrong::Recovery => "recovery",
             Wrong::Errors => "errors",
+            Wrong::Available => "available",
+            Wrong::Sessions => "sessions",
         }
     }
 
@@ -99,6 +105,8 @@ impl Wrong {
             Wrong::Confinement => "corruption escaped",
             Wrong::Recovery => "failed recovery",
             Wrong::Errors => "runtime error",
+            Wrong::Available => "majority unavailable",
+            Wrong::Sessions => "session never ends",
         }
     }
 }

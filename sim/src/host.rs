@@ -181,6 +181,19 @@ impl<'c> Host<'c> {
         self.anew = self.kind.anew;
     }
 
+    /// It will restart without memory.
+    pub(crate) fn lose_disk(&mut self) {
+        self.anew = true;
+    }
+
+    /// The time of the last input that it remembers.
+    pub(crate) fn last_time(&mut self) -> u64 {
+        match &mut self.body {
+            Body::Fast(fast) => fast.last_input().1,
+            _ => 0,
+        }
+    }
+
     /// It goes down.
     pub(crate) fn end(&mut self, now: u64) {
         self.body = Body::Down;

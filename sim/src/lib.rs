@@ -7,6 +7,7 @@ pub mod campaign;
 pub mod chart;
 pub mod check;
 mod client;
+mod clock;
 pub mod cluster;
 pub mod config;
 mod disk;

@@ -72,6 +72,8 @@ pub enum Sort {
     Error,
     /// What must not be.
     Wrong,
+    /// An outage, a clock step, or a message between a process and its host.
+    Host,
 }
 
 /// The most entries that a log keeps.
@@ -153,6 +155,7 @@ impl Sort {
             Sort::Up => '^',
             Sort::Fault => '%',
             Sort::Leader => 'L',
+            Sort::Host => '#',
             Sort::Cut | Sort::Error | Sort::Wrong => '*',
         }
     }
@@ -168,7 +171,7 @@ impl Sort {
             Sort::Fault => "has a fault: ",
             Sort::Cut => "partition ",
             Sort::Leader => "becomes the leader",
-            Sort::Error => "",
+            Sort::Error | Sort::Host => "",
             Sort::Wrong => "VIOLATION: ",
         }
     }

@@ -30,6 +30,7 @@ impl Config {
             ("network.loss", network.loss),
             ("network.duplicate", network.duplicate),
             ("network.reorder", network.reorder),
+            ("network.split", network.split),
         ] {
             if !(0.0..=1.0).contains(&probability) {
                 return Err(format!("`{name}` is a probability, from 0 to 1"));
@@ -41,6 +42,10 @@ impl Config {
             ("faults.down", is_ordered(&faults.down)),
             ("faults.cut", is_ordered(&faults.cut)),
             ("faults.restart", is_ordered(&faults.restart)),
+            ("faults.lasts", is_ordered(&faults.lasts)),
+            ("faults.slow_sync", is_ordered(&faults.slow_sync)),
+            ("faults.backup_age", is_ordered(&faults.backup_age)),
+            ("faults.clock_error", is_ordered(&faults.clock_error)),
         ];
         let planned = [
             ("faults.crashes", &faults.crashes),
@@ -50,7 +55,7 @@ impl Config {
             ("faults.corrupt", &faults.corrupt),
             ("faults.disk", &faults.disk),
         ];
-        for (name, count) in planned {
+        for (name, count) in planned.into_iter().chain(faults.of_nodes()) {
             must_be_in(name, count.ends()[1].into(), 0..=MOST_FAULTS)?;
             lists.push((name, is_ordered(count)));
         }

@@ -61,6 +61,20 @@ pub(crate) enum What {
         /// Its number.
         cut: u32,
     },
+    /// A halted node starts again.
+    Boot { node: u16, life: u32 },
+    /// A node's open batch may be due.
+    Flush { node: u16 },
+    /// A node's sync finishes.
+    Synced { node: u16, life: u32 },
+    /// A running node notices that its wall clock has stepped.
+    WallClock { node: u16 },
+    /// More of a client's bytes arrive.
+    Piece { from: u16, to: u16 },
+    /// The outage with this index in the schedule restores its backup.
+    Restore { index: usize, down: u64 },
+    /// The outage with this index in the schedule ends.
+    Heal { index: usize },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

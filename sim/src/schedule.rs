@@ -3,6 +3,10 @@
 //! In: a cluster and a seed. Out: a [`Schedule`], which decides everything that is not decided by the
 //! messages themselves. It can be written down, made smaller, and run again.
 
+mod outages;
+
+pub use outages::{Outage, Restart};
+
 use crate::cluster::Cluster;
 use crate::config::{Cut, Durability};
 use crate::numbers::MOST_OPERATIONS;
@@ -119,6 +123,25 @@ pub enum Happening {
         /// Whether it fails to sync, after it has written.
         syncs: bool,
     },
+    /// A lasting fault of a node.
+    Outage {
+        /// Which node.
+        aim: Aim,
+        /// Which fault.
+        kind: Outage,
+        /// Microseconds. For a lost or stale disk, they count from the restart.
+        lasts: u64,
+    },
+    /// The wall clock of a node steps.
+    #[serde(rename = "clock_step")]
+    ClockStep {
+        /// Which node.
+        aim: Aim,
+        /// How many microseconds the clock is ahead afterwards; behind if negative.
+        error: i64,
+        /// Without this, the node keeps running.
+        restart: Option<Restart>,
+    },
 }
 
 /// Something that happens, and when: once so many operations were answered, at the latest at a time.
@@ -147,6 +170,9 @@ pub struct Schedule {
     pub duplicate: f64,
     /// That others overtake it.
     pub reorder: f64,
+    /// That bytes from a client arrive in pieces.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub split: f64,
     /// Of each node.
     pub clocks: Vec<Clock>,
     /// In the order of `after`.
@@ -154,11 +180,16 @@ pub struct Schedule {
     pub planned: Vec<Planned>,
 }
 
+fn is_zero(probability: &f64) -> bool {
+    *probability == 0.0
+}
+
 /// What numbers are drawn for.
 mod purpose {
     pub(super) const NETWORK: u64 = 1;
     pub(super) const CLOCKS: u64 = 2;
     pub(super) const FAULTS: u64 = 3;
+    pub(super) const OUTAGES: u64 = 4;
 }
 
 impl Schedule {
@@ -186,9 +217,47 @@ impl Schedule {
             loss,
             duplicate,
             reorder,
+            split: network.split,
             clocks: clocks(cluster, seed),
             planned: faults(cluster, seed),
         }
+    }
+
+    /// Whether the processes of a node share a log and stop together, as the faults of whole nodes require.
+    pub(crate) fn needs_whole_nodes(&self, cluster: &Cluster) -> bool {
+        let config = &cluster.config;
+        // The cluster file counts too, so that the answer stays the same while a schedule shrinks.
+        config.disk.group_commit
+            || config.network.split.max(self.split) > 0.0
+            || config
+                .faults
+                .of_nodes()
+                .iter()
+                .any(|(_, count)| count.ends()[1] > 0)
+            || self.planned.iter().any(|planned| {
+                matches!(
+                    planned.what,
+                    Happening::Outage { .. } | Happening::ClockStep { .. }
+                )
+            })
+    }
+
+    /// Checks that the nodes which a replay file names exist. The error is a sentence.
+    pub(crate) fn check_nodes(&self, count: usize) -> Result<(), String> {
+        for planned in &self.planned {
+            if let Happening::Crash { aim, .. }
+            | Happening::Outage { aim, .. }
+            | Happening::ClockStep { aim, .. } = planned.what
+                && let Aim::Node(node) | Aim::Leader(node) = aim
+                && node >= count
+            {
+                return Err(format!(
+                    "`planned` names node {node}, but the last node is {}",
+                    count - 1
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// How many operations there are.
@@ -212,6 +281,10 @@ impl Schedule {
             let lasts = match planned.what {
                 Happening::Crash { down, .. } => down,
                 Happening::Cut { lasts, .. } => lasts,
+                Happening::Outage { kind, lasts, .. } => lasts.max(kind.longest()),
+                Happening::ClockStep { error, restart, .. } => error
+                    .unsigned_abs()
+                    .max(restart.map_or(0, |restart| restart.down)),
                 Happening::Asc { .. } | Happening::Corrupt { .. } | Happening::Disk { .. } => 0,
             };
             planned.latest.max(lasts) >= Span::LIMIT
@@ -328,6 +401,7 @@ fn faults(cluster: &Cluster, seed: u64) -> Vec<Planned> {
             plan(&mut random, Happening::Disk { process, syncs });
         }
     }
+    planned.extend(outages::draw(cluster, seed));
     planned.sort_by_key(|planned| (planned.after, planned.latest));
     planned
 }

@@ -93,6 +93,7 @@ impl<'c> Shrink<'c> {
         self.with(|schedule| schedule.loss = 0.0);
         self.with(|schedule| schedule.duplicate = 0.0);
         self.with(|schedule| schedule.reorder = 0.0);
+        self.with(|schedule| schedule.split = 0.0);
         let right = Clock { ahead: 0, ppm: 0 };
         if !self.with(|schedule| schedule.clocks.fill(right)) {
             for node in 0..self.best.clocks.len() {
@@ -167,7 +168,7 @@ pub fn summary(schedule: &Schedule) -> String {
     };
     let operations = ["operation", "operations"];
     let mut parts = vec![counted(schedule.total() as usize, operations)];
-    let kinds = [
+    let mut kinds = vec![
         (
             ["crash", "crashes"],
             count(|what| matches!(what, Happening::Crash { .. })),
@@ -188,7 +189,18 @@ pub fn summary(schedule: &Schedule) -> String {
             ["disk failure", "disk failures"],
             count(|what| matches!(what, Happening::Disk { .. })),
         ),
+        (
+            ["clock step", "clock steps"],
+            count(|what| matches!(what, Happening::ClockStep { .. })),
+        ),
     ];
+    let mut outages = std::collections::BTreeMap::new();
+    for planned in &schedule.planned {
+        if let Happening::Outage { kind, .. } = planned.what {
+            *outages.entry(kind.names().1).or_default() += 1;
+        }
+    }
+    kinds.extend(outages);
     parts.extend(
         kinds
             .iter()
@@ -199,6 +211,7 @@ pub fn summary(schedule: &Schedule) -> String {
         ("lost messages", schedule.loss),
         ("repeated messages", schedule.duplicate),
         ("reordered messages", schedule.reorder),
+        ("split client bytes", schedule.split),
     ];
     parts.extend(
         rates

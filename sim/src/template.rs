@@ -212,6 +212,8 @@ impl Received {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Path {
     steps: Vec<String>,
+    /// The type at its end, as far as that does not depend on the value.
+    pub(crate) ty: TypeId,
 }
 
 impl Path {
@@ -254,17 +256,27 @@ impl Path {
                 format!("`{text}`: `{}` has no `{step}`{hint}", types.name(ty))
             })?;
         }
-        Ok(Path { steps })
+        Ok(Path { steps, ty })
     }
 
     /// The text of what stands there.
     pub(crate) fn look(&self, types: &TypeTable, ty: TypeId, value: &Value) -> Option<String> {
+        let (ty, value) = self.find(types, ty, value)?;
+        Some(text(types, ty, value))
+    }
+
+    /// The value that stands there, with its type.
+    pub(crate) fn find<'v>(
+        &self,
+        types: &TypeTable,
+        ty: TypeId,
+        value: &'v Value,
+    ) -> Option<(TypeId, &'v Value)> {
         let (mut ty, mut value) = (ty, value);
         for step in &self.steps {
             (ty, value) = walk(types, unwrap(types, ty, value)?, step)?;
         }
-        let (ty, value) = unwrap(types, ty, value)?;
-        Some(text(types, ty, value))
+        unwrap(types, ty, value)
     }
 }
 

@@ -4,7 +4,16 @@
 //! the time of day.
 
 mod asking;
+mod events;
+mod group;
+mod liveness;
+mod node;
+mod outage;
+mod restart;
 mod sending;
+mod stream;
+
+pub(crate) use stream::Stream;
 
 use crate::client::Client;
 use crate::cluster::Cluster;
@@ -18,9 +27,8 @@ use crate::recording::Recording;
 use crate::schedule::Schedule;
 use crate::strike::Pair;
 use pasc_vm::process::Batch;
-use pasc_vm::timer::Setting;
 use pasc_vm::verify::Verified;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// Messages of a run, before it is undecided: a part that is always allowed, and so many an operation.
 const MOST_MESSAGES: (u64, u64) = (5_000_000, 20_000);
@@ -68,6 +76,7 @@ impl<'c> Worker<'c> {
         schedule: &Schedule,
         settings: Settings,
     ) -> Result<(Outcome, Option<Log>), String> {
+        schedule.check_nodes(self.cluster.nodes.len())?;
         let progress = self.progress;
         let mut world = World::new(self, schedule, settings);
         let ended = world.go(progress);
@@ -101,7 +110,19 @@ pub(crate) struct World<'c> {
     pub(crate) queue: Queue,
     frames: Frames,
     directory: HashMap<&'c [u8], u16>,
-    nodes: Vec<u16>,
+    /// The node of each endpoint.
+    homes: Vec<u16>,
+    pub(crate) nodes: Vec<node::Node>,
+    /// Whether the processes of a node share a log and stop together.
+    pub(crate) has_whole_nodes: bool,
+    /// Outages that have begun and not ended, by their index in the schedule.
+    pub(crate) outages: BTreeMap<usize, outage::Active>,
+    /// When a crash, partition or outage last began or ended.
+    pub(crate) changed: u64,
+    liveness: liveness::Liveness,
+    /// For each process and client, the bytes that have arrived but are not handed over yet.
+    unread: BTreeMap<(u16, u16), Vec<u8>>,
+    splits: Random,
     /// Until when the processor of each node is busy.
     busy: Vec<u64>,
     pub(crate) time: u64,
@@ -171,7 +192,19 @@ impl<'c> World<'c> {
                 .iter()
                 .map(|(name, index)| (name.as_bytes(), *index as u16))
                 .collect(),
-            nodes: (0..cluster.endpoints())
+            nodes: schedule
+                .clocks
+                .iter()
+                .copied()
+                .map(node::Node::new)
+                .collect(),
+            has_whole_nodes: schedule.needs_whole_nodes(cluster),
+            outages: BTreeMap::new(),
+            changed: 0,
+            liveness: liveness::Liveness::default(),
+            unread: BTreeMap::new(),
+            splits: Random::new(seed, 0x79),
+            homes: (0..cluster.endpoints())
                 .map(|end| cluster.node_of(end) as u16)
                 .collect(),
             busy: vec![0; cluster.nodes.len()],
@@ -261,6 +294,7 @@ impl<'c> World<'c> {
                 );
             }
             self.step(what)?;
+            self.check_liveness();
             if self.work() - since.1 > MOST_A_WHILE {
                 self.outcome.undecided = Some(format!(
                     "more than {MOST_A_WHILE} messages within {} ms of virtual time: \
@@ -284,103 +318,9 @@ impl<'c> World<'c> {
         self.outcome.messages.max(self.events / EVENTS_A_MESSAGE)
     }
 
-    fn step(&mut self, what: What) -> Result<(), String> {
-        match what {
-            What::Deliver {
-                from,
-                to,
-                life,
-                left,
-                frame,
-            } => {
-                let bytes = self.frames.take(frame);
-                let ended = self.deliver((from, life, left), to, frame, &bytes);
-                self.frames.give_back(frame, bytes);
-                ended
-            }
-            What::Timer { member, life, due } => self.fire(member, life, due),
-            What::Restart { member, life } => self.restart(member as usize, life),
-            What::Client { client, token } => self.wake(client as usize, token),
-            What::Left {
-                from,
-                life,
-                left,
-                frame,
-            } => {
-                let bytes = self.frames.take(frame);
-                if self.hosts[from as usize].left_in(life, left) {
-                    self.compare_message(from as usize, &bytes);
-                }
-                self.frames.give_back(frame, bytes);
-                Ok(())
-            }
-            What::Planned => self.happen(),
-            What::Mend { cut } => self.mend(cut as usize),
-        }
-    }
-
-    /// A message comes.
-    fn deliver(
-        &mut self,
-        (from, life, left): (u16, u32, u64),
-        to: u16,
-        frame: u32,
-        bytes: &[u8],
-    ) -> Result<(), String> {
-        let id = self.ids.get(frame as usize).copied().unwrap_or(0);
-        let members = self.hosts.len();
-        let sender = self.hosts.get(from as usize);
-        if sender.is_some_and(|host| !host.left_in(life, left)) {
-            self.lose(id, "its sender crashed before it left");
-            return Ok(());
-        }
-        if self.net.is_cut(
-            usize::from(self.nodes[from as usize]),
-            usize::from(self.nodes[to as usize]),
-        ) {
-            self.lose(id, "cut off by a partition");
-            return Ok(());
-        }
-        if to as usize >= members {
-            return self.tell(to, id, bytes);
-        }
-        if !self.hosts[to as usize].is_up() {
-            self.lose(id, "its receiver is down");
-            return Ok(());
-        }
-        if self.log.is_some() {
-            self.note(Entry::Came { id, to });
-        }
-        self.hand(to as usize, bytes)
-    }
-
-    /// A process starts its work, if it has to.
-    pub(crate) fn start(&mut self, member: usize) -> Result<(), String> {
-        if self.hosts[member].must_start() {
-            return self.hand(member, &pasc_vm::timer::start_input());
-        }
-        Ok(())
-    }
-
-    fn fire(&mut self, member: u16, life: u32, due: Setting) -> Result<(), String> {
-        let host = &mut self.hosts[member as usize];
-        if host.life != life || !host.is_up() {
-            return Ok(());
-        }
-        let Some(order) = host.timers.fire(due) else {
-            return Ok(());
-        };
-        if self.log.is_some() {
-            let kind = &self.cluster.kinds[self.cluster.members[member as usize].kind];
-            let text = crate::label::timer(&kind.program, &order);
-            self.at(member as usize, Sort::Timer, text);
-        }
-        self.hand(member as usize, &order)
-    }
-
     /// When a process will have handled a message that arrives now. The processes of a node take turns.
     pub(crate) fn handled_at(&mut self, member: usize) -> u64 {
-        let busy = &mut self.busy[usize::from(self.nodes[member])];
+        let busy = &mut self.busy[usize::from(self.homes[member])];
         *busy = self.time.max(*busy) + self.cluster.kinds[self.cluster.members[member].kind].takes;
         *busy
     }

@@ -29,12 +29,20 @@ impl Verdict {
 }
 
 /// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: [(&str, &str); 21] = [
+const COUNTS: [(&str, &str); 31] = [
     ("crashes", "node crashes"),
     ("partitions", "network partitions"),
     ("lost", "messages lost by the network"),
     ("duplicated", "messages delivered twice"),
     ("disk", "disk failures"),
+    ("pauses", "paused nodes"),
+    ("slow_disks", "slow disks"),
+    ("hung_disks", "hung disks"),
+    ("one_way", "lasting one-way partitions"),
+    ("lost_disks", "lost disks"),
+    ("stale_disks", "stale disks"),
+    ("clock_steps", "clock steps"),
+    ("split", "splits of client bytes"),
     ("corrupt", "corrupted words of state"),
     ("asc", "faults inside processes"),
     ("asc_masked", "- masked: no effect"),
@@ -52,6 +60,8 @@ const COUNTS: [(&str, &str); 21] = [
     ("refused", "damaged messages refused"),
     ("nowhere", "messages to unknown addresses"),
     ("errors", "runtime errors in handlers"),
+    ("alarms", "alarms raised by processes"),
+    ("diverged", "divergences reported by processes"),
     ("leader_changes", "leader changes"),
     (
         "lost_operations",
@@ -59,7 +69,7 @@ const COUNTS: [(&str, &str); 21] = [
     ),
 ];
 /// How many of these are injected faults.
-const INJECTED: usize = 7;
+const INJECTED: usize = 15;
 
 /// The report as JSON.
 pub(super) fn json(report: &Report) -> String {

@@ -1,8 +1,8 @@
 //! Clients, and the names in a cluster file: each is found, or reported.
 
-use super::{AgreeOf, ClientsOf, Cluster, InputOf, KindOf, LeaderOf, OperationOf};
+use super::{AgreeOf, ClientsOf, Cluster, InputOf, KindOf, LeaderOf, OperationOf, SessionsOf};
 use crate::client::weight_of;
-use crate::config::{Meaning, Suspect};
+use crate::config::{Meaning, Sessions, Suspect};
 use crate::model::stale::StaleOf;
 use crate::template::{self, Path, Received, Template};
 use pasc_host::members::numbered;
@@ -149,7 +149,33 @@ impl Cluster {
         Ok((kind, place))
     }
 
+    fn find_sessions(&self, written: &Sessions) -> Result<SessionsOf, String> {
+        let Sessions {
+            process, variable, ..
+        } = written;
+        let (server, client) = (self.kind(process)?, self.kind(&written.client)?);
+        let (of_server, of_client) = (&self.kinds[server].program, &self.kinds[client].program);
+        let open = Path::within(&of_server.types, of_server.state_record, variable)?;
+        let Some(&Type::Map { key, .. }) = of_server.types.get(open.ty) else {
+            return Err(format!(
+                "`checks.sessions`: `{variable}` of `{process}` is not a map"
+            ));
+        };
+        let id = Path::within(&of_client.types, of_client.state_record, &written.id)?;
+        Ok(SessionsOf {
+            server,
+            open,
+            key,
+            client,
+            id,
+            within: written.within.0,
+        })
+    }
+
     pub(super) fn find_names(&mut self) -> Result<(), String> {
+        if let Some(written) = &self.config.checks.sessions {
+            self.sessions = Some(self.find_sessions(written)?);
+        }
         if let Some(leader) = &self.config.leader {
             let message = self.received(&leader.message)?;
             let term = self.maybe(&message, &leader.term)?;

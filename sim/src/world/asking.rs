@@ -26,6 +26,12 @@ impl World<'_> {
             }
         }
         let client = &mut self.clients[index];
+        // Liveness during a fault shows only under load.
+        let needs_load =
+            self.well.is_none() && self.cluster.config.checks.shortest_deadline().is_some();
+        if needs_load && !self.asks_finals && self.schedule.operations[index] > 0 {
+            client.keep_going();
+        }
         client.answers = self.outcome.operations;
         let asked = self.outcome.history.len();
         let waits = client.wake(self.cluster, &mut self.outcome.history, self.time)?;

@@ -5,6 +5,7 @@ use crate::history::Wrong;
 use crate::queue::What;
 use crate::template::{Path, Received};
 use pasc_vm::frame::Frame;
+use pasc_vm::timer::Setting;
 
 impl World<'_> {
     /// Sends what a process gave.
@@ -22,23 +23,29 @@ impl World<'_> {
 
     /// An order about a timer.
     pub(crate) fn order(&mut self, member: usize, bytes: &[u8]) {
-        let host = &mut self.hosts[member];
-        if let Some(due) = host.timers.take(bytes) {
-            let clock = &self.schedule.clocks[usize::from(self.nodes[member])];
-            let time = clock.time_of(due.deadline).max(self.time);
-            let what = What::Timer {
-                member: member as u16,
-                life: host.life,
-                due,
-            };
-            self.queue.push(time, what);
+        if let Some(due) = self.hosts[member].timers.take(bytes) {
+            self.plan_timer(member, due);
         }
+    }
+
+    /// Makes a timer fire when it is due.
+    pub(crate) fn plan_timer(&mut self, member: usize, due: Setting) {
+        let time = self.clock_of(member).time_of(due.deadline).max(self.time);
+        let what = What::Timer {
+            member: member as u16,
+            life: self.hosts[member].life,
+            due,
+        };
+        self.queue.push(time, what);
     }
 
     /// A message leaves an endpoint.
     pub(crate) fn send(&mut self, from: usize, bytes: &[u8], leaves: u64) {
         let to = destination(bytes).and_then(|address| self.directory.get(address));
         let Some(to) = to.copied() else {
+            if super::node::is_for_host(bytes) {
+                return;
+            }
             self.count("nowhere");
             if self.log.is_some() {
                 let id = self.sent(from, u16::MAX, bytes);
@@ -49,8 +56,8 @@ impl World<'_> {
         self.look_for_leader(from, bytes);
         self.look_at_message(from, bytes, leaves);
         let (node, other) = (
-            usize::from(self.nodes[from]),
-            usize::from(self.nodes[usize::from(to)]),
+            usize::from(self.homes[from]),
+            usize::from(self.homes[usize::from(to)]),
         );
         let fate = self.net.send(node, other, leaves);
         let id = match self.log.is_some() {
@@ -166,7 +173,7 @@ impl World<'_> {
 }
 
 /// The destination of a frame, as far as its bytes tell.
-fn destination(bytes: &[u8]) -> Option<&[u8]> {
+pub(super) fn destination(bytes: &[u8]) -> Option<&[u8]> {
     let (sender, length) = (usize::from(*bytes.get(32)?), usize::from(*bytes.get(33)?));
     bytes.get(36 + sender..36 + sender + length)
 }

@@ -1,0 +1,164 @@
+//! Group commit, as in `pasc node`: the processes of a node share a log, and one batch is synced at a time.
+//!
+//! Handlers go on during a sync, and messages within the node do not wait. Other messages of `synced` processes are held
+//! until the changes before them are on disk. The disks count time in batches here, so a crash takes the same batches from
+//! all processes of a node.
+
+use super::World;
+use super::sending::destination;
+use crate::config::Durability;
+use crate::queue::What;
+use crate::random::Random;
+use crate::strike::frames;
+use pasc_host::timers::Timers;
+use pasc_vm::record::needs_sync;
+use std::mem::{replace, take};
+
+/// Records that nobody waits for are written once they take this much.
+const LAZY_BYTES: usize = 256 << 10;
+/// How long changes of an `early` process may wait for a sync.
+const EARLY_DELAY_MICROS: u64 = 20_000;
+
+struct Output {
+    from: usize,
+    frame: Vec<u8>,
+    /// When its handler ends.
+    ready: u64,
+}
+
+/// The batch that is being gathered.
+#[derive(Default)]
+struct Open {
+    bytes: usize,
+    must_sync: bool,
+    deadline: Option<u64>,
+    outputs: Vec<Output>,
+}
+
+/// The batches of a node.
+#[derive(Default)]
+pub(super) struct Group {
+    /// The number of the last batch that is on disk.
+    synced: u64,
+    /// While a batch is being synced, the outputs that wait for it.
+    held: Option<Vec<Output>>,
+    open: Open,
+}
+
+impl Group {
+    /// Drops all outputs. The batch that is being synced may survive.
+    pub(super) fn crash(&mut self, random: &mut Random) {
+        self.synced += u64::from(self.held.take().is_some() && random.chance(0.5));
+        self.open = Open::default();
+    }
+}
+
+impl World<'_> {
+    /// The number of the last batch on a process's disk.
+    pub(crate) fn synced_batch(&self, member: usize) -> u64 {
+        self.nodes[usize::from(self.homes[member])].group.synced
+    }
+
+    /// Takes the record and the outputs of the last handler. The error says why the process must stop.
+    pub(crate) fn commit_in_group(&mut self, member: usize) -> Result<(), String> {
+        let home = self.homes[member];
+        let durability = self.cluster.kind_of(member).durability;
+        if durability != Durability::None {
+            self.add_record(member, durability)?;
+        }
+        let ready = self.handled_at(member);
+        let outputs = take(&mut self.given.frames);
+        for bytes in frames(&outputs) {
+            if Timers::is_order(bytes) {
+                self.order(member, bytes);
+                continue;
+            }
+            let to = destination(bytes).and_then(|address| self.directory.get(address));
+            let to = to.and_then(|to| self.cluster.members.get(usize::from(*to)));
+            if durability != Durability::Synced || to.is_some_and(|to| to.node == usize::from(home))
+            {
+                self.send(member, bytes, ready);
+            } else {
+                let output = Output {
+                    from: member,
+                    frame: bytes.to_vec(),
+                    ready,
+                };
+                self.nodes[usize::from(home)]
+                    .group
+                    .open
+                    .outputs
+                    .push(output);
+            }
+        }
+        self.given.frames = outputs;
+        self.flush(home);
+        Ok(())
+    }
+
+    fn add_record(&mut self, member: usize, durability: Durability) -> Result<(), String> {
+        let node = self.homes[member];
+        let Group { synced, held, open } = &mut self.nodes[usize::from(node)].group;
+        let (host, record) = (&mut self.hosts[member], &self.given.records);
+        let written = host
+            .disk
+            .write(record, *synced, 1 + u64::from(held.is_some()));
+        written.map_err(|error| error.to_string())?;
+        host.snapshot(*synced)?;
+        open.bytes += record.len();
+        if !needs_sync(record) {
+            return Ok(());
+        }
+        if durability == Durability::Synced {
+            // Earlier outputs depend only on the batch before this one.
+            if let (false, Some(held)) = (replace(&mut open.must_sync, true), held) {
+                held.append(&mut open.outputs);
+            }
+        } else if open.deadline.is_none() {
+            let deadline = *open.deadline.insert(self.time + EARLY_DELAY_MICROS);
+            self.queue.push(deadline, What::Flush { node });
+        }
+        Ok(())
+    }
+
+    /// Starts a sync if the disk is idle and one is due.
+    pub(super) fn flush(&mut self, node: u16) {
+        let state = &mut self.nodes[usize::from(node)];
+        let Group {
+            held: held @ None,
+            open,
+            ..
+        } = &mut state.group
+        else {
+            return;
+        };
+        let is_late = open.deadline.is_some_and(|deadline| deadline <= self.time);
+        if open.must_sync || is_late || open.bytes > LAZY_BYTES {
+            *held = Some(take(open).outputs);
+            let life = state.life;
+            let done = self.time.max(state.hung_until) + state.slow_by + self.sync_takes();
+            self.queue.push(done, What::Synced { node, life });
+        } else {
+            let outputs = take(&mut open.outputs);
+            self.release(outputs);
+        }
+    }
+
+    /// A sync has finished.
+    pub(super) fn synced(&mut self, node: u16, life: u32) {
+        let state = &mut self.nodes[usize::from(node)];
+        if state.life == life
+            && let Some(outputs) = state.group.held.take()
+        {
+            state.group.synced += 1;
+            self.release(outputs);
+            self.flush(node);
+        }
+    }
+
+    fn release(&mut self, outputs: Vec<Output>) {
+        for Output { from, frame, ready } in outputs {
+            self.send(from, &frame, ready.max(self.time));
+        }
+    }
+}

@@ -1,0 +1,211 @@
+//! Begins and ends the faults of whole nodes: outages and clock steps.
+
+use super::World;
+use crate::disk::Disk;
+use crate::log::{Entry, Sort};
+use crate::queue::What;
+use crate::schedule::{Outage, Restart};
+use pasc_host::clock::Anchor;
+
+/// An outage that has begun.
+pub(crate) struct Active {
+    node: usize,
+    kind: Outage,
+    backup: Option<Backup>,
+}
+
+/// A copy of a node's data directory.
+struct Backup {
+    disks: Vec<Disk>,
+    anchor: Option<Anchor>,
+}
+
+impl World<'_> {
+    /// Begins the outage with this index in the schedule. Returns false if it has to wait.
+    pub(crate) fn begin_outage(
+        &mut self,
+        index: usize,
+        node: usize,
+        kind: Outage,
+        lasts: u64,
+    ) -> bool {
+        if !self.may_begin(node, kind) {
+            return false;
+        }
+        let (key, [name, _]) = kind.names();
+        self.count(key);
+        self.note_node(node, &format!("{name} begins{}", self.details(node, kind)));
+        self.apply(node, kind, true);
+        let (mut ends, mut backup) = (self.time + lasts, None);
+        match kind {
+            Outage::Pause => self.nodes[node].backlog = Some(Vec::new()),
+            Outage::HungSync => self.nodes[node].hung_until = ends,
+            Outage::LostDisk { down } => {
+                ends += down;
+                self.halt(node, "its node loses its disk", down);
+                self.nodes[node].clock.anchor = None;
+                self.members_of(node)
+                    .for_each(|member| self.hosts[member].lose_disk());
+            }
+            Outage::StaleDisk { age, down } => {
+                ends += age + down;
+                let disks = self
+                    .members_of(node)
+                    .map(|member| self.hosts[member].disk.backup());
+                backup = Some(Backup {
+                    disks: disks.collect(),
+                    anchor: self.nodes[node].clock.anchor.clone(),
+                });
+                self.queue
+                    .push(self.time + age, What::Restore { index, down });
+            }
+            Outage::SlowSync { .. } | Outage::Deaf | Outage::DeafTo(_) | Outage::Mute => {}
+        }
+        self.outages.insert(index, Active { node, kind, backup });
+        self.queue.push(ends, What::Heal { index });
+        true
+    }
+
+    fn may_begin(&self, node: usize, kind: Outage) -> bool {
+        let is_slow = |kind| matches!(kind, Outage::SlowSync { .. });
+        if is_slow(kind) {
+            !self.outages.values().any(|active| is_slow(active.kind))
+        } else {
+            self.can_spare(node)
+        }
+    }
+
+    /// Switches the lasting effects of an outage on or off.
+    fn apply(&mut self, node: usize, kind: Outage, is_on: bool) {
+        self.changed = self.time;
+        if let Outage::SlowSync { takes, everywhere } = kind {
+            let slow = if everywhere {
+                &self.cluster.at_risk[..]
+            } else {
+                &[node]
+            };
+            for node in slow {
+                self.nodes[*node].slow_by = if is_on { takes } else { 0 };
+            }
+            return;
+        }
+        self.nodes[node].is_impaired = is_on;
+        for (from, to) in self.cut_links(node, kind) {
+            self.net.cut(from, to, is_on);
+        }
+    }
+
+    fn cut_links(&self, node: usize, kind: Outage) -> Vec<(usize, usize)> {
+        let peers = self
+            .cluster
+            .at_risk
+            .iter()
+            .copied()
+            .filter(|peer| *peer != node);
+        match kind {
+            Outage::Deaf => peers.map(|peer| (peer, node)).collect(),
+            Outage::DeafTo(nth) => peers.skip(nth).take(1).map(|peer| (peer, node)).collect(),
+            Outage::Mute => peers.map(|peer| (node, peer)).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    fn details(&self, node: usize, kind: Outage) -> String {
+        let names = &self.cluster.nodes;
+        match kind {
+            Outage::SlowSync { takes, everywhere } => {
+                let place = if everywhere { " on all nodes" } else { "" };
+                format!(", syncs take {} ms longer{place}", takes / 1000)
+            }
+            Outage::StaleDisk { .. } => ", a backup is taken".to_owned(),
+            _ => {
+                let text = |(from, to): (usize, usize)| {
+                    format!(", {} cannot reach {}", names[from], names[to])
+                };
+                self.cut_links(node, kind).into_iter().map(text).collect()
+            }
+        }
+    }
+
+    /// Crashes a node, and replaces its data with the backup.
+    pub(super) fn restore(&mut self, index: usize, down: u64) {
+        let active = self.outages.get_mut(&index);
+        let Some((node, Some(backup))) = active.map(|active| (active.node, active.backup.take()))
+        else {
+            return;
+        };
+        self.halt(node, "its node is restored from the backup", down);
+        self.nodes[node].clock.anchor = backup.anchor;
+        for (member, disk) in self.members_of(node).zip(backup.disks) {
+            self.hosts[member].disk = disk;
+        }
+    }
+
+    /// Ends an outage.
+    pub(super) fn heal(&mut self, index: usize) -> Result<(), String> {
+        let Some(&Active { node, kind, .. }) = self.outages.get(&index) else {
+            return Ok(());
+        };
+        self.note_node(node, &format!("{} ends", kind.names().1[0]));
+        if kind == Outage::Pause {
+            for what in self.nodes[node].backlog.take().unwrap_or_default() {
+                self.step(what)?;
+            }
+        }
+        self.outages.remove(&index);
+        self.apply(node, kind, false);
+        self.happen()
+    }
+
+    /// Keeps an event for later if it is for a paused node, and returns whether it is.
+    pub(super) fn defer(&mut self, what: What) -> bool {
+        let node = match what {
+            What::Deliver { from, to, .. } => {
+                let [from, to] = [from, to].map(|end| self.homes[usize::from(end)]);
+                if self.net.is_cut(from.into(), to.into()) {
+                    return false;
+                }
+                to
+            }
+            What::Timer { member, .. } | What::Piece { to: member, .. } => {
+                self.homes[usize::from(member)]
+            }
+            What::Flush { node } | What::Synced { node, .. } | What::WallClock { node } => node,
+            _ => return false,
+        };
+        let backlog = self.nodes[usize::from(node)].backlog.as_mut();
+        backlog.map(|backlog| backlog.push(what)).is_some()
+    }
+
+    /// Sets a node's wall clock. Returns false if that has to wait.
+    pub(crate) fn step_clock(&mut self, node: usize, error: i64, restart: Option<Restart>) -> bool {
+        match restart {
+            Some(_) if !self.can_spare(node) => return false,
+            Some(Restart { down, reboots }) => {
+                let why = if reboots {
+                    "its machine reboots"
+                } else {
+                    "its node restarts"
+                };
+                self.halt(node, why, down);
+                self.nodes[node].clock.boot += u32::from(reboots);
+            }
+            None => self
+                .queue
+                .push(self.time, What::WallClock { node: node as u16 }),
+        }
+        let before = std::mem::replace(&mut self.nodes[node].clock.wall_error, error);
+        self.count("clock_steps");
+        let seconds = (error - before) as f64 / 1e6;
+        self.note_node(node, &format!("wall clock steps by {seconds:+.3} s"));
+        true
+    }
+
+    fn note_node(&mut self, node: usize, text: &str) {
+        let text = format!("node {}: {text}", self.cluster.nodes[node]);
+        self.note(Entry::All {
+            sort: Sort::Host,
+            text,
+        });
+    }
+}
