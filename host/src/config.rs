@@ -38,7 +38,7 @@ pub struct Port {
 }
 
 /// When outputs leave, and what a crash leaves.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Durability {
     /// Outputs leave once the record is synced.

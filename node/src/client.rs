@@ -7,6 +7,7 @@ use crate::exchange::send;
 use crate::share::Share;
 use crate::words::{Said, Words, is_end, number};
 use mio::net::TcpStream;
+use pasc_host::guard::checksum;
 use pasc_vm::process::Outputs;
 use std::collections::VecDeque;
 use std::hint::black_box;
@@ -46,6 +47,8 @@ pub(crate) struct Client {
     at: usize,
     /// How many bytes of its data have left.
     within: usize,
+    /// Covers the fields that decide which bytes go where.
+    checksum: u64,
 }
 
 /// Pieces that go to a socket together.
@@ -87,7 +90,7 @@ impl Client {
         words: Words,
         share: Share,
     ) -> Client {
-        Client {
+        let mut client = Client {
             process,
             number,
             address,
@@ -103,7 +106,18 @@ impl Client {
             frames: Vec::new(),
             at: 0,
             within: 0,
-        }
+            checksum: 0,
+        };
+        client.checksum = client.compute_checksum();
+        client
+    }
+
+    fn compute_checksum(&self) -> u64 {
+        checksum(&(self.process, self.number, &self.address, self.words)) ^ self.within as u64
+    }
+
+    pub(crate) fn is_intact(&self) -> bool {
+        self.checksum == self.compute_checksum()
     }
 
     /// Adds a frame of the process for this connection.
@@ -118,6 +132,9 @@ impl Client {
 
     /// Writes what waits as far as the socket takes it.
     pub(crate) fn write_to(&mut self, socket: &mut TcpStream) -> Flow {
+        if !self.is_intact() {
+            return Flow::Damaged;
+        }
         loop {
             let Some(next) = self.next() else {
                 return Flow::Damaged;
@@ -198,6 +215,7 @@ impl Client {
             self.at += frame;
             self.promised.pop_front();
         }
+        self.checksum ^= (self.within ^ left) as u64;
         self.within = left;
         if 2 * self.at > self.frames.len() {
             self.frames.drain(..self.at);

@@ -9,6 +9,18 @@ pub(crate) use counted::{give_up_after, receive, send};
 #[cfg(not(target_os = "linux"))]
 pub(crate) use plain::{give_up_after, receive, send};
 
+/// Has the system probe a connection that is idle for this long, and close it after three probes without an answer.
+pub(crate) fn keep_alive(
+    socket: &mio::net::TcpStream,
+    idle: std::time::Duration,
+) -> std::io::Result<()> {
+    let probes = socket2::TcpKeepalive::new()
+        .with_time(idle)
+        .with_interval(idle)
+        .with_retries(3);
+    socket2::SockRef::from(socket).set_tcp_keepalive(&probes)
+}
+
 #[cfg(target_os = "linux")]
 mod counted {
     use mio::net::TcpStream;

@@ -1,12 +1,11 @@
 //! A directory on a real disk.
 
+use crate::directory::{self, UNFINISHED};
 use pasc_host::disk::{Append, Disk};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-/// What files are called that are not complete yet.
-const UNFINISHED: &str = ".new";
 /// So much is written before it is synced. When the log is synced, many file systems first complete whatever else
 /// waits, and clients wait as long.
 const PIECE: usize = 1 << 20;
@@ -19,26 +18,18 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    /// Creates the directory if there is none. It is locked as long as the file that is returned is open.
-    pub(crate) fn open(directory: &Path) -> io::Result<(Files, File)> {
-        fs::create_dir_all(directory)?;
-        let lock = File::create(directory.join("lock"))?;
-        lock.try_lock().map_err(|error| match error {
-            fs::TryLockError::WouldBlock => io::Error::other("another node uses this directory"),
-            fs::TryLockError::Error(error) => error,
-        })?;
+    pub(crate) fn new(directory: &Path) -> Files {
         let directory = directory.to_owned();
-        Ok((Files { directory }, lock))
+        Files { directory }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.directory
     }
 
     fn writable(&self, name: impl AsRef<Path>) -> io::Result<File> {
         let path = self.directory.join(name);
         OpenOptions::new().write(true).open(path)
-    }
-
-    /// Makes sure that names of files are on the disk.
-    fn sync(&self) -> io::Result<()> {
-        File::open(&self.directory)?.sync_all()
     }
 }
 
@@ -60,10 +51,12 @@ impl Disk for Files {
 
     fn replace(&self, name: &str, content: &[u8]) -> io::Result<()> {
         let unfinished = format!("{name}{UNFINISHED}");
-        let mut file = File::create(self.directory.join(&unfinished))?;
+        let mut file = directory::create_file(&self.directory.join(&unfinished))?;
         for piece in content.chunks(PIECE) {
             file.write_all(piece)?;
-            file.sync_data()?;
+            if piece.len() == PIECE {
+                file.sync_data()?;
+            }
         }
         file.sync_all()?;
         self.rename(&unfinished, name)
@@ -72,7 +65,7 @@ impl Disk for Files {
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         let replaced = self.writable(to);
         fs::rename(self.directory.join(from), self.directory.join(to))?;
-        self.sync()?;
+        directory::sync(&self.directory)?;
         replaced.map_or(Ok(()), free)
     }
 
@@ -80,10 +73,50 @@ impl Disk for Files {
         let (file, end) = (self.writable(name)?, offset as u64);
         Ok(Open { file, end })
     }
+
+    fn is_private(&self, name: &str) -> bool {
+        self.writable(name)
+            .is_ok_and(|file| matches!(links(&file), Ok(1)) && is_only_handle(&file))
+    }
 }
 
-/// Frees the disk space of a file that has been replaced, a piece at a time.
+/// How many names a file has.
+pub(crate) fn links(file: &File) -> io::Result<u64> {
+    #[cfg(unix)]
+    return Ok(std::os::unix::fs::MetadataExt::nlink(&file.metadata()?));
+    #[cfg(not(unix))]
+    file.metadata().map(|_| 1)
+}
+
+/// Whether nobody else has the file open. Only then does Linux grant a write lease.
+#[cfg(target_os = "linux")]
+#[allow(unsafe_code, reason = "no safe interface exists")]
+fn is_only_handle(file: &File) -> bool {
+    use nix::libc::{F_SETLEASE, F_UNLCK, F_WRLCK, SIGURG, fcntl};
+    use std::os::fd::AsRawFd;
+    // Opening a leased file signals the holder. The default signal would end the node, but SIGURG is ignored.
+    const F_SETSIG: i32 = 10;
+    let steps = [
+        (F_SETSIG, SIGURG),
+        (F_SETLEASE, F_WRLCK),
+        (F_SETLEASE, F_UNLCK),
+    ];
+    // SAFETY: the descriptor is open, and these commands take an integer and touch no memory.
+    steps
+        .iter()
+        .all(|&(command, argument)| unsafe { fcntl(file.as_raw_fd(), command, argument) } == 0)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_only_handle(_: &File) -> bool {
+    false
+}
+
+/// Frees the disk space of a file that has been replaced, a piece at a time, unless a backup still uses it.
 fn free(file: File) -> io::Result<()> {
+    if links(&file)? > 0 || !is_only_handle(&file) {
+        return Ok(());
+    }
     let pieces = file.metadata()?.len() / FREED_PIECE;
     for pieces in (0..pieces).rev() {
         file.set_len(pieces * FREED_PIECE)?;
@@ -117,5 +150,9 @@ impl Append for Open {
     fn note(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.file.seek(SeekFrom::Start(0))?;
         self.file.write_all(bytes)
+    }
+
+    fn links(&self) -> io::Result<u64> {
+        links(&self.file)
     }
 }

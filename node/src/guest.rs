@@ -8,12 +8,23 @@ use pasc_vm::frame::{self, MAGIC};
 pub(crate) struct Guest {
     /// The beginning of a frame.
     rest: Vec<u8>,
-    /// The beginning of a request over HTTP.
-    pub(crate) request: Vec<u8>,
+    pub(crate) standing: Standing,
     /// Answers.
     pub(crate) outgoing: Outgoing,
     /// Addresses that spoke over this connection and that no process has.
     pub(crate) names: Vec<Vec<u8>>,
+}
+
+/// Who is at the other end.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Standing {
+    /// A tool, or a node of an earlier release.
+    #[default]
+    Unknown,
+    /// A node of this cluster, with the index of its inflow.
+    Peer(usize),
+    /// A node whose frames are ignored.
+    Refused,
 }
 
 /// What came is no frame.

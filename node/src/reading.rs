@@ -3,11 +3,12 @@
 use crate::client::read;
 use crate::clock::processor_time;
 use crate::exchange::receive;
-use crate::node::{Halt, Node, Role, Route, Socket};
+use crate::node::{Halt, Node, Role, Socket};
+use crate::routes::Route;
 use crate::share::CREDIT;
 use crate::sockets::LARGEST;
-use crate::web;
 use crate::words::{ROOM, end, message};
+use pasc_host::guard::Damaged;
 use pasc_vm::frame::HEADER_BYTES;
 use std::hint::black_box;
 use std::io::Read;
@@ -45,7 +46,7 @@ impl Node {
                 Role::Client(client) if client.waiting() > pause => client.is_behind = true,
                 Role::Client(_) => self.read_client(index)?,
                 Role::Guest(_) => self.read_guest(index)?,
-                Role::Web(_) => {}
+                Role::Undecided(_) => {}
                 Role::Leaving => self.read_leaving(index),
             }
         }
@@ -68,6 +69,9 @@ impl Node {
         let Role::Client(client) = &mut socket.role else {
             return Ok(());
         };
+        if !client.is_intact() {
+            return Err(Damaged("the connection of a client").into());
+        }
         let mut buffer = std::mem::take(&mut self.buffer);
         let (process, chunk) = (client.process, client.share.chunk);
         let count = match read(|| receive(&mut socket.stream, &mut buffer[ROOM..ROOM + chunk])) {
@@ -199,15 +203,6 @@ impl Node {
         let ended = if count == 0 {
             self.remove(index);
             Ok(())
-        } else if !guest.request.is_empty() || web::is_request(bytes) {
-            guest.request.extend_from_slice(bytes);
-            match web::is_complete(&guest.request) {
-                true => {
-                    let request = std::mem::take(&mut guest.request);
-                    self.begin_response(index, &request)
-                }
-                false => Ok(()),
-            }
         } else {
             let mut arrived = Vec::new();
             let taken = guest.take(bytes, self.longest, |frame| arrived.push(frame.to_vec()));
@@ -216,7 +211,10 @@ impl Node {
                 ended = ended.and_then(|()| self.arrive(index, frame));
             }
             if taken.is_err() {
-                self.warn("a connection was closed: it sent something that is no message");
+                self.warn(
+                    "a connection was closed: it sent something that is no message, or too long",
+                );
+                self.count(index, None)?;
                 self.remove(index);
             }
             ended
@@ -229,6 +227,9 @@ impl Node {
     /// A frame has come from somebody else.
     fn arrive(&mut self, index: usize, frame: &[u8]) -> Result<(), Halt> {
         let sender = sender(frame).unwrap_or_default();
+        if !self.admit(index, sender, frame)? {
+            return Ok(());
+        }
         // Nobody can take the address of a process, or of a client.
         let is_new = match self.routes.get(sender) {
             None => true,

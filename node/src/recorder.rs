@@ -1,9 +1,10 @@
 //! Writes what processes are given, so that `pasc run` can repeat it.
 
+use crate::directory::{create, create_file};
 use crate::setup::{Failed, Resident};
 use pasc_host::compact::snapshot_name;
 use pasc_traces::{Record, frames};
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
@@ -21,14 +22,14 @@ pub fn trace_file(directory: &Path, address: &str) -> PathBuf {
 
 impl Recorder {
     pub(crate) fn new(directory: &Path, residents: &[Resident]) -> Result<Recorder, Failed> {
-        let create = |resident: &Resident| -> io::Result<BufWriter<File>> {
-            fs::create_dir_all(directory)?;
+        let open = |resident: &Resident| -> io::Result<BufWriter<File>> {
+            create(directory)?;
             let mut file =
-                BufWriter::new(File::create(trace_file(directory, &resident.address()))?);
+                BufWriter::new(create_file(&trace_file(directory, &resident.address()))?);
             file.write_all(&frames::header())?;
             Ok(file)
         };
-        let files = residents.iter().map(create).collect::<io::Result<_>>();
+        let files = residents.iter().map(open).collect::<io::Result<_>>();
         let failed =
             |error| Failed::Network(format!("{} cannot be written", directory.display()), error);
         Ok(Recorder {

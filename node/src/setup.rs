@@ -3,6 +3,8 @@
 use pasc_host::compact::{Lost, Origin};
 use pasc_host::config::Durability;
 use pasc_host::log::Unusable;
+use pasc_vm::recovery::RecoverError;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
@@ -26,6 +28,34 @@ pub struct Setup {
     pub record: Option<PathBuf>,
     /// Is told what happens.
     pub report: Report,
+}
+
+/// Optional settings of a node, for [`Node::start_with`](crate::Node::start_with).
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Extras {
+    /// The name of the cluster.
+    pub cluster: String,
+    /// `host:port` by the name of a peer. It is resolved at each reconnect, and replaces [`Peer::listen`].
+    pub hosts: BTreeMap<String, String>,
+    /// The peers without a data directory. They take no part in founding the cluster's identity.
+    pub diskless: Vec<String>,
+    /// A further port that serves only HTTP.
+    pub metrics: Option<SocketAddr>,
+    /// For the metrics.
+    pub restarts: Restarts,
+}
+
+/// How often a node has restarted by itself.
+#[derive(Clone, Copy, Default, Debug, serde::Serialize)]
+#[non_exhaustive]
+pub struct Restarts {
+    /// After it detected corruption.
+    pub trap: u64,
+    /// After its loop hung.
+    pub hang: u64,
+    /// After a signal such as SIGSEGV.
+    pub crash: u64,
 }
 
 /// A process that lives on the node.
@@ -104,9 +134,23 @@ impl fmt::Display for Failed {
                 f,
                 "the log cannot be written: {error}. Everything that was acknowledged is on disk; fix the cause and start the node again"
             ),
+            Failed::Lost(directory, lost) if is_damage(lost) => write!(
+                f,
+                "{}: {lost}. Nothing was changed. Put back what is missing, or restore a backup. \
+                 If the other nodes have the data, you can also move the directory aside and start again",
+                directory.display()
+            ),
             Failed::Lost(directory, lost) => write!(f, "{}: {lost}", directory.display()),
         }
     }
+}
+
+fn is_damage(lost: &Lost) -> bool {
+    use Unusable::{Cut, Damaged, Missing};
+    matches!(
+        lost,
+        Lost::Files(Damaged { .. } | Cut(_) | Missing(_)) | Lost::Process(_, RecoverError::Data(_))
+    )
 }
 
 impl Failed {

@@ -1,18 +1,19 @@
 //! The sockets of the loop: how they open, what is written to them, and how they close.
 
 use crate::client::{Client, Flow, read};
+use crate::exchange::keep_alive;
 use crate::guest::Guest;
-use crate::link::State;
-use crate::node::{Halt, Node, Purpose, Role, Route, Socket, connection_address};
-use crate::outgoing;
+use crate::node::{Halt, Node, Purpose, Role, Socket, connection_address};
+use crate::routes::Route;
 use crate::setup::Level;
 use crate::share::Share;
-use crate::words::{REST, ROOM, is_end};
+use crate::words::{REST, ROOM};
+use mio::Interest;
 use mio::event::Event;
 use mio::net::TcpStream;
-use mio::{Interest, Token};
 use pasc_host::batch::Entry;
-use std::io::{ErrorKind, Read};
+use pasc_vm::frame::MAGIC;
+use std::io::ErrorKind;
 use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
@@ -28,12 +29,14 @@ const STALL: Duration = Duration::from_secs(30);
 const LEAVE: Duration = Duration::from_secs(2);
 /// How long to wait after a connection could not be accepted.
 const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+/// The time between two keepalive probes. A client that has vanished is closed after four times as long.
+const KEEPALIVE: Duration = Duration::from_secs(15);
 
 impl Node {
     pub(crate) fn accept(&mut self, index: usize) -> Result<(), Halt> {
         loop {
             let (listener, purpose) = &self.listeners[index];
-            let purpose = *purpose;
+            let purpose = *purpose.get()?;
             match listener.accept() {
                 Ok((stream, _)) => self.welcome(stream, purpose)?,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
@@ -62,8 +65,16 @@ impl Node {
     }
 
     fn welcome(&mut self, mut stream: TcpStream, purpose: Purpose) -> Result<(), Halt> {
-        // It is slower without, and works.
+        if !self.make_room(purpose) {
+            self.counts.refused_connections += 1;
+            let text =
+                "refusing connections, because the node may open no more files; raise `ulimit -n`";
+            self.log.remind(Level::Warning, text.to_owned());
+            return Ok(());
+        }
+        // These fail only if the connection is already broken, which the first read shows.
         let _ = stream.set_nodelay(true);
+        let _ = keep_alive(&stream, KEEPALIVE);
         let entry = self.sockets.vacant_key();
         let token = self.socket_token(entry);
         let both = Interest::READABLE | Interest::WRITABLE;
@@ -72,9 +83,9 @@ impl Node {
             return Ok(());
         }
         let role = match purpose {
-            Purpose::Guests => Role::Guest(Guest::default()),
+            Purpose::Guests => Role::Undecided(Instant::now()),
             Purpose::Clients { process, words } => {
-                let number = self.number_connection();
+                let number = self.number_connection()?;
                 let address = connection_address(&self.name, number);
                 self.routes
                     .insert(address.clone().into_bytes(), Route::Socket(entry));
@@ -91,6 +102,58 @@ impl Node {
             is_blocked: false,
         });
         self.tell_opened(entry)
+    }
+
+    /// Returns whether another connection fits. Silent ones on the node port give way.
+    fn make_room(&mut self, purpose: Purpose) -> bool {
+        let capacity = match purpose {
+            Purpose::Guests => self.capacity.guests,
+            Purpose::Clients { .. } => self.capacity.clients,
+        };
+        while self.sockets.len() >= capacity {
+            let silent = self
+                .sockets
+                .iter()
+                .filter_map(|(index, socket)| match socket.role {
+                    Role::Undecided(since) => Some((since, index)),
+                    _ => None,
+                });
+            let Some((_, oldest)) = silent.min() else {
+                return false;
+            };
+            self.decide(oldest);
+            if self
+                .sockets
+                .get(oldest)
+                .is_some_and(|socket| matches!(socket.role, Role::Undecided(_)))
+            {
+                self.remove(oldest);
+            }
+        }
+        true
+    }
+
+    /// Decides by its first bytes, once and for all, whether a connection to the node port speaks HTTP or frames.
+    fn decide(&mut self, index: usize) {
+        let socket = &mut self.sockets[index];
+        let mut first = [0; MAGIC.len()];
+        match read(|| socket.stream.peek(&mut first)) {
+            None => {}
+            Some(Ok(count))
+                if first[0].is_ascii_uppercase() && first[..count] != MAGIC[..count] =>
+            {
+                let mut stream = self.sockets.remove(index).stream;
+                if self.poll.registry().deregister(&mut stream).is_ok() {
+                    self.web.serve(stream.into());
+                }
+            }
+            // A lone `P` may still become `POST`.
+            Some(Ok(1)) if first[0] == MAGIC[0] && !socket.is_ending => {}
+            Some(_) => {
+                socket.role = Role::Guest(Guest::default());
+                self.ready(index);
+            }
+        }
     }
 
     fn tell_opened(&mut self, index: usize) -> Result<(), Halt> {
@@ -118,6 +181,9 @@ impl Node {
             return;
         };
         socket.is_ending |= event.is_read_closed() || event.is_error();
+        if let Role::Undecided(_) = socket.role {
+            return self.decide(index);
+        }
         if event.is_readable() || socket.is_ending {
             self.ready(index);
         }
@@ -144,8 +210,8 @@ impl Node {
     /// Adds a frame to what waits for a socket or link.
     pub(crate) fn send(&mut self, route: Route, frame: &[u8]) {
         let index = match route {
-            Route::Process(_) => return,
-            Route::Link(link) => return self.links[link].push(frame),
+            Route::Host | Route::Process(_) => return,
+            Route::Link(link) => return self.links[link].backlog.push(frame),
             Route::Socket(index) => index,
         };
         let Some(socket) = self.sockets.get_mut(index) else {
@@ -157,9 +223,7 @@ impl Node {
                 self.buffered += frame.len();
             }
             Role::Guest(guest) => guest.outgoing.push(frame),
-            Role::Web(_) if is_end(frame) => return self.end_response(index),
-            Role::Web(web) => return web.answers.extend_from_slice(frame),
-            Role::Leaving => return,
+            Role::Undecided(_) | Role::Leaving => return,
         }
         self.dirty(index);
     }
@@ -207,15 +271,7 @@ impl Node {
                 }
                 return Ok(());
             }
-            Role::Web(web) if web.response.waiting() > 0 => {
-                match web.response.write_to(&mut socket.stream) {
-                    Ok(outgoing::Flow::Done) => self.part(index),
-                    Ok(outgoing::Flow::Blocked) => {}
-                    Err(_) => self.remove(index),
-                }
-                return Ok(());
-            }
-            Role::Web(_) | Role::Leaving => return Ok(()),
+            Role::Undecided(_) | Role::Leaving => return Ok(()),
         };
         if socket.is_blocked {
             // A process can keep writing to a client that sends nothing, such as a subscriber.
@@ -335,55 +391,7 @@ impl Node {
         self.sockets.iter().any(|(_, socket)| match &socket.role {
             Role::Client(client) => client.waiting() > 0,
             Role::Guest(guest) => guest.outgoing.waiting() > 0,
-            Role::Web(web) => web.response.waiting() > 0,
-            Role::Leaving => false,
+            Role::Undecided(_) | Role::Leaving => false,
         })
-    }
-
-    /// Connects to nodes whose turn it is.
-    pub(crate) fn reconnect(&mut self) {
-        let now = Instant::now();
-        for index in 0..self.links.len() {
-            if self.links[index].retries().is_none_or(|when| when > now) {
-                continue;
-            }
-            let token: Token = self.link_token(index);
-            let registry = self.poll.registry();
-            let both = Interest::READABLE | Interest::WRITABLE;
-            let made = self.links[index].connect();
-            if made
-                .and_then(|stream| registry.register(stream, token, both))
-                .is_err()
-            {
-                self.links[index].fail();
-            }
-        }
-    }
-
-    /// Something happened to the connection with another node.
-    pub(crate) fn watch_link(&mut self, index: usize) {
-        let link = &mut self.links[index];
-        match link.settle() {
-            Err(_) => return self.lose_link(index),
-            Ok(true) => {
-                let text = format!("connected to {} again", link.peer.name);
-                (self.report)(Level::Info, &text);
-            }
-            Ok(false) => {}
-        }
-        // The other node sends nothing over it, so whatever there is to read is its end.
-        if let State::Up(stream) = &mut link.state
-            && read(|| stream.read(&mut [0])).is_some()
-        {
-            self.lose_link(index);
-        }
-    }
-
-    fn lose_link(&mut self, index: usize) {
-        let link = &mut self.links[index];
-        if link.fail() {
-            let text = format!("lost the connection to {}", link.peer.name);
-            (self.report)(Level::Warning, &text);
-        }
     }
 }

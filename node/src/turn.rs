@@ -1,13 +1,17 @@
 //! The loop. Each turn reads what has come, lets the processes handle it, and hands what they wrote to the disk as one
 //! batch. Outputs leave once the batch is synced; the loop goes on meanwhile, and gathers the next one.
 
+use crate::chores::TICK;
 use crate::clock::processor_time;
-use crate::node::{Ended, Group, Halt, Node, Role, Route, Socket, WAKER, Waiting};
+use crate::node::{Ended, Group, Halt, Node, Role, Socket, WAKER, Waiting};
+use crate::routes::Route;
 use crate::setup::{Failed, Level};
 use crate::words::number;
+use crate::writer::Job;
 use mio::{Events, Token};
 use pasc_host::batch::Entry;
 use pasc_host::config::Durability;
+use pasc_host::control::Event;
 use pasc_host::machine::End;
 use pasc_host::timers::Timers;
 use pasc_vm::frame::Frame;
@@ -33,22 +37,13 @@ const EARLY_DELAY: Duration = Duration::from_millis(20);
 const MOST_WAITING: usize = 64 << 20;
 /// How long a node that stops waits for others to take what it sends.
 const GOODBYE: Duration = Duration::from_secs(1);
-/// Warnings of one second that are told.
-const WARNINGS: u32 = 20;
 
 impl Node {
     /// Serves until the node is stopped, or cannot go on.
     pub fn run(&mut self) -> Result<Ended, Failed> {
         let mut events = Events::with_capacity(EVENTS);
         self.pulse.fetch_or(1, Ordering::Relaxed);
-        let ended = loop {
-            if self.stopper.stops.load(Ordering::Relaxed) {
-                break self.finish(&mut events);
-            }
-            if let Err(halt) = self.turn(&mut events) {
-                break Err(halt);
-            }
-        };
+        let ended = self.serve(&mut events);
         match ended {
             Ok(()) => Ok(Ended::Stopped),
             Err(Halt::Corrupted(why)) => Ok(Ended::Corrupted(why)),
@@ -59,9 +54,19 @@ impl Node {
         }
     }
 
+    fn serve(&mut self, events: &mut Events) -> Result<(), Halt> {
+        // The inputs of the start come before all others.
+        self.work_off()?;
+        while !self.stopper.stops.load(Ordering::Relaxed) {
+            self.turn(events)?;
+        }
+        self.finish(events)
+    }
+
     fn turn(&mut self, events: &mut Events) -> Result<(), Halt> {
         self.wait(events)?;
         self.worked = processor_time();
+        self.do_chores()?;
         for event in events.iter() {
             let Token(token) = event.token();
             if event.token() == WAKER {
@@ -73,7 +78,7 @@ impl Node {
             } else if let link = token - self.listeners.len()
                 && link < self.links.len()
             {
-                self.watch_link(link);
+                self.watch_link(link)?;
             } else {
                 let socket = token - self.listeners.len() - self.links.len();
                 self.notice(socket, event);
@@ -88,7 +93,11 @@ impl Node {
             self.fire_timers()?;
         }
         self.work_off()?;
-        self.commit();
+        if self.web.wants_status() {
+            let status = self.status()?;
+            self.web.publish(status);
+        }
+        self.commit()?;
         self.write_sockets()
     }
 
@@ -108,7 +117,9 @@ impl Node {
                 .filter(|_| may_fire)
                 .filter_map(|process| process.hosted.next_timer());
             let resting = self.resting.peek().map(|Reverse((until, _))| *until);
-            let timers = timers.chain(resting);
+            let timers = timers
+                .chain(resting)
+                .chain([now.min(self.chores.last) + TICK]);
             let timers = timers.map(|due| Duration::from_micros(due.saturating_sub(now)));
             let soon = Instant::now();
             let links = self.links.iter().filter_map(|link| link.retries());
@@ -192,6 +203,8 @@ impl Node {
         }
         let is_handled = end == End::Done;
         if is_handled {
+            self.clock
+                .confirm(self.processes[process].hosted.machine().last_input().1)?;
             self.take(process, &given.records, &given.frames)?;
         }
         self.given = given;
@@ -209,7 +222,7 @@ impl Node {
     /// Takes what a process gave: the record goes to the disk, and outputs to those that they are for. Outputs are
     /// numbered, so that none gets lost.
     fn take(&mut self, process: usize, record: &[u8], outputs: &[u8]) -> Result<(), Halt> {
-        let durability = self.processes[process].durability;
+        let durability = *self.processes[process].durability.get()?;
         if durability != Durability::None {
             self.group.batch.push(process, Entry::Record(record));
             match durability {
@@ -250,6 +263,7 @@ impl Node {
                 self.check_route(frame, route)?;
             }
             match route {
+                Some(Route::Host) => self.handle_event(process, frame)?,
                 Some(Route::Process(process)) => {
                     let frame = frame.to_vec();
                     self.waiting.push_back(Waiting {
@@ -262,6 +276,28 @@ impl Node {
                 Some(_) => self.group.outputs.extend_from_slice(frame),
                 None => {}
             }
+        }
+        Ok(())
+    }
+
+    /// Acts on what a process tells its host.
+    fn handle_event(&mut self, process: usize, frame: &[u8]) -> Result<(), Halt> {
+        let process = &self.processes[process];
+        let Some((event, line)) = process.control.event(frame) else {
+            return Ok(());
+        };
+        let text = format!("{}: {line}", process.address);
+        match event {
+            Event::Misconfigured => return Err(Failed::Setup(text).into()),
+            Event::Notice => self.log.frequent(Level::Info, &text),
+            Event::Alarm | Event::Diverged => {
+                self.counts.alarms += 1;
+                self.log.frequent(Level::Error, &text);
+            }
+        }
+        if event == Event::Diverged {
+            self.counts.divergences += 1;
+            self.group.sets_aside = self.disk.is_some();
         }
         Ok(())
     }
@@ -292,22 +328,54 @@ impl Node {
     }
 
     /// Hands the batch to the disk, unless it is still busy with the one before.
-    fn commit(&mut self) {
+    fn commit(&mut self) -> Result<(), Halt> {
         if self.held.is_some() {
-            return;
+            return Ok(());
         }
+        let is_damaged = self
+            .disk
+            .as_ref()
+            .is_some_and(|disk| disk.writer.is_damaged());
+        let snapshots = is_damaged.then(|| self.snapshots()).transpose()?;
         if let Some(disk) = &self.disk
-            && self.group.is_due()
+            && (self.group.is_due() || is_damaged)
         {
-            let Group { batch, outputs, .. } = std::mem::take(&mut self.group);
+            let Group {
+                batch,
+                outputs,
+                sets_aside,
+                ..
+            } = std::mem::take(&mut self.group);
             std::mem::swap(&mut self.group.batch, &mut self.spare);
-            disk.writer
-                .commit(batch, || self.known.iter().copied().collect());
-            self.held = Some(outputs);
-            return;
+            disk.writer.commit(Job {
+                batch,
+                sets_aside,
+                snapshots,
+            });
+            (self.held, self.committed) = (Some(outputs), Instant::now());
+            self.counts.disk_repairs += u64::from(is_damaged);
+            return Ok(());
         }
         let outputs = std::mem::take(&mut self.group.outputs);
         self.release(&outputs);
+        Ok(())
+    }
+
+    /// Takes a snapshot of each process that keeps its state.
+    fn snapshots(&mut self) -> Result<Vec<(String, Vec<u8>)>, Halt> {
+        let mut snapshots = Vec::new();
+        for process in &mut self.processes {
+            if *process.durability.get()? != Durability::None {
+                let address = process.address.clone();
+                let snapshot = process.hosted.machine().snapshot();
+                let snapshot =
+                    snapshot.map_err(|why| Halt::Corrupted(format!("{address}: {why}")))?;
+                snapshots.push((address, snapshot));
+                // Large states take a while, which the watchdog must not take for a hang.
+                self.pulse.fetch_add(2, Ordering::Relaxed);
+            }
+        }
+        Ok(snapshots)
     }
 
     /// Releases what has waited for the disk, if it is done.
@@ -319,7 +387,7 @@ impl Node {
         if let Some(written) = written {
             self.spare = written.map_err(Failed::Disk)?;
             let outputs = self.held.take().unwrap_or_default();
-            self.syncs += 1;
+            self.counts.syncs += 1;
             self.release(&outputs);
         }
         Ok(())
@@ -337,12 +405,16 @@ impl Node {
     fn finish(&mut self, events: &mut Events) -> Result<(), Halt> {
         self.work_off()?;
         self.group.must_sync |= !self.group.batch.is_empty();
-        for _ in 0..2 {
+        self.acknowledge_all()?;
+        loop {
             if let (Some(disk), Some(outputs)) = (&self.disk, self.held.take()) {
                 disk.writer.wait().map_err(Failed::Disk)?;
                 self.release(&outputs);
             }
-            self.commit();
+            self.commit()?;
+            if self.held.is_none() {
+                break;
+            }
         }
         if let Some(recorder) = &mut self.recorder {
             recorder.flush().map_err(Failed::Disk)?;
@@ -369,21 +441,7 @@ impl Node {
 
     /// Tells about something that may happen very often.
     pub(crate) fn warn(&mut self, text: &str) {
-        let (since, count) = &mut self.warnings;
-        if since.elapsed() >= Duration::from_secs(1) {
-            let hidden = count.saturating_sub(WARNINGS);
-            if hidden > 0 {
-                (self.report)(
-                    Level::Warning,
-                    &format!("{hidden} more warnings within a second"),
-                );
-            }
-            (*since, *count) = (Instant::now(), 0);
-        }
-        *count += 1;
-        if *count <= WARNINGS {
-            (self.report)(Level::Warning, text);
-        }
+        self.log.frequent(Level::Warning, text);
     }
 }
 
@@ -391,6 +449,6 @@ impl Group {
     /// Whether it has to be written now.
     fn is_due(&self) -> bool {
         let is_late = self.deadline.is_some_and(|when| when <= Instant::now());
-        self.must_sync || is_late || self.batch.length() > LAZY_BYTES
+        self.must_sync || self.sets_aside || is_late || self.batch.length() > LAZY_BYTES
     }
 }

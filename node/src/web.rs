@@ -1,307 +1,205 @@
-//! What a node tells over HTTP: `/health`, `/metrics` for Prometheus, and `/status` as JSON.
+//! The HTTP server of a node: `/health`, `/ready`, `/metrics` and `/status`.
 //!
-//! A program can add what it likes. If it has a message `Observe {}`, the node sends it, and whatever the process
-//! answers becomes a part of the status; numbers become metrics.
+//! Each request has a thread, which asks the loop for its status. If the loop is stuck, the request gets the last known
+//! status, marked as not ready.
 
-use crate::link::State;
-use crate::node::{Halt, Node, Process, Role, Route, connection_address};
-use crate::outgoing::Outgoing;
-use crate::words::{end, message};
-use pasc_traces::json;
-use pasc_vm::frame::Frame;
-use pasc_vm::process::Outputs;
-use pasc_vm::types::TypeId;
-use pasc_vm::{Program, Value, wire};
-use serde_json::{Value as Json, json};
-use std::fmt::Write;
+use crate::metrics;
+use crate::status::Status;
+use mio::Waker;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::Duration;
 
-/// A request, while processes answer, and then its response.
+/// Beyond this many connections, a new one replaces the oldest, so that idle ones cannot lock probes out.
+pub(crate) const MOST_CONNECTIONS: usize = 16;
+const MOST_BYTES: usize = 16 << 10;
+const MOST_HEADERS: usize = 100;
+/// How long a client may stay silent.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long the loop may take to report.
+const STUCK: Duration = Duration::from_millis(1500);
+const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+const TEXT: &str = "text/plain; charset=utf-8";
+
 pub(crate) struct Web {
-    /// What the processes call it.
-    pub(crate) address: String,
-    what: What,
-    /// What processes answered.
-    pub(crate) answers: Vec<u8>,
-    pub(crate) response: Outgoing,
+    waker: Arc<Waker>,
+    is_wanted: AtomicBool,
+    latest: Mutex<Arc<Status>>,
+    published: Condvar,
+    connections: Mutex<Vec<Weak<TcpStream>>>,
+    port: Mutex<Option<SocketAddr>>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum What {
-    Metrics,
-    Status,
-}
+/// Status line, content type and body.
+type Response = (&'static str, &'static str, String);
 
-/// What every request begins with.
-const METHOD: &[u8] = b"GET ";
-/// A request that is longer is answered before its end.
-const MOST_BYTES: usize = 8 << 10;
-
-/// Whether these bytes begin a request.
-pub(crate) fn is_request(bytes: &[u8]) -> bool {
-    let length = bytes.len().min(METHOD.len());
-    bytes[..length] == METHOD[..length]
-}
-
-/// Whether a request has come to its end.
-pub(crate) fn is_complete(request: &[u8]) -> bool {
-    request.ends_with(b"\r\n\r\n") || request.len() > MOST_BYTES
-}
-
-impl Node {
-    /// Answers a request, or asks the processes first.
-    pub(crate) fn begin_response(&mut self, index: usize, request: &[u8]) -> Result<(), Halt> {
-        let path = request.split(|byte| byte.is_ascii_whitespace()).nth(1);
-        let what = match path {
-            Some(b"/metrics") => Some(What::Metrics),
-            Some(b"/status") => Some(What::Status),
-            _ => None,
-        };
-        let number = self.number_connection();
-        let address = connection_address(&self.name, number);
-        let web = Web {
-            address: address.clone(),
-            what: what.unwrap_or(What::Status),
-            answers: Vec::new(),
-            response: Outgoing::default(),
-        };
-        self.sockets[index].role = Role::Web(web);
-        if what.is_none() {
-            match path {
-                Some(b"/health") => self.respond(index, "200 OK", "text/plain", "ok\n"),
-                _ => {
-                    let text = "/health, /metrics and /status are here\n";
-                    self.respond(index, "404 Not Found", "text/plain", text);
-                }
-            }
-            return Ok(());
-        }
-        self.routes
-            .insert(address.clone().into_bytes(), Route::Socket(index));
-        for process in 0..self.processes.len() {
-            let Process {
-                address: to,
-                observe,
-                ..
-            } = &self.processes[process];
-            if let Some(observe) = *observe {
-                let asked = message(observe, &address, to);
-                self.hand(process, &asked)?;
-            }
-        }
-        // Comes after all answers.
-        self.group.outputs.extend(end(&address, &address));
-        Ok(())
-    }
-
-    /// All processes have answered.
-    pub(crate) fn end_response(&mut self, index: usize) {
-        let Role::Web(web) = &mut self.sockets[index].role else {
-            return;
-        };
-        let (what, answers) = (web.what, std::mem::take(&mut web.answers));
-        self.routes.remove(web.address.as_bytes());
-        let observed = self.observed(&answers);
-        match what {
-            What::Status => {
-                let body = format!("{:#}\n", self.status(&observed));
-                self.respond(index, "200 OK", "application/json", &body);
-            }
-            What::Metrics => {
-                let body = self.metrics(&observed);
-                self.respond(index, "200 OK", "text/plain; version=0.0.4", &body);
-            }
-        }
-    }
-
-    fn respond(&mut self, index: usize, status: &str, kind: &str, body: &str) {
-        let length = body.len();
-        let response = format!(
-            "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{body}"
-        );
-        if let Role::Web(web) = &mut self.sockets[index].role {
-            web.response.push(response.as_bytes());
-        }
-        self.dirty(index);
-    }
-
-    /// What processes answered: which process, its type, and the value.
-    fn observed(&self, answers: &[u8]) -> Vec<(usize, TypeId, Value)> {
-        let decode = |bytes: &[u8]| {
-            let frame = Frame::parse(bytes).ok()?;
-            let of = self
-                .processes
-                .iter()
-                .position(|process| process.address == frame.sender)?;
-            let program = &self.processes[of].program;
-            let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
-            Some((
-                of,
-                record,
-                wire::decode_value(&program.types, record, frame.body)?,
-            ))
-        };
-        Outputs::new(answers).filter_map(decode).collect()
-    }
-
-    fn status(&mut self, observed: &[(usize, TypeId, Value)]) -> Json {
-        let mut processes = Vec::new();
-        for (index, process) in self.processes.iter_mut().enumerate() {
-            let did = process.hosted.machine().statistics();
-            let mut status = json!({
-                "address": process.address,
-                "program": process.program.name,
-                "handled": did.handled,
-                "unhandled": did.unhandled,
-                "refused": did.refused,
-                "failed": did.failed,
-                "sent": did.sent,
-            });
-            for (_, record, value) in observed.iter().filter(|(of, ..)| *of == index) {
-                let mut text = String::new();
-                json::write(&process.program.types, *record, value, &mut text);
-                let name = process.program.types.name(*record);
-                status[name] = serde_json::from_str(&text).unwrap_or(Json::Null);
-            }
-            processes.push(status);
-        }
-        let links = self.links.iter().map(|link| {
-            json!({
-                "node": link.peer.name,
-                "connected": matches!(link.state, State::Up(_)),
-                "waiting_bytes": link.waiting(),
-                "lost": link.lost,
-            })
-        });
-        json!({
-            "node": self.name,
-            "uptime_seconds": self.started.elapsed().as_secs(),
-            "clients": self.clients(),
-            "syncs": self.syncs,
-            "processes": processes,
-            "links": links.collect::<Vec<_>>(),
+impl Web {
+    pub(crate) fn new(first: Status, waker: Arc<Waker>) -> Arc<Web> {
+        Arc::new(Web {
+            waker,
+            is_wanted: AtomicBool::new(false),
+            latest: Mutex::new(Arc::new(first)),
+            published: Condvar::new(),
+            connections: Mutex::default(),
+            port: Mutex::default(),
         })
     }
 
-    fn clients(&self) -> usize {
-        let roles = self.sockets.iter().map(|(_, socket)| &socket.role);
-        roles.filter(|role| matches!(role, Role::Client(_))).count()
+    /// Whether a request has asked for a new status since the last call.
+    pub(crate) fn wants_status(&self) -> bool {
+        self.is_wanted.swap(false, Ordering::SeqCst)
     }
 
-    fn metrics(&mut self, observed: &[(usize, TypeId, Value)]) -> String {
-        let mut out = Metrics::default();
-        out.add(
-            "pasc_uptime_seconds",
-            "gauge",
-            &[],
-            self.started.elapsed().as_secs(),
-        );
-        out.add("pasc_clients", "gauge", &[], self.clients() as u64);
-        out.add("pasc_syncs_total", "counter", &[], self.syncs);
-        for link in &self.links {
-            let node = [("node", link.peer.name.as_str())];
-            let is_up = matches!(link.state, State::Up(_));
-            out.add("pasc_link_connected", "gauge", &node, u64::from(is_up));
-            out.add(
-                "pasc_link_waiting_bytes",
-                "gauge",
-                &node,
-                link.waiting() as u64,
-            );
-            out.add("pasc_link_lost_total", "counter", &node, link.lost);
-        }
-        for process in &mut self.processes {
-            let did = process.hosted.machine().statistics();
-            let own = ("process", process.address.as_str());
-            for (outcome, count) in [
-                ("handled", did.handled),
-                ("unhandled", did.unhandled),
-                ("refused", did.refused),
-                ("failed", did.failed),
-            ] {
-                out.add(
-                    "pasc_inputs_total",
-                    "counter",
-                    &[own, ("outcome", outcome)],
-                    count,
-                );
-            }
-            out.add("pasc_outputs_total", "counter", &[own], did.sent);
-        }
-        for (of, record, value) in observed {
-            let process = &self.processes[*of];
-            out.add_observed(&process.program, &process.address, *record, value);
-        }
-        out.text()
-    }
-}
-
-/// Metrics by name, as Prometheus wants them: all of one name together.
-#[derive(Default)]
-struct Metrics {
-    named: Vec<(String, String)>,
-}
-
-impl Metrics {
-    fn add(
-        &mut self,
-        name: &str,
-        kind: &str,
-        labels: &[(&str, &str)],
-        value: impl std::fmt::Display,
-    ) {
-        let known = self.named.iter().position(|(known, _)| known == name);
-        let known = known.unwrap_or_else(|| {
-            self.named
-                .push((name.to_owned(), format!("# TYPE {name} {kind}\n")));
-            self.named.len() - 1
-        });
-        let text = &mut self.named[known].1;
-        let escaped = |value: &str| {
-            value
-                .replace('\\', "\\\\")
-                .replace('"', "\\\"")
-                .replace('\n', "\\n")
-        };
-        let labels = labels
-            .iter()
-            .map(|(name, value)| format!("{name}=\"{}\"", escaped(value)));
-        let labels = labels.collect::<Vec<_>>().join(",");
-        // Writing to a String cannot fail.
-        let _ = match labels.is_empty() {
-            true => writeln!(text, "{name} {value}"),
-            false => writeln!(text, "{name}{{{labels}}} {value}"),
-        };
+    pub(crate) fn publish(&self, status: Status) {
+        *lock(&self.latest) = Arc::new(status);
+        self.published.notify_all();
     }
 
-    /// The numbers in what a program answered: those in maps under their keys.
-    fn add_observed(&mut self, program: &Program, process: &str, record: TypeId, value: &Value) {
-        let Value::Record(values) = value else { return };
-        let own = ("process", process);
-        for (field, value) in program.types.fields(record).iter().zip(values) {
-            let name = format!("pasc_program_{}", field.name);
-            match value {
-                Value::Int(number) | Value::Duration(number) => {
-                    self.add(&name, "gauge", &[own], number)
-                }
-                Value::Bool(is) => self.add(&name, "gauge", &[own], u8::from(*is)),
-                Value::Map(entries) => {
-                    for (key, value) in entries {
-                        let key = match key {
-                            Value::Text(key) | Value::Address(key) => key.clone(),
-                            Value::Int(key) => key.to_string(),
-                            _ => continue,
-                        };
-                        if let Value::Int(number) = value {
-                            self.add(&name, "gauge", &[own, ("key", &key)], number);
-                        }
+    /// Serves a port that speaks only HTTP, and returns its address.
+    pub(crate) fn listen(self: &Arc<Web>, address: SocketAddr) -> io::Result<SocketAddr> {
+        let (listener, web) = (TcpListener::bind(address)?, Arc::downgrade(self));
+        let address = *lock(&self.port).insert(listener.local_addr()?);
+        thread::Builder::new()
+            .name("http".to_owned())
+            .spawn(move || {
+                for stream in listener.incoming() {
+                    match (stream, web.upgrade()) {
+                        (_, None) => return,
+                        (Ok(stream), Some(web)) => web.serve(stream),
+                        (Err(_), _) => thread::sleep(ACCEPT_AGAIN),
                     }
                 }
-                _ => {}
-            }
-        }
+            })?;
+        Ok(address)
     }
 
-    fn text(self) -> String {
-        self.named.into_iter().map(|(_, text)| text).collect()
+    /// Answers one request in the background.
+    pub(crate) fn serve(self: &Arc<Web>, stream: TcpStream) {
+        let mut connections = lock(&self.connections);
+        connections.retain(|connection| connection.strong_count() > 0);
+        if let Some(surplus) = connections.len().checked_sub(MOST_CONNECTIONS) {
+            // Replaced connections keep their descriptors until their threads end.
+            if surplus >= MOST_CONNECTIONS {
+                return;
+            }
+            for old in connections[..=surplus].iter().filter_map(Weak::upgrade) {
+                let _ = old.shutdown(Shutdown::Both);
+            }
+        }
+        let (web, stream) = (self.clone(), Arc::new(stream));
+        connections.push(Arc::downgrade(&stream));
+        // Any failure closes the connection, which is all that can be done about it.
+        let _ = thread::Builder::new().spawn(move || web.answer(&stream));
     }
+
+    fn answer(&self, mut stream: &TcpStream) -> io::Result<()> {
+        stream.set_nonblocking(false)?;
+        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_write_timeout(Some(PATIENCE))?;
+        let (method, path) = read_request(stream)?.unwrap_or_default();
+        let (status, kind, body) = match method.as_str() {
+            "GET" | "HEAD" => self.get(path.split('?').next().unwrap_or_default())?,
+            "" => (
+                "400 Bad Request",
+                TEXT,
+                format!("expected an HTTP request of at most {MOST_BYTES} bytes\n"),
+            ),
+            _ => (
+                "405 Method Not Allowed",
+                TEXT,
+                "use GET or HEAD\n".to_owned(),
+            ),
+        };
+        let (length, body) = (body.len(), if method == "HEAD" { "" } else { &body });
+        let response = format!(
+            "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\n\
+             Allow: GET, HEAD\r\nConnection: close\r\n\r\n{body}"
+        );
+        stream.write_all(response.as_bytes())?;
+        // Closing a socket with unread bytes would discard the response.
+        stream.shutdown(Shutdown::Write)?;
+        io::copy(&mut stream.take(64 * MOST_BYTES as u64), &mut io::sink()).map(drop)
+    }
+
+    fn get(&self, path: &str) -> io::Result<Response> {
+        Ok(match path {
+            "/health" => ("200 OK", TEXT, "ok\n".to_owned()),
+            "/ready" => match self.status().problems.as_slice() {
+                [] => ("200 OK", TEXT, "ready\n".to_owned()),
+                problems => ("503 Service Unavailable", TEXT, problems.join("\n") + "\n"),
+            },
+            "/metrics" => {
+                let text = metrics::render(&self.status()).map_err(io::Error::other)?;
+                ("200 OK", prometheus::TEXT_FORMAT, text)
+            }
+            "/status" => (
+                "200 OK",
+                "application/json",
+                serde_json::to_string_pretty(&self.status())? + "\n",
+            ),
+            _ => (
+                "404 Not Found",
+                TEXT,
+                "try /health, /ready, /metrics or /status\n".to_owned(),
+            ),
+        })
+    }
+
+    fn status(&self) -> Status {
+        let latest = lock(&self.latest);
+        let before = latest.clone();
+        self.is_wanted.store(true, Ordering::SeqCst);
+        // The loop also wakes up by itself every second.
+        let _ = self.waker.wake();
+        let waited = self
+            .published
+            .wait_timeout_while(latest, STUCK, |latest| Arc::ptr_eq(latest, &before));
+        let latest = waited.unwrap_or_else(PoisonError::into_inner).0.clone();
+        let mut status = Status::clone(&latest);
+        if Arc::ptr_eq(&latest, &before) {
+            status.ready = false;
+            status.problems =
+                vec!["the node is still recovering, or stuck in a handler".to_owned()];
+        }
+        status
+    }
+}
+
+impl Drop for Web {
+    /// Wakes the thread that accepts connections, so that it ends.
+    fn drop(&mut self) {
+        if let Some(address) = *lock(&self.port) {
+            let _ = TcpStream::connect_timeout(&address, ACCEPT_AGAIN);
+        }
+    }
+}
+
+/// Returns the method and the path, or `None` if the request is malformed or too long.
+fn read_request(mut stream: &TcpStream) -> io::Result<Option<(String, String)>> {
+    let (mut bytes, mut length) = (vec![0; MOST_BYTES], 0);
+    while length < MOST_BYTES
+        && let count @ 1.. = stream.read(&mut bytes[length..])?
+    {
+        length += count;
+        let mut headers = [httparse::EMPTY_HEADER; MOST_HEADERS];
+        let mut request = httparse::Request::new(&mut headers);
+        match request.parse(&bytes[..length]) {
+            Ok(httparse::Status::Partial) => {}
+            Ok(_) => {
+                return Ok(request
+                    .method
+                    .map(str::to_owned)
+                    .zip(request.path.map(str::to_owned)));
+            }
+            Err(_) => break,
+        }
+    }
+    Ok(None)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -5,7 +5,7 @@ use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type;
 
 /// What stands in frames for each of the messages.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Words {
     /// `Opened`, if the program wants to know.
     opened: Option<u64>,
@@ -141,7 +141,7 @@ pub(crate) fn message(fingerprint: u64, from: &str, to: &str) -> Vec<u8> {
     message_with(fingerprint, &[], (from, to))
 }
 
-fn message_with(fingerprint: u64, body: &[u8], (from, to): (&str, &str)) -> Vec<u8> {
+pub(crate) fn message_with(fingerprint: u64, body: &[u8], (from, to): (&str, &str)) -> Vec<u8> {
     let header = Header {
         fingerprint,
         incarnation: 0,
@@ -164,13 +164,6 @@ pub(crate) fn number(frame: &[u8]) -> Option<u64> {
 /// Whether a frame ends a connection, and nobody has to be asked what it means.
 pub(crate) fn is_end(frame: &[u8]) -> bool {
     frame.get(8..16) == Some(&END.to_le_bytes())
-}
-
-/// The fingerprint of a message without fields, if the program has it.
-pub(crate) fn empty_message(program: &Program, name: &str) -> Option<u64> {
-    let record = program.message_record(program.find_message(name)?)?;
-    let is_empty = program.types.fields(record).is_empty();
-    is_empty.then(|| program.types.fingerprint(record))
 }
 
 /// Ends a connection after what its process wrote before.

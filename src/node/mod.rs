@@ -3,24 +3,25 @@
 //! After corruption was detected, nothing in memory can be trusted, so the command replaces itself by a new one, which
 //! recovers the processes from disk.
 
-mod again;
 pub(crate) mod bench;
 mod crowd;
 pub(crate) mod demo;
+mod logging;
 mod plan;
+#[cfg_attr(not(unix), path = "restart/elsewhere.rs")]
+mod restart;
 pub(crate) mod send;
 pub(crate) mod status;
 pub(crate) mod up;
 
 use crate::exit::{Code, Failed};
-use crate::report::say;
-use clap::{Args, ValueEnum};
-use pasc_node::{Ended, Level, Node};
-use serde_json::json;
+use clap::Args;
+use logging::LogForm;
+use pasc_node::{Ended, Node};
+use plan::Plan;
 use std::io::Read;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -42,6 +43,9 @@ pub(crate) struct NodeArgs {
     /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
     pub(crate) insecure: bool,
+    /// Also serve /metrics, /ready, /health and /status at this address, which accepts no messages
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(crate) metrics: Option<String>,
     /// Write a trace of each process to this directory, and print `pasc run` commands that replay the traces
     #[arg(long, value_name = "DIRECTORY")]
     pub(crate) record: Option<PathBuf>,
@@ -53,78 +57,47 @@ pub(crate) struct NodeArgs {
     pub(crate) until_stdin_closes: bool,
 }
 
-/// How a node tells what happens.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum LogForm {
-    /// One line of text per event
-    Text,
-    /// One JSON object per event, with `time` in seconds since 1970
-    Json,
-}
-
 /// Runs a node until it is stopped.
 pub(crate) fn node(args: &NodeArgs) -> Result<Code, Failed> {
-    let setup = plan::setup(args)?;
-    let name = setup.name.clone();
-    let mut node = match Node::start(setup) {
+    let plan = restart::prepare(|| Plan::read(&args.cluster, &args.set))?;
+    let index = plan.choose(args.name.as_deref())?;
+    logging::start(args.log, plan.members.nodes[index].clone());
+    if args.until_stdin_closes {
+        std::thread::spawn(|| {
+            // Whatever comes, and errors too, mean the same as the end.
+            let _ = std::io::stdin().read(&mut [0]);
+            restart::stop();
+        });
+    }
+    Ok(run(plan, index, args).unwrap_or_else(|failed| {
+        log::error!("{}", failed.text);
+        failed.code
+    }))
+}
+
+fn run(plan: Plan, index: usize, args: &NodeArgs) -> Result<Code, Failed> {
+    let restarts = restart::back_off()?;
+    let (setup, mut extras) = plan::setup(plan, index, args)?;
+    extras.restarts = restarts;
+    let mut node = match Node::start_with(setup, extras) {
         Err(error) if error.is_corruption() => {
-            tell(args.log, &name, Level::Error, &error.to_string());
-            return Err(again::restart(false));
+            log::error!("corruption detected: {error}");
+            restart::after_trap(false)
         }
         started => started.map_err(failed)?,
     };
-    let stopper = node.stopper();
-    stop_on_signals(stopper.clone())?;
-    if args.until_stdin_closes {
-        std::thread::spawn(move || {
-            // Whatever comes, and errors too, mean the same as the end.
-            let _ = std::io::stdin().read(&mut [0]);
-            stopper.stop();
-        });
-    }
-    let (pulse, log, own) = (node.pulse(), args.log, name.clone());
-    std::thread::spawn(move || {
-        again::wait_until_it_hangs(&pulse);
-        tell(
-            log,
-            &own,
-            Level::Error,
-            "corruption detected: the node hangs",
-        );
-        let failed = again::restart(false);
-        tell(log, &own, Level::Error, &failed.text);
-        std::process::exit(failed.code as i32);
-    });
+    restart::watch(&node);
     // A bit that flips in the node's own memory may make it panic, so a panic is taken for corruption.
     let ended = catch_unwind(AssertUnwindSafe(|| node.run()));
     let ended = ended.unwrap_or_else(|_| Ok(Ended::Corrupted("the node panicked".to_owned())));
     match ended.map_err(failed)? {
         Ended::Stopped => {
-            tell(args.log, &name, Level::Info, "stopped");
+            log::info!("stopped");
             Ok(Code::Done)
         }
         Ended::Corrupted(why) => {
-            let text = format!("corruption detected: {why}");
-            tell(args.log, &name, Level::Error, &text);
-            Err(again::restart(node.was_useful()))
-        }
-    }
-}
-
-/// Writes what a node tells.
-fn tell(form: LogForm, node: &str, level: Level, text: &str) {
-    let word = match level {
-        Level::Info => "info",
-        Level::Warning => "warning",
-        Level::Error => "error",
-    };
-    match (form, level) {
-        (LogForm::Text, Level::Info) => say(text),
-        (LogForm::Text, _) => say(format!("{word}: {text}")),
-        (LogForm::Json, _) => {
-            let time = SystemTime::now().duration_since(UNIX_EPOCH);
-            let time = time.map_or(0.0, |time| time.as_micros() as f64 / 1e6);
-            say(json!({ "time": time, "level": word, "node": node, "text": text }));
+            log::error!("corruption detected: {why}");
+            restart::after_trap(node.was_useful())
         }
     }
 }
@@ -135,23 +108,4 @@ fn failed(failed: pasc_node::Failed) -> Failed {
         _ => Code::Io,
     };
     Failed::new(code, failed.to_string())
-}
-
-#[cfg(unix)]
-fn stop_on_signals(stopper: pasc_node::Stopper) -> Result<(), Failed> {
-    use signal_hook::consts::{SIGINT, SIGTERM};
-    let signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM]);
-    let unwatched = |error| Failed::new(Code::Io, format!("signals cannot be watched: {error}"));
-    let mut signals = signals.map_err(unwatched)?;
-    std::thread::spawn(move || {
-        for _ in signals.forever() {
-            stopper.stop();
-        }
-    });
-    Ok(())
-}
-
-#[cfg(not(unix))]
-fn stop_on_signals(_: pasc_node::Stopper) -> Result<(), Failed> {
-    Ok(())
 }

@@ -1,20 +1,26 @@
 //! From a cluster file to what one of its nodes needs.
 
-use super::{NodeArgs, tell};
+use super::{NodeArgs, logging};
 use crate::exit::{Code, Failed};
 use crate::report::quoted;
 use crate::run::alone;
 use crate::sim::{file, in_file};
 use pasc_host::compact::Origin;
+use pasc_host::config::Durability;
 use pasc_host::members::{Members, no_kind, numbered};
-use pasc_node::{Level, Peer, Port, Resident, Setup, trace_file};
+use pasc_node::{Extras, Peer, Port, Resident, Setup, trace_file};
 use pasc_sim::config::Config;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::hash::{BuildHasher, RandomState};
+use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// How long a node waits for its own name to resolve. In Kubernetes, the name appears some time after the pod starts.
+const RESOLVE_SECONDS: u32 = 60;
 
 /// A cluster file with its programs and processes.
 pub(super) struct Plan {
@@ -27,6 +33,10 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) fn read(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
         let (config, programs) = file::load(path, settings)?;
+        Plan::new(path, config, programs)
+    }
+
+    fn new(path: &Path, config: Config, programs: Vec<Program>) -> Result<Plan, Failed> {
         let all: Vec<&Program> = programs.iter().collect();
         let members = Members::new(&config.process, &all);
         let members = members.map_err(|error| in_file(path, error))?;
@@ -39,21 +49,104 @@ impl Plan {
         })
     }
 
+    /// Encodes the plan for a restart of the same binary.
+    pub(super) fn to_bytes(&self) -> io::Result<Vec<u8>> {
+        let programs = self.programs.iter().map(pasc_vm::file::write);
+        let programs = programs
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(io::Error::other)?;
+        let config = toml::to_string(&self.config).map_err(io::Error::other)?;
+        let mut bytes = postcard::to_stdvec(&(self.path.as_os_str(), config, programs))
+            .map_err(io::Error::other)?;
+        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+        Ok(bytes)
+    }
+
+    pub(super) fn from_bytes(bytes: &[u8]) -> Option<Plan> {
+        let (bytes, crc) = bytes.split_last_chunk()?;
+        if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
+            return None;
+        }
+        let (path, config, programs): (std::ffi::OsString, &str, Vec<&[u8]>) =
+            postcard::from_bytes(bytes).ok()?;
+        let programs = programs
+            .into_iter()
+            .map(|bytes| pasc_vm::file::read(bytes).ok());
+        Plan::new(
+            path.as_ref(),
+            toml::from_str(config).ok()?,
+            programs.collect::<Option<_>>()?,
+        )
+        .ok()
+    }
+
+    /// The index of the node with this name, or of the only node.
+    pub(super) fn choose(&self, name: Option<&str>) -> Result<usize, Failed> {
+        let nodes = &self.members.nodes;
+        match (name, nodes.as_slice()) {
+            (Some(name), _) => nodes.iter().position(|node| node == name).ok_or_else(|| {
+                let hint = did_you_mean(name, nodes.iter().map(String::as_str));
+                self.error(format!("there is no node `{name}`{hint}"))
+            }),
+            (None, [_]) => Ok(0),
+            (None, _) => {
+                let text = format!("choose a node with `--name`: {}", nodes.join(", "));
+                Err(Failed::usage(text))
+            }
+        }
+    }
+
     pub(super) fn error(&self, text: impl Into<String>) -> Failed {
         in_file(&self.path, text.into())
     }
 
     /// Where a node listens.
     pub(super) fn address(&self, node: usize) -> Result<SocketAddr, Failed> {
+        self.resolve(&self.place(node)?)
+    }
+
+    /// The same as `host:port`, without resolving it.
+    pub(super) fn place(&self, node: usize) -> Result<String, Failed> {
         let nodes = &self.config.nodes;
         let name = &self.members.nodes[node];
         match nodes.listen.get(name) {
-            Some(address) => self.resolve(address),
+            Some(address) => self.check_form(address).map(|()| address.clone()),
             None => match u16::try_from(usize::from(nodes.port) + node) {
-                Ok(port) => Ok(SocketAddr::from(([127, 0, 0, 1], port))),
+                Ok(port) => Ok(format!("127.0.0.1:{port}")),
                 Err(_) => Err(self.error(format!("`nodes.port` leaves no port for `{name}`"))),
             },
         }
+    }
+
+    fn check_form(&self, address: &str) -> Result<(), Failed> {
+        match address.rsplit_once(':') {
+            Some((host, port))
+                if !host.is_empty()
+                    && !host.contains(['/', ' '])
+                    && port.parse::<u16>().is_ok() =>
+            {
+                Ok(())
+            }
+            _ => Err(self.error(format!(
+                "`{address}` is no address with a port, such as `127.0.0.1:7400`"
+            ))),
+        }
+    }
+
+    /// Resolves an address to listen on.
+    fn resolve_own(&self, address: &str) -> Result<SocketAddr, Failed> {
+        self.check_form(address)?;
+        for second in 0..RESOLVE_SECONDS {
+            match self.resolve(address) {
+                Ok(found) => return Ok(found),
+                Err(failed) if second == 0 => {
+                    log::warn!("{}; trying for {RESOLVE_SECONDS} s", failed.text)
+                }
+                Err(_) => {}
+            }
+            std::thread::sleep(Duration::from_secs(1));
+        }
+        self.resolve(address)
     }
 
     fn resolve(&self, address: &str) -> Result<SocketAddr, Failed> {
@@ -61,9 +154,7 @@ impl Plan {
         match found {
             Ok(Some(found)) => Ok(found),
             Ok(None) => Err(self.error(format!("`{address}` is no address"))),
-            Err(error) => {
-                Err(self.error(format!("`{address}` is no address with a port: {error}")))
-            }
+            Err(error) => Err(self.error(format!("cannot resolve `{address}`: {error}"))),
         }
     }
 
@@ -96,7 +187,7 @@ impl Plan {
             for (process, member) in self.on(node).enumerate() {
                 let member = &self.members.all[member];
                 if member.kind == kind {
-                    let listen = self.resolve(&numbered(&port.listen, member.number))?;
+                    let listen = self.resolve_own(&numbered(&port.listen, member.number))?;
                     ports.push(Port { listen, process });
                 }
             }
@@ -105,21 +196,9 @@ impl Plan {
     }
 }
 
-/// What the node that the arguments name needs.
-pub(super) fn setup(args: &NodeArgs) -> Result<Setup, Failed> {
-    let plan = Plan::read(&args.cluster, &args.set)?;
+/// What a node needs.
+pub(super) fn setup(plan: Plan, node: usize, args: &NodeArgs) -> Result<(Setup, Extras), Failed> {
     let nodes = &plan.members.nodes;
-    let node = match (&args.name, nodes.as_slice()) {
-        (Some(name), _) => nodes.iter().position(|node| node == name).ok_or_else(|| {
-            let hint = did_you_mean(name, nodes.iter().map(String::as_str));
-            plan.error(format!("there is no node `{name}`{hint}"))
-        })?,
-        (None, [_]) => 0,
-        (None, _) => {
-            let text = format!("choose a node with `--name`: {}", nodes.join(", "));
-            return Err(Failed::usage(text));
-        }
-    };
     let residents = plan.on(node).map(|index| {
         let member = &plan.members.all[index];
         let kind = &plan.config.process[member.kind];
@@ -149,38 +228,50 @@ pub(super) fn setup(args: &NodeArgs) -> Result<Setup, Failed> {
             let trace = trace_file(directory, &options.own_address);
             let trace = quoted(&trace.display().to_string());
             let command = alone(file, program, options);
-            tell(
-                args.log,
-                &nodes[node],
-                Level::Info,
-                &format!("to repeat it:  {command} --trace {trace}"),
-            );
+            log::info!("to repeat it:  {command} --trace {trace}");
         }
     }
+    let mut extras = Extras::default();
+    extras.cluster = plan.config.name.clone();
+    extras.metrics = args
+        .metrics
+        .as_ref()
+        .map(|address| plan.resolve_own(address))
+        .transpose()?;
     let mut peers = Vec::new();
     for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
         let processes = plan
             .on(other)
             .map(|index| plan.members.all[index].address.clone());
+        let place = plan.place(other)?;
+        let listen = place.parse().unwrap_or_else(|_| {
+            extras.hosts.insert(name.clone(), place);
+            SocketAddr::from(([0; 4], 0))
+        });
+        let mut kinds = plan
+            .on(other)
+            .map(|index| &plan.config.process[plan.members.all[index].kind]);
+        if kinds.all(|kind| kind.durability == Durability::None) {
+            extras.diskless.push(name.clone());
+        }
         peers.push(Peer {
             name: name.clone(),
-            listen: plan.address(other)?,
+            listen,
             processes: processes.collect(),
         });
     }
-    let (log, name) = (args.log, nodes[node].clone());
     let setup = Setup {
         name: nodes[node].clone(),
-        listen: plan.address(node)?,
+        listen: plan.resolve_own(&plan.place(node)?)?,
         directory: plan.directory().join(&nodes[node]),
         residents,
         ports: plan.ports(node)?,
         peers,
         record: args.record.clone(),
-        report: Box::new(move |level, text| tell(log, &name, level, text)),
+        report: Box::new(logging::report),
     };
     check_is_local(&setup, args.insecure)?;
-    Ok(setup)
+    Ok((setup, extras))
 }
 
 /// Numbers that nobody else knows. The standard library seeds its hashers from the system's source of them.

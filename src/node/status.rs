@@ -1,5 +1,6 @@
 //! `pasc status` and `pasc watch`: what the nodes of a cluster tell of themselves.
 
+use super::logging::escaped;
 use super::plan::Plan;
 use crate::exit::{Code, Failed};
 use crate::output::Standard;
@@ -88,7 +89,12 @@ impl Nodes {
     fn ask(plan: &Plan) -> Result<Nodes, Failed> {
         let mut answers = Vec::new();
         for (index, name) in plan.members.nodes.iter().enumerate() {
-            let answer = get(plan.address(index)?, "/status");
+            // A malformed address is an error, but a name that does not resolve is only a node that is down.
+            plan.place(index)?;
+            let address = plan
+                .address(index)
+                .map_err(|failed| io::Error::other(failed.text));
+            let answer = address.and_then(|address| get(address, "/status"));
             let answer = answer.and_then(|text| Ok(serde_json::from_str(&text)?));
             answers.push((name.clone(), answer.map_err(|error| error.to_string())));
         }
@@ -153,13 +159,35 @@ impl Nodes {
         }
         let mut text = aligned(&rows);
         for (name, answer) in &self.answers {
-            if let Err(error) = answer {
+            let lines = match answer {
+                Ok(status) => health(status),
+                Err(error) => vec![format!("does not answer: {error}")],
+            };
+            for line in lines {
                 // Writing to a String cannot fail.
-                let _ = writeln!(text, "{name} does not answer: {error}");
+                let _ = writeln!(text, "{name} {}", escaped(&line));
             }
         }
         text
     }
+}
+
+/// Whether a node is ready, and whom it refuses. Nodes of earlier releases report neither.
+fn health(status: &Json) -> Vec<String> {
+    let list = |name: &str| status[name].as_array().into_iter().flatten();
+    let problems: Vec<&str> = list("problems").filter_map(Json::as_str).collect();
+    let readiness = status["ready"].as_bool().map(|is_ready| match is_ready {
+        true => "is ready".to_owned(),
+        false => format!("is not ready: {}", problems.join("; ")),
+    });
+    let refusals = list("links").filter_map(|link| {
+        Some(format!(
+            "refuses {}: {}",
+            link["node"].as_str()?,
+            link["refused"].as_str()?
+        ))
+    });
+    readiness.into_iter().chain(refusals).collect()
 }
 
 /// What the program tells of itself: the fields of all objects in a process's status.

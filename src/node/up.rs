@@ -17,7 +17,7 @@ pub(crate) struct UpArgs {
     /// Override a setting of the cluster file, such as `nodes.port=9000`
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
-    /// Delete the files of earlier runs, so that all processes start with empty state
+    /// Delete the saved state of the nodes, so that all processes start with empty state
     #[arg(long)]
     pub(crate) fresh: bool,
 }
@@ -35,14 +35,19 @@ enum Event {
 /// Runs all nodes.
 pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
     let plan = Plan::read(&args.cluster, &args.set)?;
-    if args.fresh {
-        let directory = plan.directory();
-        if directory.exists() {
-            let removed = std::fs::remove_dir_all(&directory);
-            removed.map_err(|error| Failed::write(directory.display(), &error))?;
-        }
-    }
     let names = &plan.members.nodes;
+    if args.fresh {
+        let directories: Vec<_> = names
+            .iter()
+            .map(|name| plan.directory().join(name))
+            .collect();
+        pasc_node::delete_state(&directories).map_err(|(directory, error)| {
+            Failed::file(
+                directory.display(),
+                format!("cannot delete the saved state: {error}"),
+            )
+        })?;
+    }
     let width = names.iter().map(String::len).max().unwrap_or(0);
     let (sender, events) = channel();
     stop_on_signals(sender.clone())?;

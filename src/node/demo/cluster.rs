@@ -179,7 +179,7 @@ impl<'s> Cluster<'s> {
                 None => News::Ended(node, std::mem::take(&mut last)),
                 Some(line) if line.contains("corruption detected") => News::Noticed(node),
                 Some(line) => {
-                    let port = line.strip_prefix("listening on 127.0.0.1:");
+                    let port = line.split("listening on 127.0.0.1:").nth(1);
                     let port = port.and_then(|port| port.parse().ok());
                     last = line;
                     match port {

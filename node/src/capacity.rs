@@ -1,0 +1,48 @@
+//! How many connections a node accepts. Each takes a file descriptor, and the log and the links must always get theirs.
+
+use crate::setup::{Failed, Setup};
+use crate::web;
+
+/// Descriptors for the standard streams, the poll, the log, compaction and HTTP.
+const RESERVED: usize = 24 + 2 * web::MOST_CONNECTIONS;
+/// Connections to the node port for tools, besides those of the peers.
+const TOOLS: usize = 4;
+
+/// The number of open sockets at which new connections are refused.
+#[derive(Clone, Copy, Hash)]
+pub(crate) struct Capacity {
+    pub(crate) clients: usize,
+    pub(crate) guests: usize,
+}
+
+impl Capacity {
+    pub(crate) fn new(setup: &Setup) -> Result<Capacity, Failed> {
+        // Each direction of a link may need a second descriptor while it reconnects.
+        let links = 2 * setup.peers.len();
+        let reserved = RESERVED + links + setup.ports.len() + setup.residents.len();
+        let (limit, needed) = (raise_file_limit(), reserved + links + TOOLS);
+        if limit <= needed {
+            let text = format!(
+                "the node may open only {limit} files, but needs more than {needed}; raise `ulimit -n`"
+            );
+            return Err(Failed::Setup(text));
+        }
+        Ok(Capacity {
+            clients: limit - needed,
+            guests: limit - reserved,
+        })
+    }
+}
+
+/// Raises the limit on open files as far as the system allows, and returns it.
+fn raise_file_limit() -> usize {
+    #[cfg(unix)]
+    {
+        use nix::sys::resource::{Resource, getrlimit, setrlimit};
+        if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+            let limit = setrlimit(Resource::RLIMIT_NOFILE, hard, hard).map_or(soft, |()| hard);
+            return limit.try_into().unwrap_or(usize::MAX);
+        }
+    }
+    usize::MAX
+}
