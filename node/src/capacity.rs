@@ -1,10 +1,11 @@
 //! How many connections a node accepts. Each takes a file descriptor, and the log and the links must always get theirs.
 
 use crate::setup::{Failed, Setup};
-use crate::web;
 
-/// Descriptors for the standard streams, the poll, the log, compaction and HTTP.
-const RESERVED: usize = 24 + 2 * web::MOST_CONNECTIONS;
+/// Descriptors for the standard streams, the poll, the log and compaction.
+const RESERVED: usize = 24;
+/// HTTP connections, at least and at most.
+const HTTP: [usize; 2] = [8, 64];
 /// Connections to the node port for tools, besides those of the peers.
 const TOOLS: usize = 4;
 
@@ -13,14 +14,18 @@ const TOOLS: usize = 4;
 pub(crate) struct Capacity {
     pub(crate) clients: usize,
     pub(crate) guests: usize,
+    /// Counted separately. As many again may be closing.
+    pub(crate) http: usize,
 }
 
 impl Capacity {
     pub(crate) fn new(setup: &Setup) -> Result<Capacity, Failed> {
         // Each direction of a link may need a second descriptor while it reconnects.
         let links = 2 * setup.peers.len();
-        let reserved = RESERVED + links + setup.ports.len() + setup.residents.len();
-        let (limit, needed) = (raise_file_limit(), reserved + links + TOOLS);
+        let limit = raise_file_limit();
+        let http = (limit / 16).clamp(HTTP[0], HTTP[1]);
+        let reserved = RESERVED + 2 * http + links + setup.ports.len() + setup.residents.len();
+        let needed = reserved + links + TOOLS;
         if limit <= needed {
             let text = format!(
                 "the node may open only {limit} files, but needs more than {needed}; raise `ulimit -n`"
@@ -30,6 +35,7 @@ impl Capacity {
         Ok(Capacity {
             clients: limit - needed,
             guests: limit - reserved,
+            http,
         })
     }
 }

@@ -57,6 +57,7 @@ impl Node {
                 counts,
                 ..Status::default()
             },
+            capacity.http,
             waker.clone(),
         );
         if let Some(address) = extras.metrics {

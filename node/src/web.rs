@@ -13,8 +13,6 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::Duration;
 
-/// Beyond this many connections, a new one replaces the oldest, so that idle ones cannot lock probes out.
-pub(crate) const MOST_CONNECTIONS: usize = 16;
 const MOST_BYTES: usize = 16 << 10;
 const MOST_HEADERS: usize = 100;
 /// How long a client may stay silent.
@@ -30,6 +28,8 @@ pub(crate) struct Web {
     latest: Mutex<Arc<Status>>,
     published: Condvar,
     connections: Mutex<Vec<Weak<TcpStream>>>,
+    /// Beyond this many connections, a new one replaces the oldest, so that idle ones cannot lock probes out.
+    most_connections: usize,
     port: Mutex<Option<SocketAddr>>,
 }
 
@@ -37,13 +37,14 @@ pub(crate) struct Web {
 type Response = (&'static str, &'static str, String);
 
 impl Web {
-    pub(crate) fn new(first: Status, waker: Arc<Waker>) -> Arc<Web> {
+    pub(crate) fn new(first: Status, most_connections: usize, waker: Arc<Waker>) -> Arc<Web> {
         Arc::new(Web {
             waker,
             is_wanted: AtomicBool::new(false),
             latest: Mutex::new(Arc::new(first)),
             published: Condvar::new(),
             connections: Mutex::default(),
+            most_connections,
             port: Mutex::default(),
         })
     }
@@ -80,9 +81,9 @@ impl Web {
     pub(crate) fn serve(self: &Arc<Web>, stream: TcpStream) {
         let mut connections = lock(&self.connections);
         connections.retain(|connection| connection.strong_count() > 0);
-        if let Some(surplus) = connections.len().checked_sub(MOST_CONNECTIONS) {
+        if let Some(surplus) = connections.len().checked_sub(self.most_connections) {
             // Replaced connections keep their descriptors until their threads end.
-            if surplus >= MOST_CONNECTIONS {
+            if surplus >= self.most_connections {
                 return;
             }
             for old in connections[..=surplus].iter().filter_map(Weak::upgrade) {

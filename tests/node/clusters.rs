@@ -19,7 +19,7 @@ fn a_cluster_answers_a_command_and_stops() {
         ran.out
     };
     for _ in 0..3 {
-        up.wait_for("| listening");
+        up.wait_for("Z listening on ");
     }
     send("Call { number: 1, command: [\"put\", \"k\", \"42\"] }");
     let answer =

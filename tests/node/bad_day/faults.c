@@ -1,0 +1,62 @@
+// Loaded into a node under test. Files in the directory $FAULTS switch faults on while it runs.
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static int open_fault(const char *name, int flags) {
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s", getenv("FAULTS"), name);
+    return open(path, flags | O_CLOEXEC, 0600);
+}
+
+static long fault(const char *name) {
+    char text[32] = "";
+    int file = open_fault(name, O_RDONLY);
+    if (file < 0) return 0;
+    ssize_t length = read(file, text, sizeof text - 1);
+    close(file);
+    return length > 0 ? atol(text) : 0;
+}
+
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    int result = syscall(SYS_clock_gettime, clock, time);
+    if (clock == CLOCK_REALTIME) time->tv_sec += fault("wall");
+    return result;
+}
+
+int fdatasync(int file) {
+    while (fault("hung-disk")) usleep(10000);
+    return syscall(SYS_fdatasync, file);
+}
+
+// Lists the synced paths in the file `fsyncs`.
+int fsync(int file) {
+    char link[64], path[4096];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    int list = open_fault("fsyncs", O_WRONLY | O_APPEND | O_CREAT);
+    dprintf(list, "%.*s\n", (int)readlink(link, path, sizeof path), path);
+    close(list);
+    return syscall(SYS_fsync, file);
+}
+
+int epoll_wait(int poll, struct epoll_event *events, int count, int timeout) {
+    while (fault("hung-loop")) usleep(10000);
+    return epoll_pwait(poll, events, count, timeout, NULL);
+}
+
+// Every name resolves to 127.0.0.N, or not at all.
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **found) {
+    char address[32];
+    long last = fault(name);
+    snprintf(address, sizeof address, "127.0.0.%ld", last);
+    typeof(&getaddrinfo) real = dlsym(RTLD_NEXT, "getaddrinfo");
+    return last ? real(address, service, hints, found) : EAI_NONAME;
+}

@@ -1,0 +1,79 @@
+//! A node comes back by itself as what it was, and always ends on SIGTERM.
+
+use super::{Cluster, http, until};
+use crate::common::file;
+use crate::free_ports;
+use std::io::Write;
+use std::process::Command;
+
+#[test]
+fn a_crashed_node_comes_back_with_the_binary_and_program_that_it_was_running() {
+    let cluster = Cluster::new("crash", 1);
+    let binary = cluster.folder.join("pasc");
+    assert!(
+        Command::new("cp")
+            .arg(env!("CARGO_BIN_EXE_pasc"))
+            .arg(&binary)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let mut node = cluster.start_with(Command::new(&binary), 1, &[]);
+    std::fs::remove_file(binary).unwrap();
+    std::fs::remove_file(&cluster.file).unwrap();
+    file(
+        &cluster.folder,
+        "probe.pasc",
+        include_str!("probe.pasc").replace("111", "222"),
+    );
+    for signal in ["SEGV", "SEGV", "ILL", "BUS", "ABRT"] {
+        let count = node.ask("add");
+        node.running.signal(signal);
+        node.await_restart("crash");
+        assert_eq!((node.ask("count"), node.ask("version")), (count, 111));
+    }
+    node.await_metric("pasc_restarts_total{cause=\"crash\"} 5");
+    node.stop();
+}
+
+#[test]
+fn a_hung_node_is_not_ready_and_restarts() {
+    let cluster = Cluster::new("hang", 1);
+    let metrics = format!("127.0.0.1:{}", free_ports(1));
+    let mut node = cluster.start(1, &["--metrics", &metrics]);
+    node.ask("add");
+    cluster.fault("hung-loop", 1);
+    until("not ready", || {
+        http(&metrics, "GET /ready").contains("stuck in a handler")
+    });
+    node.await_restart("hang");
+    cluster.fault("hung-loop", 0);
+    assert_eq!(node.ask("count"), 1);
+}
+
+#[test]
+fn a_hung_disk_is_reported_and_sigterm_still_ends_the_node() {
+    let cluster = Cluster::new("hung_disk", 1);
+    let mut node = cluster.start(1, &[]);
+    cluster.fault("hung-disk", 1);
+    node.client.write_all(b"add").unwrap();
+    node.running
+        .wait_for("a sync of the disk is taking more than");
+    assert!(node.get("/ready").starts_with("HTTP/1.1 503"));
+    until("the status", || {
+        cluster.status().contains("p1 is not ready: a sync")
+    });
+    assert_eq!(node.running.stop(), Some(5));
+}
+
+#[test]
+fn a_program_can_refuse_its_parameters_without_changing_its_state() {
+    let cluster = Cluster::new("misconfigured", 1);
+    assert_eq!(cluster.start(1, &[]).ask("boots"), 1);
+    assert!(
+        cluster
+            .refusal(&["--set", "process.p.params.is_wrong=true"])
+            .ends_with("p1: wrong on purpose")
+    );
+    assert_eq!(cluster.start(1, &[]).ask("boots"), 2);
+}
