@@ -2,7 +2,7 @@
 //! The long form stands in `examples/paxos/README.md`.
 
 mod common;
-use common::{MODES, content, pasc};
+use common::{MODES, content, folder, pasc, text};
 use serde_json::Value;
 
 /// Runs all these clusters; the exit code, and the report.
@@ -72,6 +72,24 @@ fn servers_that_lose_their_disks_come_back() {
     let (code, report) = sim("rejoin.toml --seed 1 --seeds 4 --set clients.operations=500");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
     assert!(report["sent"]["Hello"].as_u64() > Some(100), "{report}");
+}
+
+/// The disks stay slow, so the timeout only shrinks again if heartbeats cause no syncs.
+#[test]
+fn the_timeout_grows_on_slow_disks_and_an_idle_cluster_does_not_sync() {
+    let log = text(&folder("paxos_idle").join("log"));
+    let args = "sim examples/paxos/three.toml --seed 1 --set disk.sync=400ms \
+        --set disk.group_commit=true --set checks.settle=30s --set clients.operations=5 \
+        --set faults.crashes=0 --set faults.partitions=0 --set faults.leader=0 --set faults.asc=0 --log";
+    let args: Vec<&str> = args.split(' ').chain([log.as_str()]).collect();
+    let ran = pasc(&args);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let timeouts_us: Vec<u64> = content(&log)
+        .split("\"patience\": ")
+        .filter_map(|rest| rest.split_once(',')?.0.parse().ok())
+        .collect();
+    assert!(timeouts_us.iter().any(|&timeout| timeout >= 800_000));
+    assert_eq!(timeouts_us.last(), Some(&150_000));
 }
 
 #[test]
