@@ -5,7 +5,7 @@
 //! cluster exactly if they share a token. This needs no coordinator, and nodes can start or upgrade in any order.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 
 /// What a node saves about itself, and shows on each link.
@@ -13,11 +13,22 @@ use std::hash::{BuildHasher, RandomState};
 pub(crate) struct Identity {
     pub(crate) cluster: String,
     pub(crate) node: String,
+    token: String,
+    /// Whether the directory held data before it had a token, as those of earlier releases do.
+    inherited: bool,
     /// Tokens, each with the name of the node that drew it.
     founders: BTreeSet<(String, String)>,
     settled: bool,
-    /// The nodes that have shown an identity. Only the others may connect without one, as earlier releases do.
-    met: BTreeSet<String>,
+    /// The nodes that have shown an identity, with their tokens. Only the others may still run an earlier release.
+    met: BTreeMap<String, String>,
+}
+
+/// What a node has when it gets its identity.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Holdings {
+    NoDisk,
+    EmptyDirectory,
+    Data,
 }
 
 pub(crate) fn random() -> u64 {
@@ -25,15 +36,18 @@ pub(crate) fn random() -> u64 {
 }
 
 impl Identity {
-    /// A node without a disk would forget its token, so it draws none.
-    pub(crate) fn new(cluster: &str, node: &str, has_disk: bool) -> Identity {
-        let token = has_disk.then(|| (format!("{:016x}", random()), node.to_owned()));
+    /// A node without a disk would forget its token, so it is no founder.
+    pub(crate) fn new(cluster: &str, node: &str, holdings: Holdings) -> Identity {
+        let token = format!("{:016x}", random());
+        let founder = (holdings != Holdings::NoDisk).then(|| (token.clone(), node.to_owned()));
         Identity {
             cluster: cluster.to_owned(),
             node: node.to_owned(),
-            founders: token.into_iter().collect(),
+            token,
+            inherited: holdings == Holdings::Data,
+            founders: founder.into_iter().collect(),
             settled: false,
-            met: BTreeSet::new(),
+            met: BTreeMap::new(),
         }
     }
 
@@ -44,7 +58,7 @@ impl Identity {
     }
 
     pub(crate) fn has_met(&self, node: &str) -> bool {
-        self.met.contains(node)
+        self.met.contains_key(node)
     }
 
     /// Checks that another node may belong to the same cluster. The error gives the cause and advice.
@@ -57,7 +71,7 @@ impl Identity {
             }
         };
         if is_same {
-            return Ok(());
+            return self.check_data(other).and(other.check_data(self));
         }
         let [theirs, ours] = [other, self].map(|identity| {
             format!(
@@ -72,9 +86,32 @@ impl Identity {
         ))
     }
 
+    /// A node may bring data without an identity only once, when it is upgraded. Later, that data could be anybody's.
+    fn check_data(&self, other: &Identity) -> Result<(), String> {
+        let is_replaced = self
+            .met
+            .get(&other.node)
+            .is_some_and(|token| *token != other.token);
+        match is_replaced && other.inherited && !other.settled {
+            false => Ok(()),
+            true => Err(format!(
+                "{0} has data of unknown origin: its directory lacks the identity that {0} had before. \
+                 Put the right directory back, or move this one aside so that {0} copies the data from its peers",
+                other.node
+            )),
+        }
+    }
+
     /// Learns from a node that has passed [`Identity::check`].
     pub(crate) fn meet(&mut self, other: &Identity) {
-        self.met.insert(other.node.clone());
+        self.met.insert(other.node.clone(), other.token.clone());
+        if other.settled {
+            for (node, token) in &other.met {
+                self.met
+                    .entry(node.clone())
+                    .or_insert_with(|| token.clone());
+            }
+        }
         match (self.settled, other.settled) {
             (true, false) => {}
             (false, true) => (self.founders, self.settled) = (other.founders.clone(), true),
@@ -105,7 +142,7 @@ mod tests {
     }
 
     fn five() -> [Identity; 5] {
-        ["a", "b", "c", "d", "e"].map(|node| Identity::new("prod", node, true))
+        ["a", "b", "c", "d", "e"].map(|node| Identity::new("prod", node, Holdings::EmptyDirectory))
     }
 
     #[test]
@@ -119,14 +156,30 @@ mod tests {
     }
 
     #[test]
+    fn data_without_an_identity_is_accepted_only_at_the_upgrade() {
+        let mut ours = founded(&five()[..3]);
+        let [upgraded, stray] = [(); 2].map(|()| Identity::new("prod", "d", Holdings::Data));
+        for _ in 0..2 {
+            assert_eq!(ours.check(&upgraded), Ok(()));
+            ours.meet(&upgraded);
+        }
+        let mut late = Identity::new("prod", "e", Holdings::EmptyDirectory);
+        late.meet(&ours);
+        assert!(late.check(&stray).is_err() && stray.check(&ours).is_err());
+    }
+
+    #[test]
     fn a_new_node_does_not_bridge_two_clusters_of_the_same_name() {
         let (mut ours, mut theirs) = (founded(&five()), founded(&five()));
-        let mut new = Identity::new("prod", "a", true);
+        let mut new = Identity::new("prod", "a", Holdings::EmptyDirectory);
         ours.meet(&new);
         theirs.meet(&new);
         new.meet(&ours);
         assert_eq!(new.check(&ours), Ok(()));
         assert!(new.check(&theirs).is_err() && ours.check(&theirs).is_err());
-        assert!(ours.check(&Identity::new("staging", "a", true)).is_err());
+        assert!(
+            ours.check(&Identity::new("staging", "a", Holdings::EmptyDirectory))
+                .is_err()
+        );
     }
 }

@@ -30,7 +30,7 @@ pub(crate) fn read<T: DeserializeOwned>(files: &Files, name: &str) -> io::Result
     let text = String::from_utf8_lossy(&bytes);
     let json = text.lines().next().unwrap_or_default();
     if !text.trim_end().lines().eq(with_crc(json).lines()) {
-        return Err(io::Error::other("it is damaged"));
+        return Err(io::Error::other("the file is damaged"));
     }
     match serde_json::from_str(json) {
         Ok(Note {

@@ -5,7 +5,7 @@
 use crate::clock::Clock;
 use crate::directory::{self, Lock};
 use crate::files::Files;
-use crate::identity::{Identity, random};
+use crate::identity::{Holdings, Identity, random};
 use crate::notes::{self, CLOCK, IDENTITY, Notes};
 use crate::setup::{Failed, Level, Report, Resident};
 use crate::writer::{Needs, Writer};
@@ -61,7 +61,7 @@ impl Opener<'_> {
                 processes: processes.collect::<Result<_, _>>()?,
                 disk: None,
                 connections: Vec::new(),
-                identity: Identity::new(self.cluster, self.node, false),
+                identity: Identity::new(self.cluster, self.node, Holdings::NoDisk),
                 clock: self.clock(None, &[]),
             });
         }
@@ -114,7 +114,7 @@ impl Opener<'_> {
         }
         let processes: Vec<Hosted> = processes.into_iter().map(|(process, _)| process).collect();
         let identity = saved
-            .map_or_else(|| self.create_identity(&files), Ok)
+            .map_or_else(|| self.create_identity(&files, is_new), Ok)
             .map_err(failed)?;
         // Without an anchor, time continues from the wall clock or from the last saved input.
         let mut clock = self.clock(notes::read(&files, CLOCK).ok().flatten(), &processes);
@@ -146,7 +146,9 @@ impl Opener<'_> {
 
     fn read_identity(&self, files: &Files) -> Result<Option<Identity>, Failed> {
         let saved = notes::read::<Identity>(files, IDENTITY).map_err(|error| {
-            let text = format!("{error}. If this is the right directory, rename the file, and the node adopts the identity of its peers");
+            let text = format!(
+                "{error}. Restore it from a backup, or stop all nodes and rename this file on each"
+            );
             self.lost(Unusable::Io(IDENTITY.to_owned(), io::Error::other(text)))
         })?;
         match &saved {
@@ -159,7 +161,7 @@ impl Opener<'_> {
                 Err(Failed::Setup(format!(
                     "{} belongs to node `{node}` of the cluster `{cluster}`, but this is node `{}` of `{}`. \
                      Nothing was changed. Check `--name` and `nodes.directory`, and which disk is mounted there. \
-                     If you renamed the node or the cluster on purpose, rename the file `{IDENTITY}` in that directory",
+                     If you renamed the node or the cluster on purpose, stop all nodes and rename the file `{IDENTITY}` on each",
                     self.directory.display(),
                     self.node,
                     self.cluster
@@ -169,8 +171,13 @@ impl Opener<'_> {
         }
     }
 
-    fn create_identity(&self, files: &Files) -> io::Result<Identity> {
-        let identity = Identity::new(self.cluster, self.node, true);
+    fn create_identity(&self, files: &Files, is_new: bool) -> io::Result<Identity> {
+        let holdings = if is_new {
+            Holdings::EmptyDirectory
+        } else {
+            Holdings::Data
+        };
+        let identity = Identity::new(self.cluster, self.node, holdings);
         notes::write(files, IDENTITY, &identity).map(|()| identity)
     }
 

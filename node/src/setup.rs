@@ -2,7 +2,7 @@
 
 use pasc_host::compact::{Lost, Origin};
 use pasc_host::config::Durability;
-use pasc_host::log::Unusable;
+use pasc_host::log::{MARK, Unusable};
 use pasc_vm::recovery::RecoverError;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -130,6 +130,14 @@ impl fmt::Display for Failed {
         match self {
             Failed::Setup(text) => f.write_str(text),
             Failed::Network(what, error) => write!(f, "{what}: {error}"),
+            Failed::Disk(error) if error.kind() == io::ErrorKind::NotFound => f.write_str(
+                "the data directory was deleted or moved while the node was running. Put it back, or restore a backup",
+            ),
+            Failed::Lost(directory, Lost::Files(Unusable::Missing(name))) if name == MARK => write!(
+                f,
+                "{}: `{MARK}` is missing. Nothing was changed. If you are sure that no other file is missing, create an empty one",
+                directory.display()
+            ),
             Failed::Disk(error) => write!(
                 f,
                 "the log cannot be written: {error}. Everything that was acknowledged is on disk; fix the cause and start the node again"

@@ -33,6 +33,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
+/// A start is logged with a warning if wall time and elapsed time differ by more microseconds.
+const NOTABLE_OFFSET: u64 = 60_000_000;
+
 impl Node {
     /// Opens the ports and brings the processes back from the disk.
     pub fn start(setup: Setup) -> Result<Node, Failed> {
@@ -158,6 +161,15 @@ impl Node {
             node.add_process(hosted, resident)?;
         }
         node.chores.settings = node.settings_checksum();
+        if let Ok(offset) = node.clock.offset()
+            && offset.unsigned_abs() > NOTABLE_OFFSET
+        {
+            let text = format!(
+                "the wall clock has moved by {:+} s since this node's first start",
+                offset / 1_000_000
+            );
+            node.log.write(Level::Warning, &text);
+        }
         node.find_routes()?;
         node.forget(&opened.connections);
         Ok(node)

@@ -77,6 +77,13 @@ pub(crate) struct LinkStatus {
 }
 
 impl ProcessStatus {
+    fn problem(&self) -> Option<&str> {
+        self.fields.iter().find_map(|(name, value)| match value {
+            Value::Text(why) if name == "problem" && !why.is_empty() => Some(why.as_str()),
+            _ => None,
+        })
+    }
+
     fn is_ready(&self) -> Option<bool> {
         self.fields.iter().find_map(|(name, value)| match value {
             Value::Bool(is_ready) if name == "ready" => Some(*is_ready),
@@ -170,7 +177,11 @@ impl Node {
                 problems.push(format!("a timer handler of `{address}` keeps failing"));
             }
             if observed.is_ready() == Some(false) {
-                problems.push(format!("`{address}` reports that it cannot serve"));
+                let why = observed
+                    .problem()
+                    .map(|why| format!(": {why}"))
+                    .unwrap_or_default();
+                problems.push(format!("`{address}` cannot serve{why}"));
             }
         }
         let nodes = 1 + self.links.len();
@@ -187,7 +198,8 @@ impl Node {
             .peekable();
         let can_serve = verdicts.peek().is_some() && verdicts.all(|is_ready| is_ready);
         if 2 * refusing > nodes {
-            problems.push("most other nodes refuse this one".to_owned());
+            problems
+                .push("this node and most others disagree about the cluster identity".to_owned());
         } else if 2 * reached <= nodes && !can_serve {
             problems.push(format!(
                 "no quorum: {reached} of {nodes} nodes are reachable"

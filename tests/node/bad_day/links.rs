@@ -89,6 +89,11 @@ fn a_node_of_another_cluster_is_refused_even_with_the_same_name() {
         });
         assert_eq!((one.ask("arrived"), stray.ask("arrived")), (0, 0));
     }
+    fs::remove_file(cluster.folder.join("other/p2/identity")).unwrap();
+    cluster
+        .start(2, &elsewhere)
+        .running
+        .wait_for("p2 has data of unknown origin");
     // A member that lost its disk adopts the identity, and gets what was kept from the strays.
     fs::remove_dir_all(cluster.data("p2")).unwrap();
     let two = cluster.start(2, &[]);

@@ -1,7 +1,7 @@
 //! What the operator sees over HTTP and in the log.
 
 use super::{Cluster, http, until};
-use crate::common::pasc;
+use crate::common::{file, pasc};
 use crate::{PATIENCE, connect, free_ports};
 
 #[test]
@@ -53,6 +53,25 @@ fn a_node_is_ready_while_it_reaches_a_majority() {
     until("no quorum", || {
         cluster.status().contains("p1 is not ready: no quorum")
     });
+}
+
+#[test]
+fn a_program_can_say_why_it_is_not_ready() {
+    let cluster = Cluster::new("problem", 1);
+    let observe = "message Observe {}\nmessage Seen { ready: bool, problem: text, adds_total: int }\n\
+                   on Observe { reply Seen { ready: count > 0, problem: \"empty\", adds_total: count } }\n";
+    file(
+        &cluster.folder,
+        "probe.pasc",
+        [include_str!("probe.pasc"), observe].concat(),
+    );
+    let node = cluster.start(1, &[]);
+    until("the reason", || {
+        node.get("/ready").ends_with("`p1` cannot serve: empty\n")
+    });
+    node.ask("add");
+    node.await_metric("pasc_ready 1");
+    node.await_metric("# TYPE pasc_program_adds_total counter");
 }
 
 #[test]
