@@ -6,6 +6,7 @@
 //! | `machine.rs` | the one place that knows how the machine is called |
 //! | `process.rs`, `timers.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
+//! | `commit.rs` | an output waits for exactly the changes before it |
 //! | `compact.rs` | the log stays bounded while processes go on |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
@@ -16,6 +17,7 @@
 
 pub mod batch;
 pub mod clock;
+pub mod commit;
 pub mod compact;
 pub mod config;
 pub mod control;

@@ -19,6 +19,7 @@ use crate::words::Words;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Poll, Token, Waker};
 use pasc_host::batch::Batch;
+use pasc_host::commit::GroupCommit;
 use pasc_host::config::Durability;
 use pasc_host::control::Control;
 use pasc_host::guard::{Damaged, Guarded};
@@ -121,20 +122,6 @@ pub(crate) enum Role {
     Leaving,
 }
 
-/// What happened since the last batch was handed to the disk.
-#[derive(Default)]
-pub(crate) struct Group {
-    pub(crate) batch: Batch,
-    /// Whether outputs have to wait until the batch is on the disk.
-    pub(crate) must_sync: bool,
-    /// Whether the files must be set aside before the batch is written.
-    pub(crate) sets_aside: bool,
-    /// When to write the batch even if no output waits for it.
-    pub(crate) deadline: Option<Instant>,
-    /// Frames for others.
-    pub(crate) outputs: Vec<u8>,
-}
-
 /// An input for a process of this node.
 pub(crate) struct Waiting {
     pub(crate) process: usize,
@@ -163,11 +150,13 @@ pub struct Node {
     pub(crate) routes: Routes,
     pub(crate) disk: Option<OpenDisk>,
     pub(crate) recorder: Option<Recorder>,
-    pub(crate) group: Group,
+    pub(crate) group: GroupCommit<u8>,
+    /// What happened since the last batch was handed to the disk.
+    pub(crate) batch: Batch,
+    /// Whether the files must be set aside before that batch is written.
+    pub(crate) sets_aside: bool,
     /// An empty batch whose memory the next group reuses.
     pub(crate) spare: Batch,
-    /// What leaves once the batch that is being written is on the disk.
-    pub(crate) held: Option<Vec<u8>>,
     /// Inputs for processes of this node.
     pub(crate) waiting: VecDeque<Waiting>,
     /// Connections that processes know: process and number.

@@ -167,7 +167,7 @@ impl Node {
         let ip = stream.peer_addr().map(|address| address.ip().to_string());
         let opened = words.opened(&ip.unwrap_or_default(), (&client.address, to));
         if words.closed.is_some() && self.known.insert((process, number)) {
-            self.group.batch.push(process, Entry::Opened(number));
+            self.batch.push(process, Entry::Opened(number));
         }
         if let Some(opened) = opened {
             self.hand(process, &opened)?;

@@ -4,9 +4,7 @@ use crate::capacity::Capacity;
 use crate::chores::Chores;
 use crate::link::Link;
 use crate::logbook::Logbook;
-use crate::node::{
-    Group, Node, Process, Pulse, Purpose, Stopper, WAKER, Waiting, connection_address,
-};
+use crate::node::{Node, Process, Pulse, Purpose, Stopper, WAKER, Waiting, connection_address};
 use crate::open::Opener;
 use crate::peers::Membership;
 use crate::recorder::Recorder;
@@ -21,6 +19,7 @@ use crate::words::{Words, message};
 use mio::net::TcpListener;
 use mio::{Interest, Poll, Waker};
 use pasc_host::batch::Batch;
+use pasc_host::commit::GroupCommit;
 use pasc_host::control::{Control, HOST};
 use pasc_host::guard::Guarded;
 use pasc_host::process::Hosted;
@@ -130,9 +129,10 @@ impl Node {
             routes: Routes::default(),
             disk: opened.disk,
             recorder,
-            group: Group::default(),
+            group: GroupCommit::default(),
+            batch: Batch::default(),
+            sets_aside: false,
             spare: Batch::default(),
-            held: None,
             waiting: VecDeque::new(),
             known: opened.connections.iter().copied().collect(),
             ready: VecDeque::new(),

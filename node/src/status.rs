@@ -209,7 +209,7 @@ impl Node {
     }
 
     pub(crate) fn disk_problem(&self) -> Option<String> {
-        let is_hung = self.held.is_some() && self.committed.elapsed() > HUNG;
+        let is_hung = self.group.is_syncing() && self.committed.elapsed() > HUNG;
         is_hung.then(|| {
             format!(
                 "a sync of the disk is taking more than {} s",

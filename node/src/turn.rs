@@ -3,7 +3,7 @@
 
 use crate::chores::TICK;
 use crate::clock::processor_time;
-use crate::node::{Ended, Group, Halt, Node, Role, Socket, WAKER, Waiting};
+use crate::node::{Ended, Halt, Node, Role, Socket, WAKER, Waiting};
 use crate::routes::Route;
 use crate::setup::{Failed, Level};
 use crate::words::number;
@@ -16,7 +16,6 @@ use pasc_host::machine::End;
 use pasc_host::timers::Timers;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Outputs;
-use pasc_vm::record::needs_sync;
 use std::cmp::Reverse;
 use std::hint::black_box;
 use std::io::ErrorKind;
@@ -29,10 +28,6 @@ const EVENTS: usize = 1024;
 const INPUTS: usize = 10_000;
 /// How many timers of a process fire before clients are served again.
 const FIRINGS: usize = 500;
-/// Records that nobody waits for are written once they take so much.
-const LAZY_BYTES: usize = 256 << 10;
-/// How long changes of an `early` process may wait for a sync that is needed anyway.
-const EARLY_DELAY: Duration = Duration::from_millis(20);
 /// So much may wait for the disk before nothing more is read.
 const MOST_WAITING: usize = 64 << 20;
 /// How long a node that stops waits for others to take what it sends.
@@ -105,7 +100,7 @@ impl Node {
     fn wait(&mut self, events: &mut Events) -> Result<(), Halt> {
         let is_busy = !self.waiting.is_empty()
             || !self.ready.is_empty() && !self.is_full()
-            || self.held.is_none() && (self.group.is_due() || !self.group.outputs.is_empty());
+            || !self.group.is_syncing() && (self.is_due() || !self.group.outputs.is_empty());
         let timeout = if is_busy {
             Some(Duration::ZERO)
         } else {
@@ -119,6 +114,7 @@ impl Node {
             let resting = self.resting.peek().map(|Reverse((until, _))| *until);
             let timers = timers
                 .chain(resting)
+                .chain(self.group.deadline().filter(|_| !self.group.is_syncing()))
                 .chain([now.min(self.chores.last) + TICK]);
             let timers = timers.map(|due| Duration::from_micros(due.saturating_sub(now)));
             let soon = Instant::now();
@@ -129,7 +125,6 @@ impl Node {
                 .chain(leaving)
                 .chain(stalled)
                 .chain(self.accepts_again)
-                .chain(self.group.deadline.filter(|_| self.held.is_none()))
                 .map(|when| when.saturating_duration_since(soon));
             timers.chain(others).min()
         };
@@ -147,7 +142,7 @@ impl Node {
 
     /// Whether the disk has to catch up before more is read.
     fn is_full(&self) -> bool {
-        self.held.is_some() && self.group.batch.length() + self.group.outputs.len() > MOST_WAITING
+        self.group.is_syncing() && self.batch.length() + self.group.outputs.len() > MOST_WAITING
     }
 
     /// Fires timers that are due. If there are many, clients are served in between.
@@ -186,7 +181,7 @@ impl Node {
     /// A process has been told that a connection is closed.
     pub(crate) fn closed(&mut self, process: usize, number: u64) {
         if self.known.remove(&(process, number)) {
-            self.group.batch.push(process, Entry::Closed(number));
+            self.batch.push(process, Entry::Closed(number));
         }
     }
 
@@ -224,17 +219,10 @@ impl Node {
     fn take(&mut self, process: usize, record: &[u8], outputs: &[u8]) -> Result<(), Halt> {
         let durability = *self.processes[process].durability.get()?;
         if durability != Durability::None {
-            self.group.batch.push(process, Entry::Record(record));
-            match durability {
-                _ if !needs_sync(record) => {}
-                Durability::Synced => self.require_sync(),
-                _ => {
-                    _ = self
-                        .group
-                        .deadline
-                        .get_or_insert_with(|| Instant::now() + EARLY_DELAY)
-                }
-            }
+            self.batch.push(process, Entry::Record(record));
+            let (_, now) = self.processes[process].hosted.last_input();
+            let earlier = self.group.add_record(record, durability, now);
+            self.release(&earlier);
         }
         for frame in Outputs::new(outputs) {
             let sender = &mut self.processes[process];
@@ -297,21 +285,9 @@ impl Node {
         }
         if event == Event::Diverged {
             self.counts.divergences += 1;
-            self.group.sets_aside = self.disk.is_some();
+            self.sets_aside = self.disk.is_some();
         }
         Ok(())
-    }
-
-    /// Makes all further outputs wait for the current batch. Earlier ones depend only on the batch before it.
-    fn require_sync(&mut self) {
-        if std::mem::replace(&mut self.group.must_sync, true) {
-            return;
-        }
-        let earlier = std::mem::take(&mut self.group.outputs);
-        match &mut self.held {
-            Some(held) => held.extend(earlier),
-            None => self.release(&earlier),
-        }
     }
 
     /// Confirms that an output is not for a connected client. If a fault had misled the first lookup, the client would
@@ -327,9 +303,13 @@ impl Node {
         Ok(())
     }
 
+    fn is_due(&self) -> bool {
+        self.sets_aside || self.group.is_due(self.batch.length(), self.clock.now())
+    }
+
     /// Hands the batch to the disk, unless it is still busy with the one before.
     fn commit(&mut self) -> Result<(), Halt> {
-        if self.held.is_some() {
+        if self.group.is_syncing() {
             return Ok(());
         }
         let is_damaged = self
@@ -338,21 +318,15 @@ impl Node {
             .is_some_and(|disk| disk.writer.is_damaged());
         let snapshots = is_damaged.then(|| self.snapshots()).transpose()?;
         if let Some(disk) = &self.disk
-            && (self.group.is_due() || is_damaged)
+            && (self.is_due() || is_damaged)
         {
-            let Group {
-                batch,
-                outputs,
-                sets_aside,
-                ..
-            } = std::mem::take(&mut self.group);
-            std::mem::swap(&mut self.group.batch, &mut self.spare);
             disk.writer.commit(Job {
-                batch,
-                sets_aside,
+                batch: std::mem::replace(&mut self.batch, std::mem::take(&mut self.spare)),
+                sets_aside: std::mem::take(&mut self.sets_aside),
                 snapshots,
             });
-            (self.held, self.committed) = (Some(outputs), Instant::now());
+            self.group.start_sync();
+            self.committed = Instant::now();
             self.counts.disk_repairs += u64::from(is_damaged);
             return Ok(());
         }
@@ -380,13 +354,13 @@ impl Node {
 
     /// Releases what has waited for the disk, if it is done.
     fn take_written(&mut self) -> Result<(), Halt> {
-        let written = match (&self.disk, &self.held) {
-            (Some(disk), Some(_)) => disk.writer.written(),
+        let written = match (&self.disk, self.group.is_syncing()) {
+            (Some(disk), true) => disk.writer.written(),
             _ => None,
         };
         if let Some(written) = written {
             self.spare = written.map_err(Failed::Disk)?;
-            let outputs = self.held.take().unwrap_or_default();
+            let outputs = self.group.finish_sync();
             self.counts.syncs += 1;
             self.release(&outputs);
         }
@@ -404,15 +378,18 @@ impl Node {
     /// Ends what has begun: all that was handled gets to the disk, and all outputs to the sockets.
     fn finish(&mut self, events: &mut Events) -> Result<(), Halt> {
         self.work_off()?;
-        self.group.must_sync |= !self.group.batch.is_empty();
+        if !self.batch.is_empty() {
+            self.group.force();
+        }
         self.acknowledge_all()?;
         loop {
-            if let (Some(disk), Some(outputs)) = (&self.disk, self.held.take()) {
+            if let (Some(disk), true) = (&self.disk, self.group.is_syncing()) {
                 disk.writer.wait().map_err(Failed::Disk)?;
+                let outputs = self.group.finish_sync();
                 self.release(&outputs);
             }
             self.commit()?;
-            if self.held.is_none() {
+            if !self.group.is_syncing() {
                 break;
             }
         }
@@ -442,13 +419,5 @@ impl Node {
     /// Tells about something that may happen very often.
     pub(crate) fn warn(&mut self, text: &str) {
         self.log.frequent(Level::Warning, text);
-    }
-}
-
-impl Group {
-    /// Whether it has to be written now.
-    fn is_due(&self) -> bool {
-        let is_late = self.deadline.is_some_and(|when| when <= Instant::now());
-        self.must_sync || self.sets_aside || is_late || self.batch.length() > LAZY_BYTES
     }
 }

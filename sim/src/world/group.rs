@@ -10,14 +10,9 @@ use crate::config::Durability;
 use crate::queue::What;
 use crate::random::Random;
 use crate::strike::frames;
+use pasc_host::commit::GroupCommit;
 use pasc_host::timers::Timers;
-use pasc_vm::record::needs_sync;
-use std::mem::{replace, take};
-
-/// Records that nobody waits for are written once they take this much.
-const LAZY_BYTES: usize = 256 << 10;
-/// How long changes of an `early` process may wait for a sync.
-const EARLY_DELAY_MICROS: u64 = 20_000;
+use std::mem::take;
 
 struct Output {
     from: usize,
@@ -26,30 +21,21 @@ struct Output {
     ready: u64,
 }
 
-/// The batch that is being gathered.
-#[derive(Default)]
-struct Open {
-    bytes: usize,
-    must_sync: bool,
-    deadline: Option<u64>,
-    outputs: Vec<Output>,
-}
-
 /// The batches of a node.
 #[derive(Default)]
 pub(super) struct Group {
     /// The number of the last batch that is on disk.
     synced: u64,
-    /// While a batch is being synced, the outputs that wait for it.
-    held: Option<Vec<Output>>,
-    open: Open,
+    /// The size of the batch that is being gathered.
+    bytes: usize,
+    commit: GroupCommit<Output>,
 }
 
 impl Group {
     /// Drops all outputs. The batch that is being synced may survive.
     pub(super) fn crash(&mut self, random: &mut Random) {
-        self.synced += u64::from(self.held.take().is_some() && random.chance(0.5));
-        self.open = Open::default();
+        self.synced += u64::from(take(&mut self.commit).is_syncing() && random.chance(0.5));
+        self.bytes = 0;
     }
 }
 
@@ -86,7 +72,7 @@ impl World<'_> {
                 };
                 self.nodes[usize::from(home)]
                     .group
-                    .open
+                    .commit
                     .outputs
                     .push(output);
             }
@@ -98,48 +84,42 @@ impl World<'_> {
 
     fn add_record(&mut self, member: usize, durability: Durability) -> Result<(), String> {
         let node = self.homes[member];
-        let Group { synced, held, open } = &mut self.nodes[usize::from(node)].group;
+        let Group {
+            synced,
+            bytes,
+            commit,
+        } = &mut self.nodes[usize::from(node)].group;
         let (host, record) = (&mut self.hosts[member], &self.given.records);
         let written = host
             .disk
-            .write(record, *synced, 1 + u64::from(held.is_some()));
+            .write(record, *synced, 1 + u64::from(commit.is_syncing()));
         written.map_err(|error| error.to_string())?;
         host.snapshot(*synced)?;
-        open.bytes += record.len();
-        if !needs_sync(record) {
-            return Ok(());
-        }
-        if durability == Durability::Synced {
-            // Earlier outputs depend only on the batch before this one.
-            if let (false, Some(held)) = (replace(&mut open.must_sync, true), held) {
-                held.append(&mut open.outputs);
-            }
-        } else if open.deadline.is_none() {
-            let deadline = *open.deadline.insert(self.time + EARLY_DELAY_MICROS);
+        *bytes += record.len();
+        let before = commit.deadline();
+        let earlier = commit.add_record(record, durability, self.time);
+        if let (None, Some(deadline)) = (before, commit.deadline()) {
             self.queue.push(deadline, What::Flush { node });
         }
+        self.release(earlier);
         Ok(())
     }
 
     /// Starts a sync if the disk is idle and one is due.
     pub(super) fn flush(&mut self, node: u16) {
         let state = &mut self.nodes[usize::from(node)];
-        let Group {
-            held: held @ None,
-            open,
-            ..
-        } = &mut state.group
-        else {
+        let Group { bytes, commit, .. } = &mut state.group;
+        if commit.is_syncing() {
             return;
-        };
-        let is_late = open.deadline.is_some_and(|deadline| deadline <= self.time);
-        if open.must_sync || is_late || open.bytes > LAZY_BYTES {
-            *held = Some(take(open).outputs);
+        }
+        if commit.is_due(*bytes, self.time) {
+            commit.start_sync();
+            *bytes = 0;
             let life = state.life;
             let done = self.time.max(state.hung_until) + state.slow_by + self.sync_takes();
             self.queue.push(done, What::Synced { node, life });
         } else {
-            let outputs = take(&mut open.outputs);
+            let outputs = take(&mut commit.outputs);
             self.release(outputs);
         }
     }
@@ -147,9 +127,8 @@ impl World<'_> {
     /// A sync has finished.
     pub(super) fn synced(&mut self, node: u16, life: u32) {
         let state = &mut self.nodes[usize::from(node)];
-        if state.life == life
-            && let Some(outputs) = state.group.held.take()
-        {
+        if state.life == life && state.group.commit.is_syncing() {
+            let outputs = state.group.commit.finish_sync();
             state.group.synced += 1;
             self.release(outputs);
             self.flush(node);
