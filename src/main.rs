@@ -11,6 +11,7 @@ mod explain;
 mod fmt;
 mod folders;
 mod inject;
+mod input;
 mod invariants;
 mod listing;
 mod load;

@@ -3,6 +3,7 @@
 use super::report::{self, Verdict};
 use super::{SimArgs, file, in_file, write};
 use crate::exit::{Code, Failed};
+use crate::input::read_text;
 use crate::progress::Shared;
 use crate::report::{quoted, say};
 use crate::run::alone;
@@ -15,6 +16,9 @@ use pasc_sim::{Chart, Cluster, Outcome, Schedule, Settings, Shrink, Worker, char
 use pasc_traces::Whose;
 use pasc_traces::jsonl::{self, Codec};
 use std::path::{Path, PathBuf};
+
+/// The size of the largest file that `--replay` reads.
+const MAX_REPLAY_BYTES: usize = 2 << 20;
 
 /// Whether the first run is to be shown.
 pub(super) fn is_wanted(args: &SimArgs) -> bool {
@@ -202,8 +206,7 @@ fn from_folder(folder: &Path, path: &Path) -> Result<String, Failed> {
 
 /// Repeats the run in a file, and compares its end with what the file expects.
 pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
-    let text =
-        std::fs::read_to_string(path).map_err(|error| Failed::read(path.display(), &error))?;
+    let text = read_text(path, MAX_REPLAY_BYTES, "a replay file")?;
     let replay = Replay::parse(&text).map_err(|error| in_file(path, error))?;
     let folder = path.parent().unwrap_or(Path::new(""));
     let cluster = folder.join(&replay.cluster);

@@ -4,6 +4,7 @@
 //! lines of JSON. What is written reads back as the same. Nothing is printed.
 
 mod ahead;
+pub mod bounded;
 pub mod frames;
 pub mod json;
 pub mod jsonl;
@@ -11,8 +12,10 @@ pub mod near;
 pub mod random;
 mod reader;
 mod summed;
+pub mod text;
 mod unusable;
 
-pub use reader::{BYTE_ORDER_MARK, Form, MAX_TIME, Problem, Reader, Record, Whose};
+pub use reader::{Form, MAX_TIME, Problem, Reader, Record, Whose};
 pub use summed::Output;
+pub use text::BYTE_ORDER_MARK;
 pub use unusable::{Unusable, reason, shown};

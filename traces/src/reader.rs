@@ -6,6 +6,7 @@
 use crate::frames::{self, Frames};
 use crate::jsonl;
 use crate::summed::{Input as Checked, Summed};
+use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Unusable, shown};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -17,9 +18,6 @@ use std::path::Path;
 /// The greatest time of an input in microseconds since the epoch: `now` is a duration of the language, which
 /// has a sign.
 pub const MAX_TIME: u64 = i64::MAX.cast_unsigned();
-
-/// What may stand before a text in UTF-8 and says nothing.
-pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// One input of a process.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

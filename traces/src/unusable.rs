@@ -19,6 +19,9 @@ impl Unusable {
 
     /// A file that could not be read.
     pub fn read(name: impl Display, error: &io::Error) -> Unusable {
+        if error.kind() == io::ErrorKind::FileTooLarge {
+            return Unusable::file(name, error);
+        }
         Unusable::file(name, format_args!("cannot be read: {}", reason(error)))
     }
 }
