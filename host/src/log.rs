@@ -256,7 +256,7 @@ impl Log {
 
     /// Reads all files of the log.
     pub fn read<D: Disk>(disk: &D) -> Result<Log, Unusable> {
-        let numbers = numbers(disk)?;
+        let numbers = numbers(disk, u64::MAX)?;
         let mark = match disk.read(MARK) {
             Ok(bytes) => Some(bytes),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
@@ -339,9 +339,10 @@ pub(crate) fn present<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
     Ok(numbers)
 }
 
-/// The same, but fails if there is a gap.
-fn numbers<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
-    let numbers = present(disk)?;
+/// Those below `before`; fails if there is a gap. A listing can miss later files that are being created.
+fn numbers<D: Disk>(disk: &D, before: u64) -> Result<Vec<u64>, Unusable> {
+    let mut numbers = present(disk)?;
+    numbers.retain(|file| *file < before);
     match numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
         Some(pair) => Err(Unusable::Missing(name(pair[0] + 1))),
         None => Ok(numbers),
@@ -355,8 +356,7 @@ pub(crate) fn scan<D: Disk, E: From<Unusable>>(
     before: u64,
     mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
 ) -> Result<Vec<u64>, E> {
-    let mut files = numbers(disk)?;
-    files.retain(|file| *file < before);
+    let files = numbers(disk, before)?;
     let mut bytes = Vec::new();
     for file in &files {
         let (file, next) = (name(*file), name(file + 1));

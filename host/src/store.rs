@@ -100,7 +100,8 @@ impl<D: Disk> Store<D> {
     pub fn commit(&mut self, batch: &mut Batch) -> io::Result<()> {
         if self.mark.links()? != 1 {
             // Leave the files to the backup that has linked them. Its mark must not get ahead of its log.
-            self.rotate(self.connections())?;
+            // A compaction may be running, and may replace the spare file at any moment.
+            self.start_file(self.connections(), false)?;
             self.disk.replace(MARK, &mark(self.last))?;
             self.mark = self.disk.open(MARK, 0)?;
         }
@@ -153,7 +154,13 @@ impl<D: Disk> Store<D> {
     }
 
     /// Begins a new file, so that the ones before can be compacted. Connections that are open are named again in it.
+    /// No compaction may be running, because this reuses the spare file.
     pub fn rotate(&mut self, connections: Vec<(usize, u64)>) -> io::Result<u64> {
+        let has_spare = self.disk.list()?.iter().any(|name| name == SPARE);
+        self.start_file(connections, has_spare && self.disk.is_private(SPARE))
+    }
+
+    fn start_file(&mut self, connections: Vec<(usize, u64)>, reuses: bool) -> io::Result<u64> {
         let header = self.header.update(|header| {
             header.file += 1;
             (header.after, header.connections) = (self.last, connections);
@@ -165,7 +172,7 @@ impl<D: Disk> Store<D> {
         let (file, epochs) = (header.file, self.epochs.get()?.clone());
         let stored = Stored { header, epochs };
         let (bytes, name) = (stored.to_bytes()?, name(file));
-        if self.disk.list()?.iter().any(|name| name == SPARE) && self.disk.is_private(SPARE) {
+        if reuses {
             let mut spare = self.disk.open(SPARE, 0)?;
             spare.append(&bytes)?;
             spare.sync()?;

@@ -122,6 +122,17 @@ fn files_that_a_backup_has_linked_or_opened_never_change() {
 }
 
 #[test]
+fn a_backup_leaves_the_spare_file_to_the_compaction() {
+    let cluster = Cluster::new("spare", 1);
+    let node = cluster.start(1, &[]);
+    fs::write(cluster.data("p1/spare"), "compacted").unwrap();
+    fs::hard_link(cluster.data("p1/synced"), cluster.folder.join("link")).unwrap();
+    node.ask("add");
+    assert!(cluster.data("p1/log-2").exists());
+    assert_eq!(fs::read(cluster.data("p1/spare")).unwrap(), b"compacted");
+}
+
+#[test]
 fn damaged_and_deleted_files_are_rewritten_from_memory() {
     for (name, deletes) in [
         ("snapshot-p1", false),
