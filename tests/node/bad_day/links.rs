@@ -5,21 +5,25 @@ use std::fs;
 
 fn pair(cluster: &Cluster, args: &[&str]) -> [Probe; 2] {
     let nodes = [1, 2].map(|node| cluster.start(node, args));
-    nodes
-        .iter()
-        .for_each(|node| _ = node.running.wait_for("the cluster's identity is"));
+    for (node, other) in nodes.iter().zip(["p2", "p1"]) {
+        node.running.wait_for("the cluster's identity is");
+        // One link is enough to agree on the identity.
+        node.await_metric(&format!("pasc_link_connected{{node=\"{other}\"}} 1"));
+    }
     nodes
 }
 
 #[test]
 fn messages_that_look_like_http_arrive_once_and_in_order_after_a_pause() {
     let [one, two] = pair(&Cluster::new("pause", 2), &[]);
+    one.ask("item");
+    until("the first message", || two.ask("arrived") == 1);
     two.running.signal("STOP");
     (0..12).for_each(|_| _ = one.ask("flood"));
     one.running.wait_for("lost the connection to p2");
     one.ask("flood");
     two.running.signal("CONT");
-    until("all messages", || two.ask("arrived") == 130);
+    until("all messages", || two.ask("arrived") == 131);
     assert_eq!(two.ask("misplaced"), 0);
     one.await_metric("pasc_link_lost_total{node=\"p2\"} 0");
 }
