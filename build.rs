@@ -1,29 +1,55 @@
-//! Makes a table of the pages in `docs/errors/`, which `pasc explain` shows: adding a page is adding
-//! a file.
+//! Embeds the pages that `pasc explain` shows, and the programs and cluster files of the servers.
 
+use std::error::Error;
 use std::fmt::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let folder = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("docs/errors");
-    println!("cargo::rerun-if-changed={}", folder.display());
-    let mut pages = Vec::new();
-    for entry in std::fs::read_dir(&folder)? {
-        let path = entry?.path();
-        let name = path
-            .file_stem()
-            .and_then(|stem| stem.to_str())
-            .unwrap_or("");
-        if path.extension().is_some_and(|extension| extension == "md") && name != "README" {
-            pages.push((name.to_owned(), path));
+/// The examples that `builtin:` can name.
+const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?);
+    let errors = root.join("docs/errors");
+    println!("cargo::rerun-if-changed={}", errors.display());
+    let pages = files(&errors, &["md"])?.into_iter();
+    let pages = pages.map(|(name, path)| (name.replace(".md", ""), path));
+    write_table("PAGES", pages.filter(|(code, _)| code != "README"))?;
+
+    let mut sources = Vec::new();
+    for server in SERVERS {
+        for (name, path) in files(&root.join("examples").join(server), &["pasc", "toml"])? {
+            // Watching the folder would rebuild pasc whenever an example saves its state there.
+            println!("cargo::rerun-if-changed={}", path.display());
+            sources.push((format!("{server}/{name}"), path));
         }
     }
-    pages.sort();
-    let mut table = "static PAGES: &[(&str, &str)] = &[\n".to_owned();
-    for (code, path) in pages {
-        writeln!(table, "    ({code:?}, include_str!({path:?})),")?;
+    write_table("SOURCES", sources.into_iter())
+}
+
+/// The names and paths of a folder's files with these extensions, sorted.
+fn files(folder: &Path, extensions: &[&str]) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(folder)? {
+        let entry = entry?;
+        let extension = entry.path().extension().map(ToOwned::to_owned);
+        if extension.is_some_and(|found| extensions.iter().any(|wanted| found == *wanted)) {
+            files.push((entry.file_name().to_string_lossy().into(), entry.path()));
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+/// Writes a static table with the key and content of each file.
+fn write_table(
+    name: &str,
+    files: impl Iterator<Item = (String, PathBuf)>,
+) -> Result<(), Box<dyn Error>> {
+    let mut table = format!("static {name}: &[(&str, &str)] = &[\n");
+    for (key, path) in files {
+        writeln!(table, "    ({key:?}, include_str!({path:?})),")?;
     }
     table.push_str("];\n");
-    let out = Path::new(&std::env::var("OUT_DIR")?).join("pages.rs");
+    let out = Path::new(&std::env::var("OUT_DIR")?).join(name.to_lowercase() + ".rs");
     Ok(std::fs::write(out, table)?)
 }

@@ -66,6 +66,8 @@ pub(crate) enum Colour {
 pub(crate) enum Command {
     /// Show in your terminal what a flipped bit does to servers with and without protection
     Demo(crate::node::demo::DemoArgs),
+    /// Run a built-in server for ZooKeeper or Redis clients
+    Serve(crate::node::serve::ServeArgs),
     /// Create a project with a program, tests and a trace
     New(NewArgs),
     /// Check programs for errors

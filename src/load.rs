@@ -1,5 +1,6 @@
 //! Files to programs: source text is compiled, a built program is read; the first bytes tell which.
 
+use crate::builtin;
 use crate::exit::{Code, Failed};
 use crate::report::{coloured, say};
 use crate::sources;
@@ -20,6 +21,10 @@ pub(crate) enum Loaded {
 /// Reads a file. A built program whose bytes are damaged is refused.
 pub(crate) fn load(path: &Path) -> Result<Loaded, Unloaded> {
     let unreadable = |error| Unloaded::unreadable(path, &error);
+    if builtin::is_builtin(path) {
+        let source = builtin::program(path).map_err(std::io::Error::other);
+        return source.map(Loaded::Source).map_err(unreadable);
+    }
     let name = path.display().to_string();
     let mut file = File::open(path).map_err(unreadable)?;
     let mut bytes = Vec::new();

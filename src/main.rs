@@ -1,9 +1,11 @@
 //! The `pasc` command: the only place that reads files and prints.
 
 mod build;
+mod builtin;
 mod check;
 mod cli;
 mod clients;
+mod cluster;
 mod diagnostics;
 mod disasm;
 mod exit;
@@ -76,6 +78,7 @@ fn run(command: &Command) -> Result<Code, Failed> {
         Command::Profile(args) => profile::profile(args),
         Command::Fmt(args) => fmt::fmt(args),
         Command::New(args) => new::new(args),
+        Command::Serve(args) => node::serve::serve(args),
         Command::Node(args) => node::node(args),
         Command::Up(args) => node::up::up(args),
         Command::Send(args) => node::send::send(args),

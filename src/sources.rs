@@ -4,6 +4,7 @@
 //! show other files in its error messages, or wait for a pipe.
 
 use crate::exit::Failed;
+use crate::report::say;
 use pasc_lang::{MAX_MODULES, MAX_SOURCE_BYTES, SourceFile};
 use std::ffi::OsStr;
 use std::fs::File;
@@ -67,17 +68,26 @@ fn modules(path: &Path, text: &str) -> io::Result<Vec<SourceFile>> {
     Ok(modules)
 }
 
-/// The folder of the project that a program belongs to.
+/// The folder of the project that a program belongs to. Without a mark, programs in neighbouring folders belong together.
 fn project(folder: &Path) -> &Path {
     let is_marked = |folder: &&Path| MARKS.iter().any(|mark| folder.join(mark).exists());
-    folder.ancestors().find(is_marked).unwrap_or(folder)
+    let marked = folder.ancestors().find(is_marked);
+    marked.or(folder.parent()).unwrap_or(folder)
 }
 
 /// The file itself, if a program of the project may use it.
 fn usable(path: &Path, project: &Path) -> Option<PathBuf> {
     let file = path.canonicalize().ok()?;
     let is_source = file.extension() == Some(OsStr::new("pasc")) && file.is_file();
-    (is_source && file.starts_with(project)).then_some(file)
+    if is_source && !file.starts_with(project) {
+        say(format!(
+            "note: {} is outside the project folder {}. To widen the project, run `git init` in a folder above both",
+            path.display(),
+            project.display()
+        ));
+        return None;
+    }
+    is_source.then_some(file)
 }
 
 /// Refuses a path that a file gives if it leads to no file with one of these endings.

@@ -99,3 +99,81 @@ fn clusters_name_clusters_and_programs_alone() {
         );
     }
 }
+
+#[test]
+fn examples_work_when_copied_out_of_any_project() {
+    let copy = std::env::temp_dir().join(format!("pasc-examples-{}", std::process::id()));
+    for example in ["paxos", "pbft"] {
+        std::fs::create_dir_all(copy.join(example)).unwrap();
+        for entry in std::fs::read_dir(common::root().join("examples").join(example)).unwrap() {
+            let entry = entry.unwrap();
+            if entry.path().is_file() {
+                std::fs::copy(entry.path(), copy.join(example).join(entry.file_name())).unwrap();
+            }
+        }
+    }
+    let ran = pasc(&["check", &text(&copy.join("pbft/pbft.pasc"))]);
+    file(&copy.join("pbft"), "Cargo.toml", "");
+    let marked = pasc(&["check", &text(&copy.join("pbft/pbft.pasc"))]);
+    std::fs::remove_dir_all(copy).unwrap();
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert_eq!(marked.code, 1);
+    assert!(marked.err.contains("outside the project folder"));
+}
+
+#[test]
+fn built_in_programs_are_those_of_the_examples() {
+    for (name, source) in [
+        ("gateway", "paxos/gateway"),
+        ("zookeeper/store.pasc", "zookeeper/store"),
+    ] {
+        let [builtin, example] = [format!("builtin:{name}"), format!("examples/{source}.pasc")]
+            .map(|program| pasc(&["disasm", &program]));
+        assert_eq!(builtin.code, 0, "{}", builtin.err);
+        let code = |listing: &str| listing.split_once('\n').unwrap().1.to_owned();
+        assert_eq!(code(&builtin.out), code(&example.out));
+    }
+    let misspelt = pasc(&["disasm", "builtin:paxo"]);
+    assert!(misspelt.err.contains("`paxos`"), "{}", misspelt.err);
+}
+
+#[test]
+fn every_command_refuses_a_wrong_cluster_file_with_the_same_words() {
+    let project = project("sources_of_wrong_clusters");
+    file(&project, "p.pasc", "message Ping {}\non Ping {}\n");
+    let process = |more: &str| format!("[[process]]\nname = 'p'\nprogram = 'p.pasc'\n{more}\n");
+    let port = |listen: &str, process: &str| {
+        format!("[[port]]\nlisten = '{listen}'\nprocess = '{process}'")
+    };
+    for (cluster, code, says) in [
+        (process("count = 4000000000"), 2, "from 1 to 1000"),
+        (process("count = 600").repeat(2), 2, "at most 1000"),
+        (process("").repeat(2), 2, "two [[process]]"),
+        (process("[nodes.listen]\nq = 'a:1'"), 2, "no node `q`"),
+        (process("[nodes.listen]\np = 'a'"), 2, "no address with"),
+        (
+            process("count = 2\n[nodes]\nport = 65535"),
+            2,
+            "no port for",
+        ),
+        (process(&port("a:1", "q")), 2, "no process named `q`"),
+        (process(&port("a:{n+65535}", "p")), 2, "`a:65536`"),
+        (process("[network]\nloss = 2"), 2, "probability"),
+        ("process = []".to_owned(), 2, "at least one"),
+        ("[[".to_owned(), 2, "line 2"),
+        ("#".repeat(1 << 20), 5, "a cluster file"),
+    ] {
+        let cluster = file(&project, "cluster.toml", format!("name = 'c'\n{cluster}"));
+        let expected = pasc(&["sim", &cluster]).err;
+        assert!(expected.contains(says), "{expected}");
+        for command in ["model", "node", "up", "status", "watch", "bench", "send"] {
+            let more: &[&str] = if command == "send" {
+                &["p", "Ping"]
+            } else {
+                &[]
+            };
+            let ran = pasc(&[&[command, &cluster], more].concat());
+            assert_eq!((ran.code, &ran.err), (code, &expected), "{command}");
+        }
+    }
+}

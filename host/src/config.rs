@@ -1,6 +1,8 @@
 //! What a cluster file says of processes, nodes and ports. The simulator adds faults, clients and checks.
 
 use crate::Span;
+use crate::members::{Members, no_kind, numbered};
+use pasc_traces::near::did_you_mean;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use toml::Value as Toml;
@@ -25,6 +27,47 @@ impl Default for Nodes {
             directory: None,
         }
     }
+}
+
+impl Nodes {
+    /// Where the node with this index and name listens, as `host:port`. The error is a sentence.
+    pub fn place(&self, index: usize, name: &str) -> Result<String, String> {
+        match self.listen.get(name) {
+            Some(address) => check_socket(address).map(|()| address.clone()),
+            None => match u16::try_from(usize::from(self.port) + index) {
+                Ok(port) => Ok(format!("127.0.0.1:{port}")),
+                Err(_) => Err(format!("`nodes.port` leaves no port for `{name}`")),
+            },
+        }
+    }
+
+    /// Checks the addresses of all nodes and ports, without resolving them. The error is a sentence.
+    pub fn check(&self, members: &Members, kinds: &[Kind], ports: &[Port]) -> Result<(), String> {
+        let nodes = &members.nodes;
+        if let Some(name) = self.listen.keys().find(|name| !nodes.contains(name)) {
+            let hint = did_you_mean(name, nodes.iter().map(String::as_str));
+            return Err(format!("`nodes.listen`: there is no node `{name}`{hint}"));
+        }
+        for (index, name) in nodes.iter().enumerate() {
+            self.place(index, name)?;
+        }
+        for Port { listen, process } in ports {
+            let kind = kinds.iter().find(|kind| kind.name == *process);
+            let kind = kind.ok_or_else(|| format!("[[port]]: {}", no_kind(kinds, process)))?;
+            (1..=kind.count).try_for_each(|number| check_socket(&numbered(listen, number)))?;
+        }
+        Ok(())
+    }
+}
+
+/// Checks that an address has the form `host:port`. The error is a sentence.
+pub fn check_socket(address: &str) -> Result<(), String> {
+    let is_valid = address.rsplit_once(':').is_some_and(|(host, port)| {
+        !host.is_empty() && !host.contains(['/', ' ']) && port.parse::<u16>().is_ok()
+    });
+    is_valid
+        .then_some(())
+        .ok_or_else(|| format!("`{address}` is no address with a port, such as `127.0.0.1:7400`"))
 }
 
 /// A port on which clients speak a protocol of their own with a process.

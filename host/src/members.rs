@@ -159,8 +159,17 @@ pub fn no_kind(kinds: &[Kind], name: &str) -> String {
     format!("there is no process named `{name}`{hint}")
 }
 
-/// A text with `{n}` replaced by a number.
+/// A text with `{n}` replaced by a number, and `{n+100}` by the sum.
 pub fn numbered(text: &str, number: u32) -> String {
+    let mut parts = text.split("{n+");
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let sum = part.split_once('}').and_then(|(offset, rest)| {
+            let sum = number.checked_add(offset.parse().ok()?)?;
+            Some(format!("{sum}{rest}"))
+        });
+        text += &sum.unwrap_or_else(|| format!("{{n+{part}"));
+    }
     text.replace("{n}", &number.to_string())
 }
 

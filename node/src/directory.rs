@@ -70,7 +70,7 @@ fn locked(file: File) -> io::Result<File> {
 }
 
 /// Creates a private directory and its missing parents, and syncs their names.
-pub(crate) fn create(directory: &Path) -> io::Result<()> {
+pub fn create(directory: &Path) -> io::Result<()> {
     if directory.is_dir() {
         return Ok(());
     }

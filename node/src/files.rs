@@ -80,6 +80,11 @@ impl Disk for Files {
     }
 }
 
+/// Replaces a file of a directory, atomically and durably. Only its owner can read it.
+pub fn replace_file(directory: &Path, name: &str, content: &[u8]) -> io::Result<()> {
+    Files::new(directory).replace(name, content)
+}
+
 /// How many names a file has.
 pub(crate) fn links(file: &File) -> io::Result<u64> {
     #[cfg(unix)]

@@ -51,7 +51,8 @@ mod words;
 mod writer;
 
 pub use caller::Caller;
-pub use directory::delete_state;
+pub use directory::{create as create_directory, delete_state};
+pub use files::replace_file;
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use recorder::trace_file;
 pub use setup::{Extras, Failed, Level, Peer, Port, Report, Resident, Restarts, Setup};

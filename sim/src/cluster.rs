@@ -206,12 +206,10 @@ impl Cluster {
             directory: BTreeMap::new(),
             config: config.clone(),
         };
-        if config.process.is_empty() || config.process.len() != programs.len() {
-            return Err(
-                "a cluster has at least one [[process]], and each has a program".to_owned(),
-            );
+        config.check()?;
+        if config.process.len() != programs.len() {
+            return Err("each [[process]] has a program".to_owned());
         }
-        config.check_numbers()?;
         for (kind, program) in config.process.iter().zip(programs) {
             cluster.add_kind(kind, program)?;
         }
@@ -232,9 +230,6 @@ impl Cluster {
             .map(|(index, handler)| (HandlerId(index as u32), handler.name.clone()));
         let faults = &self.config.faults;
         let named = |names: &[String]| names.contains(&kind.name);
-        if self.kinds.iter().any(|known| known.name == kind.name) {
-            return Err(format!("two [[process]] have the name `{}`", kind.name));
-        }
         self.kinds.push(KindOf {
             name: kind.name.clone(),
             probed,

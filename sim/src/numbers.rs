@@ -4,6 +4,7 @@
 use crate::cluster::MAX_ENDPOINTS;
 use crate::config::Config;
 use crate::span::Range;
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// The most planned faults of a kind; each is kept from the start of a run.
@@ -16,8 +17,26 @@ const MOST_KEYS: u64 = 100_000;
 const MOST_STEPS: u64 = 20_000_000;
 
 impl Config {
-    /// Whether all numbers are in their ranges. The error is a sentence.
-    pub(crate) fn check_numbers(&self) -> Result<(), String> {
+    /// Checks what needs no program. The error is a sentence.
+    pub fn check(&self) -> Result<(), String> {
+        if self.process.is_empty() {
+            return Err("a cluster has at least one [[process]]".to_owned());
+        }
+        self.check_numbers()?;
+        let total: u64 = self.process.iter().map(|kind| u64::from(kind.count)).sum();
+        if total > MAX_ENDPOINTS as u64 {
+            return Err(format!(
+                "a cluster has at most {MAX_ENDPOINTS} processes and clients"
+            ));
+        }
+        let mut names = BTreeSet::new();
+        match self.process.iter().find(|kind| !names.insert(&kind.name)) {
+            Some(kind) => Err(format!("two [[process]] have the name `{}`", kind.name)),
+            None => Ok(()),
+        }
+    }
+
+    fn check_numbers(&self) -> Result<(), String> {
         let Config {
             network,
             disk,

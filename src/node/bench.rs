@@ -4,9 +4,9 @@
 use super::crowd;
 use super::plan::Plan;
 use crate::clients::Load;
+use crate::cluster::{self, in_file};
 use crate::exit::{Code, Failed};
 use crate::report::{count_grouped, say};
-use crate::sim::{file, in_file};
 use clap::Args;
 use hdrhistogram::Histogram;
 use pasc_node::Caller;
@@ -195,7 +195,8 @@ fn chart(latencies: &Histogram<u64>) -> String {
 }
 
 fn measure_cluster(args: &BenchArgs, file: &Path) -> Result<Measured, Failed> {
-    let (mut config, programs) = file::load(file, &args.set)?;
+    let (mut config, programs) = cluster::load(file, &args.set)?;
+    let plan = Plan::new(file, config.clone(), programs.clone())?;
     // Only the simulator injects faults, and these may name nodes that `--set` has removed.
     config.faults = Faults::default();
     let cluster = Cluster::new(config, programs).map_err(|error| in_file(file, error))?;
@@ -203,7 +204,6 @@ fn measure_cluster(args: &BenchArgs, file: &Path) -> Result<Measured, Failed> {
         let text = "it has no [clients], which say what to ask".to_owned();
         return Err(in_file(file, text));
     }
-    let plan = Plan::read(file, &args.set)?;
     let mut live = Live::new(&cluster, now());
     let latencies = ask(args, &plan, &mut live)?;
     let (wrong, undecided) = match args.unchecked {

@@ -11,6 +11,7 @@ mod plan;
 #[cfg_attr(not(unix), path = "restart/elsewhere.rs")]
 mod restart;
 pub(crate) mod send;
+pub(crate) mod serve;
 pub(crate) mod status;
 pub(crate) mod up;
 

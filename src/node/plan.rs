@@ -1,13 +1,13 @@
 //! From a cluster file to what one of its nodes needs.
 
 use super::{NodeArgs, logging};
-use crate::exit::{Code, Failed};
+use crate::cluster::{self, in_file};
+use crate::exit::Failed;
 use crate::report::quoted;
 use crate::run::alone;
-use crate::sim::{file, in_file};
 use pasc_host::compact::Origin;
-use pasc_host::config::Durability;
-use pasc_host::members::{Members, no_kind, numbered};
+use pasc_host::config::{Durability, check_socket};
+use pasc_host::members::{Members, numbered};
 use pasc_node::{Extras, Peer, Port, Resident, Setup, trace_file};
 use pasc_sim::config::Config;
 use pasc_traces::near::did_you_mean;
@@ -32,11 +32,12 @@ pub(super) struct Plan {
 
 impl Plan {
     pub(super) fn read(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
-        let (config, programs) = file::load(path, settings)?;
+        let (config, programs) = cluster::load(path, settings)?;
+        cluster::warn(path, &config, &programs);
         Plan::new(path, config, programs)
     }
 
-    fn new(path: &Path, config: Config, programs: Vec<Program>) -> Result<Plan, Failed> {
+    pub(super) fn new(path: &Path, config: Config, programs: Vec<Program>) -> Result<Plan, Failed> {
         let all: Vec<&Program> = programs.iter().collect();
         let members = Members::new(&config.process, &all);
         let members = members.map_err(|error| in_file(path, error))?;
@@ -107,35 +108,13 @@ impl Plan {
 
     /// The same as `host:port`, without resolving it.
     pub(super) fn place(&self, node: usize) -> Result<String, Failed> {
-        let nodes = &self.config.nodes;
-        let name = &self.members.nodes[node];
-        match nodes.listen.get(name) {
-            Some(address) => self.check_form(address).map(|()| address.clone()),
-            None => match u16::try_from(usize::from(nodes.port) + node) {
-                Ok(port) => Ok(format!("127.0.0.1:{port}")),
-                Err(_) => Err(self.error(format!("`nodes.port` leaves no port for `{name}`"))),
-            },
-        }
-    }
-
-    fn check_form(&self, address: &str) -> Result<(), Failed> {
-        match address.rsplit_once(':') {
-            Some((host, port))
-                if !host.is_empty()
-                    && !host.contains(['/', ' '])
-                    && port.parse::<u16>().is_ok() =>
-            {
-                Ok(())
-            }
-            _ => Err(self.error(format!(
-                "`{address}` is no address with a port, such as `127.0.0.1:7400`"
-            ))),
-        }
+        let place = self.config.nodes.place(node, &self.members.nodes[node]);
+        place.map_err(|error| self.error(error))
     }
 
     /// Resolves an address to listen on.
     fn resolve_own(&self, address: &str) -> Result<SocketAddr, Failed> {
-        self.check_form(address)?;
+        check_socket(address).map_err(Failed::usage)?;
         for second in 0..RESOLVE_SECONDS {
             match self.resolve(address) {
                 Ok(found) => return Ok(found),
@@ -168,25 +147,16 @@ impl Plan {
 
     /// The directory with the files of all nodes.
     pub(super) fn directory(&self) -> PathBuf {
-        match &self.config.nodes.directory {
-            Some(directory) => PathBuf::from(directory),
-            None => {
-                let folder = self.path.parent().unwrap_or(Path::new(""));
-                folder.join(".pasc").join(&self.config.name)
-            }
-        }
+        let directory = self.config.nodes.directory.as_deref().unwrap_or_default();
+        Path::new(directory).components().collect()
     }
 
     fn ports(&self, node: usize) -> Result<Vec<Port>, Failed> {
         let mut ports = Vec::new();
         for port in &self.config.port {
-            let kinds = &self.config.process;
-            let Some(kind) = kinds.iter().position(|kind| kind.name == port.process) else {
-                return Err(self.error(format!("[[port]]: {}", no_kind(kinds, &port.process))));
-            };
             for (process, member) in self.on(node).enumerate() {
                 let member = &self.members.all[member];
-                if member.kind == kind {
+                if self.config.process[member.kind].name == port.process {
                     let listen = self.resolve_own(&numbered(&port.listen, member.number))?;
                     ports.push(Port { listen, process });
                 }
@@ -287,12 +257,14 @@ fn check_is_local(setup: &Setup, insecure: bool) -> Result<(), Failed> {
         .chain([setup.listen]);
     match addresses.find(|address| !insecure && !address.ip().is_loopback()) {
         None => Ok(()),
-        Some(address) => Err(Failed::new(
-            Code::Usage,
-            format!(
-                "{address} can be reached from other machines, but connections are neither encrypted nor \
-                 authenticated; allow it with `--insecure`"
-            ),
-        )),
+        Some(address) => Err(not_local(&address.to_string())),
     }
+}
+
+/// Refuses to listen on an address without `--insecure`.
+pub(super) fn not_local(address: &str) -> Failed {
+    Failed::usage(format!(
+        "{address} can be reached from other machines, but connections are neither encrypted nor \
+         authenticated; allow it with `--insecure`"
+    ))
 }

@@ -20,6 +20,9 @@ pub(crate) struct UpArgs {
     /// Delete the saved state of the nodes, so that all processes start with empty state
     #[arg(long)]
     pub(crate) fresh: bool,
+    /// Allow unencrypted and unauthenticated connections from other machines
+    #[arg(long)]
+    pub(crate) insecure: bool,
 }
 
 /// What the threads that watch nodes tell.
@@ -58,7 +61,7 @@ pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
             let event = line.map_or(Event::Ended(index), |line| Event::Line(index, line));
             let _ = events.send(event);
         };
-        match start(&args.cluster, name, &args.set, tell) {
+        match start(&args.cluster, name, &args.set, args.insecure, tell) {
             Ok(node) => nodes.push(node),
             Err(error) => {
                 stop(&mut nodes);
@@ -107,6 +110,7 @@ pub(super) fn start(
     cluster: &Path,
     name: &str,
     settings: &[String],
+    insecure: bool,
     mut tell: impl FnMut(Option<String>) + Send + 'static,
 ) -> std::io::Result<Child> {
     let mut command = Command::new(std::env::current_exe()?);
@@ -115,6 +119,7 @@ pub(super) fn start(
         .arg(cluster)
         .args(["--name", name, "--until-stdin-closes"]);
     command.args(settings.iter().flat_map(|set| ["--set", set]));
+    command.args(insecure.then_some("--insecure"));
     command
         .stdin(Stdio::piped())
         .stdout(Stdio::null())

@@ -2,11 +2,11 @@
 //!
 //! Exits 1 if one failed, and 6 if a run reached a limit before there was a verdict.
 
-pub(crate) mod file;
 pub(crate) mod model;
 mod one;
 mod report;
 
+use crate::cluster::{self, in_file};
 use crate::exit::{Code, Failed};
 use crate::output;
 use crate::progress::Shared;
@@ -88,7 +88,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     let Some(path) = &args.cluster else {
         return Err(Failed::usage("name a cluster file"));
     };
-    let cluster = file::read(path, &args.set)?;
+    let cluster = cluster::read(path, &args.set)?;
     if !cluster.has_clients() && args.until.is_none() {
         let why = "a cluster without [clients] runs on for ever; say how long with `--for 10s`";
         return Err(Failed::usage(why));
@@ -170,10 +170,6 @@ fn code(report: &Report) -> Code {
 
 fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
-}
-
-pub(crate) fn in_file(path: &Path, error: String) -> Failed {
-    Failed::new(Code::Usage, format!("{}: {error}", path.display()))
 }
 
 /// Writes to a file, or to stdout.

@@ -3,7 +3,7 @@
 //! Exits 1 if a check fails, and 6 if there are more states than the cluster file allows.
 
 use super::report::Verdict;
-use super::{file, one, write};
+use super::{one, write};
 use crate::exit::{Code, Failed};
 use crate::progress::Shared;
 use crate::report::{count_grouped, quoted, say};
@@ -33,7 +33,7 @@ pub(crate) struct ModelArgs {
 
 /// Searches.
 pub(crate) fn model(args: &ModelArgs) -> Result<Code, Failed> {
-    let cluster = Arc::new(file::read(&args.cluster, &args.set)?);
+    let cluster = Arc::new(crate::cluster::read(&args.cluster, &args.set)?);
     let since = Instant::now();
     let shown = Shared::new();
     let progress = move |states: u64| {

@@ -1,7 +1,8 @@
 //! One run: written as a log, as charts or as the trace of a process; made smaller; repeated from a file.
 
 use super::report::{self, Verdict};
-use super::{SimArgs, file, in_file, write};
+use super::{SimArgs, write};
+use crate::cluster::in_file;
 use crate::exit::{Code, Failed};
 use crate::input::read_text;
 use crate::progress::Shared;
@@ -211,7 +212,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let cluster = folder.join(&replay.cluster);
     check_ending(&cluster, &["toml"])?;
-    let cluster = file::read(&cluster, &replay.set)?;
+    let cluster = crate::cluster::read(&cluster, &replay.set)?;
     let fits = replay.schedule.clocks.len() == cluster.nodes.len()
         && replay.schedule.operations.len() == cluster.clients();
     if !fits {

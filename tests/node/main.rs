@@ -11,6 +11,7 @@ mod bad_day;
 mod clients;
 mod clusters;
 mod recovery;
+mod serve;
 mod upgrades;
 
 use common::{command, file, text};

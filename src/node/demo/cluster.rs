@@ -191,7 +191,7 @@ impl<'s> Cluster<'s> {
             // Nobody listens once the cluster is given up.
             let _ = tell.send(news);
         };
-        let started = start(&self.file, &names[node], &settings, tell);
+        let started = start(&self.file, &names[node], &settings, false, tell);
         started
             .map_err(|error| Failed::new(Code::Io, format!("a server cannot be started: {error}")))
     }

@@ -33,33 +33,6 @@ const SCENE: Duration = Duration::from_secs(10);
 /// If the servers are not ready for the next key by then, they never are.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-macro_rules! example {
-    ($name:literal) => {
-        (
-            $name,
-            include_str!(concat!("../../../examples/paxos/", $name)),
-        )
-    };
-}
-
-/// The files of the cluster, which an installed command does not find anywhere else.
-const FILES: [(&str, &str); 14] = [
-    ("demo.toml", include_str!("demo.toml")),
-    example!("cluster.toml"),
-    example!("three.toml"),
-    example!("paxos.pasc"),
-    example!("store.pasc"),
-    example!("gateway.pasc"),
-    example!("messages.pasc"),
-    example!("calls.pasc"),
-    example!("backup.pasc"),
-    example!("decrees.pasc"),
-    example!("digests.pasc"),
-    example!("membership.pasc"),
-    example!("node.pasc"),
-    example!("timing.pasc"),
-];
-
 #[derive(Args)]
 pub(crate) struct DemoArgs {
     /// Press these keys one after another, then quit; if stdout is no terminal, print what happens as text
@@ -216,10 +189,8 @@ impl Folder {
         let failed = |path: &Path, error: &io::Error| Failed::write(path.display(), error);
         fs::create_dir(&path).map_err(|error| failed(&path, &error))?;
         let folder = Folder(path);
-        for (name, text) in FILES {
-            let path = folder.0.join(name);
-            fs::write(&path, text).map_err(|error| failed(&path, &error))?;
-        }
+        let path = folder.0.join("demo.toml");
+        fs::write(&path, include_str!("demo.toml")).map_err(|error| failed(&path, &error))?;
         Ok(folder)
     }
 }

@@ -1,0 +1,123 @@
+//! Reads a cluster file, the files that it extends, and its programs. Every command that takes one comes through here.
+
+mod directory;
+
+use crate::builtin::{self, is_builtin};
+use crate::exit::{Code, Failed};
+use crate::load;
+use crate::report::say;
+use crate::sources::check_ending;
+use pasc_host::members::Members;
+use pasc_sim::Cluster;
+use pasc_sim::config::Config;
+use pasc_sim::merge::{merge, set};
+use pasc_vm::Program;
+use std::path::{Path, PathBuf};
+use toml::{Table, Value};
+
+/// How many files may extend each other.
+const MOST_FILES: u32 = 8;
+pub(crate) const MOST_BYTES: usize = 1 << 20;
+
+/// Reads a cluster for the simulator, with values that are set on the command line.
+pub(crate) fn read(path: &Path, settings: &[String]) -> Result<Cluster, Failed> {
+    let (config, programs) = load(path, settings)?;
+    Cluster::new(config, programs).map_err(|error| in_file(path, error))
+}
+
+/// Reports a mistake in the tables that only simulations use. It must not keep a server from starting.
+pub(crate) fn warn(path: &Path, config: &Config, programs: &[Program]) {
+    if let Err(error) = Cluster::new(config.clone(), programs.to_vec()) {
+        let path = path.display();
+        say(format!(
+            "warning: {path}: {error} (`pasc sim` refuses this)"
+        ));
+    }
+}
+
+/// Reads and checks a cluster file, and compiles the program of each kind of process. `nodes.directory` is always set.
+pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Program>), Failed> {
+    let mut table = table(path, MOST_FILES)?;
+    if table.is_empty() {
+        let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
+        return Err(in_file(path, error.to_owned()));
+    }
+    for assignment in settings {
+        set(&mut table, assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
+    }
+    let invalid = |error| in_file(path, error);
+    let is_per_file = directory::take_per_file(&mut table).map_err(invalid)?;
+    let mut config = pasc_sim::parse(table).map_err(invalid)?;
+    config.check().map_err(invalid)?;
+    let programs = config.process.iter().map(|kind| {
+        let program = Path::new(&kind.program);
+        check_ending(program, &["pasc", "pascb"])?;
+        load::runnable(program)
+    });
+    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+    let members = Members::new(&config.process, &programs.iter().collect::<Vec<_>>());
+    let members = members.map_err(invalid)?;
+    let sockets = config.nodes.check(&members, &config.process, &config.port);
+    sockets.map_err(invalid)?;
+    if config.nodes.directory.is_none() {
+        let directory = directory::default(path, &config, &members, is_per_file);
+        config.nodes.directory = Some(directory.to_string_lossy().into_owned());
+    }
+    Ok((config, programs))
+}
+
+/// A mistake in a cluster file.
+pub(crate) fn in_file(path: &Path, error: String) -> Failed {
+    Failed::new(Code::Usage, format!("{}: {error}", path.display()))
+}
+
+/// The table of a file, merged over those of the files that it extends.
+fn table(path: &Path, files: u32) -> Result<Table, Failed> {
+    let Some(files) = files.checked_sub(1) else {
+        return Err(in_file(
+            path,
+            format!("more than {MOST_FILES} files extend each other"),
+        ));
+    };
+    let text = match is_builtin(path) {
+        true => builtin::text(path)
+            .map_err(|error| Failed::file(path.display(), error))?
+            .to_owned(),
+        false => crate::input::read_text(path, MOST_BYTES, "a cluster file")?,
+    };
+    let mut table: Table =
+        toml::from_str(&text).map_err(|error| in_file(path, error.to_string()))?;
+    let kinds = table.get_mut("process").and_then(Value::as_array_mut);
+    for kind in kinds.into_iter().flatten() {
+        if let Some(Value::String(program)) = kind.get_mut("program") {
+            *program = beside(path, program).to_string_lossy().into_owned();
+        }
+    }
+    let nodes = table.get_mut("nodes").and_then(Value::as_table_mut);
+    if let Some(Value::String(directory)) = nodes.and_then(|nodes| nodes.get_mut("directory")) {
+        *directory = beside(path, directory).to_string_lossy().into_owned();
+    }
+    match table.remove("extends") {
+        None => Ok(table),
+        Some(Value::String(base)) => {
+            let base_path = beside(path, &base);
+            check_ending(&base_path, &["toml"])?;
+            let mut base = self::table(&base_path, files)?;
+            if base_path.parent() != path.parent() {
+                // It is a rule for the files of one folder.
+                directory::take_per_file(&mut base).map_err(|error| in_file(&base_path, error))?;
+            }
+            merge(&mut base, table);
+            Ok(base)
+        }
+        Some(_) => Err(in_file(path, "`extends` is the path of a file".to_owned())),
+    }
+}
+
+/// Resolves a path that a cluster file contains.
+fn beside(file: &Path, path: &str) -> PathBuf {
+    match file.parent() {
+        Some(folder) if !is_builtin(path.as_ref()) => folder.join(path),
+        _ => path.into(),
+    }
+}

@@ -1,0 +1,146 @@
+//! `pasc serve`, and clusters that use the built-in programs, in directories that hold no sources.
+
+use crate::common::{command, file, folder, pasc, text};
+use crate::{Running, assert_answer, connect, free_ports};
+use std::fs;
+use std::path::Path;
+
+/// Starts a server in a folder, with its client ports from `port` on and its node ports after them.
+fn serve(folder: &Path, port: u16, args: &str) -> Running {
+    let args = format!("serve {args} --port {port} --node-port {}", port + 3);
+    let mut command = command(&args.split(' ').collect::<Vec<_>>());
+    command.current_dir(folder);
+    Running::spawn(command)
+}
+
+fn refusal(mut server: Running) -> (Option<i32>, String) {
+    let line = server.wait_for("error: ");
+    (server.child.wait().unwrap().code(), line)
+}
+
+fn await_ready(cluster: &Path, nodes: usize) {
+    let start = std::time::Instant::now();
+    loop {
+        let status = pasc(&["status", &text(cluster), "--json"]);
+        let json: serde_json::Value = serde_json::from_str(&status.out).unwrap();
+        let all = json.as_array().unwrap().iter();
+        if all.filter(|node| node["ready"] == true).count() == nodes {
+            return assert_eq!(status.err, "");
+        }
+        assert!(start.elapsed() < crate::PATIENCE, "{}", status.out);
+        std::thread::sleep(std::time::Duration::from_millis(50));
+    }
+}
+
+#[test]
+fn a_server_keeps_its_data_and_refuses_options_that_would_hide_it() {
+    let (folder, port) = (folder("serve_single"), free_ports(6));
+    let data = folder.join("simplekv-data");
+    let server = serve(&folder, port, "simplekv");
+    let mut client = connect(&server.wait_for("` listens on "));
+    assert_answer(&mut client, &[b"SET k v\r\n"], b"+OK\r\n");
+    let (code, line) = refusal(serve(&folder, port, "simplekv"));
+    assert!(code == Some(5) && line.contains("another server"), "{line}");
+    drop(server);
+
+    let before = fs::read(data.join("cluster.toml")).unwrap();
+    for args in [
+        "simplekv --nodes 3",
+        "simplekv --id 1 --members a,b",
+        "zookeeper --data simplekv-data",
+    ] {
+        let (code, line) = refusal(serve(&folder, port, args));
+        assert_eq!(code, Some(2));
+        assert!(line.contains("holds a single node of simplekv"), "{line}");
+    }
+    assert_eq!(fs::read(data.join("cluster.toml")).unwrap(), before);
+    fs::remove_file(data.join("cluster.toml")).unwrap();
+    let (_, line) = refusal(serve(&folder, port, "zookeeper --data simplekv-data"));
+    assert!(line.contains("another node, `n1`"), "{line}");
+
+    let server = serve(&folder, port + 1, "simplekv");
+    let mut client = connect(&server.wait_for("` listens on "));
+    assert_answer(&mut client, &[b"GET k\r\n"], b"$1\r\nv\r\n");
+    assert_eq!(server.stop(), Some(0));
+}
+
+#[test]
+fn local_nodes_listen_on_consecutive_ports() {
+    let (folder, port) = (folder("serve_local"), free_ports(6));
+    let server = serve(&folder, port, "zookeeper --nodes 3");
+    server.wait_for("3 nodes started");
+    await_ready(&folder.join("zookeeper-data/cluster.toml"), 3);
+    for port in port..port + 3 {
+        assert_answer(
+            &mut connect(&format!("127.0.0.1:{port}")),
+            &[b"ruok"],
+            b"imok",
+        );
+    }
+    assert_eq!(server.stop(), Some(0));
+}
+
+#[test]
+fn members_find_each_other() {
+    let (folder, port) = (folder("serve_members"), free_ports(6));
+    let members = (3..6).map(|index| format!("localhost:{}", port + index));
+    let members = members.collect::<Vec<_>>().join(",");
+    let _servers = [1, 2, 3].map(|id| {
+        let args = format!("zookeeper --id {id} --members {members} --data {id}");
+        let server = serve(&folder, port + id - 1, &args);
+        server.wait_for("` listens on ");
+        server
+    });
+    await_ready(&folder.join("2/cluster.toml"), 3);
+}
+
+#[test]
+fn wrong_options_change_nothing() {
+    let folder = folder("serve_wrong");
+    file(&folder, "cluster.toml", "name = 'mine'\n");
+    for (args, says) in [
+        ("--data .", "did not write"),
+        ("--bind 0.0.0.0", "--insecure"),
+        ("--id 3 --members a,b", "from 1 to 2"),
+        ("--id 1 --members a,a", "twice"),
+        ("--id 1 --members a:b", "no address with a port"),
+        ("--nodes 4", "two ports of its own"),
+    ] {
+        let (code, line) = refusal(serve(&folder, 1, &format!("zookeeper {args}")));
+        assert!(code == Some(2) && line.contains(says), "{args}: {line}");
+    }
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+    let kept = fs::read_to_string(folder.join("cluster.toml")).unwrap();
+    assert_eq!(kept, "name = 'mine'\n");
+}
+
+#[test]
+fn files_of_one_folder_keep_their_state_apart_but_find_what_they_saved_together() {
+    let folder = folder("serve_per_file");
+    let program = text(&crate::common::root().join("examples/resp/resp.pasc"));
+    let write = |name: &str, process: &str, more: &str| {
+        let cluster = format!(
+            "name = 'c'\n{more}\nnodes = {{ port = 0 }}\n\
+             process = [{{ name = '{process}', node = 'n', program = '{program}' }}]\n\
+             port = [{{ listen = '127.0.0.1:0', process = '{process}' }}]\n"
+        );
+        file(&folder, name, cluster)
+    };
+    let increment = |cluster: &str, expected: &[u8]| {
+        let node = Running::start(&["node", cluster]);
+        let mut client = connect(&node.wait_for("` listens on "));
+        assert_answer(&mut client, &[b"*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n"], expected);
+    };
+    increment(&write("a.toml", "a", ""), b":1\r\n");
+    let apart = "directory_per_file = true";
+    increment(&write("b.toml", "b", apart), b":1\r\n");
+    increment(&write("a.toml", "a", apart), b":2\r\n");
+    increment(&write("b.toml", "b", apart), b":2\r\n");
+    assert!(folder.join(".pasc/c-b/n").is_dir());
+    fs::create_dir(folder.join("mine")).unwrap();
+    increment(
+        &file(&folder, "mine/x.toml", "extends = '../a.toml'"),
+        b":1\r\n",
+    );
+    assert!(folder.join("mine/.pasc/c/n").is_dir());
+}
