@@ -1,16 +1,17 @@
 //! `pasc fmt`: programs in the layout that all programs have.
 //!
-//! A file is written only if its layout changes, whole or not at all.
+//! A file is written only if its layout changes, whole or not at all. It keeps its encoding, its byte order mark and
+//! the ending of its first line.
 
 use crate::cli::FmtArgs;
 use crate::exit::{Code, Failed};
 use crate::folders;
-use crate::load::{self, Loaded};
-use crate::output::{Standard, Target};
+use crate::load::{self, SavedSource};
+use crate::output::whole_file;
 use crate::report::{coloured, count, say};
-use pasc_lang::{MAX_SOURCE_BYTES, SourceFile, Unformatted};
+use pasc_lang::{SourceFile, Unformatted};
 use pasc_testing::difference;
-use std::io::Read;
+use pasc_traces::bounded::Bounded;
 use std::path::Path;
 
 /// Formats files, or the standard input.
@@ -50,55 +51,47 @@ pub(crate) fn fmt(args: &FmtArgs) -> Result<Code, Failed> {
 
 /// Formats a file, or shows what would change; whether it is in another layout.
 fn file(path: &Path, check: bool) -> Result<bool, Failed> {
-    let Loaded::Source(source) = load::load(path)? else {
+    let unreadable = |error| Failed::read(path.display(), &error);
+    let mut file = Bounded::open(path).map_err(unreadable)?;
+    if file
+        .starts_with(&pasc_vm::file::MAGIC)
+        .map_err(unreadable)?
+    {
         let text = format!(
             "{}: this is a compiled program; format its source instead",
             path.display()
         );
         return Err(Failed::usage(text));
-    };
-    let formatted = formatted(&source)?;
-    if formatted == source.text {
-        return Ok(false);
     }
-    if check {
-        say(format!(
-            "{} is not formatted\n{}",
-            path.display(),
-            shown(&source.text, &formatted)
-        ));
-        return Ok(true);
+    let (bytes, has_changed) = formatted_bytes(path, file, check)?;
+    if has_changed && !check {
+        whole_file(path, &bytes)?;
     }
-    let mut target = Target::create(path)?;
-    target.write(formatted.as_bytes())?;
-    target.finish()?;
-    Ok(true)
+    Ok(has_changed)
 }
 
 fn standard_input(check: bool) -> Result<Code, Failed> {
-    let name = "stdin";
-    let mut text = String::new();
-    std::io::stdin()
-        .lock()
-        .take(MAX_SOURCE_BYTES as u64 + 1)
-        .read_to_string(&mut text)
-        .map_err(|error| Failed::read(name, &error))?;
-    let source = SourceFile::new(name, text);
-    let formatted = formatted(&source)?;
-    if check {
-        if formatted == source.text {
-            return Ok(Code::Done);
-        }
-        say(format!(
-            "{name} is not formatted\n{}",
-            shown(&source.text, &formatted)
-        ));
-        return Ok(Code::Found);
+    let input = Bounded::stream(std::io::stdin());
+    let (bytes, has_changed) = formatted_bytes(Path::new("stdin"), input, check)?;
+    match (check, has_changed) {
+        (true, true) => Ok(Code::Found),
+        (true, false) => Ok(Code::Done),
+        (false, _) => whole_file(Path::new("-"), &bytes).map(|()| Code::Done),
     }
-    let mut out = Standard::new();
-    out.write(formatted.as_bytes())?;
-    out.flush()?;
-    Ok(Code::Done)
+}
+
+/// The formatted file, and whether it differs from the input. `check` shows the difference.
+fn formatted_bytes(path: &Path, input: Bounded, check: bool) -> Result<(Vec<u8>, bool), Failed> {
+    let SavedSource { bytes, text, style } = load::read_source(path, input)?;
+    let source = SourceFile::new(path.display().to_string(), text);
+    let formatted = formatted(&source)?;
+    let encoded = style.encode(&formatted);
+    let has_changed = encoded != bytes;
+    if has_changed && check {
+        let shown = shown(&source.text, &formatted);
+        say(format!("{} is not formatted\n{shown}", source.name));
+    }
+    Ok((encoded, has_changed))
 }
 
 fn formatted(source: &SourceFile) -> Result<String, Failed> {

@@ -58,7 +58,7 @@ fn one(path: &Path, accept: bool, tally: &mut Tally) -> Result<(), Failed> {
     let now = listing::text(&program);
     let kept = listing::path_of(path);
     let shown = path.display();
-    let old = match std::fs::read_to_string(&kept) {
+    let old = match listing::read(&kept) {
         Ok(old) => Some(old),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
         Err(error) => return Err(Failed::read(kept.display(), &error)),

@@ -6,16 +6,24 @@ use crate::report::{coloured, say};
 use crate::sources;
 use crate::unloaded::Unloaded;
 use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, SourceFile};
+use pasc_traces::bounded::Bounded;
+use pasc_traces::text::{self, Style};
 use pasc_vm::Program;
-use pasc_vm::file::MAX_FILE_BYTES;
-use std::fs::File;
-use std::io::Read;
+use pasc_vm::file::{MAGIC, MAX_FILE_BYTES};
+use std::io::ErrorKind;
 use std::path::Path;
 
 /// What a file holds.
 pub(crate) enum Loaded {
     Source(SourceFile),
     Built(Box<Program>),
+}
+
+/// The bytes of a source file, its text, and how it was saved.
+pub(crate) struct SavedSource {
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) text: String,
+    pub(crate) style: Style,
 }
 
 /// Reads a file. A built program whose bytes are damaged is refused.
@@ -26,20 +34,10 @@ pub(crate) fn load(path: &Path) -> Result<Loaded, Unloaded> {
         return source.map(Loaded::Source).map_err(unreadable);
     }
     let name = path.display().to_string();
-    let mut file = File::open(path).map_err(unreadable)?;
-    let mut bytes = Vec::new();
-    let magic = pasc_vm::file::MAGIC;
-    let mut read = |bytes: &mut Vec<u8>, limit: usize| {
-        let rest = (limit - bytes.len()) as u64;
-        file.by_ref()
-            .take(rest)
-            .read_to_end(bytes)
-            .map_err(unreadable)
-    };
-    read(&mut bytes, magic.len())?;
-    if bytes == magic {
-        read(&mut bytes, MAX_FILE_BYTES + 1)?;
-        return match pasc_vm::file::read(&bytes) {
+    let mut file = Bounded::open(path).map_err(unreadable)?;
+    if file.starts_with(&MAGIC).map_err(unreadable)? {
+        let bytes = file.read(MAX_FILE_BYTES, "a built program");
+        return match pasc_vm::file::read(&bytes.map_err(unreadable)?) {
             Ok(program) => Ok(Loaded::Built(Box::new(program))),
             Err(error) => {
                 let problem = format!("{error}; run `pasc build` again");
@@ -47,24 +45,20 @@ pub(crate) fn load(path: &Path) -> Result<Loaded, Unloaded> {
             }
         };
     }
-    read(&mut bytes, MAX_SOURCE_BYTES + 1)?;
-    if bytes.len() > MAX_SOURCE_BYTES {
-        let problem = format!("too large; a source file has at most {MAX_SOURCE_BYTES} bytes");
-        return Err(Unloaded::too_long(path, problem));
-    }
-    match String::from_utf8(bytes) {
-        Ok(text) => Ok(Loaded::Source(sources::program(name, path, text))),
-        Err(error) => {
-            let valid = error.utf8_error().valid_up_to();
-            let bytes = error.as_bytes();
-            let line = bytes[..valid].iter().filter(|byte| **byte == b'\n').count() + 1;
-            let found = bytes[valid];
-            let problem = format!(
-                "byte 0x{found:02x} is not UTF-8 text; this is neither a source file nor a program from \
-                 `pasc build`"
-            );
-            Err(Unloaded::not_text(path, line, problem))
-        }
+    let text = read_source(path, file)?.text;
+    Ok(Loaded::Source(sources::program(name, path, text)))
+}
+
+/// Reads source text. `path` is for messages.
+pub(crate) fn read_source(path: &Path, file: Bounded) -> Result<SavedSource, Unloaded> {
+    let bytes = file.read(MAX_SOURCE_BYTES, "a source file");
+    let bytes = bytes.map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => Unloaded::too_long(path, error.to_string()),
+        _ => Unloaded::unreadable(path, &error),
+    })?;
+    match text::decode(&bytes) {
+        Ok((text, style)) => Ok(SavedSource { bytes, text, style }),
+        Err(why) => Err(Unloaded::not_text(path, why.line, why.problem)),
     }
 }
 

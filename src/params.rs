@@ -73,7 +73,7 @@ fn param(program: &Program, name: &str, text: &str) -> Result<Value, String> {
         _ => {
             let place = format!("the parameter `{name}`");
             let json = json::parse(text).map_err(|error| format!("{place}: {error}"))?;
-            json::read(&program.types, ty, &json, &place)
+            json::read_with_defaults(program, ty, &json, &place)
         }
     }
 }

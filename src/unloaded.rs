@@ -28,7 +28,7 @@ codes! {
         "The file does not exist, is a directory, or may not be read. The message ends with the reason that \
          the operating system gives."
     NOT_TEXT = "I02" "file is not text"
-        "Source files are UTF-8 text. The message shows the first byte that is not, and its line. Programs \
+        "Source files are UTF-8 or UTF-16 text. The message shows the line of the first byte that is not. Programs \
          compiled by `pasc build` are accepted too; they begin with `PSCB`."
     DAMAGED = "I03" "compiled program is damaged"
         "The file from `pasc build` was changed, or comes from another version of pasc. Build it again \

@@ -7,11 +7,15 @@ use crate::exit::{Code, Failed};
 use crate::load;
 use crate::output::Standard;
 use crate::report::{count, say};
+use pasc_traces::bounded::Bounded;
 use pasc_vm::Program;
 use pasc_vm::peers::unreadable;
 use pasc_vm::record::SNAPSHOT_MAGIC;
 use pasc_vm::upgrade::{Fate, Plan, Schema};
 use std::path::{Path, PathBuf};
+
+/// Room for the largest state that any limit allows, 32 GiB, and for its types.
+const MAX_SNAPSHOT_BYTES: u64 = 33 << 30;
 
 /// The older version.
 enum Old {
@@ -52,10 +56,13 @@ pub(crate) fn check(old: &Path, new: &[PathBuf]) -> Result<Code, Failed> {
 
 /// Reads the older version.
 fn read(path: &Path) -> Result<Old, Failed> {
-    let bytes = std::fs::read(path).map_err(|error| Failed::read(path.display(), &error))?;
-    if !bytes.starts_with(&SNAPSHOT_MAGIC) {
+    let unreadable = |error| Failed::read(path.display(), &error);
+    let mut file = Bounded::open(path).map_err(unreadable)?;
+    if !file.starts_with(&SNAPSHOT_MAGIC).map_err(unreadable)? {
         return Ok(Old::Program(load::program(path)?.into()));
     }
+    let limit_bytes = usize::try_from(MAX_SNAPSHOT_BYTES).unwrap_or(usize::MAX);
+    let bytes = file.read(limit_bytes, "a snapshot").map_err(unreadable)?;
     let schema = Schema::of_snapshot(&bytes);
     schema
         .map(Old::State)

@@ -70,3 +70,24 @@ fn a_program_with_errors_is_left_alone() {
     assert_eq!(pasc(&["fmt", "--stdin", &bad]).code, 2);
     assert_eq!(pasc(&["fmt", "no/such/file.pasc"]).code, 5);
 }
+
+#[test]
+fn a_file_keeps_its_encoding_and_line_endings() {
+    let folder = folder("fmt_windows");
+    let forms: [fn(&str) -> Vec<u8>; 3] = [
+        |text| text.replace('\n', "\r\n").into_bytes(),
+        |text| format!("\u{feff}{text}").into_bytes(),
+        common::as_powershell_saves,
+    ];
+    for saved in forms {
+        let [ugly, nice] = [UGLY, NICE].map(|text| saved(&format!("// größer 😀\n{text}")));
+        let path = file(&folder, "a.pasc", &ugly);
+        assert_eq!(pasc(&["check", &path]).code, 0);
+        assert_eq!(pasc(&["fmt", &path]).summary(), "1 file, 1 changed");
+        assert_eq!(std::fs::read(&path).unwrap(), nice);
+        assert_eq!(pasc(&["fmt", "--check", &path]).code, 0);
+        let mut piped = common::command(&["fmt", "--stdin"]);
+        piped.stdin(std::fs::File::open(file(&folder, "a.pasc", ugly)).unwrap());
+        assert_eq!(piped.output().unwrap().stdout, nice);
+    }
+}

@@ -181,3 +181,78 @@ fn a_signal_leaves_no_incomplete_file() {
     assert_eq!(status.code(), None, "the signal ends it as it ends others");
     assert_eq!(files(), 0);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn every_reader_refuses_large_input_with_little_memory() {
+    let folder = common::folder("streams_limits");
+    // Sparse, so that they take no room on the disk.
+    let large = |name: &str, start: &[u8]| {
+        let path = common::file(&folder, name, start);
+        let file = std::fs::File::options().write(true).open(&path);
+        let resized = file.and_then(|file| file.set_len(40 << 30));
+        resized.expect("the file can grow");
+        path
+    };
+    let program = "record R { t: text = \"x\" }\nmessage A { rs: list<R> }\non A(m) { reply m }\n";
+    let program = program.replace("\"x\"", &format!("\"{}\"", "x".repeat(100_000)));
+    let program = common::file(&folder, "a.pasc", program);
+    let line = |name: &str, item: &str, count: usize| {
+        let items = format!("{item},").repeat(count);
+        let line = format!(r#"{{"from": "b", "type": "A", "body": {{"rs": [{items}{item}]}}}}"#);
+        common::file(&folder, name, line)
+    };
+    let (zeros, empty) = (line("zeros", "0", 1 << 22), line("empty", "{}", 20_000));
+    let (plain, built) = (large("plain", b""), large("built", b"PSCB"));
+    let (snapshot, listing) = (large("state", b"PSCS"), large("a.pasc.listing", b""));
+    let cases: [(&[&str], &str); 11] = [
+        (&["check", &plain], "a source file has at most 1048576"),
+        (&["fmt", "--stdin"], "a source file has at most 1048576"),
+        (
+            &["disasm", &built],
+            "a built program has at most 1073741824",
+        ),
+        (
+            &["check", "--upgrade", "/dev/zero", COUNTER],
+            "a source file has at most",
+        ),
+        (&["check", "--upgrade", &snapshot, COUNTER], "(33 GiB)"),
+        (&["listing", &program], "a listing has at most 16777216"),
+        (
+            &["sim", "--replay", "/dev/zero"],
+            "a replay file has at most 2097152",
+        ),
+        (
+            &["run", COUNTER, "--trace", "-"],
+            "stdin:1: too large; a JSON object has at most 268435456",
+        ),
+        (
+            &["run", &program, "--trace", &zeros],
+            "at most 4194304 keys and values",
+        ),
+        (
+            &["run", &program, "--trace", &empty],
+            "defaults add at most 134217728",
+        ),
+        (
+            &["run", ACCEPTOR, "--trace", TRACE, "--expect", &plain],
+            "a JSON object has at most",
+        ),
+    ];
+    for (args, said) in cases {
+        let mut limited = Command::new("sh");
+        limited.args(["-c", r#"ulimit -v 1500000; exec "$@" < /dev/zero"#, "sh"]);
+        limited.arg(env!("CARGO_BIN_EXE_pasc")).args(args);
+        let output = limited.current_dir(common::root()).output();
+        let output = output.expect("the command starts");
+        let err = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            matches!(output.status.code(), Some(1 | 5)),
+            "{args:?}: {err}"
+        );
+        assert!(err.contains(said), "{args:?}: {err}");
+    }
+    for path in [plain, built, snapshot, listing] {
+        std::fs::remove_file(path).expect("the file can be removed");
+    }
+}

@@ -309,3 +309,121 @@ fn a_violated_invariant_shrinks_too_and_a_trace_without_failure_does_not() {
     assert_eq!(ran.code, 2, "{}", ran.err);
     assert!(ran.err.contains("runs without failure"), "{}", ran.err);
 }
+
+/// JSON Lines in the other layouts: indented objects, an indented array, and an array on one line.
+fn other_layouts(lines: &str) -> [String; 3] {
+    let objects = lines.lines().map(|line| line.parse().unwrap());
+    let objects: Vec<serde_json::Value> = objects.collect();
+    let indented = objects
+        .iter()
+        .map(|object| format!("{object:#}\n"))
+        .collect();
+    let array = serde_json::Value::Array(objects);
+    [indented, format!("{array:#}\n"), array.to_string()]
+}
+
+#[test]
+fn traces_and_expected_outputs_may_have_any_layout_and_encoding() {
+    let folder = folder("traces_layouts");
+    let outputs = content("examples/acceptor/expected.jsonl");
+    let traces = other_layouts(&content(TRACE));
+    for (trace, expected) in traces.iter().zip(other_layouts(&outputs)) {
+        for saved in [|text: &str| text.into(), common::as_powershell_saves] {
+            let args = ["run", ACCEPTOR, "--trace", "-"];
+            let ran = common::pasc_with_input(&args, &saved(trace));
+            assert_eq!((ran.code, &ran.out), (0, &outputs), "{}", ran.err);
+            let trace = file(&folder, "t.json", saved(trace));
+            let expected = file(&folder, "e.json", saved(&expected));
+            let ran = pasc(&["run", ACCEPTOR, "--trace", &trace, "--expect", &expected]);
+            assert_eq!(ran.code, 0, "{}", ran.err);
+        }
+    }
+}
+
+#[test]
+fn errors_in_an_indented_array_name_their_line_and_can_be_skipped() {
+    let folder = folder("traces_indented");
+    let line = r#"{"from": "p", "type": "Prepare", "body": {"ballot": 1, "from": 0}}"#;
+    let lines: String = (1..=4)
+        .map(|n| line.replace('1', &n.to_string()) + "\n")
+        .collect();
+    let [_, array, _] = other_layouts(&lines);
+    let array = array.replace(": 2", ": two").replace(": 3", ": \"3\"");
+    let trace = file(&folder, "t.json", common::as_powershell_saves(&array));
+    let ran = pasc(&["run", ACCEPTOR, "--trace", &trace, "--skip-malformed"]);
+    for said in [
+        "t.json:14: malformed JSON",
+        "t.json:18: body.ballot: expected int",
+        "handled 2, sent 2, unhandled 0, refused 0, failed 0, malformed 2",
+    ] {
+        assert!(ran.err.contains(said), "{said}: {}", ran.err);
+    }
+
+    let outputs = content("examples/acceptor/expected.jsonl");
+    let [_, array, _] = other_layouts(&outputs.replacen("\"ballot\": ", "\"ballot\": 9", 1));
+    let expected = file(&folder, "e.json", array);
+    let ran = pasc(&["run", ACCEPTOR, "--trace", TRACE, "--expect", &expected]);
+    assert_eq!(ran.code, 1, "{}", ran.err);
+    assert!(ran.err.contains("message 1 is on line 2 "), "{}", ran.err);
+}
+
+#[test]
+fn fields_that_are_left_out_get_their_defaults() {
+    let folder = folder("traces_defaults");
+    let source = r#"
+        record Item { id: int, count: int = 1 }
+        enum Gift { Nothing, Wrapped(Item) }
+        param extra: Item
+        message Order { items: list<Item> = [], gift: option<Gift> = none, note: text = "thanks" }
+        on Order(m) { reply Order { ..m, items: m.items + [extra] } }
+    "#;
+    let program = file(&folder, "shop.pasc", source);
+    let run = |lines: &str, more: &[&str]| {
+        let trace = file(&folder, "t.jsonl", lines.replace('\'', "\""));
+        let args = [
+            "run",
+            &program,
+            "--trace",
+            &trace,
+            "--param",
+            r#"extra={"id": 9}"#,
+        ];
+        pasc(&[&args, more].concat())
+    };
+    let trace = "{'from': 'a', 'type': 'Order', 'body': {'items': [{'id': 1}], 'gift': {'Wrapped': [{'id': 2}]}}}
+                 {'from': 'a', 'type': 'Order'}";
+    let ran = run(trace, &[]);
+    for body in [
+        "{'items': [{'id': 1, 'count': 1}, {'id': 9, 'count': 1}], \
+         'gift': {'Wrapped': [{'id': 2, 'count': 1}]}, 'note': 'thanks'}",
+        "{'items': [{'id': 9, 'count': 1}], 'gift': null, 'note': 'thanks'}",
+    ] {
+        assert!(ran.out.contains(&body.replace('\'', "\"")), "{ran:?}");
+    }
+
+    let expected = r#"{"to": "a", "type": "Order", "body": {"items": [{"id": 9}]}}"#;
+    let expect = ["--expect", &file(&folder, "e.jsonl", expected)];
+    let ran = run("{'from': 'a', 'type': 'Order'}", &expect);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let ran = run(
+        "{'from': 'a', 'type': 'Order', 'body': {'note': 'hi'}}",
+        &expect,
+    );
+    assert_eq!(ran.code, 1, "{}", ran.err);
+    assert!(
+        ran.err
+            .contains(r#"body.note: expected "thanks", got "hi""#),
+        "{}",
+        ran.err
+    );
+
+    let ran = run(
+        "{'from': 'a', 'type': 'Order', 'body': {'items': [{}]}}",
+        &[],
+    );
+    assert!(
+        ran.err.contains("body.items[0]: the field `id` is missing"),
+        "{}",
+        ran.err
+    );
+}

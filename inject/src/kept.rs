@@ -5,8 +5,11 @@
 //! cut by an interruption ends there, and what is appended begins a line of its own.
 
 use std::fs::{File, OpenOptions};
-use std::io::{Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::Path;
+
+/// The longest line. The file has no limit, because it grows with the campaign that writes it.
+const MAX_LINE_BYTES: u64 = 64 << 20;
 
 /// Opens the file of the campaign of this name, which is made if there is none. The error is a sentence.
 pub fn open(path: &Path, name: &str) -> Result<(File, Vec<String>), String> {
@@ -20,22 +23,40 @@ pub fn open(path: &Path, name: &str) -> Result<(File, Vec<String>), String> {
     if !file.metadata().map_err(|why| failed(&why))?.is_file() {
         return Err(failed(&"this is not a regular file"));
     }
-    let mut text = String::new();
-    file.read_to_string(&mut text).map_err(|why| failed(&why))?;
-    match text.lines().next() {
-        None => writeln!(file, "{name}").map_err(|why| failed(&why))?,
-        Some(first) if first == name => {}
-        Some(_) => {
+    let (mut input, mut lines) = (BufReader::new(&file), Vec::new());
+    let mut is_cut = false;
+    while let Some(line) = read_line(&mut input).map_err(|why| failed(&why))? {
+        is_cut = !line.ends_with('\n');
+        let line = line.trim_end_matches(['\r', '\n']);
+        if lines.is_empty() && line != name {
             let why =
                 "it belongs to another campaign or another version; use another file, or remove it";
             return Err(failed(&why));
         }
+        lines.push(line.to_owned());
     }
-    if !text.is_empty() && !text.ends_with('\n') {
+    if lines.is_empty() {
+        writeln!(file, "{name}").map_err(|why| failed(&why))?;
+    } else if is_cut {
         writeln!(file).map_err(|why| failed(&why))?;
     }
-    let lines = text.lines().skip(1).map(str::to_owned).collect();
-    Ok((file, lines))
+    Ok((file, lines.into_iter().skip(1).collect()))
+}
+
+/// The next line with its ending; `None` at the end of the file.
+fn read_line(input: &mut impl BufRead) -> io::Result<Option<String>> {
+    let mut line = Vec::new();
+    let length = input
+        .take(MAX_LINE_BYTES + 1)
+        .read_until(b'\n', &mut line)?;
+    if length as u64 > MAX_LINE_BYTES {
+        let why = format!(
+            "too large; a line of a resume file has at most {MAX_LINE_BYTES} bytes (64 MiB)"
+        );
+        return Err(io::Error::other(why));
+    }
+    let line = String::from_utf8(line).map_err(|_| io::Error::other("this is not UTF-8 text"))?;
+    Ok((length > 0).then_some(line))
 }
 
 #[cfg(test)]
@@ -55,6 +76,9 @@ mod tests {
         assert_eq!(open(&path, "one").unwrap().1, ["1", "2", "3"]);
         let other = open(&path, "two").unwrap_err();
         assert!(other.contains("to another campaign"), "{other}");
+        file.set_len(2 * MAX_LINE_BYTES).unwrap();
+        let large = open(&path, "one").unwrap_err();
+        assert!(large.contains("at most 67108864 bytes"), "{large}");
         std::fs::remove_file(&path).unwrap();
         if cfg!(unix) {
             let endless = open(Path::new("/dev/zero"), "one").unwrap_err();

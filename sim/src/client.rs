@@ -261,8 +261,10 @@ impl Client {
             "$old:int" => Some(number(old).unwrap_or(Json::from(0))),
             _ => None,
         };
-        let types = &cluster.kinds[clients.kind].program.types;
-        clients.operations[operation].template.fill(types, &values)
+        let program = &cluster.kinds[clients.kind].program;
+        clients.operations[operation]
+            .template
+            .fill(program, &values)
     }
 
     fn send(&mut self, cluster: &Cluster, clients: &ClientsOf) -> Result<(), String> {
@@ -449,7 +451,7 @@ impl Client {
             "$seq" => Some(Json::from(self.seq)),
             _ => None,
         };
-        let body = template.fill(&cluster.kinds[*kind].program.types, &values)?;
+        let body = template.fill(&cluster.kinds[*kind].program, &values)?;
         for text in to {
             let number = member.number.to_string();
             let address = text

@@ -65,12 +65,13 @@ impl Template {
     }
 
     /// The encoded body with these values. The error is a sentence.
-    pub(crate) fn fill(&self, types: &TypeTable, values: Values) -> Result<Vec<u8>, String> {
+    pub(crate) fn fill(&self, program: &Program, values: Values) -> Result<Vec<u8>, String> {
+        let types = &program.types;
         let mut body = self.body.clone();
         substitute(&mut body, values)?;
         coerce(types, self.record, &mut body);
         let name = types.name(self.record);
-        let value = json::read(types, self.record, &body, &name)?;
+        let value = json::read_with_defaults(program, self.record, &body, &name)?;
         let mut bytes = Vec::new();
         wire::encode_value(types, self.record, &value, &mut bytes)
             .map_err(|error| format!("{name}: {error}"))?;

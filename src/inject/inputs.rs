@@ -19,7 +19,7 @@ pub(crate) fn read(
         program,
         own: &options.own_address,
     };
-    let mut trace = Reader::open(path, whose)?;
+    let mut trace = Reader::open(path, whose)?.kept_in_memory();
     let started = Host::<Lockstep>::start(Origin { whose, options });
     let mut host = started.map_err(|error| not_started(&program.name, &error))?;
     let mut inputs = Vec::new();

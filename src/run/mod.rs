@@ -168,7 +168,7 @@ fn run_in<M: Mode>(args: &RunArgs, processes: &[Named]) -> Result<Code, Failed> 
         let name = process.file.display().to_string();
         members.push(Host::<M>::start(origin).map_err(|error| not_started(&name, &error))?);
     }
-    let sink = Sink::open(args, processes.len() > 1)?;
+    let sink = Sink::open(args, processes.iter().map(Named::whose).collect())?;
     let mut world = World::new(args, members, flips, sink);
     let ended = world.feed(&mut trace);
     let ended = ended.and_then(|()| world.check_counts(&trace));

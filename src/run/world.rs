@@ -40,7 +40,7 @@ pub(super) struct World<'a, M: Mode> {
     /// The invariants of each process, if they are looked at.
     invariants: Vec<Option<Invariants>>,
     flips: Flips,
-    sink: Sink,
+    sink: Sink<'a>,
     queue: VecDeque<Sent>,
     /// Inputs so far.
     inputs: u64,
@@ -64,7 +64,7 @@ impl<'a, M: Mode> World<'a, M> {
         args: &'a RunArgs,
         members: Vec<Host<'a, M>>,
         flips: Flips,
-        sink: Sink,
+        sink: Sink<'a>,
     ) -> World<'a, M> {
         let invariants = members.iter().map(|member| {
             let program = member.whose.program;

@@ -56,7 +56,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> Result<Code, Failed> {
         program: &program,
         own: &own,
     };
-    let mut reader = Reader::open(&args.trace, whose)?;
+    let mut reader = Reader::open(&args.trace, whose)?.kept_in_memory();
     let mut records = Vec::new();
     while let Some(record) = reader.read()? {
         records.push(record);

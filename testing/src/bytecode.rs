@@ -1,7 +1,8 @@
 //! `assert_listing!`.
 
 use crate::listing;
-use pasc_lang::SourceFile;
+use pasc_lang::{MAX_SOURCE_BYTES, SourceFile};
+use pasc_traces::bounded::read_text;
 use pasc_vm::Program;
 use std::path::Path;
 
@@ -18,7 +19,7 @@ pub fn check_listing(folder: &str, program: &str) -> Result<(), String> {
             .map_err(|error| format!("{}: cannot be written: {error}", kept.display()));
     }
     let accept = "`pasc listing --accept`, or this test with PASC_ACCEPT=1, writes it";
-    let file = match std::fs::read_to_string(&kept) {
+    let file = match listing::read(&kept) {
         Ok(file) => file,
         Err(error) => {
             return Err(format!(
@@ -38,7 +39,8 @@ pub fn check_listing(folder: &str, program: &str) -> Result<(), String> {
 
 /// The program of a file; `name` is for messages.
 pub(crate) fn compile(path: &Path, name: &str) -> Result<Program, String> {
-    let text = std::fs::read_to_string(path).map_err(|error| format!("{name}: {error}"))?;
+    let text = read_text(path, MAX_SOURCE_BYTES, "a source file");
+    let text = text.map_err(|error| format!("{name}: {error}"))?;
     let source = SourceFile::new(name, text);
     match pasc_lang::compile(&source) {
         Ok(compiled) => Ok(compiled.program),

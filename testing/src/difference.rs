@@ -3,6 +3,7 @@
 //! In: the lines that were expected and those that came. Out: the lines that differ with a few around
 //! them; where a JSON object stands in place of another, also the fields that differ.
 
+use pasc_traces::{brief, json};
 use serde_json::Value as Json;
 use similar::{Algorithm, ChangeTag, DiffOp, DiffTag};
 use similar::{capture_diff_slices_deadline, group_diff_ops};
@@ -21,6 +22,8 @@ const MAX_TIME: Duration = Duration::from_secs(2);
 
 /// The most lines of a side that are kept once the sides differ.
 const MAX_KEPT: usize = 2000;
+/// After how many bytes a side keeps no further line.
+const MAX_KEPT_BYTES: usize = 16 << 20;
 
 /// Two texts that are compared line by line as they come.
 #[derive(Default)]
@@ -32,6 +35,9 @@ pub struct Sides {
     /// The lines from the first difference on.
     expected: Vec<String>,
     got: Vec<String>,
+    /// The bytes of those lines.
+    expected_bytes: usize,
+    got_bytes: usize,
 }
 
 impl Sides {
@@ -42,7 +48,8 @@ impl Sides {
 
     /// Whether there is no need for further lines.
     pub fn is_full(&self) -> bool {
-        self.expected.len() >= MAX_KEPT || self.got.len() >= MAX_KEPT
+        self.expected.len().max(self.got.len()) >= MAX_KEPT
+            || self.expected_bytes.max(self.got_bytes) >= MAX_KEPT_BYTES
     }
 
     /// A line in which the sides are equal.
@@ -61,14 +68,16 @@ impl Sides {
 
     /// A line that was expected, and differs.
     pub fn expect(&mut self, line: String) {
-        if self.expected.len() < MAX_KEPT {
+        if self.expected.len() < MAX_KEPT && self.expected_bytes < MAX_KEPT_BYTES {
+            self.expected_bytes += line.len();
             self.expected.push(line);
         }
     }
 
     /// A line that came, and differs.
     pub fn get(&mut self, line: String) {
-        if self.got.len() < MAX_KEPT {
+        if self.got.len() < MAX_KEPT && self.got_bytes < MAX_KEPT_BYTES {
+            self.got_bytes += line.len();
             self.got.push(line);
         }
     }
@@ -155,7 +164,7 @@ fn line(tag: ChangeTag, number: usize, text: &str, coloured: bool, out: &mut Str
         ChangeTag::Insert => ('+', "\x1b[32m"),
         ChangeTag::Equal => (' ', ""),
     };
-    let line = format!("{number:>5} {sign} {text}");
+    let line = format!("{number:>5} {sign} {}", brief(text));
     let line = line.trim_end();
     // Writing to a String cannot fail.
     let _ = if coloured && !colour.is_empty() {
@@ -167,8 +176,7 @@ fn line(tag: ChangeTag, number: usize, text: &str, coloured: bool, out: &mut Str
 
 /// The fields in which two lines differ, if both are JSON objects.
 fn fields(expected: &str, got: &str, out: &mut String) {
-    let (Ok(expected), Ok(got)) = (serde_json::from_str(expected), serde_json::from_str(got))
-    else {
+    let (Ok(expected), Ok(got)) = (json::parse(expected), json::parse(got)) else {
         return;
     };
     let mut found = Vec::new();
@@ -182,7 +190,7 @@ fn fields(expected: &str, got: &str, out: &mut String) {
             let _ = writeln!(out, "        = and {} more", found.len() - MAX_FIELDS);
             break;
         }
-        let _ = writeln!(out, "        = {text}");
+        let _ = writeln!(out, "        = {}", brief(text));
     }
 }
 

@@ -18,11 +18,13 @@
 
 mod bytecode;
 pub mod difference;
+mod expected;
 pub mod listing;
 mod trace;
 
 pub use bytecode::check_listing;
-pub use trace::{agree, check_trace};
+pub use expected::{Expected, agree};
+pub use trace::check_trace;
 
 /// Fails if the bytecode of a program is not the one of its listing.
 #[macro_export]

@@ -18,6 +18,14 @@ pub const FORMAT: u32 = 1;
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
 
+/// The size of the largest listing file.
+const MAX_FILE_BYTES: usize = 16 << 20;
+
+/// Reads a listing file, also one whose line endings a checkout on Windows has changed.
+pub fn read(path: &Path) -> std::io::Result<String> {
+    pasc_traces::bounded::read_text(path, MAX_FILE_BYTES, "a listing")
+}
+
 /// The listing of a program in a file.
 pub fn path_of(program: &Path) -> PathBuf {
     let mut name = program.as_os_str().to_owned();

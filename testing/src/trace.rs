@@ -1,11 +1,10 @@
 //! `assert_trace!`.
 
 use crate::bytecode::compile;
-use crate::difference::Sides;
+use crate::expected::Expected;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
 use pasc_vm::process::{Lockstep, Mode, Options, Plain, Sequential};
-use serde_json::Value as Json;
 use std::path::Path;
 
 /// Runs a program on a trace, in every mode, and compares what it sends with the lines of a file. The
@@ -23,13 +22,12 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
         program: &compiled,
         own: &own,
     };
-    let mut reader = Reader::open(&folder.join(trace), whose).map_err(|error| error.to_string())?;
+    let reader = Reader::open(&folder.join(trace), whose).map_err(|error| error.to_string())?;
+    let mut reader = reader.kept_in_memory();
     let mut records = Vec::new();
     while let Some(record) = reader.read().map_err(|problem| problem.to_string())? {
         records.push(record);
     }
-    let wanted = std::fs::read_to_string(folder.join(expected))
-        .map_err(|error| format!("{expected}: {error}"))?;
     for (mode, run) in [
         (
             "plain",
@@ -40,20 +38,11 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
     ] {
         let sent =
             run(whose, &records).map_err(|problem| format!("{trace} ({mode}): {problem}"))?;
-        let mut sides = Sides::default();
-        let (mut wanted, mut sent) = (wanted.lines(), sent.into_iter());
-        loop {
-            match (wanted.next(), sent.next()) {
-                (None, None) => break,
-                (Some(line), Some(got)) if agree(line, &got) => sides.agree(line.to_owned()),
-                (line, got) => {
-                    line.into_iter()
-                        .for_each(|line| sides.expect(line.to_owned()));
-                    got.into_iter().for_each(|line| sides.get(line));
-                }
-            }
-        }
-        if let Some(shown) = sides.shown(agree, false) {
+        let wanted = Expected::open(&folder.join(expected), expected, vec![whose]);
+        let mut wanted = wanted.map_err(|error| error.to_string())?;
+        let taken = sent.iter().try_for_each(|line| wanted.take(line));
+        let shown = taken.and_then(|()| wanted.finish(false, false));
+        if let Some(shown) = shown.map_err(|problem| problem.to_string())? {
             return Err(format!(
                 "{program} ({mode}) does not send what {expected} says (- expected, + sent)\n{shown}"
             ));
@@ -96,21 +85,4 @@ fn run<M: Mode>(whose: Whose, records: &[Record]) -> Result<Vec<String>, String>
         }
     }
     Ok(lines)
-}
-
-/// Whether a line is what was expected: the same text, or the same object; the `crc` may be left out.
-pub fn agree(expected: &str, got: &str) -> bool {
-    if expected == got {
-        return true;
-    }
-    let object = |text| serde_json::from_str::<Json>(text).ok();
-    let (Some(expected), Some(mut got)) = (object(expected), object(got)) else {
-        return false;
-    };
-    if expected.get("crc").is_none()
-        && let Some(got) = got.as_object_mut()
-    {
-        got.shift_remove("crc");
-    }
-    expected == got
 }

@@ -89,6 +89,12 @@ pub(crate) fn file(folder: &Path, name: &str, content: impl AsRef<[u8]>) -> Stri
     text(&path)
 }
 
+/// A text as `>` writes it in Windows PowerShell: UTF-16 with a byte order mark and `\r\n`.
+pub(crate) fn as_powershell_saves(text: &str) -> Vec<u8> {
+    let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
 /// A path as an argument.
 pub(crate) fn text(path: &Path) -> String {
     path.to_str().expect("paths of tests are text").to_owned()

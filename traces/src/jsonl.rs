@@ -4,26 +4,29 @@
 //! fires, `{"at": 5, "timer": "t", "key": 7}`, the start, `{"start": true}`, or the bytes of a frame
 //! that is none of these, `{"at": 5, "frame": "00ff"}`. What a line leaves out is what it would be
 //! anyway: the time of the line before, the process itself, the next ordinal, incarnation 0, the
-//! sender's next number, the CRC that matches. Lines without anything in them are passed over.
+//! sender's next number, the CRC that matches. A field that is left out gets its default. Lines without
+//! anything in them are passed over.
 //!
 //! A [`Codec`] writes a line only if it reads it back as the same record; so nothing is lost.
 
 use super::{Record, Whose};
 use crate::json;
 use crate::near::did_you_mean;
-use pasc_vm::Program;
+use crate::text::Encoding;
+use crate::unusable::brief;
+use crate::window::MAX_JSON_BYTES;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::program::{HandlerKind, TimerId};
 use pasc_vm::timer::{self, Order, Setting};
 use pasc_vm::types::TypeId;
-use pasc_vm::wire;
-use serde_json::Value as Json;
+use pasc_vm::{Program, Value, wire};
+use serde_json::{Map, Value as Json};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::io::{self, BufRead, ErrorKind, Read};
 
 /// The longest line in bytes.
-const MAX_LINE_BYTES: u64 = 1 << 28;
+const MAX_LINE_BYTES: u64 = MAX_JSON_BYTES as u64;
 
 /// The keys of a line that holds a message.
 const KEYS: [&str; 9] = [
@@ -95,25 +98,25 @@ impl<'p> Codec<'p> {
     /// The record of a line, nothing for an empty one. The error is a sentence; the line then has
     /// no influence on the next.
     pub fn read(&mut self, line: &[u8]) -> Result<Option<Record>, String> {
-        let text = str::from_utf8(line).map_err(|error| {
-            format!(
-                "byte {} of the line is not UTF-8 text",
-                error.valid_up_to() + 1
-            )
-        })?;
-        if text.trim_ascii().is_empty() {
+        if line.trim_ascii().is_empty() {
             return Ok(None);
         }
-        let line = self.parse(text)?;
+        let json = json::parse::bytes(line, Encoding::Utf8).map_err(|error| error.in_line())?;
+        self.read_json(json).map(Some)
+    }
+
+    /// Like [`Codec::read`], for a line that is already parsed.
+    pub fn read_json(&mut self, json: Json) -> Result<Record, String> {
+        let line = self.parse(json)?;
         self.note(&line);
-        Ok(Some(line.record))
+        Ok(line.record)
     }
 
     /// The line of a record, with a newline.
     pub fn write(&mut self, record: &Record) -> String {
         let named = self.message_line(record);
         if let Some(text) = named.or_else(|| self.event_line(record))
-            && let Ok(line) = self.parse(&text)
+            && let Ok(line) = json::parse(&text).and_then(|json| self.parse(json))
             && line.record == *record
         {
             self.note(&line);
@@ -153,8 +156,8 @@ impl<'p> Codec<'p> {
             .wrapping_add(1)
     }
 
-    fn parse(&self, text: &str) -> Result<Line, String> {
-        let Json::Object(object) = json::parse(text)? else {
+    fn parse(&self, json: Json) -> Result<Line, String> {
+        let Json::Object(mut object) = json else {
             return Err("expected a JSON object, {…}".to_owned());
         };
         let kinds: [(&str, &[&str]); 3] = [
@@ -166,13 +169,15 @@ impl<'p> Codec<'p> {
         let keys = kind.map_or(&KEYS[..], |kind| kind.1);
         if let Some(unknown) = object.keys().find(|key| !keys.contains(&key.as_str())) {
             let hint = did_you_mean(unknown, keys.iter().copied());
-            return Err(format!("unknown key `{unknown}`{hint}"));
+            return Err(format!("unknown key `{}`{hint}", brief(unknown)));
         }
+        let body = object.get_mut("body").map(Json::take);
         let object = Object(&object);
         if kind.is_some()
             && let Some(to) = object.text("to")?
             && to != self.whose.own
         {
+            let to = brief(to);
             return Err(format!(
                 "this input is for `{to}`, but the process is `{}`; `--self {to}` changes that",
                 self.whose.own
@@ -191,7 +196,7 @@ impl<'p> Codec<'p> {
                 Some(Json::Bool(true)) => (timer::start_input().to_vec(), None),
                 _ => return Err("`start` must be `true`".to_owned()),
             },
-            None => self.parse_message(&object)?,
+            None => self.parse_message(&object, body)?,
         };
         let mut record = Record::new(ordinal, time, frame);
         if let Some(crc) = object.number("record_crc")? {
@@ -208,7 +213,7 @@ impl<'p> Codec<'p> {
         let names = || program.timers.iter().map(|timer| timer.name.as_str());
         let Some(index) = names().position(|known| known == name) else {
             let hint = did_you_mean(name, names());
-            return Err(format!("the program has no timer `{name}`{hint}"));
+            return Err(format!("the program has no timer `{}`{hint}", brief(name)));
         };
         let key_type = program.timers[index].key;
         let mut key = Vec::new();
@@ -216,7 +221,7 @@ impl<'p> Codec<'p> {
             (true, None) => return Err("the key `key` is missing".to_owned()),
             (false, Some(_)) => return Err(format!("the timer `{name}` has no key")),
             (true, Some(json)) => {
-                let value = json::read(&program.types, key_type, json, "key")?;
+                let value = json::read_with_defaults(program, key_type, json, "key")?;
                 wire::encode_value(&program.types, key_type, &value, &mut key)?;
             }
             (false, None) => {}
@@ -250,7 +255,11 @@ impl<'p> Codec<'p> {
         Some(out)
     }
 
-    fn parse_message(&self, object: &Object) -> Result<(Vec<u8>, Sent), String> {
+    fn parse_message(
+        &self,
+        object: &Object,
+        body: Option<Json>,
+    ) -> Result<(Vec<u8>, Sent), String> {
         let program = self.whose.program;
         let missing = |key: &str| format!("the key `{key}` is missing");
         let sender = object.text("from")?.ok_or_else(|| missing("from"))?;
@@ -267,12 +276,9 @@ impl<'p> Codec<'p> {
                 .map(|m| types.name(m.record))
                 .collect();
             let hint = did_you_mean(name, names.iter().map(String::as_str));
-            format!("the program has no message `{name}`{hint}")
+            format!("the program has no message `{}`{hint}", brief(name))
         })?;
-        let body = object.0.get("body").ok_or_else(|| missing("body"))?;
-        let value = json::read(types, message, body, "body")?;
-        let mut body = Vec::new();
-        wire::encode_value(types, message, &value, &mut body)?;
+        let body = encode_body(program, message, body)?;
         let number = object
             .number("number")?
             .unwrap_or_else(|| self.next_number(sender));
@@ -330,6 +336,34 @@ impl<'p> Codec<'p> {
     }
 }
 
+/// The fields of a message. Its `body` may be left out if all of them have defaults.
+fn read_body(program: &Program, message: TypeId, body: Option<&Json>) -> Result<Value, String> {
+    let read = |json| json::read_with_defaults(program, message, json, "body");
+    match body {
+        Some(body) => read(body),
+        None => read(&Json::Object(Map::new())).map_err(|_| "the key `body` is missing".to_owned()),
+    }
+}
+
+/// The bytes of a body. A large one is freed as soon as it is converted.
+fn encode_body(program: &Program, message: TypeId, body: Option<Json>) -> Result<Vec<u8>, String> {
+    let value = read_body(program, message, body.as_ref())?;
+    drop(body);
+    let mut bytes = Vec::new();
+    wire::encode_value(&program.types, message, &value, &mut bytes)?;
+    Ok(bytes)
+}
+
+/// The `body` of an expected output as [`output_line`] writes it, with its defaults. `None` if the object is not a
+/// message of the program.
+pub fn complete_body(program: &Program, output: &Json) -> Option<String> {
+    let message = program.message_record(program.find_message(output.get("type")?.as_str()?)?)?;
+    let value = read_body(program, message, output.get("body")).ok()?;
+    let mut body = String::new();
+    json::write(&program.types, message, &value, &mut body);
+    Some(body)
+}
+
 /// Whether timers with keys of this type are one for each key.
 fn has_key(program: &Program, key: TypeId) -> bool {
     !program.types.is_in_place(key) || program.types.width(key) > 0
@@ -350,18 +384,26 @@ fn write_message(whose: Whose, frame: &Frame, out: &mut String) -> Option<()> {
 /// The number of the process that a line is for. One process alone takes every line, and refuses
 /// what is not for it.
 pub fn receiver(line: &[u8], processes: &[Whose]) -> Result<usize, String> {
+    let json = json::parse::bytes(line, Encoding::Utf8);
+    json.map_or(Ok(0), |json| receiver_of(&json, processes))
+}
+
+/// Like [`receiver`], for a line that is already parsed.
+pub(crate) fn receiver_of(json: &Json, processes: &[Whose]) -> Result<usize, String> {
     if processes.len() == 1 {
         return Ok(0);
     }
-    let json: Option<Json> = serde_json::from_slice(line).ok();
-    let Some(to) = json.as_ref().and_then(|json| json.get("to")?.as_str()) else {
+    let Some(to) = json.get("to").and_then(Json::as_str) else {
         return Ok(0);
     };
     let names = || processes.iter().map(|process| process.own);
     names().position(|own| own == to).ok_or_else(|| {
         let known = names().collect::<Vec<_>>().join(", ");
         let hint = did_you_mean(to, names());
-        format!("there is no process `{to}`; there are {known}{hint}")
+        format!(
+            "there is no process `{}`; there are {known}{hint}",
+            brief(to)
+        )
     })
 }
 
@@ -407,7 +449,7 @@ pub fn read_line(input: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// The keys of a line.
-struct Object<'j>(&'j serde_json::Map<String, Json>);
+struct Object<'j>(&'j Map<String, Json>);
 
 impl<'j> Object<'j> {
     fn number(&self, key: &str) -> Result<Option<u64>, String> {

@@ -9,13 +9,16 @@ pub mod frames;
 pub mod json;
 pub mod jsonl;
 pub mod near;
+mod objects;
 pub mod random;
 mod reader;
 mod summed;
 pub mod text;
 mod unusable;
+mod window;
 
+pub use objects::Objects;
 pub use reader::{Form, MAX_TIME, Problem, Reader, Record, Whose};
 pub use summed::Output;
 pub use text::BYTE_ORDER_MARK;
-pub use unusable::{Unusable, reason, shown};
+pub use unusable::{Unusable, brief, reason, shown};

@@ -5,6 +5,9 @@ const MAX_NAME_CHARS: usize = 64;
 
 /// The candidate nearest to `name`, if one is near: a third of its characters may be wrong.
 pub fn nearest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
+    if name.chars().nth(MAX_NAME_CHARS).is_some() {
+        return None;
+    }
     let allowed = (name.chars().count() / 3).max(1);
     let scored = candidates
         .into_iter()

@@ -1,12 +1,13 @@
 //! Traces: what a process is given, in two forms that say the same.
 //!
-//! In: a file or the standard input, as JSON Lines ([`jsonl`]) or binary ([`frames`]); the first
+//! In: a file or the standard input, as JSON ([`jsonl`], in any layout of [`Objects`]) or binary ([`frames`]); the first
 //! bytes tell which. Out: [`Record`]s in the order of the file.
 
+use crate::bounded::too_large;
 use crate::frames::{self, Frames};
 use crate::jsonl;
+use crate::objects::Objects;
 use crate::summed::{Input as Checked, Summed};
-use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Unusable, shown};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -18,6 +19,11 @@ use std::path::Path;
 /// The greatest time of an input in microseconds since the epoch: `now` is a duration of the language, which
 /// has a sign.
 pub const MAX_TIME: u64 = i64::MAX.cast_unsigned();
+
+/// The most bytes of a trace that is kept in memory.
+const MAX_KEPT_BYTES: usize = 1 << 28;
+/// What a record in memory takes besides its frame.
+const RECORD_BYTES: usize = 64;
 
 /// One input of a process.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -126,14 +132,16 @@ pub struct Reader<'p> {
     number: u64,
     /// The records read so far.
     records: u64,
+    /// The memory that those records take, if the caller keeps them all.
+    kept_bytes: Option<usize>,
     /// Whose trace it is; the first is meant where a record names none.
     processes: Vec<Whose<'p>>,
     codec: Codec<'p>,
 }
 
 enum Codec<'p> {
-    /// One for each process.
-    Jsonl(Vec<jsonl::Codec<'p>>),
+    /// With a codec for each process.
+    Jsonl(Objects, Vec<jsonl::Codec<'p>>),
     Frames(Frames),
 }
 
@@ -180,22 +188,31 @@ impl<'p> Reader<'p> {
             let ordinal = first.map_or(1, |whose| jsonl::first_ordinal(whose.program));
             Codec::Frames(Frames::open(&mut input, &name, ordinal)?)
         } else {
-            Codec::Jsonl(processes.iter().copied().map(jsonl::Codec::new).collect())
+            let codecs = processes.iter().copied().map(jsonl::Codec::new);
+            Codec::Jsonl(Objects::new(&name), codecs.collect())
         };
         Ok(Reader {
             input,
             name,
             number: 0,
             records: 0,
+            kept_bytes: None,
             processes,
             codec,
         })
     }
 
+    /// The same reader, for a caller that keeps all records in memory. It refuses a trace that is too large for that.
+    #[must_use]
+    pub fn kept_in_memory(mut self) -> Reader<'p> {
+        self.kept_bytes = Some(0);
+        self
+    }
+
     /// The form of the trace.
     pub fn form(&self) -> Form {
         match self.codec {
-            Codec::Jsonl(_) => Form::Jsonl,
+            Codec::Jsonl(..) => Form::Jsonl,
             Codec::Frames(_) => Form::Frames,
         }
     }
@@ -203,7 +220,7 @@ impl<'p> Reader<'p> {
     /// Where the last record stands.
     pub fn place(&self) -> String {
         match self.codec {
-            Codec::Jsonl(_) => format!("{}:{}", self.name, self.number),
+            Codec::Jsonl(..) => format!("{}:{}", self.name, self.number),
             Codec::Frames(_) => format!("{}: record {}", self.name, self.number),
         }
     }
@@ -211,7 +228,7 @@ impl<'p> Reader<'p> {
     /// Whether the next record may have to be waited for.
     pub fn may_wait(&self) -> bool {
         let drained = match &self.codec {
-            Codec::Jsonl(_) => true,
+            Codec::Jsonl(objects, _) => objects.is_drained(),
             Codec::Frames(frames) => frames.is_drained(),
         };
         drained && self.input.is_empty()
@@ -247,12 +264,19 @@ impl<'p> Reader<'p> {
             Some(_) => self.records += 1,
             None => self.check_complete()?,
         }
+        if let (Some(kept), Some((_, record))) = (&mut self.kept_bytes, &next) {
+            *kept += RECORD_BYTES + record.frame.len();
+            if *kept > MAX_KEPT_BYTES {
+                let error = too_large("a trace that is kept in memory", MAX_KEPT_BYTES);
+                return Err(Problem::Broken(Unusable::read(self.place(), &error)));
+            }
+        }
         Ok(next)
     }
 
     fn next(&mut self) -> Result<Option<(usize, Record)>, Problem> {
-        let codecs = match &mut self.codec {
-            Codec::Jsonl(codecs) => codecs,
+        let (objects, codecs) = match &mut self.codec {
+            Codec::Jsonl(objects, codecs) => (objects, codecs),
             Codec::Frames(frames) => {
                 self.number += 1;
                 let next = frames.read(&mut self.input);
@@ -267,35 +291,18 @@ impl<'p> Reader<'p> {
                 });
             }
         };
-        loop {
-            self.number += 1;
-            let line = jsonl::read_line(&mut self.input);
-            let place = || format!("{}:{}", self.name, self.number);
-            let line = match line {
-                Ok(Some(line)) => line,
-                Ok(None) => return Ok(None),
-                Err(error) => return Err(Problem::Broken(Unusable::read(place(), &error))),
-            };
-            // Some editors and shells put a byte order mark before everything else.
-            let line = match line.strip_prefix(BYTE_ORDER_MARK) {
-                Some(rest) if self.number == 1 => rest,
-                _ => &line,
-            };
-            let read = jsonl::receiver(line, &self.processes).and_then(|index| {
-                let read = codecs[index].read(line)?;
-                Ok(read.map(|record| (index, record)))
-            });
-            match read {
-                Ok(Some((index, record))) => {
-                    codecs
-                        .iter_mut()
-                        .for_each(|codec| codec.go_on_at(record.time));
-                    return Ok(Some((index, record)));
-                }
-                Ok(None) => {}
-                Err(text) => return Err(Problem::Malformed(format!("{}: {text}", place()))),
-            }
+        let json = objects.read(&mut self.input);
+        self.number = objects.line();
+        let Some(json) = json? else {
+            return Ok(None);
+        };
+        let malformed = |text| Problem::Malformed(format!("{}:{}: {text}", self.name, self.number));
+        let index = jsonl::receiver_of(&json, &self.processes).map_err(malformed)?;
+        let record = codecs[index].read_json(json).map_err(malformed)?;
+        for codec in codecs {
+            codec.go_on_at(record.time);
         }
+        Ok(Some((index, record)))
     }
 
     /// The number of the process that a binary record is for.

@@ -20,6 +20,9 @@ pub(crate) enum Encoding {
 }
 
 impl Encoding {
+    /// How many bytes [`Encoding::of`] looks at.
+    pub(crate) const SAMPLE_BYTES: usize = 4;
+
     /// The encoding of a text that starts with these bytes; `None` for UTF-32. Without a byte order mark, the zero
     /// bytes of two ASCII characters reveal UTF-16.
     pub(crate) fn of(first: &[u8]) -> Option<Encoding> {

@@ -43,6 +43,15 @@ pub fn shown(path: &Path, standard: &str) -> String {
     }
 }
 
+/// The start of a text from a file, short enough for a message.
+pub fn brief(text: &str) -> String {
+    const MAX_CHARS: usize = 2000;
+    match text.char_indices().nth(MAX_CHARS) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
 /// The system's words without its error number.
 pub fn reason(error: &io::Error) -> String {
     let text = error.to_string();

@@ -292,7 +292,7 @@ impl Cluster {
             for to in to {
                 let program = &self.kinds[self.members[to].kind].program;
                 let template = Template::new(program, &input.send, &input.body)?;
-                let body = template.fill(&program.types, &|_| None)?;
+                let body = template.fill(program, &|_| None)?;
                 let address = &self.members[to].address;
                 let frame = template.frame(&body, number, &input.from, address)?;
                 self.inputs.push(InputOf {

@@ -11,7 +11,7 @@
 //! | `set` | an array in the order of the wire |
 //! | `map` with keys `int`, `bool`, `text`, `address` | an object, its keys in the order of the wire |
 //! | other maps | an array of pairs `[key, value]` in the order of the wire |
-//! | record | an object with all fields in the order of declaration |
+//! | record | an object with all fields in the order of declaration; those with a default may be left out |
 //! | tuple | an array |
 //! | `option` | `null` for none, else the value; one within another is `{"some": …}` |
 //! | enum | the variant's name, or `{"Name": [values]}` if it carries some |
@@ -19,17 +19,17 @@
 //! Reading back what was written gives the same value. A key that occurs twice is refused, where
 //! other readers take the last.
 
-mod parse;
+pub(crate) mod parse;
+mod read;
 mod variant;
 
 pub use parse::parse;
+pub use read::{read, read_with_defaults};
 
 use pasc_vm::Value;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use serde_json::Value as Json;
 use std::fmt::Write;
-
-use crate::near::did_you_mean;
 
 /// Appends the JSON of a value of type `ty`.
 pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
@@ -132,157 +132,6 @@ pub fn unhex(text: &str) -> Option<Vec<u8>> {
     pairs
         .map(|pair| Some((digit(pair[0])? << 4) | digit(*pair.get(1)?)?))
         .collect()
-}
-
-/// The value of type `ty` that `json` stands for. The error is a sentence that begins with `place`.
-pub fn read(types: &TypeTable, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
-    let wrong = || {
-        format!(
-            "{place}: expected {}, found {}",
-            types.name(ty),
-            describe(json)
-        )
-    };
-    match (types.get(ty), json) {
-        (Some(number_type @ (Type::Int | Type::Duration)), Json::Number(number)) => {
-            match number.as_i64() {
-                Some(int) if *number_type == Type::Int => Ok(Value::Int(int)),
-                Some(micros) => Ok(Value::Duration(micros)),
-                None if number.is_u64() => Err(format!(
-                    "{place}: {number} is outside of {}, which ends at {}",
-                    types.name(ty),
-                    i64::MAX
-                )),
-                None => Err(wrong()),
-            }
-        }
-        (Some(Type::Bool), Json::Bool(bool)) => Ok(Value::Bool(*bool)),
-        (Some(Type::Text), Json::String(text)) => Ok(Value::Text(text.clone())),
-        (Some(Type::Address), Json::String(text)) => Ok(Value::Address(text.clone())),
-        (Some(Type::Bytes), Json::String(text)) => Ok(Value::Bytes(text.as_bytes().to_vec())),
-        (Some(Type::Bytes), Json::Object(object)) => {
-            let digits = match object.get("hex") {
-                Some(Json::String(digits)) if object.len() == 1 => digits,
-                _ => {
-                    return Err(format!(
-                        "{place}: expected bytes, as a string or {{\"hex\": \"00ff\"}}"
-                    ));
-                }
-            };
-            unhex(digits)
-                .map(Value::Bytes)
-                .ok_or_else(|| format!("{place}: `hex` needs an even number of digits 0-9, a-f"))
-        }
-        (Some(Type::List { element }), Json::Array(items)) => {
-            Ok(Value::List(read_items(types, *element, items, place)?))
-        }
-        (Some(Type::Set { element }), Json::Array(items)) => {
-            let mut items = read_items(types, *element, items, place)?;
-            items.sort();
-            match items.windows(2).find(|pair| pair[0] == pair[1]) {
-                Some(pair) => {
-                    let twice = pair[0].display(types, *element);
-                    Err(format!("{place}: the element {twice} occurs twice"))
-                }
-                None => Ok(Value::Set(items)),
-            }
-        }
-        (Some(Type::Map { key, value }), _) => {
-            read_map(types, (*key, *value), json, place).unwrap_or_else(|| Err(wrong()))
-        }
-        (Some(Type::Record { fields, .. }), Json::Object(object)) => {
-            let names = || fields.iter().map(|field| field.name.as_str());
-            if let Some(unknown) = object
-                .keys()
-                .find(|name| !names().any(|known| known == *name))
-            {
-                let hint = did_you_mean(unknown, names());
-                let record = types.name(ty);
-                return Err(format!("{place}: {record} has no field `{unknown}`{hint}"));
-            }
-            let values = fields.iter().map(|field| match object.get(&field.name) {
-                Some(json) => read(types, field.ty, json, &format!("{place}.{}", field.name)),
-                None => Err(format!("{place}: the field `{}` is missing", field.name)),
-            });
-            Ok(Value::Record(values.collect::<Result<_, _>>()?))
-        }
-        (Some(Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. }), _) => {
-            variant::read(types, ty, json, place).unwrap_or_else(|| Err(wrong()))
-        }
-        _ => Err(wrong()),
-    }
-}
-
-fn read_items(
-    types: &TypeTable,
-    element: TypeId,
-    items: &[Json],
-    place: &str,
-) -> Result<Vec<Value>, String> {
-    let item = |(index, item)| read(types, element, item, &format!("{place}[{index}]"));
-    items.iter().enumerate().map(item).collect()
-}
-
-/// The map that an object or an array of pairs stands for; `None` if `json` is neither.
-fn read_map(
-    types: &TypeTable,
-    (key_type, value_type): (TypeId, TypeId),
-    json: &Json,
-    place: &str,
-) -> Option<Result<Value, String>> {
-    let entry = |key: Value, value: &Json| {
-        let place = format!("{place}[{}]", key.display(types, key_type));
-        Ok((key, read(types, value_type, value, &place)?))
-    };
-    let entries: Result<Vec<(Value, Value)>, String> = match json {
-        Json::Object(object) if has_text_keys(types, key_type) => object
-            .iter()
-            .map(|(text, value)| {
-                let key = key_from_text(types, key_type, text).ok_or_else(|| {
-                    let expected = types.name(key_type);
-                    format!("{place}: the key {text:?} is not a valid {expected}")
-                })?;
-                entry(key, value)
-            })
-            .collect(),
-        Json::Array(pairs) if !has_text_keys(types, key_type) => pairs
-            .iter()
-            .map(|pair| match pair.as_array().map(Vec::as_slice) {
-                Some([key, value]) => entry(
-                    read(types, key_type, key, &format!("{place}, a key"))?,
-                    value,
-                ),
-                _ => Err(format!(
-                    "{place}: an entry of this map is an array [key, value]"
-                )),
-            })
-            .collect(),
-        _ => return None,
-    };
-    Some(entries.and_then(|mut entries| {
-        entries.sort_by(|left, right| left.0.cmp(&right.0));
-        match entries.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-            Some(pair) => {
-                let key = pair[0].0.display(types, key_type);
-                Err(format!("{place}: the key {key} occurs twice"))
-            }
-            None => Ok(Value::Map(entries)),
-        }
-    }))
-}
-
-/// The key that the name in an object stands for; only what `write` writes is read.
-fn key_from_text(types: &TypeTable, ty: TypeId, text: &str) -> Option<Value> {
-    match types.get(ty)? {
-        Type::Text => Some(Value::Text(text.to_owned())),
-        Type::Address => Some(Value::Address(text.to_owned())),
-        Type::Bool => text.parse().ok().map(Value::Bool),
-        Type::Int => {
-            let int: i64 = text.parse().ok()?;
-            (int.to_string() == text).then_some(Value::Int(int))
-        }
-        _ => None,
-    }
 }
 
 /// A JSON value as an error names it.

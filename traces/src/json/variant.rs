@@ -4,8 +4,10 @@ use pasc_vm::Value;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use serde_json::Value as Json;
 
+use super::read::{self, Context};
 use super::separate;
 use crate::near::did_you_mean;
+use crate::unusable::brief;
 
 /// Whether an option that holds values of the type names them, so that `null` stays clear.
 fn is_named(types: &TypeTable, content: TypeId) -> bool {
@@ -53,14 +55,15 @@ fn write_values(types: &TypeTable, of: &[TypeId], values: &[Value], out: &mut St
 
 /// The value of such a type that `json` stands for; `None` if it has another shape.
 pub(super) fn read(
-    types: &TypeTable,
+    context: &Context,
     ty: TypeId,
     json: &Json,
     place: &str,
 ) -> Option<Result<Value, String>> {
+    let types = context.types;
     match (types.get(ty)?, json) {
         (Type::Tuple { elements }, Json::Array(items)) => {
-            let values = read_values(types, elements, items, place)?;
+            let values = read_values(context, elements, items, place)?;
             Some(values.map(Value::Tuple))
         }
         (Type::Option { .. }, Json::Null) => Some(Ok(Value::Option(None))),
@@ -70,33 +73,34 @@ pub(super) fn read(
                 (true, Json::Object(object)) if object.len() == 1 => object.get("some")?,
                 (true, _) => return None,
             };
-            let value = super::read(types, *content, json, place);
+            let value = read::value(context, *content, json, place);
             Some(value.map(|value| Value::Option(Some(value.into()))))
         }
-        (Type::Enum { .. }, Json::String(name)) => Some(variant(types, ty, name, &[], place)),
+        (Type::Enum { .. }, Json::String(name)) => Some(variant(context, ty, name, &[], place)),
         (Type::Enum { .. }, Json::Object(object)) if object.len() == 1 => {
             let (name, values) = object.iter().next()?;
-            Some(variant(types, ty, name, values.as_array()?, place))
+            Some(variant(context, ty, name, values.as_array()?, place))
         }
         _ => None,
     }
 }
 
 fn variant(
-    types: &TypeTable,
+    context: &Context,
     ty: TypeId,
     name: &str,
     values: &[Json],
     place: &str,
 ) -> Result<Value, String> {
+    let types = context.types;
     let variants = types.variants(ty);
     let Some(index) = variants.iter().position(|variant| variant.name == name) else {
         let hint = did_you_mean(name, variants.iter().map(|variant| variant.name.as_str()));
-        let of = types.name(ty);
+        let (of, name) = (types.name(ty), brief(name));
         return Err(format!("{place}: {of} has no variant `{name}`{hint}"));
     };
     let fields = &variants[index].fields;
-    match read_values(types, fields, values, &format!("{place}.{name}")) {
+    match read_values(context, fields, values, &format!("{place}.{name}")) {
         Some(values) => Ok(Value::Variant(index as u32, values?)),
         None => Err(format!(
             "{place}: the variant `{name}` carries {} values, not {}",
@@ -108,13 +112,13 @@ fn variant(
 
 /// Values of these types, if there are as many.
 fn read_values(
-    types: &TypeTable,
+    context: &Context,
     of: &[TypeId],
     items: &[Json],
     place: &str,
 ) -> Option<Result<Vec<Value>, String>> {
     let read = |(index, (ty, item)): (usize, (&TypeId, &Json))| {
-        super::read(types, *ty, item, &format!("{place}[{index}]"))
+        read::value(context, *ty, item, &format!("{place}[{index}]"))
     };
     let pairs = of.iter().zip(items).enumerate();
     (of.len() == items.len()).then(|| pairs.map(read).collect())

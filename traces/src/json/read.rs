@@ -1,0 +1,247 @@
+//! JSON to values of the language, by type. An error names the place in the value, such as `body.votes[3]`.
+
+use super::{describe, has_text_keys, unhex, variant};
+use crate::near::did_you_mean;
+use crate::unusable::brief;
+use pasc_vm::program::FieldDefault;
+use pasc_vm::types::{Type, TypeId, TypeTable};
+use pasc_vm::{Program, Value};
+use serde_json::Value as Json;
+use std::cell::Cell;
+
+/// The most memory that defaults add to one value. Without a limit, a short list of `{}` could fill the memory.
+const MAX_DEFAULT_BYTES: usize = 1 << 27;
+
+/// The value of type `ty` that `json` stands for; records need all their fields. The error is a sentence that begins
+/// with `place`.
+pub fn read(types: &TypeTable, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
+    value(&Context::new(types, &[]), ty, json, place)
+}
+
+/// Like [`read`], but a field that is left out gets the default that the program declares, at any depth.
+pub fn read_with_defaults(
+    program: &Program,
+    ty: TypeId,
+    json: &Json,
+    place: &str,
+) -> Result<Value, String> {
+    let context = Context::new(&program.types, &program.lifetime.defaults);
+    value(&context, ty, json, place)
+}
+
+/// What is the same for all parts of a value.
+pub(super) struct Context<'p> {
+    pub(super) types: &'p TypeTable,
+    defaults: &'p [FieldDefault],
+    /// The memory of the defaults so far.
+    default_bytes: Cell<usize>,
+}
+
+impl<'p> Context<'p> {
+    fn new(types: &'p TypeTable, defaults: &'p [FieldDefault]) -> Context<'p> {
+        Context {
+            types,
+            defaults,
+            default_bytes: Cell::new(0),
+        }
+    }
+
+    /// The value of a field that is left out.
+    fn default(&self, record: TypeId, field: usize) -> Result<Value, String> {
+        let is_it = |it: &&FieldDefault| (it.record, it.field as usize) == (record, field);
+        let Some(default) = self.defaults.iter().find(is_it) else {
+            let name = &self.types.fields(record)[field].name;
+            return Err(format!("the field `{name}` is missing"));
+        };
+        self.default_bytes
+            .update(|sum| sum + memory(&default.value));
+        if self.default_bytes.get() > MAX_DEFAULT_BYTES {
+            return Err(format!(
+                "too large; defaults add at most {MAX_DEFAULT_BYTES} bytes to a value"
+            ));
+        }
+        Ok(default.value.clone())
+    }
+}
+
+/// About how many bytes a value takes.
+fn memory(value: &Value) -> usize {
+    let parts = match value {
+        Value::Int(_) | Value::Bool(_) | Value::Duration(_) => 0,
+        Value::Text(text) | Value::Address(text) => text.len(),
+        Value::Bytes(bytes) => bytes.len(),
+        Value::List(items)
+        | Value::Set(items)
+        | Value::Record(items)
+        | Value::Tuple(items)
+        | Value::Variant(_, items) => items.iter().map(memory).sum(),
+        Value::Map(entries) => entries.iter().map(|(k, v)| memory(k) + memory(v)).sum(),
+        Value::Option(content) => content.as_deref().map_or(0, memory),
+    };
+    size_of::<Value>() + parts
+}
+
+pub(super) fn value(
+    context: &Context,
+    ty: TypeId,
+    json: &Json,
+    place: &str,
+) -> Result<Value, String> {
+    let types = context.types;
+    let wrong = || {
+        format!(
+            "{place}: expected {}, found {}",
+            types.name(ty),
+            describe(json)
+        )
+    };
+    match (types.get(ty), json) {
+        (Some(number_type @ (Type::Int | Type::Duration)), Json::Number(number)) => {
+            match number.as_i64() {
+                Some(int) if *number_type == Type::Int => Ok(Value::Int(int)),
+                Some(micros) => Ok(Value::Duration(micros)),
+                None if number.is_u64() => Err(format!(
+                    "{place}: {number} is outside of {}, which ends at {}",
+                    types.name(ty),
+                    i64::MAX
+                )),
+                None => Err(wrong()),
+            }
+        }
+        (Some(Type::Bool), Json::Bool(bool)) => Ok(Value::Bool(*bool)),
+        (Some(Type::Text), Json::String(text)) => Ok(Value::Text(text.clone())),
+        (Some(Type::Address), Json::String(text)) => Ok(Value::Address(text.clone())),
+        (Some(Type::Bytes), Json::String(text)) => Ok(Value::Bytes(text.as_bytes().to_vec())),
+        (Some(Type::Bytes), Json::Object(object)) => {
+            let digits = match object.get("hex") {
+                Some(Json::String(digits)) if object.len() == 1 => digits,
+                _ => {
+                    return Err(format!(
+                        "{place}: expected bytes, as a string or {{\"hex\": \"00ff\"}}"
+                    ));
+                }
+            };
+            unhex(digits)
+                .map(Value::Bytes)
+                .ok_or_else(|| format!("{place}: `hex` needs an even number of digits 0-9, a-f"))
+        }
+        (Some(Type::List { element }), Json::Array(items)) => {
+            Ok(Value::List(read_items(context, *element, items, place)?))
+        }
+        (Some(Type::Set { element }), Json::Array(items)) => {
+            let mut items = read_items(context, *element, items, place)?;
+            items.sort();
+            match items.windows(2).find(|pair| pair[0] == pair[1]) {
+                Some(pair) => {
+                    let twice = brief(&pair[0].display(types, *element));
+                    Err(format!("{place}: the element {twice} occurs twice"))
+                }
+                None => Ok(Value::Set(items)),
+            }
+        }
+        (Some(Type::Map { key, value }), _) => {
+            read_map(context, (*key, *value), json, place).unwrap_or_else(|| Err(wrong()))
+        }
+        (Some(Type::Record { fields, .. }), Json::Object(object)) => {
+            let names = || fields.iter().map(|field| field.name.as_str());
+            if let Some(unknown) = object
+                .keys()
+                .find(|name| !names().any(|known| known == *name))
+            {
+                let hint = did_you_mean(unknown, names());
+                let (record, unknown) = (types.name(ty), brief(unknown));
+                return Err(format!("{place}: {record} has no field `{unknown}`{hint}"));
+            }
+            let values =
+                fields
+                    .iter()
+                    .enumerate()
+                    .map(|(index, field)| match object.get(&field.name) {
+                        Some(json) => {
+                            self::value(context, field.ty, json, &format!("{place}.{}", field.name))
+                        }
+                        None => context
+                            .default(ty, index)
+                            .map_err(|why| format!("{place}: {why}")),
+                    });
+            Ok(Value::Record(values.collect::<Result<_, _>>()?))
+        }
+        (Some(Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. }), _) => {
+            variant::read(context, ty, json, place).unwrap_or_else(|| Err(wrong()))
+        }
+        _ => Err(wrong()),
+    }
+}
+
+fn read_items(
+    context: &Context,
+    element: TypeId,
+    items: &[Json],
+    place: &str,
+) -> Result<Vec<Value>, String> {
+    let item = |(index, item)| self::value(context, element, item, &format!("{place}[{index}]"));
+    items.iter().enumerate().map(item).collect()
+}
+
+/// The map that an object or an array of pairs stands for; `None` if `json` is neither.
+fn read_map(
+    context: &Context,
+    (key_type, value_type): (TypeId, TypeId),
+    json: &Json,
+    place: &str,
+) -> Option<Result<Value, String>> {
+    let types = context.types;
+    let entry = |key: Value, value: &Json| {
+        let place = format!("{place}[{}]", brief(&key.display(types, key_type)));
+        Ok((key, self::value(context, value_type, value, &place)?))
+    };
+    let entries: Result<Vec<(Value, Value)>, String> = match json {
+        Json::Object(object) if has_text_keys(types, key_type) => object
+            .iter()
+            .map(|(text, value)| {
+                let key = key_from_text(types, key_type, text).ok_or_else(|| {
+                    let (expected, text) = (types.name(key_type), brief(text));
+                    format!("{place}: the key {text:?} is not a valid {expected}")
+                })?;
+                entry(key, value)
+            })
+            .collect(),
+        Json::Array(pairs) if !has_text_keys(types, key_type) => pairs
+            .iter()
+            .map(|pair| match pair.as_array().map(Vec::as_slice) {
+                Some([key, value]) => entry(
+                    self::value(context, key_type, key, &format!("{place}, a key"))?,
+                    value,
+                ),
+                _ => Err(format!(
+                    "{place}: an entry of this map is an array [key, value]"
+                )),
+            })
+            .collect(),
+        _ => return None,
+    };
+    Some(entries.and_then(|mut entries| {
+        entries.sort_by(|left, right| left.0.cmp(&right.0));
+        match entries.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+            Some(pair) => {
+                let key = brief(&pair[0].0.display(types, key_type));
+                Err(format!("{place}: the key {key} occurs twice"))
+            }
+            None => Ok(Value::Map(entries)),
+        }
+    }))
+}
+
+/// The key that the name in an object stands for; only what `write` writes is read.
+fn key_from_text(types: &TypeTable, ty: TypeId, text: &str) -> Option<Value> {
+    match types.get(ty)? {
+        Type::Text => Some(Value::Text(text.to_owned())),
+        Type::Address => Some(Value::Address(text.to_owned())),
+        Type::Bool => text.parse().ok().map(Value::Bool),
+        Type::Int => {
+            let int: i64 = text.parse().ok()?;
+            (int.to_string() == text).then_some(Value::Int(int))
+        }
+        _ => None,
+    }
+}

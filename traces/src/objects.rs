@@ -1,0 +1,307 @@
+//! The JSON objects of a file, one at a time: one on each line, each on several lines, or all in an array.
+//!
+//! Only the current object is in memory, whatever the layout. Valid JSON is read by its grammar alone. Indentation
+//! matters only after a syntax error, to find where the malformed object ends and the next one starts.
+
+use crate::json::parse::{self, SyntaxError};
+use crate::reader::Problem;
+use crate::text::BYTE_ORDER_MARK;
+use crate::unusable::Unusable;
+use crate::window::{Peek, Window};
+use serde_json::Value as Json;
+use std::io::{self, BufRead};
+
+/// What may come next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// An array or an object, at the start of the file or after an array.
+    Start,
+    /// An object, outside of an array.
+    Bare,
+    /// In an array: an element or `]`.
+    Opened,
+    /// In an array: `,` or `]`.
+    AfterElement,
+    /// In an array: an element.
+    AfterComma,
+    /// In an array, after an error: any of these.
+    AfterError,
+}
+
+/// Why there is no next object.
+enum Fault {
+    /// The line, and what is wrong in it.
+    Malformed(u64, String),
+    Read(io::Error),
+}
+
+impl From<io::Error> for Fault {
+    fn from(error: io::Error) -> Fault {
+        Fault::Read(error)
+    }
+}
+
+/// Splits a stream into JSON values, in any encoding that [`crate::text`] knows.
+pub struct Objects {
+    name: String,
+    window: Window,
+    state: State,
+    /// The line on which the last value starts.
+    line: u64,
+    /// The last line that had more than white space, and its indentation.
+    indented: (u64, usize),
+}
+
+impl Objects {
+    /// A reader before its first byte. `name` is that of the file in messages.
+    pub fn new(name: &str) -> Objects {
+        Objects {
+            name: name.to_owned(),
+            window: Window::default(),
+            state: State::Start,
+            line: 0,
+            indented: (0, 0),
+        }
+    }
+
+    /// The line on which the last value starts, from 1.
+    pub fn line(&self) -> u64 {
+        self.line
+    }
+
+    /// Whether the next value has to be read from the input.
+    pub(crate) fn is_drained(&self) -> bool {
+        let is_gap = |byte: &u8| is_space(*byte) || *byte == b',';
+        self.window.bytes().iter().all(is_gap)
+    }
+
+    /// The next value; `None` at the end. After [`Problem::Malformed`], reading continues with the value after it.
+    pub fn read(&mut self, input: &mut impl BufRead) -> Result<Option<Json>, Problem> {
+        self.next(input).map_err(|fault| self.problem(fault))
+    }
+
+    /// Skips the next line without parsing it, if it is exactly this JSON text. Returns whether it was.
+    pub fn skip_line(&mut self, input: &mut impl BufRead, text: &str) -> Result<bool, Problem> {
+        if self.state != State::Bare {
+            return Ok(false);
+        }
+        self.line = self.window.line();
+        let length = self.window.line_length(input);
+        let length = length.map_err(|error| self.problem(error.into()))?;
+        let is_equal = self.window.bytes()[..length] == *text.as_bytes();
+        if is_equal {
+            self.window.skip(length + 1);
+        }
+        Ok(is_equal)
+    }
+
+    fn problem(&self, fault: Fault) -> Problem {
+        let name = &self.name;
+        match fault {
+            Fault::Malformed(line, text) => Problem::Malformed(format!("{name}:{line}: {text}")),
+            Fault::Read(error) => {
+                let place = format!("{name}:{}", self.window.line());
+                Problem::Broken(Unusable::read(place, &error))
+            }
+        }
+    }
+
+    fn next(&mut self, input: &mut impl BufRead) -> Result<Option<Json>, Fault> {
+        use State::{AfterComma, AfterElement, AfterError, Bare, Opened, Start};
+        loop {
+            let byte = self.skip_space(input)?;
+            self.line = self.window.line();
+            self.state = match (self.state, byte) {
+                (Start | Bare, None) => return Ok(None),
+                (Start, Some(b'[')) if self.opens_array(input)? => Opened,
+                (Start | Bare, _) => return self.bare(input).map(Some),
+                (_, None) => return Err(self.misplaced(Bare, "the array has no closing `]`")),
+                (AfterElement | AfterError, Some(b',')) => AfterComma,
+                (Opened | AfterElement | AfterError, Some(b']')) => Start,
+                (AfterElement, _) => return Err(self.misplaced(AfterError, "expected `,` or `]`")),
+                (_, Some(b',' | b']')) => return Err(self.misplaced(AfterError, "extra comma")),
+                _ => return self.element(input).map(Some),
+            };
+            self.window.skip(1);
+        }
+    }
+
+    /// Skips white space, and byte order marks, which files keep when they are joined. Returns the next byte.
+    fn skip_space(&mut self, input: &mut impl BufRead) -> io::Result<Option<u8>> {
+        while let Some(byte) = self.window.at(input, 0)? {
+            if is_space(byte) {
+                let space = self.window.bytes().iter().take_while(|b| is_space(**b));
+                self.window.skip(space.count());
+            } else if byte == BYTE_ORDER_MARK[0]
+                && self.window.at(input, BYTE_ORDER_MARK.len() - 1)?.is_some()
+                && self.window.bytes().starts_with(BYTE_ORDER_MARK)
+            {
+                self.window.skip_mark(BYTE_ORDER_MARK.len());
+            } else {
+                if self.indented.0 != self.window.line() {
+                    self.indented = (self.window.line(), self.window.column());
+                }
+                return Ok(Some(byte));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The first byte from an offset on that is not white space, and its offset.
+    fn peek(&mut self, input: &mut impl BufRead, mut at: usize) -> io::Result<(Option<u8>, usize)> {
+        loop {
+            match self.window.at(input, at)? {
+                Some(byte) if is_space(byte) => at += 1,
+                byte => return Ok((byte, at)),
+            }
+        }
+    }
+
+    /// Whether the `[` here opens an array of objects, unlike that of a stray line such as `[info] started`.
+    fn opens_array(&mut self, input: &mut impl BufRead) -> io::Result<bool> {
+        let is_alone = self.window.at(input, 1)? == Some(b'\n');
+        Ok(is_alone || matches!(self.peek(input, 1)?.0, Some(b'{' | b']')))
+    }
+
+    /// An error in the punctuation of an array. Nothing is skipped.
+    fn misplaced(&mut self, next: State, problem: &str) -> Fault {
+        self.state = next;
+        Fault::Malformed(self.indented.0, format!("malformed JSON: {problem}"))
+    }
+
+    /// A value outside of an array. Most fill exactly one line, which is the fastest to parse.
+    fn bare(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
+        self.state = State::Bare;
+        let length = self.window.line_length(input)?;
+        match self.parse(length) {
+            Ok(json) => {
+                self.window.skip(length + 1);
+                Ok(json)
+            }
+            Err(error) if error.is_incomplete => self.spread(input),
+            Err(_) => self.salvage(input),
+        }
+    }
+
+    fn element(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
+        self.state = State::AfterError;
+        let json = self.spread(input)?;
+        self.state = State::AfterElement;
+        Ok(json)
+    }
+
+    /// An object that may take any number of lines.
+    fn spread(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
+        if self.window.bytes().first() != Some(&b'{') {
+            return self.salvage(input);
+        }
+        let mut peek = Peek {
+            window: &mut self.window,
+            input,
+            count: 0,
+        };
+        let (parsed, length) = (parse::first_object(&mut peek)?, peek.count);
+        match parsed {
+            Some(json) => {
+                self.window.skip(length);
+                Ok(json)
+            }
+            None => self.salvage(input),
+        }
+    }
+
+    /// Takes what is not a valid object. Parsing it apart from the lines after it gives the error in the right place.
+    fn salvage(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
+        let length = self.malformed_length(input)?;
+        let (parsed, column) = (self.parse(length), self.window.column());
+        self.window.skip(length);
+        parsed.map_err(|mut error| {
+            if error.line == 1 {
+                error.column += column;
+            }
+            Fault::Malformed(self.line + error.line as u64 - 1, error.in_line())
+        })
+    }
+
+    fn parse(&self, length: usize) -> Result<Json, SyntaxError> {
+        parse::bytes(&self.window.bytes()[..length], self.window.encoding())
+    }
+
+    /// Where the malformed value at the start of the window most likely ends. It takes at least one byte.
+    fn malformed_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
+        let (in_array, indent) = (self.state != State::Bare, self.indented.1);
+        let is_object = self.window.bytes().first() == Some(&b'{');
+        let mut nesting = Nesting::default();
+        let (mut at, mut line_indent, mut is_indented) = (0, indent, false);
+        while let Some(byte) = self.window.at(input, at)? {
+            let is_outer = line_indent <= indent;
+            if byte != b'\n' {
+                let is_syntax = nesting.take(byte);
+                let is_closed = is_syntax && is_outer && nesting.depth <= 0;
+                match byte {
+                    b',' if is_closed && in_array => return Ok(at.max(1)),
+                    b']' if is_closed && in_array && nesting.depth < 0 => return Ok(at.max(1)),
+                    b'}' if is_closed && (in_array || is_indented) => return Ok(at + 1),
+                    _ => at += 1,
+                }
+                continue;
+            }
+            if !(is_object || in_array) || (is_outer && nesting.depth <= 0) {
+                break;
+            }
+            let (first, next) = self.peek(input, at)?;
+            let gap = self.window.bytes()[at..next].iter().rev();
+            line_indent = gap.take_while(|byte| **byte != b'\n').count();
+            match (first, line_indent > indent) {
+                (Some(b'{'), true) if !is_indented && !nesting.awaits_value() => break,
+                (Some(b'}'), false) if is_indented => return Ok(next + 1),
+                (Some(b'"' | b'}'), false) => {}
+                (Some(_), true) => is_indented = true,
+                _ => break,
+            }
+            (nesting.in_string, at) = (false, next);
+        }
+        Ok(at)
+    }
+}
+
+/// Follows brackets and strings in text that may not be valid JSON.
+#[derive(Default)]
+struct Nesting {
+    depth: i64,
+    in_string: bool,
+    is_escaped: bool,
+    /// The last byte outside of strings that is not white space.
+    last: u8,
+}
+
+impl Nesting {
+    /// Takes the next byte. Returns whether it stands outside of strings.
+    fn take(&mut self, byte: u8) -> bool {
+        if self.in_string {
+            self.in_string = self.is_escaped || byte != b'"';
+            self.is_escaped = !self.is_escaped && byte == b'\\';
+            return false;
+        }
+        match byte {
+            b'"' => (self.in_string, self.is_escaped) = (true, false),
+            b'{' | b'[' => self.depth += 1,
+            b'}' | b']' => self.depth -= 1,
+            _ if is_space(byte) => return true,
+            _ => {}
+        }
+        self.last = byte;
+        true
+    }
+
+    fn awaits_value(&self) -> bool {
+        matches!(self.last, b'[' | b',' | b':')
+    }
+}
+
+fn is_space(byte: u8) -> bool {
+    byte.is_ascii_whitespace()
+}
+
+#[cfg(test)]
+mod tests;

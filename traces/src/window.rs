@@ -1,0 +1,187 @@
+//! The part of a text stream that is being parsed, decoded to UTF-8 with `\n` as the only line ending.
+//!
+//! The window takes at most a line at a time from its input. So it does not wait for more than the parser needs, and the
+//! remaining bytes stay in the input's buffer, which detects corruption.
+
+use crate::bounded::{reserve, too_large};
+use crate::text::{Decoder, Encoding, NotText};
+use memchr::{memchr, memchr_iter, memrchr};
+use std::io::{self, BufRead, ErrorKind, Read};
+
+/// The most bytes of one JSON value.
+pub(crate) const MAX_JSON_BYTES: usize = 1 << 28;
+/// How many bytes are taken from the input at once.
+const PIECE_BYTES: usize = 1 << 16;
+/// Room for a piece after decoding.
+const ROOM_BYTES: usize = 2 * PIECE_BYTES;
+
+/// Decoded bytes that were read and not yet skipped.
+#[derive(Default)]
+pub(crate) struct Window {
+    /// `None` until the first bytes have told the encoding.
+    decoder: Option<Decoder>,
+    /// Those before `start` are skipped.
+    bytes: Vec<u8>,
+    start: usize,
+    /// Line and column of `start`, both from 0.
+    position: (u64, usize),
+    /// The last byte was `\r`, so a `\n` after it ends no further line.
+    after_return: bool,
+    has_ended: bool,
+}
+
+impl Window {
+    /// What was read and not yet skipped.
+    pub(crate) fn bytes(&self) -> &[u8] {
+        &self.bytes[self.start..]
+    }
+
+    /// The line of the first byte, from 1.
+    pub(crate) fn line(&self) -> u64 {
+        self.position.0 + 1
+    }
+
+    /// How many bytes of its line come before the first byte.
+    pub(crate) fn column(&self) -> usize {
+        self.position.1
+    }
+
+    pub(crate) fn encoding(&self) -> Encoding {
+        self.decoder.as_ref().map_or(Encoding::Utf8, |d| d.encoding)
+    }
+
+    /// The byte at an offset; `None` past the end of the input.
+    pub(crate) fn at(&mut self, input: &mut impl BufRead, at: usize) -> io::Result<Option<u8>> {
+        while self.start + at >= self.bytes.len() {
+            if !self.grow(input)? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(self.bytes[self.start + at]))
+    }
+
+    /// The length of the first line, without its `\n`.
+    pub(crate) fn line_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
+        let mut searched = 0;
+        loop {
+            if let Some(at) = memchr(b'\n', &self.bytes()[searched..]) {
+                return Ok(searched + at);
+            }
+            searched = self.bytes().len();
+            if !self.grow(input)? {
+                return Ok(searched);
+            }
+        }
+    }
+
+    /// Drops the first `count` bytes, or all if there are fewer.
+    pub(crate) fn skip(&mut self, count: usize) {
+        let count = count.min(self.bytes().len());
+        let skipped = &self.bytes()[..count];
+        let (line, column) = self.position;
+        self.position = match memrchr(b'\n', skipped) {
+            Some(last) => {
+                let lines = memchr_iter(b'\n', skipped).count() as u64;
+                (line + lines, count - last - 1)
+            }
+            None => (line, column.saturating_add(count)),
+        };
+        self.start += count;
+        // Each byte that is moved here stands for one that is dropped.
+        if self.start >= self.bytes().len() {
+            self.bytes.drain(..self.start);
+            self.bytes.shrink_to(4 * ROOM_BYTES);
+            self.start = 0;
+        }
+    }
+
+    /// Drops a byte order mark, which takes no column.
+    pub(crate) fn skip_mark(&mut self, length: usize) {
+        let position = self.position;
+        self.skip(length);
+        self.position = position;
+    }
+
+    /// Reads the next piece. Returns false at the end of the input.
+    fn grow(&mut self, input: &mut impl BufRead) -> io::Result<bool> {
+        if self.has_ended {
+            return Ok(false);
+        }
+        let held = self.bytes.len();
+        if held - self.start > MAX_JSON_BYTES {
+            return Err(too_large("a JSON object", MAX_JSON_BYTES));
+        }
+        if self.bytes.capacity() - held < ROOM_BYTES {
+            let more = held.min(MAX_JSON_BYTES.saturating_sub(held));
+            reserve(&mut self.bytes, more + 2 * ROOM_BYTES)?;
+        }
+        match (&mut self.decoder, input.fill_buf()) {
+            (_, Err(error)) if error.kind() == ErrorKind::Interrupted => {}
+            (_, Err(error)) => return Err(error),
+            (decoder, Ok([])) => {
+                decoder.iter_mut().for_each(|d| d.finish(&mut self.bytes));
+                self.has_ended = true;
+            }
+            (Some(decoder), Ok(piece)) => {
+                let piece = &piece[..piece.len().min(PIECE_BYTES)];
+                let used = decoder.line(piece, &mut self.bytes);
+                input.consume(used);
+            }
+            (None, Ok(_)) => self.detect_encoding(input)?,
+        }
+        self.unify_line_endings(held);
+        Ok(true)
+    }
+
+    fn detect_encoding(&mut self, input: &mut impl BufRead) -> io::Result<()> {
+        let mut first = Vec::new();
+        let mut sample = input.take(Encoding::SAMPLE_BYTES as u64);
+        sample.read_to_end(&mut first)?;
+        let encoding = Encoding::of(&first)
+            .ok_or_else(|| io::Error::new(ErrorKind::InvalidData, NotText::utf32().problem))?;
+        let decoder = self.decoder.insert(Decoder::new(encoding));
+        decoder.all(&first, &mut self.bytes);
+        Ok(())
+    }
+
+    /// Replaces `\r\n` and `\r` by `\n` from an index on. JSON allows neither in a string.
+    fn unify_line_endings(&mut self, from: usize) {
+        let first = match self.after_return {
+            true => Some(0),
+            false => memchr(b'\r', &self.bytes[from..]),
+        };
+        let Some(first) = first else {
+            return;
+        };
+        let mut end = from + first;
+        for at in from + first..self.bytes.len() {
+            let byte = self.bytes[at];
+            if !(self.after_return && byte == b'\n') {
+                self.bytes[end] = if byte == b'\r' { b'\n' } else { byte };
+                end += 1;
+            }
+            self.after_return = byte == b'\r';
+        }
+        self.bytes.truncate(end);
+    }
+}
+
+/// Reads through a window without skipping anything.
+pub(crate) struct Peek<'w, R> {
+    pub(crate) window: &'w mut Window,
+    pub(crate) input: &'w mut R,
+    /// How many bytes were read.
+    pub(crate) count: usize,
+}
+
+impl<R: BufRead> Read for Peek<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let next = self.window.at(self.input, self.count)?;
+        let (Some(byte), Some(first)) = (next, buffer.first_mut()) else {
+            return Ok(0);
+        };
+        *first = byte;
+        self.count += 1;
+        Ok(1)
+    }
+}
