@@ -6,9 +6,9 @@
 use crate::exit::Failed;
 use crate::report::say;
 use pasc_lang::{MAX_MODULES, MAX_SOURCE_BYTES, SourceFile};
+use pasc_traces::bounded::read_text;
 use std::ffi::OsStr;
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The files that mark the folder of a project.
@@ -29,15 +29,11 @@ fn source([name, again]: [String; 2], path: &Path, text: String) -> SourceFile {
         return source;
     }
     let text = read(path).unwrap_or_default();
-    source.read_again(&SourceFile::new(again, String::from_utf8_lossy(&text)))
+    source.read_again(&SourceFile::new(again, text))
 }
 
-/// A source file, cut where it is too long.
-fn read(path: &Path) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let limit = MAX_SOURCE_BYTES as u64 + 1;
-    File::open(path)?.take(limit).read_to_end(&mut bytes)?;
-    Ok(bytes)
+fn read(path: &Path) -> io::Result<String> {
+    read_text(path, MAX_SOURCE_BYTES, "a source file")
 }
 
 fn modules(path: &Path, text: &str) -> io::Result<Vec<SourceFile>> {
@@ -59,10 +55,12 @@ fn modules(path: &Path, text: &str) -> io::Result<Vec<SourceFile>> {
         let Some(path) = usable(&folder.join(&key), project) else {
             continue;
         };
-        let text = read(&path).ok().map(String::from_utf8);
-        if let Some(Ok(text)) = text {
-            wanted.extend(pasc_lang::used_files(&key, &text));
-            modules.push(source([key.clone(), key], &path, text));
+        match read(&path) {
+            Ok(text) => {
+                wanted.extend(pasc_lang::used_files(&key, &text));
+                modules.push(source([key.clone(), key], &path, text));
+            }
+            Err(error) => say(format!("note: {}", Failed::read(&key, &error).text)),
         }
     }
     Ok(modules)

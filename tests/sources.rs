@@ -177,3 +177,50 @@ fn every_command_refuses_a_wrong_cluster_file_with_the_same_words() {
         }
     }
 }
+
+#[test]
+fn programs_modules_and_listings_may_be_saved_as_on_windows() {
+    let project = project("sources_windows");
+    let module = "// größer\nconst limit: int = 5\n";
+    let source =
+        "use \"./shared.pasc\"\nmessage A { n: int }\non A { reply A { n: shared.limit } }\n";
+    let trace = file(
+        &project,
+        "t.jsonl",
+        r#"{"from": "b", "type": "A", "body": {"n": 1}}"#,
+    );
+    let program = file(&project, "a.pasc", source);
+    assert_eq!(pasc(&["listing", "--accept", &program]).code, 0);
+    let listing = std::fs::read_to_string(project.join("a.pasc.listing")).unwrap();
+    let forms: [fn(&str) -> Vec<u8>; 2] = [
+        |text| format!("\u{feff}{}", text.replace('\n', "\r\n")).into_bytes(),
+        common::as_powershell_saves,
+    ];
+    for saved in forms {
+        for (name, text) in [
+            ("shared.pasc", module),
+            ("a.pasc", source),
+            ("a.pasc.listing", &listing),
+        ] {
+            file(&project, name, saved(text));
+        }
+        let ran = pasc(&["run", &program, "--trace", &trace]);
+        assert!(ran.out.contains(r#""body": {"n": 5}"#), "{}", ran.err);
+        let ran = pasc(&["listing", &program]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+    }
+    for (module, said) in [
+        (
+            &b"\n// gr\xf6\xdfer\n"[..],
+            "line 2: byte 0xf6 is not UTF-8",
+        ),
+        (
+            &vec![b' '; (1 << 20) + 1],
+            "a source file has at most 1048576 bytes",
+        ),
+    ] {
+        file(&project, "shared.pasc", module);
+        let ran = pasc(&["check", &program]);
+        assert!(ran.code == 1 && ran.err.contains(said), "{}", ran.err);
+    }
+}
