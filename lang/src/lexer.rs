@@ -12,6 +12,7 @@ use logos::Logos;
 
 use crate::ast::MAX_TREE_DEPTH;
 use crate::codes;
+use crate::contextual;
 use crate::diagnostic::Diagnostic;
 use crate::source::Span;
 use crate::token::Token;
@@ -68,6 +69,7 @@ pub(crate) fn lex(text: &str) -> Lexed<'_> {
     }
     let balanced = balance(raw, &mut lexed);
     lexed.tokens = separate(balanced);
+    contextual::mark_names(&mut lexed.tokens);
     lexed
 }
 

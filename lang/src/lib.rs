@@ -22,6 +22,7 @@ mod check;
 mod codegen;
 pub mod codes;
 mod constant;
+mod contextual;
 mod diagnostic;
 mod dump;
 mod format;

@@ -112,10 +112,10 @@ pub(crate) enum Token<'s> {
     /// `assert`
     #[token("assert")]
     Assert,
-    /// `attempt`
+    /// `attempt`, unless [`crate::contextual`] finds that it is a name.
     #[token("attempt")]
     Attempt,
-    /// `fail`
+    /// `fail`, likewise.
     #[token("fail")]
     Fail,
 

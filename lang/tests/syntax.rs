@@ -52,6 +52,14 @@ fn words_with_a_meaning_in_one_place_are_names_in_all_others() {
         "all",
         "any",
         "address",
+        "attempt",
+        "fail",
+        "unordered",
+        "volatile",
+        "drop",
+        "upgrade",
+        "u8",
+        "null_terminated",
     ];
     let fields: Vec<String> = words.iter().map(|word| format!("{word}: int")).collect();
     let params: Vec<String> = words
@@ -97,8 +105,6 @@ fn reserved_words_are_no_names() {
         "not",
         "true",
         "false",
-        "attempt",
-        "fail",
         "send",
         "reply",
         "broadcast",

@@ -22,6 +22,13 @@ pub(super) struct Outcome {
 }
 
 impl Checker<'_> {
+    /// Reports a `fail` that is neither inside an attempt nor the name of a variable.
+    pub(super) fn fail_outside(&mut self, span: Span) {
+        let message = "`fail` outside an attempt";
+        let hint = "in a function called from an attempt, use `assert` to make the attempt fail";
+        self.report(Diagnostic::new(&codes::OUTSIDE_ATTEMPT, span, message).hint(hint));
+    }
+
     /// An attempt without a value.
     pub(super) fn attempt_statement(&mut self, attempt: &ast::Attempt) -> Option<StatementKind> {
         let variables = self.changeable_variables();
@@ -159,10 +166,7 @@ impl Checker<'_> {
             None => self.expr(value, None),
         });
         let Some(outcome) = known else {
-            let message = "`fail` outside an attempt";
-            let hint =
-                "in a function called from an attempt, use `assert` to make the attempt fail";
-            self.report(Diagnostic::new(&codes::OUTSIDE_ATTEMPT, span, message).hint(hint));
+            self.fail_outside(span);
             return None;
         };
         let Some(given) = given else {

@@ -337,6 +337,8 @@ impl Checker<'_> {
         if name == "_" {
             let message = "`_` discards a value and cannot be read";
             self.report(Diagnostic::new(&codes::RESERVED_NAME, span, message));
+        } else if name == "fail" && self.scope.attempts.is_empty() && !is_function {
+            self.fail_outside(span);
         } else {
             let message = format!("there is no variable `{name}`");
             self.report(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).maybe_hint(hint));

@@ -2,6 +2,7 @@
 
 use logos::Logos;
 
+use crate::lexer::lex;
 use crate::token::Token;
 
 /// A token with its text.
@@ -35,8 +36,14 @@ impl Line<'_> {
 pub(super) fn lines(text: &str) -> Vec<Line<'_>> {
     let mut lines = vec![Line::default()];
     let (mut line_start, mut last_end) = (0, 0);
+    let parsed = lex(text).tokens;
     for (result, range) in Token::lexer(text).spanned() {
-        let token = result.unwrap_or(Token::Bad);
+        let mut token = result.unwrap_or(Token::Bad);
+        if matches!(token, Token::Attempt | Token::Fail) {
+            // Names and statements are spaced differently.
+            let index = parsed.binary_search_by_key(&range.start, |token| token.0);
+            token = index.map_or(token, |index| parsed[index].1);
+        }
         let slice = &text[range.clone()];
         if token == Token::Newline {
             lines.push(Line::default());
