@@ -73,6 +73,14 @@ impl Record {
         Ok(self)
     }
 
+    /// The record in today's format: the first release wrote timers differently.
+    fn converted(self, program: &Program) -> Record {
+        match pasc_vm::legacy::firing(program, &self.frame) {
+            Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),
+            _ => self,
+        }
+    }
+
     /// The record as the machine takes it; whether it is intact is for the machine to find out.
     pub fn input(&self) -> Input<'_> {
         Input {
@@ -271,7 +279,7 @@ impl<'p> Reader<'p> {
                 return Err(Problem::Broken(Unusable::read(self.place(), &error)));
             }
         }
-        Ok(next)
+        Ok(next.map(|(index, record)| (index, record.converted(self.processes[index].program))))
     }
 
     fn next(&mut self) -> Result<Option<(usize, Record)>, Problem> {

@@ -10,6 +10,7 @@
 //! A file that reads without an error may still hold a program that no compiler made;
 //! [`crate::verify`] judges that.
 
+use crate::legacy;
 use crate::program::Program;
 
 /// The first bytes of a program file.
@@ -41,7 +42,8 @@ impl std::fmt::Display for FileError {
             FileError::Version(version) => write!(
                 f,
                 "the program file has version {version} of the format, this machine reads \
-                 version {VERSION}; build it again from its source"
+                 versions {} and {VERSION}; build it again from its source",
+                legacy::program::VERSION
             ),
             FileError::Crc => f.write_str("the program file is damaged: its CRC does not match"),
             FileError::Tables => {
@@ -69,7 +71,7 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     }
 }
 
-/// The program in a file.
+/// The program in a file, also in one from an earlier release.
 pub fn read(bytes: &[u8]) -> Result<Program, FileError> {
     if bytes.len() > MAX_FILE_BYTES {
         return Err(FileError::TooLarge);
@@ -91,6 +93,7 @@ pub fn read(bytes: &[u8]) -> Result<Program, FileError> {
     }
     match u32::from_le_bytes(*version) {
         VERSION => {}
+        legacy::program::VERSION => return legacy::program::read(tables).ok_or(FileError::Tables),
         version => return Err(FileError::Version(version)),
     }
     match postcard::take_from_bytes(tables) {

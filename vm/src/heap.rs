@@ -91,6 +91,21 @@ impl<R: Role> Memory<'_, R> {
         self.write(block, head)?;
         self.write(list, block)
     }
+
+    /// The words of all free blocks.
+    pub(crate) fn free_words(&mut self) -> Result<u64, Stop> {
+        let (mut words, mut size) = (0u64, 0);
+        for class in 0..CLASSES {
+            size = class_of(size + 1).1;
+            let mut block = self.read(FREE_LISTS + class)?;
+            while block != 0 {
+                self.charge(1)?;
+                words = words.saturating_add(size);
+                block = self.read(block)?;
+            }
+        }
+        Ok(words)
+    }
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ mod fill;
 pub mod frame;
 mod frames;
 pub mod isa;
+pub mod legacy;
 pub mod limits;
 pub mod map;
 pub mod memory;

@@ -41,15 +41,15 @@ use crate::upgrade::Schema;
 
 /// What every redo record begins with.
 pub const RECORD_MAGIC: [u8; 4] = *b"PSCR";
-const RECORD_HEADER: usize = 40;
+pub(crate) const RECORD_HEADER: usize = 40;
 /// What every snapshot begins with.
 pub const SNAPSHOT_MAGIC: [u8; 4] = *b"PSCS";
-const SNAPSHOT_HEADER: usize = 24;
+pub(crate) const SNAPSHOT_HEADER: usize = 24;
 const CRC_BYTES: usize = 4;
 /// A page takes no more: its number, which words were written, the words; then the record's CRC.
 const PAGE_BYTES: usize = 16 + 8 * PAGE_WORDS as usize + CRC_BYTES;
 /// The version of the snapshot format.
-const SNAPSHOT_VERSION: u32 = 2;
+pub const SNAPSHOT_VERSION: u32 = 2;
 
 /// Why a snapshot or record was refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,7 +58,7 @@ pub enum RecoveryError {
     Damaged,
     /// It is of another version of the format.
     Version,
-    /// The record is of a program with another state than the snapshot.
+    /// The record is of a program with another state than the snapshot, or a snapshot of format 1 is of another program.
     Program,
     /// The record does not follow on what was restored so far: records are missing, or come twice.
     Gap {
@@ -85,7 +85,7 @@ impl std::fmt::Display for RecoveryError {
             RecoveryError::Damaged => f.write_str("the snapshot or record is damaged"),
             RecoveryError::Version => f.write_str("the snapshot has another version of the format"),
             RecoveryError::Program => {
-                f.write_str("the record is of a program with another state than the snapshot")
+                f.write_str("the snapshot or record is of a program with another state")
             }
             RecoveryError::Gap { state, record } => write!(
                 f,
@@ -185,7 +185,7 @@ fn checked(bytes: &[u8], magic: [u8; 4], header: usize) -> Result<&[u8], Recover
     Ok(content)
 }
 
-fn word_at(bytes: &[u8], at: usize) -> Option<u64> {
+pub(crate) fn word_at(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(bytes.get(at..at + 8)?.try_into().ok()?))
 }
 

@@ -6,6 +6,7 @@
 use crate::error::Stop;
 use crate::exec::black_box;
 use crate::harden::Body;
+use crate::legacy::{self, state::LayoutCheck};
 use crate::process::{Failure, Mode, Options, Process, StartError};
 use crate::program::{HandlerKind, Program};
 use crate::record;
@@ -32,6 +33,8 @@ pub struct Recovery<M: Mode> {
     /// The schema of the snapshot.
     schema: u64,
     upgrade: Option<Upgrade>,
+    /// Present if the snapshot has format 1.
+    legacy: Option<LayoutCheck>,
     failed: bool,
 }
 
@@ -61,6 +64,14 @@ impl<M: Mode> Recovery<M> {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Recovery<M>, RecoverError> {
+        if legacy::state::is_snapshot(snapshot) {
+            let converted = legacy::state::snapshot(program.program(), snapshot);
+            let converted = converted.map_err(RecoverError::Data)?;
+            let mut recovery = Recovery::of_verified(program, options, &converted)?;
+            let check = LayoutCheck::new(program, options).map_err(RecoverError::Start)?;
+            recovery.legacy = Some(check);
+            return Ok(recovery);
+        }
         let own = with_key(options, snapshot)?;
         let mut known = program.program().schema();
         let mut upgrade = None;
@@ -81,6 +92,7 @@ impl<M: Mode> Recovery<M> {
             process,
             schema: known,
             upgrade,
+            legacy: None,
             failed: false,
         })
     }
@@ -102,6 +114,9 @@ impl<M: Mode> Recovery<M> {
         if self.failed {
             return Err(RecoverError::Data(RecoveryError::Damaged));
         }
+        let old = self.legacy.as_ref();
+        let converted = old.and_then(|_| legacy::state::record(record, self.schema));
+        let record = converted.as_deref().unwrap_or(record);
         match self.process.body.replay(record, self.schema) {
             Ok(()) => Ok(()),
             Err(RecoveryError::Gap { state, record }) if record < state => Ok(()),
@@ -132,6 +147,12 @@ impl<M: Mode> Recovery<M> {
         };
         let compared = process.body.compare_copies();
         compared.map_err(|stop| RecoverError::Failure(process.fail(stop)))?;
+        if self
+            .legacy
+            .is_some_and(|check| !check.passes(process.body.first().1))
+        {
+            return Err(RecoverError::Data(RecoveryError::Program));
+        }
         Ok(process)
     }
 }

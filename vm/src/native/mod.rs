@@ -134,6 +134,11 @@ natives! {
     64 Crc32(Bytes) -> Int = hash::crc32, "CRC-32 (IEEE)";
     65 Sha256(Bytes) -> Bytes = hash::sha256, "SHA-256 (FIPS 180-4), 32 bytes";
     66 HmacSha256(Bytes, Bytes) -> Bytes = hash::hmac_sha256, "HMAC with SHA-256 (RFC 2104) of a key and a message, 32 bytes";
+
+    // Only converted programs of format 2 call these; see `legacy/program.rs`.
+    96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";
+    97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the number that the text is, 0 if it is none";
+    98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first begins with the second";
 }
 
 /// A copy of the bytes of a string, for work that needs the memory meanwhile. Few bytes need no allocation.

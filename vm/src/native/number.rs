@@ -117,6 +117,21 @@ pub(super) fn parse_int<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Re
     Ok(parsed(memory, words)?.unwrap_or(-1).cast_unsigned())
 }
 
+pub(super) fn is_whole_int<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, ..]: Words,
+) -> Result<u64, Stop> {
+    is_int(memory, [a, 0, memory.bytes_len(a)?])
+}
+
+pub(super) fn parse_whole_int<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, ..]: Words,
+) -> Result<u64, Stop> {
+    let number = parsed(memory, [a, 0, memory.bytes_len(a)?])?;
+    Ok(number.unwrap_or(0).cast_unsigned())
+}
+
 /// Checks that a number fits into `width` bytes, 1 to 8, with sign or without.
 fn fits(number: u64, width: u64) -> Result<(), Stop> {
     if !(1..=8).contains(&width) {

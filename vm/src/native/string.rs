@@ -52,6 +52,13 @@ pub(super) fn starts_with<R: Role>(
     Ok(u64::from(found.bytes(memory)? == part.bytes(memory)?))
 }
 
+pub(super) fn has_prefix<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, b, _]: Words,
+) -> Result<u64, Stop> {
+    starts_with(memory, [a, b, 0])
+}
+
 pub(super) fn ends_with<R: Role>(
     memory: &mut Memory<'_, R>,
     [a, b, _]: Words,
