@@ -107,6 +107,9 @@ pub(crate) enum Command {
     Trace(TraceCommand),
     /// Report programs whose compiled code no longer matches their saved listing
     Listing(ListingArgs),
+    /// The earlier name of `pasc listing`; it names new listings NAME.pasc.snap
+    #[command(hide = true)]
+    Snapshot(ListingArgs),
     /// List the compiled instructions of a program
     Disasm(DisasmArgs),
     /// Print a completion script for your shell
@@ -235,7 +238,10 @@ pub(crate) struct RunArgs {
     pub(crate) until: Option<u64>,
     /// Skip malformed lines of the trace with a warning, instead of stopping
     #[arg(long, help_heading = TRACE)]
-    pub(crate) skip_malformed: bool,
+    skip_malformed: bool,
+    /// `--malformed skip` is the earlier spelling of `--skip-malformed`
+    #[arg(long, hide = true, value_parser = ["stop", "skip"])]
+    malformed: Option<String>,
     /// Flip a bit just before the program handles an input
     ///
     /// INPUT is the number of the input, starting at 1. BIT is the number of the bit, starting at 0. PLACE can be:
@@ -246,6 +252,12 @@ pub(crate) struct RunArgs {
     /// - `frame@12`: byte 12 of the input
     #[arg(long, verbatim_doc_comment, value_name = "INPUT:PLACE:BIT", help_heading = FAULTS)]
     pub(crate) flip: Vec<String>,
+}
+
+impl RunArgs {
+    pub(crate) fn skips_malformed(&self) -> bool {
+        self.skip_malformed || self.malformed.as_deref() == Some("skip")
+    }
 }
 
 #[derive(Args)]

@@ -68,7 +68,7 @@ impl Found {
                 // Opening a pipe would wait for whoever writes to it.
             } else if name.ends_with(b".pasc") {
                 self.programs.push(path);
-            } else if name.ends_with(b".pasc.listing") {
+            } else if name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap") {
                 self.listings.push(path);
             }
             if self.programs.len() > MAX_PROGRAMS {

@@ -7,7 +7,7 @@ use crate::folders::Found;
 use crate::load;
 use crate::output::Target;
 use crate::report::{coloured, count, say};
-use pasc_testing::listing;
+use pasc_testing::listing::{self, Extension};
 use std::path::Path;
 
 /// What became of the listings.
@@ -21,18 +21,18 @@ struct Tally {
 }
 
 /// Compares or accepts.
-pub(crate) fn listing(args: &ListingArgs) -> Result<Code, Failed> {
+pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed> {
     let found = Found::below(&args.folder)?;
     let mut tally = Tally::default();
     let mut code = Code::Done;
     for program in &found.programs {
-        if let Err(failed) = one(program, args.accept, &mut tally) {
+        if let Err(failed) = one(program, extension, args.accept, &mut tally) {
             say(format!("error: {}", failed.text));
             code = code.max(failed.code);
         }
     }
     for kept in &found.listings {
-        if !kept.with_extension("").exists() {
+        if !kept.with_extension("").exists() && is_ours(kept) {
             code = code.max(orphan(kept, args.accept, &mut tally)?);
         }
     }
@@ -53,10 +53,10 @@ pub(crate) fn listing(args: &ListingArgs) -> Result<Code, Failed> {
 }
 
 /// Compares or accepts the listing of a program.
-fn one(path: &Path, accept: bool, tally: &mut Tally) -> Result<(), Failed> {
+fn one(path: &Path, extension: Extension, accept: bool, tally: &mut Tally) -> Result<(), Failed> {
     let program = load::program(path).inspect_err(|_| tally.broken += 1)?;
     let now = listing::text(&program);
-    let kept = listing::path_of(path);
+    let kept = listing::find(path, extension);
     let shown = path.display();
     let old = match listing::read(&kept) {
         Ok(old) => Some(old),
@@ -91,6 +91,12 @@ fn one(path: &Path, accept: bool, tally: &mut Tally) -> Result<(), Failed> {
     let text =
         format!("{shown}: {problem}\n  `pasc listing --accept {shown}` saves the current listing");
     Err(Failed::new(Code::Found, text))
+}
+
+/// The crate insta also names its files `.snap`, and those must not be removed.
+fn is_ours(kept: &Path) -> bool {
+    kept.extension().is_some_and(|it| it == "listing")
+        || listing::read(kept).is_ok_and(|file| listing::is_listing(&file))
 }
 
 /// A listing whose program is gone.

@@ -39,6 +39,7 @@ mod upgrade;
 use clap::Parser;
 use cli::{Cli, Command, TraceCommand};
 use exit::{Code, Failed};
+use pasc_testing::listing::Extension;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
@@ -86,7 +87,8 @@ fn run(command: &Command) -> Result<Code, Failed> {
         Command::Bench(args) => node::bench::bench(args),
         Command::Status(args) => node::status::status(args),
         Command::Watch(args) => node::status::watch(args),
-        Command::Listing(args) => listing::listing(args),
+        Command::Listing(args) => listing::listing(args, Extension::Listing),
+        Command::Snapshot(args) => listing::listing(args, Extension::Snap),
         Command::Completions(args) => manual::completions(args),
         Command::Man(args) => manual::man(args),
         Command::Trace(command) => trace(command),

@@ -28,7 +28,8 @@ pub(crate) fn man(args: &ManArgs) -> Result<Code, Failed> {
     let mut waiting = vec![command];
     let mut pages = 0;
     while let Some(command) = waiting.pop() {
-        waiting.extend(command.get_subcommands().cloned());
+        let shown = command.get_subcommands().filter(|sub| !sub.is_hide_set());
+        waiting.extend(shown.cloned());
         let (name, page) = page(command).map_err(unwritten)?;
         whole_file(&folder.join(name), &page)?;
         pages += 1;

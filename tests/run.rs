@@ -196,6 +196,8 @@ fn malformed_lines_are_skipped_on_request() {
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(ran.out.contains("\"total\": 3"), "{}", ran.out);
     assert!(ran.summary().ends_with("malformed 1"), "{}", ran.err);
+    assert_eq!(run(&args, &["--malformed", "skip", "--state"]).out, ran.out);
+    assert_eq!(run(&args, &["--malformed", "stop"]).code, 5);
 }
 
 /// A ring of processes that pass a number on, each adding one.

@@ -71,6 +71,11 @@ fn each_test_is_a_json_object() {
         .collect();
     assert_eq!(outcomes, ["passed", "failed", "failed"]);
     assert_eq!(objects[0]["line"], 9);
+    assert!(objects.iter().all(|object| object["mode"] == "lockstep"));
+    for (more, mode) in [(&[][..], "lockstep"), (&["--mode", "plain"], "plain")] {
+        let out = pasc(&[&["test", &program, "--json"], more].concat()).out;
+        assert_eq!(out.matches(&format!("\"mode\":\"{mode}\"")).count(), 3);
+    }
     assert_eq!(objects[1]["failed_line"], 16);
     assert_eq!(objects[0]["message"], serde_json::Value::Null);
     assert!(

@@ -99,7 +99,7 @@ impl<'a, M: Mode> World<'a, M> {
             }
             let next = match trace.read_for() {
                 Ok(next) => next,
-                Err(Problem::Malformed(text)) if self.args.skip_malformed => {
+                Err(Problem::Malformed(text)) if self.args.skips_malformed() => {
                     say(format!("warning: {text}"));
                     self.malformed += 1;
                     continue;

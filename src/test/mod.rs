@@ -15,6 +15,7 @@ use crate::load::{self, Loaded};
 use crate::mode::{self, ModeName, in_mode};
 use crate::report::{count, say};
 use pasc_lang::{CompiledTests, TestCase};
+use pasc_vm::process::Mode;
 use report::{Report, Tested};
 use runner::{FailedTest, Runner};
 use std::path::Path;
@@ -95,12 +96,15 @@ fn test_file(
         }
         let since = Instant::now();
         let run = |mode: &ModeName| (mode.label(), run_in(&compiled, test, *mode, &own));
-        let failed = common_failure(modes.iter().map(run).collect());
+        let results: Vec<_> = modes.iter().map(run).collect();
+        let mode = reported_mode(modes, &results);
+        let failed = common_failure(results);
         code = code.max(failed.as_ref().map_or(Code::Done, |failed| failed.code));
         report.take(Tested {
             source: &source,
             name: &test.name,
             line: test.line,
+            mode: in_mode!(mode, pasc_vm::M => M::NAME),
             seconds: since.elapsed().as_secs_f64(),
             failed,
         })?;
@@ -116,6 +120,14 @@ fn run_in(
 ) -> Option<FailedTest> {
     let program = &compiled.program;
     in_mode!(mode, pasc_vm::M => Runner::<M>::run(program, test, own)).err()
+}
+
+/// The mode that stands for all in a report: one in which the test failed, if any, and the default mode if possible.
+fn reported_mode(modes: &[ModeName], results: &[(&str, Option<FailedTest>)]) -> ModeName {
+    let ranked = modes.iter().zip(results);
+    let best =
+        ranked.min_by_key(|(mode, (_, failed))| (failed.is_none(), **mode != ModeName::Lockstep));
+    best.map_or(ModeName::Lockstep, |(mode, _)| *mode)
 }
 
 /// The failure of a test that ran in several modes; nothing if it passed in all. Modes that disagree are named.

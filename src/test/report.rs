@@ -16,6 +16,8 @@ pub(super) struct Tested<'a> {
     pub(super) name: &'a str,
     /// The line on which the test begins.
     pub(super) line: u32,
+    /// The mode whose outcome is reported.
+    pub(super) mode: &'static str,
     pub(super) seconds: f64,
     pub(super) failed: Option<FailedTest>,
 }
@@ -134,6 +136,7 @@ fn object(tested: &Tested) -> serde_json::Value {
         "file": tested.source.name,
         "line": tested.line,
         "test": tested.name,
+        "mode": tested.mode,
         "outcome": if failed.is_some() { "failed" } else { "passed" },
         "failed_line": failed.map(|failed| failed.line),
         "message": failed.map(|failed| &failed.text),

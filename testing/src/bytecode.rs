@@ -1,6 +1,6 @@
-//! `assert_listing!`.
+//! `assert_listing!`, and its earlier name `assert_bytecode!`.
 
-use crate::listing;
+use crate::listing::{self, Extension};
 use pasc_lang::{MAX_SOURCE_BYTES, SourceFile};
 use pasc_traces::bounded::read_text;
 use pasc_vm::Program;
@@ -9,9 +9,18 @@ use std::path::Path;
 /// Compares the bytecode of a program with its listing; with `PASC_ACCEPT` in the environment the
 /// listing is written instead. The error says what differs and what to do.
 pub fn check_listing(folder: &str, program: &str) -> Result<(), String> {
+    check(folder, program, Extension::Listing)
+}
+
+/// The earlier name of [`check_listing`]. It names a new listing `NAME.pasc.snap`.
+pub fn check_bytecode(folder: &str, program: &str) -> Result<(), String> {
+    check(folder, program, Extension::Snap)
+}
+
+fn check(folder: &str, program: &str, extension: Extension) -> Result<(), String> {
     let path = Path::new(folder).join(program);
     let compiled = compile(&path, program)?;
-    let kept = listing::path_of(&path);
+    let kept = listing::find(&path, extension);
     let now = listing::text(&compiled);
     if std::env::var_os("PASC_ACCEPT").is_some_and(|value| !value.is_empty()) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -33,7 +42,10 @@ pub fn check_listing(folder: &str, program: &str) -> Result<(), String> {
             "{program}: the bytecode is not the one of its listing: {}\n{}{accept}",
             changes.summary, changes.lines
         )),
-        Err(problem) => Err(format!("{program}.listing: {problem}; {accept}")),
+        Err(problem) => {
+            let extension = kept.extension().unwrap_or_default().display();
+            Err(format!("{program}.{extension}: {problem}; {accept}"))
+        }
     }
 }
 

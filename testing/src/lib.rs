@@ -20,9 +20,10 @@ mod bytecode;
 pub mod difference;
 mod expected;
 pub mod listing;
+pub mod snapshot;
 mod trace;
 
-pub use bytecode::check_listing;
+pub use bytecode::{check_bytecode, check_listing};
 pub use expected::{Expected, agree};
 pub use trace::check_trace;
 
@@ -31,6 +32,16 @@ pub use trace::check_trace;
 macro_rules! assert_listing {
     ($program:expr $(,)?) => {
         if let Err(difference) = $crate::check_listing(env!("CARGO_MANIFEST_DIR"), $program) {
+            panic!("{difference}");
+        }
+    };
+}
+
+/// The earlier name of [`assert_listing!`]. It names a new listing `NAME.pasc.snap`.
+#[macro_export]
+macro_rules! assert_bytecode {
+    ($program:expr $(,)?) => {
+        if let Err(difference) = $crate::check_bytecode(env!("CARGO_MANIFEST_DIR"), $program) {
             panic!("{difference}");
         }
     };

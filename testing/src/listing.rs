@@ -5,7 +5,7 @@
 //! so that a change in one handler shows in that handler alone. `docs/listings.md` says what the text
 //! promises.
 
-use crate::difference;
+use crate::{difference, snapshot};
 use pasc_vm::Program;
 use pasc_vm::disassemble::disassemble;
 use std::collections::BTreeMap;
@@ -26,11 +26,45 @@ pub fn read(path: &Path) -> std::io::Result<String> {
     pasc_traces::bounded::read_text(path, MAX_FILE_BYTES, "a listing")
 }
 
+/// How the name of a listing ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Extension {
+    /// `NAME.pasc.listing`
+    Listing,
+    /// `NAME.pasc.snap`, as in the first release.
+    Snap,
+}
+
 /// The listing of a program in a file.
 pub fn path_of(program: &Path) -> PathBuf {
-    let mut name = program.as_os_str().to_owned();
-    name.push(".listing");
-    PathBuf::from(name)
+    program.with_added_extension("listing")
+}
+
+/// The listing that a program has. If it has none, or both, the one with the preferred extension.
+pub fn find(program: &Path, preferred: Extension) -> PathBuf {
+    let (first, second) = match preferred {
+        Extension::Listing => (path_of(program), snapshot::path_of(program)),
+        Extension::Snap => (snapshot::path_of(program), path_of(program)),
+    };
+    if !first.exists() && second.exists() {
+        second
+    } else {
+        first
+    }
+}
+
+/// Whether a file has the header of a listing, in any format.
+pub fn is_listing(file: &str) -> bool {
+    let header = file.split("---\n").nth(1);
+    header.and_then(format_of).is_some()
+}
+
+fn format_of(header: &str) -> Option<u32> {
+    let format = header.lines().find_map(|line| {
+        line.strip_prefix(DESCRIPTION)
+            .or_else(|| line.strip_prefix(snapshot::DESCRIPTION))
+    });
+    format?.trim().parse().ok()
 }
 
 /// A listing file, in the form of the crate insta: a header between lines of three dashes, the text.
@@ -54,10 +88,7 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
     let (Some(""), Some(header), Some(kept)) = (parts.next(), parts.next(), parts.next()) else {
         return Err("this is not a listing: its header is missing".to_owned());
     };
-    let format = header
-        .lines()
-        .find_map(|line| line.strip_prefix(DESCRIPTION));
-    let Some(format) = format.and_then(|format| format.trim().parse::<u32>().ok()) else {
+    let Some(format) = format_of(header) else {
         return Err("this is not a listing of a program: its header names no format".to_owned());
     };
     if format != FORMAT {
@@ -65,6 +96,10 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
             "its format is {format}, and this version of pasc writes {FORMAT}"
         ));
     }
+    let kept = match header.contains(snapshot::DESCRIPTION) {
+        true => &snapshot::with_identity_of(now, kept),
+        false => kept,
+    };
     let (kept, now) = (kept.trim_end(), now.trim_end());
     // Numbers of lines are those of the file.
     let first = header.lines().count() + 3;
