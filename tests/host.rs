@@ -23,16 +23,16 @@ struct Host {
 }
 
 impl Host {
-    fn command(directory: &Path) -> Command {
+    fn command(example: &str, program: &Path, directory: &Path) -> Command {
         let build = Path::new(env!("CARGO_BIN_EXE_pasc")).parent().unwrap();
-        let host = build.join("examples/host");
+        let host = build.join("examples").join(example);
         assert!(
             host.exists(),
-            "`cargo build --example host` makes what this test runs"
+            "`cargo build --example {example}` makes what this test runs"
         );
         let mut command = Command::new(host);
         command
-            .arg(ACCEPTOR)
+            .arg(program)
             .arg(directory)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
@@ -40,7 +40,11 @@ impl Host {
     }
 
     fn start(directory: &Path) -> Host {
-        let mut child = Host::command(directory).spawn().unwrap();
+        Host::spawn(Host::command("host", ACCEPTOR.as_ref(), directory))
+    }
+
+    fn spawn(mut command: Command) -> Host {
+        let mut child = command.spawn().unwrap();
         let mut address = String::new();
         BufReader::new(child.stdout.as_mut().unwrap())
             .read_line(&mut address)
@@ -70,7 +74,9 @@ impl Drop for Host {
 
 /// What a host that does not start says.
 fn refusal(directory: &Path) -> String {
-    let output = Host::command(directory).output().unwrap();
+    let output = Host::command("host", ACCEPTOR.as_ref(), directory)
+        .output()
+        .unwrap();
     assert!(!output.status.success());
     String::from_utf8(output.stderr).unwrap()
 }
@@ -225,4 +231,33 @@ fn every_host_draws_a_hash_key_of_its_own_and_keeps_it() {
         first
     };
     assert_ne!(snapshot("key_one"), snapshot("key_two"));
+}
+
+#[test]
+fn the_host_of_the_first_release_and_todays_open_what_that_release_wrote() {
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
+    let notes = released.join("notes.pasc");
+    let source = SourceFile::new("notes.pasc", std::fs::read_to_string(&notes).unwrap());
+    let program = pasc_lang::compile(&source).unwrap().program;
+    let directory = Directory::new("released");
+    std::fs::create_dir(&directory.0).unwrap();
+    for name in ["snapshot", "records", "released"] {
+        let old = released.join("c1da7af/host").join(name);
+        std::fs::copy(old, directory.0.join(name)).unwrap();
+    }
+    // The note `due` expires when the first of them starts, which appends new records to the old log.
+    let expected = concat!(
+        r#"All { notes: {"!words": Note { content: Content.Words(["eins", "zwei", "三"]), owner: "p1", "#,
+        r#"tags: {}, urgent: true }, "größe": Note { content: Content.Number(-42), owner: "p1", "#,
+        r#"tags: {b"\xff\x00"}, urgent: false }}, history: ["début", "put größe", "put brief", "#,
+        r#""put !words", "put due"], last: some(("due", 5)), ticks: 2 }"#,
+    );
+    let dump = message(&program, "Dump", Vec::new());
+    for example in ["host-c1da7af", "host-c1da7af", "host"] {
+        let host = Host::spawn(Host::command(example, &notes, &directory.0));
+        let mut stream = host.connect();
+        let mut answer = || ask(&program, &mut stream, &dump);
+        let is_whole = (0..10_000).any(|_| answer() == expected);
+        assert!(is_whole, "{example}: {}", answer());
+    }
 }

@@ -34,6 +34,7 @@ fn collect(folder: &Path, files: &mut Vec<(String, String)>) {
             }
         } else if name != ".git"
             && let Ok(text) = std::fs::read_to_string(&path)
+            && !text.contains('\0')
         {
             files.push((common::text(path.strip_prefix(root()).unwrap()), text));
         }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
 mod common;
+mod released;
 use common::{content, file, folder, pasc, text};
 use pasc_host::timers::Timers;
 use pasc_lang::SourceFile;

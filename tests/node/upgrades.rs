@@ -1,7 +1,7 @@
 //! A cluster whose program changes: one node after the other, while the others go on.
 
 use super::{Running, free_ports};
-use crate::common::{file, folder, pasc};
+use crate::common::{content, file, folder, pasc, root};
 
 const FIRST: &str = "param peers: list<address> = [\"p1\", \"p2\"]
 message Add { by: int }
@@ -91,4 +91,36 @@ fn nodes_are_upgraded_one_by_one_and_keep_their_state() {
     file(&folder, "p.pasc", second_version);
     let _first = start("p1");
     reads("p1", "\"total\": 15, \"heard\": 7");
+}
+
+#[test]
+fn a_node_opens_the_directory_that_a_released_version_left() {
+    let released = root().join("tests/released/02bbb64");
+    let expected = content("tests/released/02bbb64/node.json");
+    let message = r#"{"type": "Dump", "body": {}}"#;
+    for program in ["notes.pascb", "../notes.pasc"] {
+        let folder = folder("node_released");
+        let directory = folder.join("data/notes");
+        std::fs::create_dir_all(&directory).unwrap();
+        for entry in std::fs::read_dir(released.join("node")).unwrap() {
+            let entry = entry.unwrap();
+            std::fs::copy(entry.path(), directory.join(entry.file_name())).unwrap();
+        }
+        let program = released.join(program).display().to_string();
+        let cluster =
+            content("tests/released/02bbb64/cluster.toml").replace("../notes.pasc", &program);
+        let nodes = format!("[nodes]\nport = {}\ndirectory = \"data\"\n", free_ports(1));
+        let cluster = file(&folder, "cluster.toml", cluster + &nodes);
+        // The second start reads what the first one added.
+        for _ in 0..2 {
+            let node = Running::start(&["node", &cluster]);
+            node.wait_for("listening on ");
+            let dump = || pasc(&["send", &cluster, "notes", message, "--wait", "60s"]).out;
+            // A timer that was set before the upgrade has to remove a note first.
+            let since = std::time::Instant::now();
+            while !dump().contains(expected.trim_end()) {
+                assert!(since.elapsed() < super::PATIENCE, "{}", dump());
+            }
+        }
+    }
 }
