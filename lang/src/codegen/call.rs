@@ -163,7 +163,13 @@ impl Code<'_, '_> {
                     self.leave_attempts(0, span);
                     return self.jump(exit.mark, span);
                 }
-                let result = self.returned(value, Some(exit.result));
+                let result = if self.is_record(value.ty) && self.is_part_of_local(value) {
+                    // The result may meet a whole record of another branch, and the verifier cannot join the two.
+                    let view = self.value(value);
+                    self.own(view, value.ty, Some(exit.result), value.span)
+                } else {
+                    self.returned(value, Some(exit.result))
+                };
                 self.settle(result, Some(exit.result), span);
                 self.leave_attempts(0, span);
                 self.jump(exit.mark, span);

@@ -68,7 +68,7 @@ impl Code<'_, '_> {
     }
 
     /// Whether the value is a part of a variable that the function or handler was not given.
-    fn is_part_of_local(&self, value: &Expr) -> bool {
+    pub(super) fn is_part_of_local(&self, value: &Expr) -> bool {
         let ExprKind::Field(base, _) = &value.kind else {
             return false;
         };
