@@ -296,6 +296,9 @@ pub(crate) struct FmtArgs {
 pub(crate) struct NewArgs {
     /// Name of the project and its directory: a lowercase letter, then lowercase letters, digits, `-` or `_`
     pub(crate) name: String,
+    /// Create a service that runs on three nodes, with a cluster file and a Python client
+    #[arg(long)]
+    pub(crate) replicated: bool,
 }
 
 #[derive(Args)]

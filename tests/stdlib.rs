@@ -27,7 +27,13 @@ fn modules() -> Vec<(String, String)> {
 #[test]
 fn the_tests_of_every_module_pass() {
     for (name, _) in modules() {
-        let ran = pasc(&["test", &text(&root().join(format!("stdlib/{name}.pasc")))]);
+        // `std.service` compiles only as a part of a program.
+        let folder = if name == "service" {
+            "tests/node"
+        } else {
+            "stdlib"
+        };
+        let ran = pasc(&["test", &text(&root().join(format!("{folder}/{name}.pasc")))]);
         assert_eq!(ran.code, 0, "{}", ran.err);
         assert!(!ran.err.contains("warning"), "{}", ran.err);
     }

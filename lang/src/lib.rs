@@ -131,10 +131,12 @@ fn checked(source: &SourceFile) -> Result<Checked, Vec<Diagnostic>> {
     let parts = files.parts.iter().map(|part| resolve::Module {
         name: &part.module,
         program: &part.program,
+        extends: part.extends,
     });
     let own = resolve::Module {
         name: resolve::PRELUDE,
         program: &prelude.program,
+        extends: false,
     };
     let modules: Vec<resolve::Module> = parts.chain([own]).collect();
     let (module, mut found) = check::check(&modules);

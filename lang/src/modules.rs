@@ -16,6 +16,11 @@ use crate::suggest::did_you_mean;
 /// How many files a program may use.
 pub const MAX_MODULES: usize = 200;
 
+/// The only module with parameters, state, timers and handlers. It calls the program's function `execute`.
+const SERVICE: &str = "std.service";
+const SERVICE_HINT: &str = "`std.service` needs `record State` with a default for each field, and \
+    `fn execute(var data: State, command: list<text>) -> Outcome`";
+
 /// A file of the program.
 pub(crate) struct Part {
     /// The name before its functions; empty for the program's own file.
@@ -26,6 +31,8 @@ pub(crate) struct Part {
     pub(crate) span: Span,
     /// Where the program's own file comes to use it.
     used: Span,
+    /// Whether its parameters, state, timers and handlers become part of the program.
+    pub(crate) extends: bool,
 }
 
 /// All files of a program.
@@ -80,6 +87,7 @@ pub(crate) fn load(source: &SourceFile) -> Files {
             program: main.program,
             span: Span::new(0, source.text.len()),
             used: Span::default(),
+            extends: false,
         }],
         diagnostics: main.diagnostics,
     };
@@ -168,6 +176,7 @@ impl Files {
         let parsed = parse_part(&self.source, start..end);
         self.diagnostics.extend(parsed.diagnostics);
         self.parts.push(Part {
+            extends: matches!(found, Use::Library(_)) && name == SERVICE,
             module,
             name,
             program: parsed.program,
@@ -210,7 +219,13 @@ impl Files {
                 if !found.is_error() || has_clash && !clashes(&found) {
                     return None;
                 }
-                if has_clash {
+                if part.extends {
+                    let hint = match has_clash {
+                        true => "`std.service` declares this name too, so rename yours",
+                        false => SERVICE_HINT,
+                    };
+                    found.hint = Some(hint.to_string());
+                } else if has_clash {
                     let hint = "types and messages of a module are visible in the whole \
                         program, so rename one of them";
                     found.hint = Some(hint.to_string());

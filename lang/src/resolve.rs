@@ -6,6 +6,7 @@
 
 mod packed;
 mod types;
+mod variables;
 
 use std::collections::BTreeMap;
 
@@ -54,6 +55,8 @@ pub(crate) struct Module<'a> {
     /// Its name; empty for the program itself.
     pub(crate) name: &'a str,
     pub(crate) program: &'a ast::Program,
+    /// Whether its parameters, state, timers and handlers become part of the program.
+    pub(crate) extends: bool,
 }
 
 /// The name by which a function of a module is known.
@@ -94,6 +97,7 @@ pub(crate) struct MessageName {
 pub(crate) struct VariableName<'a> {
     pub(crate) ty: Option<TypeId>,
     pub(crate) declared: &'a ast::Variable,
+    pub(crate) module: &'a str,
 }
 
 /// A declared timer.
@@ -140,6 +144,8 @@ pub(crate) struct Names<'a> {
     pub(crate) timers: IndexMap<&'a str, TimerName<'a>>,
     pub(crate) functions: IndexMap<String, FunctionName<'a>>,
     pub(crate) constants: IndexMap<String, ConstantName<'a>>,
+    /// The modules that extend the program.
+    extensions: Vec<&'a str>,
     pub(crate) diagnostics: Vec<Diagnostic>,
 }
 
@@ -162,8 +168,11 @@ pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
     for module in modules {
         names.functions(module);
         names.constants(module);
-        if module.name.is_empty() {
-            names.variables(module.program);
+        names
+            .extensions
+            .extend(module.extends.then_some(module.name));
+        if module.name.is_empty() || module.extends {
+            names.variables(module);
             names.timers(module.program);
         } else {
             names.check_module(module.program);
@@ -198,6 +207,7 @@ impl<'a> Names<'a> {
             timers: IndexMap::new(),
             functions: IndexMap::new(),
             constants: IndexMap::new(),
+            extensions: Vec::new(),
             diagnostics: Vec::new(),
         }
     }
@@ -297,89 +307,6 @@ impl<'a> Names<'a> {
         first.is_none()
     }
 
-    /// The parameters and the variables of the state.
-    fn variables(&mut self, program: &'a ast::Program) {
-        let mut state_block: Option<Span> = None;
-        for item in &program.items {
-            match &item.kind {
-                ast::ItemKind::Param(variable) => self.variable(variable, true),
-                ast::ItemKind::State(variables) => {
-                    if let Some(first) = state_block {
-                        let first = Span {
-                            start: first.start,
-                            end: first.start + 5,
-                        };
-                        let span = Span {
-                            start: item.span.start,
-                            end: item.span.start + 5,
-                        };
-                        let message = "the state is declared twice";
-                        self.report(
-                            Diagnostic::new(&codes::DECLARED_TWICE, span, message)
-                                .label(first, "first declared here")
-                                .hint("put all variables into one `state` block"),
-                        );
-                    }
-                    state_block.get_or_insert(item.span);
-                    for variable in variables {
-                        self.variable(variable, false);
-                    }
-                }
-                _ => {}
-            }
-        }
-    }
-
-    fn variable(&mut self, variable: &'a ast::Variable, is_param: bool) {
-        let name = &variable.name;
-        let ty = self.ty(&variable.ty);
-        let known = self
-            .params
-            .get(name.text.as_str())
-            .or(self.state.get(name.text.as_str()));
-        let known = known.map(|row| row.declared.name.span);
-        let constant = self.constants.get(&name.text);
-        let known = known.or(constant.map(|row| row.declared.name.span));
-        if let Some(first) = known {
-            self.report(declared_twice(name, first));
-        } else if OWN_NAMES.contains(&name.text.as_str()) || name.text == "_" {
-            self.report(reserved(name));
-        } else {
-            let row = VariableName {
-                ty,
-                declared: variable,
-            };
-            let names = if is_param {
-                &mut self.params
-            } else {
-                &mut self.state
-            };
-            names.insert(&name.text, row);
-        }
-    }
-
-    /// The timers.
-    fn timers(&mut self, program: &'a ast::Program) {
-        for item in &program.items {
-            let ast::ItemKind::Timer(declared) = &item.kind else {
-                continue;
-            };
-            let name = &declared.name;
-            let key = match &declared.key {
-                Some(key) => self.ty(key).filter(|&ty| self.is_key(ty, key.span)),
-                None => self.no_key(name.span),
-            };
-            if let Some(first) = self.timers.get(name.text.as_str()) {
-                let first = first.declared.name.span;
-                self.report(declared_twice(name, first));
-            } else if OWN_NAMES.contains(&name.text.as_str()) || name.text == "_" {
-                self.report(reserved(name));
-            } else {
-                self.timers.insert(&name.text, TimerName { declared, key });
-            }
-        }
-    }
-
     /// The functions of a file.
     fn functions(&mut self, module: &Module<'a>) {
         for item in &module.program.items {
@@ -457,6 +384,15 @@ impl<'a> Names<'a> {
     /// The number of a function with this name that a module sees.
     pub(crate) fn function(&self, module: &str, name: &str) -> Option<usize> {
         self.functions.get_index_of(&qualified(module, name))
+    }
+
+    /// The function that a call names without a module. A module that extends the program can call the program's.
+    pub(crate) fn callee(&self, module: &str, name: &str) -> Option<usize> {
+        let of_program = || {
+            self.function("", name)
+                .filter(|_| self.extensions.contains(&module))
+        };
+        self.function(module, name).or_else(of_program)
     }
 
     /// The types for which an instance of a generic record stands; none for other types.

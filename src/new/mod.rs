@@ -1,7 +1,7 @@
-//! `pasc new`: creates a folder with a program, its tests, a trace and the outputs that belong to it.
+//! `pasc new`: creates a folder with a program and its tests, and either a trace or a cluster file and a client.
 //!
-//! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` in
-//! them is replaced.
+//! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` and
+//! `PORT` in them are replaced.
 
 use crate::cli::NewArgs;
 use crate::exit::{Code, Failed};
@@ -20,6 +20,22 @@ const FILES: [(&str, &str); 5] = [
     ("README.md", include_str!("project.md")),
     (".gitignore", "*.pascb\n"),
 ];
+
+/// The files of a replicated service.
+const REPLICATED_FILES: [(&str, &str); 5] = [
+    ("NAME.pasc", include_str!("replicated/NAME.pasc")),
+    ("cluster.toml", include_str!("replicated/cluster.toml")),
+    ("client.py", include_str!("replicated/client.py")),
+    ("README.md", include_str!("replicated/project.md")),
+    (".gitignore", "*.pascb\n.pasc/\n__pycache__/\n"),
+];
+
+/// The port of a service's first node. It depends on the folder, so that several services can run side by side, and
+/// lies below the ports that systems assign to outgoing connections.
+fn first_port(folder: &Path) -> u32 {
+    let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
+    20_000 + crc32fast::hash(folder.as_os_str().as_encoded_bytes()) % 2400 * 5
+}
 
 /// Makes a project.
 pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
@@ -49,19 +65,26 @@ pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
             "`{name}` exists already; choose another name"
         )));
     }
+    let (files, command) = match args.replicated {
+        true => (REPLICATED_FILES, "sim cluster.toml".to_owned()),
+        false => (FILES, format!("run {name}.pasc --trace trace.jsonl")),
+    };
+    let port = format!("port = {}", first_port(folder));
     let created = Unfinished::create(folder, |folder| {
         std::fs::create_dir(folder)?;
-        FILES.iter().try_for_each(|(file, text)| {
+        files.iter().try_for_each(|(file, text)| {
             let file = folder.join(file.replace("NAME", name));
-            std::fs::write(file, text.replace("NAME", name))
+            std::fs::write(
+                file,
+                text.replace("NAME", name).replace("port = PORT", &port),
+            )
         })
     });
     created
         .and_then(|((), project)| project.finish())
         .map_err(|error| Failed::write(name, &error))?;
     say(format!(
-        "Created the project `{name}`. Try:\n\n  cd {name}\n  pasc test\n  \
-         pasc run {name}.pasc --trace trace.jsonl"
+        "Created the project `{name}`. Try:\n\n  cd {name}\n  pasc test\n  pasc {command}"
     ));
     Ok(Code::Done)
 }

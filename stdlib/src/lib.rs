@@ -10,7 +10,7 @@ macro_rules! modules {
     };
 }
 modules! {
-    "ballot" "bytes" "checkpoint" "clock" "list" "lww" "map" "merkle" "quorum" "random" "ring" "text" "window"
+    "ballot" "bytes" "checkpoint" "clock" "list" "lww" "map" "merkle" "quorum" "random" "ring" "service" "text" "window"
 }
 
 /// The text of a module.
@@ -34,7 +34,8 @@ mod tests {
         for name in names() {
             let text = module(name).unwrap_or_default();
             assert!(text.starts_with("//! "), "{name}");
-            assert!(text.contains("\ntest \""), "{name}");
+            // `service` compiles only as a part of a program, so its tests are in `tests/node/service.pasc`.
+            assert!(text.contains("\ntest \"") || name == "service", "{name}");
         }
         assert_eq!(module("quorums"), None);
     }

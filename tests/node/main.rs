@@ -12,6 +12,8 @@ mod clients;
 mod clusters;
 mod recovery;
 mod serve;
+mod service;
+mod tutorial;
 mod upgrades;
 
 use common::{command, file, text};

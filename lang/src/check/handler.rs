@@ -12,7 +12,7 @@ use crate::ast;
 use crate::codes;
 use crate::constant::evaluate;
 use crate::diagnostic::Diagnostic;
-use crate::resolve::declared_twice;
+use crate::resolve::{self, declared_twice};
 use crate::source::Span;
 use crate::typed::*;
 
@@ -65,17 +65,21 @@ impl<'a> Checker<'a> {
         })
     }
 
-    /// All handlers, in the order of the text.
-    pub(super) fn handlers(&mut self, program: &'a ast::Program) -> Option<Vec<Handler>> {
+    /// All handlers, in the order of the text. Those of modules come first, so that the program cannot hide them.
+    pub(super) fn handlers(&mut self, modules: &[resolve::Module<'a>]) -> Option<Vec<Handler>> {
         let mut handlers = Vec::new();
         // Messages that are taken whatever they hold.
         let mut taken: BTreeSet<MessageId> = BTreeSet::new();
         let (mut start, mut upgrade) = (None, None);
         let mut fired: BTreeMap<&str, Span> = BTreeMap::new();
-        for item in &program.items {
+        let extensions = modules.iter().filter(|module| module.extends);
+        let files = extensions.chain(modules.first());
+        let items = files.flat_map(|file| file.program.items.iter().map(|item| (file.name, item)));
+        for (module, item) in items {
             let ast::ItemKind::Handler(handler) = &item.kind else {
                 continue;
             };
+            module.clone_into(&mut self.functions.module);
             let typed = match &handler.event {
                 ast::Event::Message(names) => {
                     for name in names {
@@ -105,6 +109,7 @@ impl<'a> Checker<'a> {
             };
             handlers.push(typed);
         }
+        self.functions.module.clear();
         self.check_fired(&fired);
         all(handlers)
     }

@@ -84,7 +84,7 @@ pub(crate) fn check(modules: &[resolve::Module<'_>]) -> (Option<Module>, Vec<Dia
     checker.declare_defaults(modules);
     let module = modules
         .first()
-        .and_then(|main| checker.program(main.program));
+        .and_then(|main| checker.program(main.program, modules));
     (module, checker.names.diagnostics)
 }
 
@@ -98,14 +98,18 @@ struct Checker<'a> {
 }
 
 impl<'a> Checker<'a> {
-    fn program(&mut self, program: &'a ast::Program) -> Option<Module> {
+    fn program(
+        &mut self,
+        program: &'a ast::Program,
+        modules: &[resolve::Module<'a>],
+    ) -> Option<Module> {
         self.constants();
         let params = self.params();
         let mut state = self.state();
         let timers = self.timers(&mut state);
         let dropped = self.dropped(program);
         let defaults = self.all_defaults();
-        let handlers = self.handlers(program);
+        let handlers = self.handlers(modules);
         let mut invariants = Vec::new();
         let mut tests = Vec::new();
         for item in &program.items {

@@ -89,17 +89,21 @@ impl Scope {
 }
 
 impl<'a> Checker<'a> {
-    /// The variable of the state with this name. Modules see none: what a program calls its own is not
-    /// their business.
-    pub(super) fn state_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
-        let (index, _, row) = self.names.state.get_full(name)?;
-        self.functions.module.is_empty().then_some((index, row))
+    /// The program sees all variables, and a module only its own.
+    fn sees(&self, variable: &VariableName<'_>) -> bool {
+        self.functions.module.is_empty() || self.functions.module == variable.module
     }
 
-    /// The parameter with this name, likewise.
+    /// The variable of the state with this name.
+    pub(super) fn state_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
+        let (index, _, row) = self.names.state.get_full(name)?;
+        self.sees(row).then_some((index, row))
+    }
+
+    /// The parameter with this name.
     pub(super) fn param_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
         let (index, _, row) = self.names.params.get_full(name)?;
-        self.functions.module.is_empty().then_some((index, row))
+        self.sees(row).then_some((index, row))
     }
 
     /// Declares a local; nothing is declared for `_`, nor after an error in the name.
