@@ -59,10 +59,10 @@ impl Ahead {
             };
             input.consume(read);
             if count > LARGE_BYTES && self.bytes.len() >= from + count {
-                // The reader and the host each copy the record, and would abort if that failed.
+                // The reader and both lanes each copy the record, and would abort if that failed.
                 reserve(
                     std::hint::black_box(&mut Vec::new()),
-                    count.saturating_mul(2),
+                    count.saturating_mul(3),
                 )?;
             }
         }

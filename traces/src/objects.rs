@@ -90,7 +90,7 @@ impl Objects {
         let length = length.map_err(|error| self.problem(error.into()))?;
         let is_equal = self.window.bytes()[..length] == *text.as_bytes();
         if is_equal {
-            self.window.skip(length + 1);
+            self.window.skip_line(length);
         }
         Ok(is_equal)
     }
@@ -136,7 +136,7 @@ impl Objects {
                 && self.window.at(input, BYTE_ORDER_MARK.len() - 1)?.is_some()
                 && self.window.bytes().starts_with(BYTE_ORDER_MARK)
             {
-                self.window.skip_mark(BYTE_ORDER_MARK.len());
+                self.window.advance(BYTE_ORDER_MARK.len());
             } else {
                 if self.indented.0 != self.window.line() {
                     self.indented = (self.window.line(), self.window.column());
@@ -175,7 +175,7 @@ impl Objects {
         let length = self.window.line_length(input)?;
         match self.parse(length) {
             Ok(json) => {
-                self.window.skip(length + 1);
+                self.window.skip_line(length);
                 Ok(json)
             }
             Err(error) if error.is_incomplete => self.spread(input),

@@ -74,9 +74,8 @@ impl Window {
         }
     }
 
-    /// Drops the first `count` bytes, or all if there are fewer.
+    /// Drops the first `count` bytes, which were read.
     pub(crate) fn skip(&mut self, count: usize) {
-        let count = count.min(self.bytes().len());
         let skipped = &self.bytes()[..count];
         let (line, column) = self.position;
         self.position = match memrchr(b'\n', skipped) {
@@ -86,6 +85,17 @@ impl Window {
             }
             None => (line, column.saturating_add(count)),
         };
+        self.advance(count);
+    }
+
+    /// Drops the first line, of the length that [`Window::line_length`] gave, and its `\n` if it has one.
+    pub(crate) fn skip_line(&mut self, length: usize) {
+        self.position = (self.position.0 + 1, 0);
+        self.advance(self.bytes().len().min(length + 1));
+    }
+
+    /// Drops bytes without changing the position, as for a byte order mark.
+    pub(crate) fn advance(&mut self, count: usize) {
         self.start += count;
         // Each byte that is moved here stands for one that is dropped.
         if self.start >= self.bytes().len() {
@@ -93,13 +103,6 @@ impl Window {
             self.bytes.shrink_to(4 * ROOM_BYTES);
             self.start = 0;
         }
-    }
-
-    /// Drops a byte order mark, which takes no column.
-    pub(crate) fn skip_mark(&mut self, length: usize) {
-        let position = self.position;
-        self.skip(length);
-        self.position = position;
     }
 
     /// Reads the next piece. Returns false at the end of the input.
