@@ -256,3 +256,18 @@ fn every_reader_refuses_large_input_with_little_memory() {
         std::fs::remove_file(path).expect("the file can be removed");
     }
 }
+
+#[test]
+fn a_trace_that_is_kept_in_memory_has_a_limit() {
+    let record = common::Record {
+        ordinal: 1,
+        time: 0,
+        kind: 1,
+        frame: vec![0; 16 << 20],
+        crc: 0,
+    };
+    let trace = common::binary(&vec![record; 16]);
+    let ran = pasc_with_input(&["trace", "shrink", COUNTER, "-", "-"], &trace);
+    let said = "record 16: too large; a trace that is kept in memory has at most 268435456";
+    assert!(ran.code == 5 && ran.err.contains(said), "{}", ran.err);
+}
