@@ -105,7 +105,7 @@ fn options(
         expand(kinds, &mut json, number)?;
         coerce(&program.types, param.ty, &mut json);
         let place = format!("{}: the parameter `{name}`", kind.name);
-        let value = json::read(&program.types, param.ty, &json, &place)?;
+        let value = json::read_with_defaults(program, param.ty, &json, &place)?;
         options.params.push((name.clone(), value));
     }
     Ok(options.sealed())
