@@ -20,6 +20,7 @@ limits = { instructions = 120_000, state_words = 10_000 }
 const WORKLOAD: &str = r#"
 [clients]
 operations = 150
+think = "100ms"     # so that calls go on after a node has lost its disk
 operation = [
     { kind = "add", weight = 4, send = "Call", body = { number = "$seq", command = ["add", "$key", "1"] } },
     { kind = "read", weight = 2, send = "Call", body = { number = "$seq", command = ["get", "$key"] } },
