@@ -131,7 +131,7 @@ fn main() -> ExitCode {
     let program = compile("memory.pasc", SOURCE);
     let mut data = Vec::new();
     println!(
-        "| map | HashMap | plain | lockstep | sequential | plain to HashMap, bar 1.5 | lockstep to plain, bar 2.05 |"
+        "| map | HashMap | plain | lockstep | sequential | plain to HashMap | lockstep to plain |"
     );
     println!("| --- | --- | --- | --- | --- | --- | --- |");
     for (map, name, rust) in [

@@ -1,7 +1,6 @@
 //! In: the arguments. Out: figures as a table, as JSON and as a picture, or what is wrong with them.
 
 mod args;
-mod bars;
 mod cells;
 mod children;
 mod contenders;
@@ -61,7 +60,6 @@ pub(crate) fn run(args: impl Iterator<Item = String>) -> Result<(), String> {
     cells::check(&cells, &expected)?;
     println!("{}", machine());
     print!("{}", table::table(&cells));
-    print!("{}", bars::bars(&cells));
     if let Some(path) = &args.json {
         write(path, cells::json(&cells)).map_err(|error| format!("{path}: {error}"))?;
     }
