@@ -68,11 +68,11 @@ def inject(command, load, data, faults, seed=0):
     return [sum(kind[outcome] for kind in kinds) for outcome in OUTCOMES]
 
 
-def row(*cells):
+def row(*cells: object) -> None:
     print("|", " | ".join(f"{cell:,}" if isinstance(cell, int) else str(cell) for cell in cells), "|", flush=True)
 
 
-def heading(*cells):
+def heading(*cells: object) -> None:
     row(*cells)
     row(*["---"] * len(cells))
 

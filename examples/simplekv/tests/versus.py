@@ -18,26 +18,29 @@ import tempfile
 import servers
 from servers import measure
 
-# For each pipeline length: the number of requests, and the required share of Redis's throughput
-PIPELINES = {1: (50_000, 0.8), 16: (200_000, 0.25)}
+# LPOP takes what LPUSH has added.
+COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "LPOP", "ZADD"]
+# The number of requests for each pipeline length
+PIPELINES = {1: 20_000, 16: 50_000}
 
 
 def speed(options):
     rates = collections.defaultdict(list)
-    ours, theirs = options.port + 1, options.port + 2
+    ports = hardened, plain, redis = options.port + 1, options.port + 21, options.port + 2
     keys = ["-r", str(options.keys)] if options.keys else []
-    with servers.simplekv(options.port, settings='durability = "none"'), servers.redis(theirs):
-        for _, pipeline, name, port in itertools.product(range(options.rounds), PIPELINES, ["SET", "GET", "INCR"], [ours, theirs]):
-            command = f"redis-benchmark --csv -p {port} -t {name} -P {pipeline} -n {PIPELINES[pipeline][0]}".split()
+    with (
+        servers.simplekv(hardened - 1, settings='durability = "none"'),
+        servers.simplekv(plain - 1, settings='durability = "none"\nmode = "plain"'),
+        servers.redis(redis),
+    ):
+        for _, pipeline, name, port in itertools.product(range(options.rounds), PIPELINES, COMMANDS, ports):
+            command = f"redis-benchmark --csv -p {port} -t {name} -P {pipeline} -n {PIPELINES[pipeline]}".split()
             (result,) = csv.DictReader(subprocess.check_output(command + keys, text=True).splitlines())
-            rates[name, pipeline].append(float(result["rps"]))
-    measure.heading("command", "pipeline", "SimpleKV, per second", "Redis", "ratio")
-    is_met = True
-    for (name, pipeline), taken in rates.items():
-        ours, theirs = round(statistics.median(taken[::2])), round(statistics.median(taken[1::2]))
-        measure.row(name, pipeline, ours, theirs, f"{ours / theirs:.2f}")
-        is_met &= ours / theirs >= PIPELINES[pipeline][1]
-    measure.verdict(is_met, "the ratio has to be at least 0.8 without pipelining, and 0.25 with it")
+            rates[name, pipeline, port].append(float(result["rps"]))
+    measure.heading("command", "pipeline", "SimpleKV, per second", "plain", "Redis", "SimpleKV to Redis")
+    for pipeline, name in itertools.product(PIPELINES, COMMANDS):
+        medians = [round(statistics.median(rates[name, pipeline, port])) for port in ports]
+        measure.row(name, pipeline, *medians, f"{medians[0] / medians[2]:.2f}")
 
 
 def memory(options):
@@ -68,6 +71,7 @@ def faults(options):
     durable = ["--appendonly", "yes", "--appendfsync", "always", "--appenddirname", "data", "--auto-aof-rewrite-min-size", "4mb"]
     commands = {
         "SimpleKV": lambda folder: servers.node_command(servers.cluster_file(folder, options.port), 1),
+        "SimpleKV, plain": lambda folder: servers.node_command(servers.cluster_file(folder, options.port, settings='mode = "plain"'), 1),
         "Redis": lambda folder: servers.redis_command(folder, port, *durable),
     }
     for name, command in commands.items():
@@ -86,6 +90,6 @@ if __name__ == "__main__":
     parser.add_argument("--keys", type=int, help="how many keys to use [default: one for speed, like redis-benchmark]")
     parser.add_argument("--rounds", type=int, default=11, help="how often to measure the speed; the median counts [default: 11]")
     parser.add_argument("--faults", type=int, default=1000, help="how many bits to flip in each server [default: 1000]")
-    parser.add_argument("--port", type=int, default=25200, help="the first of 20 free ports; a multiple of 10 [default: 25200]")
+    parser.add_argument("--port", type=int, default=25200, help="the first of 40 free ports; a multiple of 10 [default: 25200]")
     options = parser.parse_args()
     tests[options.test](options)

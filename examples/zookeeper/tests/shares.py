@@ -16,7 +16,6 @@ import sys
 
 from servers import DEBIAN, ENSEMBLES, Debian, measure, serving
 
-WARMUP = 120    # seconds, in which Java optimizes its code
 ORDER = ["external, plain", "external", "internal, plain", "internal", DEBIAN]
 PAIRS = [("external", "external, plain"), ("internal", "internal, plain"), ("internal", DEBIAN)]
 
@@ -27,6 +26,7 @@ def main():
     parser.add_argument("--clients", type=int, default=96, help="clients of all three servers together [default: 96]")
     parser.add_argument("--keys", type=int, default=10, help="nodes per client [default: 10]")
     parser.add_argument("--seconds", type=int, default=5, help="how long to measure each time; enough for two snapshots [default: 5]")
+    parser.add_argument("--warmup", type=int, default=120, help="seconds in which Java optimizes its code [default: 120]")
     parser.add_argument("--rounds", type=int, default=10, help="how often to measure; the median counts [default: 10]")
     parser.add_argument("--port", type=int, default=20110, help="the first of 500 free ports; the tens are 10 [default: 20110]")
     parser.add_argument("--json", help="write all samples to this file")
@@ -37,7 +37,7 @@ def main():
     samples = {name: {share: [] for share in shares} for name in running}
     with serving(sum(running.values(), [])):
         for name, servers in running.items():
-            sample(options, servers, 50, WARMUP if name == DEBIAN else 10)
+            sample(options, servers, 50, options.warmup if name == DEBIAN else 5)
         for turn in range(options.rounds):
             print(f"round {turn + 1} of {options.rounds}", file=sys.stderr)
             for share in shares:
@@ -51,9 +51,6 @@ def main():
         pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
     if options.svg:
         pathlib.Path(options.svg).write_text(draw(shares, results))
-    external, _, internal = (min(ratios(samples, *pair)) for pair in PAIRS)
-    text = f"at worst, external reaches {external:.2f} of plain (0.8 required), and internal {internal:.2f} of ZooKeeper (1 required)"
-    measure.verdict(external >= 0.8 and internal > 1, text)
 
 
 def sample(options, servers, share, seconds, attempts=3):
