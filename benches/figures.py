@@ -12,6 +12,7 @@ import pathlib
 import platform
 import re
 import resource
+import shlex
 import statistics
 import subprocess
 import sys
@@ -55,7 +56,7 @@ def pasc(*arguments: object, allowed: tuple[int, ...] = (0,)) -> None:
 def script(command: str) -> None:
     """Runs a script that prints its own table."""
     print(f"`{command}`\n", flush=True)
-    if subprocess.run([sys.executable, *command.split()], check=False).returncode:
+    if subprocess.run([sys.executable, *shlex.split(command)], check=False).returncode:
         raise Failed(f"`{command}` failed")
     print()
 
@@ -119,13 +120,13 @@ def processor() -> None:
 def servers() -> None:
     """bit flips in running servers"""
     script(f"{SIMPLEKV}/versus.py faults --faults 500")
-    script(f"{ZOOKEEPER}/versus.py faults --faults 300")
+    script(f"{ZOOKEEPER}/versus.py faults --faults 300 --only internal --only 'internal, plain'")
 
 
 def memory() -> None:
     """memory of the servers"""
     script(f"{SIMPLEKV}/versus.py memory --keys 1000000")
-    script(f"{ZOOKEEPER}/versus.py memory --nodes 200000")
+    script(f"{ZOOKEEPER}/versus.py memory --nodes 200000 --only internal --only external --only 'ZooKeeper 3.8'")
 
 
 def accept(number: int) -> Message:
