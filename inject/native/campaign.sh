@@ -3,14 +3,14 @@
 #
 #   cargo build --release && inject/native/campaign.sh
 #
-# Each part that ends is written to docs/proof/native, with the commit of the build. What is interrupted goes
+# Each part that ends is written to target/native/reports, with the commit of the build. What is interrupted goes
 # on where it was when the command is given again. FLAGS, RECOVERY and JUMPS make these parts shorter: so many
 # flags, faults of each kind in recoveries, and jumps within each phase.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 pasc=${PASC:-target/release/pasc}
 commit=${COMMIT:-$(git rev-parse --short HEAD)}
-out=docs/proof/native
+out=target/native/reports
 keep=target/native/$commit
 mkdir -p "$out" "$keep"
 
