@@ -196,6 +196,8 @@ impl<M: Mode> Host<M> {
 
 impl<M: Mode> Subject for Host<M> {
     fn prepare(&mut self) {
+        // `handle` has done this too, unless a fault kept it from doing so.
+        self.batch.clear();
         self.frames.clear();
         self.record.clear();
     }
