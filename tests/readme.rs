@@ -96,19 +96,6 @@ fn commands_in_documents_run() {
 }
 
 #[test]
-fn the_first_session_in_the_readme_prints_what_it_shows() {
-    let readme = content("README.md");
-    let folder = folder("readme_session");
-    file(&folder, "counter.pasc", &blocks(&readme, "pasc")[0]);
-    file(&folder, "trace.jsonl", &blocks(&readme, "json")[0]);
-    let sessions = blocks(&readme, "console");
-    assert!(sessions.len() >= 4, "{sessions:?}");
-    for session in sessions {
-        assert_session(&session, &folder);
-    }
-}
-
-#[test]
 fn the_sessions_in_the_guide_to_the_command_print_what_they_show() {
     let sessions = blocks(&content("docs/command.md"), "console");
     assert!(sessions.len() >= 3, "{sessions:?}");
@@ -144,8 +131,8 @@ fn assert_session(session: &str, folder: &std::path::Path) {
 }
 
 #[test]
-fn every_subcommand_stands_in_the_readme() {
-    let readme = content("README.md");
+fn every_subcommand_stands_in_the_guide_to_the_command() {
+    let guide = content("docs/command.md");
     let help = pasc(&["--help"]).out;
     let commands = help
         .split("Commands:\n")
@@ -156,8 +143,8 @@ fn every_subcommand_stands_in_the_readme() {
         .unwrap();
     for line in commands.lines() {
         let command = line.split_whitespace().next().unwrap();
-        let shown = command == "help" || readme.contains(&format!("| `pasc {command} "));
-        assert!(shown, "`pasc {command}` does not stand in the README");
+        let shown = command == "help" || guide.contains(&format!("| `pasc {command} "));
+        assert!(shown, "`pasc {command}` is missing from the table");
     }
 }
 
