@@ -35,6 +35,9 @@ pub(crate) fn check(args: &CheckArgs) -> Result<Code, Failed> {
 
 /// Checks a file; findings go to `json` as objects, or to people.
 fn check_file(path: &Path, json: Option<&mut Standard>) -> Result<(), Failed> {
+    if path.extension().is_some_and(|ending| ending == "toml") {
+        return crate::cluster::read(path, &[]).map(drop);
+    }
     let source = match load::load(path).and_then(|loaded| verified(path, loaded)) {
         Ok(Some(source)) => source,
         Ok(None) => return Ok(()),

@@ -262,7 +262,7 @@ impl RunArgs {
 
 #[derive(Args)]
 pub(crate) struct CheckArgs {
-    /// Programs, or directories to search for programs
+    /// Programs, cluster files, or directories to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     pub(crate) files: Vec<PathBuf>,
     /// Print each error and warning as a JSON object on stdout

@@ -159,6 +159,11 @@ fn every_command_refuses_a_wrong_cluster_file_with_the_same_words() {
         (process(&port("a:1", "q")), 2, "no process named `q`"),
         (process(&port("a:{n+65535}", "p")), 2, "`a:65536`"),
         (process("[network]\nloss = 2"), 2, "probability"),
+        (
+            process("").replace("p.pasc", "builtin:p"),
+            2,
+            "no such built-in",
+        ),
         ("process = []".to_owned(), 2, "at least one"),
         ("[[".to_owned(), 2, "line 2"),
         ("#".repeat(1 << 20), 5, "a cluster file"),
@@ -166,7 +171,9 @@ fn every_command_refuses_a_wrong_cluster_file_with_the_same_words() {
         let cluster = file(&project, "cluster.toml", format!("name = 'c'\n{cluster}"));
         let expected = pasc(&["sim", &cluster]).err;
         assert!(expected.contains(says), "{expected}");
-        for command in ["model", "node", "up", "status", "watch", "bench", "send"] {
+        for command in [
+            "check", "model", "node", "up", "status", "watch", "bench", "send",
+        ] {
             let more: &[&str] = if command == "send" {
                 &["p", "Ping"]
             } else {

@@ -37,6 +37,11 @@ pub(crate) fn warn(path: &Path, config: &Config, programs: &[Program]) {
 
 /// Reads and checks a cluster file, and compiles the program of each kind of process. `nodes.directory` is always set.
 pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Program>), Failed> {
+    let inside = path.join("cluster.toml");
+    if inside.is_file() {
+        let text = format!("this is a directory; did you mean {}?", inside.display());
+        return Err(Failed::file(path.display(), text));
+    }
     let mut table = table(path, MOST_FILES)?;
     if table.is_empty() {
         let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
@@ -51,6 +56,10 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Prog
     config.check().map_err(invalid)?;
     let programs = config.process.iter().map(|kind| {
         let program = Path::new(&kind.program);
+        if is_builtin(program) {
+            builtin::text(program)
+                .map_err(|error| invalid(format!("{}: {error}", kind.program)))?;
+        }
         check_ending(program, &["pasc", "pascb"])?;
         load::runnable(program)
     });
@@ -80,8 +89,12 @@ fn table(path: &Path, files: u32) -> Result<Table, Failed> {
         ));
     };
     let text = match is_builtin(path) {
+        true if path.extension().is_none_or(|ending| ending != "toml") => {
+            let text = "not a cluster file, such as `builtin:zookeeper/cluster.toml`";
+            return Err(in_file(path, text.to_owned()));
+        }
         true => builtin::text(path)
-            .map_err(|error| Failed::file(path.display(), error))?
+            .map_err(|error| in_file(path, error))?
             .to_owned(),
         false => crate::input::read_text(path, MOST_BYTES, "a cluster file")?,
     };

@@ -20,7 +20,7 @@ use clap::Args;
 use logging::LogForm;
 use pasc_node::{Ended, Node};
 use plan::Plan;
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
@@ -80,6 +80,8 @@ fn run(plan: Plan, index: usize, args: &NodeArgs) -> Result<Code, Failed> {
     let restarts = restart::back_off()?;
     let (setup, mut extras) = plan::setup(plan, index, args)?;
     extras.restarts = restarts;
+    let directory = setup.directory.clone();
+    let is_new = !directory.exists();
     let mut node = match Node::start_with(setup, extras) {
         Err(error) if error.is_corruption() => {
             log::error!("corruption detected: {error}");
@@ -87,6 +89,9 @@ fn run(plan: Plan, index: usize, args: &NodeArgs) -> Result<Code, Failed> {
         }
         started => started.map_err(failed)?,
     };
+    if is_new && directory.exists() {
+        log::info!("found no saved state; created {}", directory.display());
+    }
     restart::watch(&node);
     // A bit that flips in the node's own memory may make it panic, so a panic is taken for corruption.
     let ended = catch_unwind(AssertUnwindSafe(|| node.run()));
@@ -108,5 +113,11 @@ fn failed(failed: pasc_node::Failed) -> Failed {
         pasc_node::Failed::Setup(_) => Code::Usage,
         _ => Code::Io,
     };
-    Failed::new(code, failed.to_string())
+    let advice = match &failed {
+        pasc_node::Failed::Network(_, error) if error.kind() == ErrorKind::AddrInUse => {
+            ". Stop the other server, or choose other ports (for `pasc serve`, with `--port`)"
+        }
+        _ => "",
+    };
+    Failed::new(code, format!("{failed}{advice}"))
 }

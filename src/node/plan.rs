@@ -87,7 +87,8 @@ impl Plan {
         match (name, nodes.as_slice()) {
             (Some(name), _) => nodes.iter().position(|node| node == name).ok_or_else(|| {
                 let hint = did_you_mean(name, nodes.iter().map(String::as_str));
-                self.error(format!("there is no node `{name}`{hint}"))
+                let all = nodes.join(", ");
+                self.error(format!("there is no node `{name}` among {all}{hint}"))
             }),
             (None, [_]) => Ok(0),
             (None, _) => {

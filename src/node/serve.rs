@@ -82,7 +82,7 @@ pub(crate) struct ServeArgs {
     /// Format of the log on stderr
     #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
     log: LogForm,
-    /// Override a setting of the cluster file, such as `process.store.params.password=secret`
+    /// Override a setting of the cluster file, such as `process.store.params.password="secret"`
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
 }
@@ -128,14 +128,11 @@ impl ServeArgs {
         self.members.len().max(self.nodes.unwrap_or(1).into())
     }
 
-    fn is_standalone_zookeeper(&self) -> bool {
-        self.server == Server::Zookeeper && self.count() == 1
-    }
-
-    /// The names of the nodes that run on this machine.
+    /// The names of the nodes that run on this machine. A single node is named after its server, so that its
+    /// directory cannot be mistaken for another's.
     fn own_nodes(&self) -> Vec<String> {
         match self.id {
-            _ if self.is_standalone_zookeeper() => vec!["server".to_owned()],
+            _ if self.count() == 1 => vec![self.name().to_owned()],
             Some(id) => vec![format!("n{id}")],
             None => (1..=self.count()).map(|n| format!("n{n}")).collect(),
         }
@@ -205,7 +202,7 @@ impl ServeArgs {
             }
         };
         let (base, processes) = match self.server {
-            _ if self.is_standalone_zookeeper() => ("single", &["server"][..]),
+            Server::Zookeeper if count == 1 => ("single", &["server"][..]),
             Server::Zookeeper => ("cluster", &["server", "replica"][..]),
             Server::Simplekv => ("cluster", &["store"][..]),
         };
@@ -215,13 +212,16 @@ impl ServeArgs {
         );
         for (index, address) in addresses.into_iter().enumerate() {
             let node = match count {
-                1 => self.own_nodes().concat(),
+                1 => name.to_owned(),
                 _ => format!("n{}", index + 1),
             };
             text += &format!("listen.{node} = {}\n", Value::from(address));
         }
         for process in processes {
             text += &format!("\n[[process]]\nname = \"{process}\"\ncount = {count}\n");
+            if count == 1 {
+                text += &format!("node = \"{name}\"\n");
+            }
         }
         let process = processes[0];
         Ok(text + &format!("\n[[port]]\nlisten = \"{listen}\"\nprocess = \"{process}\"\n"))
@@ -231,6 +231,9 @@ impl ServeArgs {
 /// Creates the data directory, and keeps other servers out of it.
 fn lock(data: &Path) -> Result<File, Failed> {
     let failed = |error| Failed::write(data.display(), &error);
+    if data.exists() && !data.is_dir() {
+        return Err(Failed::file(data.display(), "not a directory"));
+    }
     pasc_node::create_directory(data).map_err(failed)?;
     let directory = File::open(data).map_err(failed)?;
     match directory.try_lock() {
@@ -273,6 +276,9 @@ fn save(data: &Path, text: &str, own_nodes: &[String]) -> Result<(), Failed> {
     }
     match stored.iter().find(|node| !own_nodes.contains(node)) {
         Some(node) => refuse(format!("it holds the state of another node, `{node}`")),
+        None if before.is_empty() && (1..own_nodes.len()).contains(&stored.len()) => refuse(
+            format!("it has no {FILE}, and only the nodes {}", stored.join(", ")),
+        ),
         None if data.join(MARK).exists() => {
             refuse("it is the directory of one node; name the directory above it".to_owned())
         }

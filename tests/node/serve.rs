@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// Starts a server in a folder, with its client ports from `port` on and its node ports after them.
 fn serve(folder: &Path, port: u16, args: &str) -> Running {
-    let args = format!("serve {args} --port {port} --node-port {}", port + 3);
+    let args = format!("serve {args} --port {port} --node-port {}", port + 4);
     let mut command = command(&args.split(' ').collect::<Vec<_>>());
     command.current_dir(folder);
     Running::spawn(command)
@@ -34,7 +34,7 @@ fn await_ready(cluster: &Path, nodes: usize) {
 
 #[test]
 fn a_server_keeps_its_data_and_refuses_options_that_would_hide_it() {
-    let (folder, port) = (folder("serve_single"), free_ports(6));
+    let (folder, port) = (folder("serve_single"), free_ports(7));
     let data = folder.join("simplekv-data");
     let server = serve(&folder, port, "simplekv");
     let mut client = connect(&server.wait_for("` listens on "));
@@ -44,19 +44,22 @@ fn a_server_keeps_its_data_and_refuses_options_that_would_hide_it() {
     drop(server);
 
     let before = fs::read(data.join("cluster.toml")).unwrap();
-    for args in [
+    let others = [
         "simplekv --nodes 3",
         "simplekv --id 1 --members a,b",
         "zookeeper --data simplekv-data",
-    ] {
+    ];
+    for args in others {
         let (code, line) = refusal(serve(&folder, port, args));
         assert_eq!(code, Some(2));
         assert!(line.contains("holds a single node of simplekv"), "{line}");
     }
     assert_eq!(fs::read(data.join("cluster.toml")).unwrap(), before);
     fs::remove_file(data.join("cluster.toml")).unwrap();
-    let (_, line) = refusal(serve(&folder, port, "zookeeper --data simplekv-data"));
-    assert!(line.contains("another node, `n1`"), "{line}");
+    for args in others {
+        let (_, line) = refusal(serve(&folder, port, args));
+        assert!(line.contains("another node, `simplekv`"), "{line}");
+    }
 
     let server = serve(&folder, port + 1, "simplekv");
     let mut client = connect(&server.wait_for("` listens on "));
@@ -66,7 +69,7 @@ fn a_server_keeps_its_data_and_refuses_options_that_would_hide_it() {
 
 #[test]
 fn local_nodes_listen_on_consecutive_ports() {
-    let (folder, port) = (folder("serve_local"), free_ports(6));
+    let (folder, port) = (folder("serve_local"), free_ports(7));
     let server = serve(&folder, port, "zookeeper --nodes 3");
     server.wait_for("3 nodes started");
     await_ready(&folder.join("zookeeper-data/cluster.toml"), 3);
@@ -78,12 +81,15 @@ fn local_nodes_listen_on_consecutive_ports() {
         );
     }
     assert_eq!(server.stop(), Some(0));
+    fs::remove_file(folder.join("zookeeper-data/cluster.toml")).unwrap();
+    let (_, line) = refusal(serve(&folder, 1, "zookeeper --nodes 4"));
+    assert!(line.contains("only the nodes"), "{line}");
 }
 
 #[test]
 fn members_find_each_other() {
-    let (folder, port) = (folder("serve_members"), free_ports(6));
-    let members = (3..6).map(|index| format!("localhost:{}", port + index));
+    let (folder, port) = (folder("serve_members"), free_ports(7));
+    let members = (4..7).map(|index| format!("localhost:{}", port + index));
     let members = members.collect::<Vec<_>>().join(",");
     let _servers = [1, 2, 3].map(|id| {
         let args = format!("zookeeper --id {id} --members {members} --data {id}");
@@ -104,7 +110,7 @@ fn wrong_options_change_nothing() {
         ("--id 3 --members a,b", "from 1 to 2"),
         ("--id 1 --members a,a", "twice"),
         ("--id 1 --members a:b", "no address with a port"),
-        ("--nodes 4", "two ports of its own"),
+        ("--nodes 5", "two ports of its own"),
     ] {
         let (code, line) = refusal(serve(&folder, 1, &format!("zookeeper {args}")));
         assert!(code == Some(2) && line.contains(says), "{args}: {line}");
