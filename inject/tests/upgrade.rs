@@ -11,6 +11,7 @@ use pasc_vm_probed::process::{
 };
 use pasc_vm_probed::recovery::{Recovery, Released};
 use pasc_vm_probed::{Program, Value, wire};
+use std::alloc::{GlobalAlloc, Layout, System};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 const OLD: &str = include_str!("programs/bank.pasc");
@@ -19,6 +20,31 @@ const NEW: &str = include_str!("programs/bank_2.pasc");
 
 /// How many faults each mode gets; a long campaign takes 20,000.
 const FAULTS: usize = 5_000;
+
+/// An upgrade has no limit on temporary memory, so a flipped size can ask for more than the machine has.
+const MOST_BYTES: usize = 256 << 20;
+
+struct Bounded;
+
+#[global_allocator]
+static ALLOCATOR: Bounded = Bounded;
+
+#[allow(unsafe_code, reason = "an allocator has no safe interface")]
+// SAFETY: every block comes from `System` and goes back to it, and an allocator may refuse by returning null.
+unsafe impl GlobalAlloc for Bounded {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        if layout.size() > MOST_BYTES {
+            return std::ptr::null_mut();
+        }
+        // SAFETY: the caller's guarantees are those that `System` needs.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        // SAFETY: `alloc` got this block from `System`, with this layout.
+        unsafe { System.dealloc(block, layout) }
+    }
+}
 
 fn compile(text: &str) -> Program {
     let source = SourceFile::new("bank.pasc", text.to_owned());

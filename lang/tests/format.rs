@@ -53,10 +53,18 @@ fn modules(folder: &Path, text: &str) -> Vec<SourceFile> {
     found
 }
 
+const SERVICE: &str = "record State { count: int = 0 }\n\
+    fn execute(var data: State, command: list<text>) -> Outcome { Outcome.Nothing }\n";
+
 /// What a program compiles to, without where that comes from.
 fn compiled(path: &Path, text: &str) -> Option<Program> {
     let modules = modules(path.parent().unwrap(), text);
-    let source = SourceFile::new("p.pasc", text).with_modules(modules);
+    // This module needs two declarations from the program that uses it.
+    let user = match path.ends_with("stdlib/service.pasc") {
+        true => SERVICE,
+        false => "",
+    };
+    let source = SourceFile::new("p.pasc", format!("{text}{user}")).with_modules(modules);
     let compiled = pasc_lang::compile_tests(&source).ok()?;
     let debug = pasc_vm::program::Debug::default();
     Some(Program {
