@@ -4,7 +4,6 @@ mod build;
 mod builtin;
 mod check;
 mod cli;
-mod clients;
 mod cluster;
 mod diagnostics;
 mod disasm;

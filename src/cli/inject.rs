@@ -1,9 +1,9 @@
 //! The arguments of `pasc inject`.
 
 use super::{PROGRAM, assignment};
-use crate::clients::Load;
 use crate::mode::{self, ModeName};
 use clap::{Args, ValueEnum};
+use pasc_load::Load;
 use std::path::PathBuf;
 
 /// Headings in the help.

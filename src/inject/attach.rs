@@ -2,11 +2,11 @@
 
 use super::table::aligned;
 use crate::cli::InjectArgs;
-use crate::clients::{Client, Expiry, Load, Reply, Talk};
 use crate::exit::{Code, Failed};
 use crate::progress::Shared;
 use crate::report::say;
 use pasc_inject_native::attach::{flip_memory, flip_register};
+use pasc_load::{Client, Expiry, Load, Reply, Talk};
 use pasc_traces::random::Random;
 use serde_json::json;
 use std::io::{BufRead, BufReader};

@@ -3,12 +3,12 @@
 
 use super::crowd;
 use super::plan::Plan;
-use crate::clients::Load;
 use crate::cluster::{self, in_file};
 use crate::exit::{Code, Failed};
 use crate::report::{count_grouped, say};
 use clap::Args;
 use hdrhistogram::Histogram;
+use pasc_load::Load;
 use pasc_node::Caller;
 use pasc_sim::config::Faults;
 use pasc_sim::live::Sent;

@@ -1,10 +1,10 @@
 //! Many clients of one server, in one thread.
 
 use super::bench::{BenchArgs, Measured, PATIENCE, histogram, now};
-use crate::clients::{Client, Load, Talk};
 use crate::exit::{Code, Failed};
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
+use pasc_load::{Client, Load, Talk};
 use std::io::{self, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 

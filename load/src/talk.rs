@@ -12,7 +12,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 
 /// What the server answered.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Reply {
+pub enum Reply {
     /// Exactly what it had to.
     Right,
     /// Something else; the text says what.
@@ -27,21 +27,23 @@ impl From<io::Error> for Reply {
     }
 }
 
-pub(super) fn open(address: &str) -> io::Result<TcpStream> {
+pub(crate) fn open(address: &str) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address)?;
     stream.set_read_timeout(Some(SILENCE))?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
 
-pub(crate) struct Talk {
+/// A client on a blocking connection.
+pub struct Talk {
     address: String,
     stream: Option<TcpStream>,
     client: Client,
 }
 
 impl Talk {
-    pub(crate) fn new(load: &Load, client: Client) -> Talk {
+    /// Prepares the client for its server, without connecting yet.
+    pub fn new(load: &Load, client: Client) -> Talk {
         let address = load.address_of(client.number).to_owned();
         Talk {
             address,
@@ -51,13 +53,13 @@ impl Talk {
     }
 
     /// Connects; false if nobody answers.
-    pub(crate) fn connect(&mut self) -> bool {
+    pub fn connect(&mut self) -> bool {
         self.stream = open(&self.address).ok();
         self.exchange(Client::begin) == Reply::Right
     }
 
     /// Writes all keys anew, as soon as the server answers.
-    pub(crate) fn fill(&mut self, patience: Duration) -> io::Result<()> {
+    pub fn fill(&mut self, patience: Duration) -> io::Result<()> {
         let since = Instant::now();
         while !self.connect() {
             if since.elapsed() > patience {
@@ -88,7 +90,7 @@ impl Talk {
     }
 
     /// Reads and writes some keys.
-    pub(crate) fn work(&mut self) -> Reply {
+    pub fn work(&mut self) -> Reply {
         self.exchange(|client, out| {
             client.next = client.random.below(client.keys.len() as u64) as usize;
             (0..AT_ONCE).for_each(|_| client.ask(out));
@@ -96,7 +98,7 @@ impl Talk {
     }
 
     /// Reads all keys.
-    pub(crate) fn check(&mut self) -> Reply {
+    pub fn check(&mut self) -> Reply {
         self.for_all(Client::read)
     }
 
@@ -126,7 +128,7 @@ impl Talk {
     }
 
     /// The connection and its client, for somebody else to go on with.
-    pub(crate) fn into_parts(self) -> Option<(TcpStream, Client)> {
+    pub fn into_parts(self) -> Option<(TcpStream, Client)> {
         Some((self.stream?, self.client))
     }
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 const POLL: Duration = Duration::from_millis(50);
 
 /// The leases of one protocol. An error is `Reply::Wrong` or `Reply::Lost`.
-pub(super) trait Leases {
+pub(crate) trait Leases {
     /// Whether the server has leases at all.
     fn are_supported(&mut self) -> Result<bool, Reply>;
     /// Checks that the long lease is still there, and renews it. The first call creates it.
@@ -23,7 +23,8 @@ pub(super) trait Leases {
     fn leftover(&mut self) -> Result<Option<String>, Reply>;
 }
 
-pub(crate) struct Expiry {
+/// A renewed and an abandoned lease on one server.
+pub struct Expiry {
     leases: Box<dyn Leases>,
     /// How long the abandoned lease may last, if there is one.
     limit: Option<Duration>,
@@ -33,7 +34,7 @@ pub(crate) struct Expiry {
 
 impl Expiry {
     /// Takes the first leases. `None` if the server has no expiry.
-    pub(crate) fn start(load: &Load, patience: Duration) -> std::io::Result<Option<Expiry>> {
+    pub fn start(load: &Load, patience: Duration) -> std::io::Result<Option<Expiry>> {
         let address = load.address_of(0);
         let mut expiry = Expiry {
             leases: match load.kind {
@@ -60,12 +61,12 @@ impl Expiry {
     }
 
     /// Checks both leases without waiting.
-    pub(crate) fn check(&mut self) -> Reply {
+    pub fn check(&mut self) -> Reply {
         self.step().err().unwrap_or(Reply::Right)
     }
 
     /// Waits until the abandoned lease has ended, and then another that is younger than all faults.
-    pub(crate) fn settle(&mut self) -> Reply {
+    pub fn settle(&mut self) -> Reply {
         let mut ended = 0;
         while ended < 2 {
             match self.step() {

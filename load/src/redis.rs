@@ -5,12 +5,12 @@ use super::{Answer, Protocol, Request};
 /// No valid answer has a longer line.
 const LONGEST_LINE: usize = 32;
 
-pub(super) struct Redis {
+pub(crate) struct Redis {
     /// How long values are.
-    pub(super) size: usize,
+    pub(crate) size: usize,
 }
 
-pub(super) fn command(words: &[&str], out: &mut Vec<u8>) {
+pub(crate) fn command(words: &[&str], out: &mut Vec<u8>) {
     out.extend(format!("*{}\r\n", words.len()).bytes());
     for word in words {
         out.extend(format!("${}\r\n{word}\r\n", word.len()).bytes());

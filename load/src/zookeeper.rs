@@ -3,9 +3,9 @@
 use super::{Answer, Protocol, Request};
 
 /// How long a server waits for a client that is gone.
-pub(super) const TIMEOUT_MS: i32 = 30_000;
+pub(crate) const TIMEOUT_MS: i32 = 30_000;
 
-pub(super) const CREATE: i32 = 1;
+pub(crate) const CREATE: i32 = 1;
 const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
 /// The error code if the node to be created exists already.
@@ -14,9 +14,9 @@ const NODE_EXISTS: i32 = -110;
 const HEADER_BYTES: usize = 16;
 const STAT_BYTES: usize = 68;
 /// No answer is longer, apart from its value.
-pub(super) const LONGEST: usize = 1_000;
+pub(crate) const LONGEST: usize = 1_000;
 
-pub(super) struct ZooKeeper {
+pub(crate) struct ZooKeeper {
     /// How long values are.
     size: usize,
     /// The numbers of the last request and of the last answer.
@@ -25,7 +25,7 @@ pub(super) struct ZooKeeper {
 }
 
 impl ZooKeeper {
-    pub(super) fn new(size: usize) -> ZooKeeper {
+    pub(crate) fn new(size: usize) -> ZooKeeper {
         ZooKeeper {
             size,
             sent: 0,
@@ -33,7 +33,7 @@ impl ZooKeeper {
         }
     }
 
-    pub(super) fn request(&mut self, kind: i32, key: &str, rest: &[&[u8]], out: &mut Vec<u8>) {
+    pub(crate) fn request(&mut self, kind: i32, key: &str, rest: &[&[u8]], out: &mut Vec<u8>) {
         self.sent += 1;
         let path = format!("/{key}");
         let number: &[u8] = &self.sent.to_be_bytes();
@@ -47,21 +47,21 @@ fn sized(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as i32).to_be_bytes(), bytes].concat()
 }
 
-pub(super) fn int(bytes: &[u8], at: usize) -> Option<i32> {
+pub(crate) fn int(bytes: &[u8], at: usize) -> Option<i32> {
     let bytes = bytes.get(at..at + 4)?;
     Some(i32::from_be_bytes(bytes.try_into().ok()?))
 }
 
 /// What a client needs to resume a session. All zeros ask for a new one.
 #[derive(Default)]
-pub(super) struct Credentials {
-    pub(super) id: [u8; 8],
+pub(crate) struct Credentials {
+    pub(crate) id: [u8; 8],
     password: [u8; 16],
 }
 
 impl Credentials {
     /// Reads the answer to a greeting.
-    pub(super) fn of(answer: &[u8]) -> Option<Credentials> {
+    pub(crate) fn of(answer: &[u8]) -> Option<Credentials> {
         Some(Credentials {
             id: answer.get(8..16)?.try_into().ok()?,
             password: answer.get(20..36)?.try_into().ok()?,
@@ -69,7 +69,7 @@ impl Credentials {
     }
 }
 
-pub(super) fn greeting(timeout_ms: i32, credentials: &Credentials) -> Vec<u8> {
+pub(crate) fn greeting(timeout_ms: i32, credentials: &Credentials) -> Vec<u8> {
     // The version, the last transaction seen, the timeout, the session, its password, and whether reading is enough.
     let parts: [&[u8]; 6] = [
         &[0; 4],
@@ -83,7 +83,7 @@ pub(super) fn greeting(timeout_ms: i32, credentials: &Credentials) -> Vec<u8> {
 }
 
 /// What follows the path in a request that creates an empty node.
-pub(super) fn creation(flags: i32) -> Vec<u8> {
+pub(crate) fn creation(flags: i32) -> Vec<u8> {
     // One rule: everybody may do everything.
     let one: &[u8] = &1i32.to_be_bytes();
     let acl = [

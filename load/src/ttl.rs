@@ -17,7 +17,7 @@ const GRACE: Duration = Duration::from_secs(1);
 /// No valid answer is longer.
 const LONGEST_ANSWER: u64 = 1_000;
 
-pub(super) struct TtlKeys {
+pub(crate) struct TtlKeys {
     address: String,
     stream: Option<BufReader<TcpStream>>,
     /// When the last acknowledged write of the long key was sent.
@@ -25,7 +25,7 @@ pub(super) struct TtlKeys {
 }
 
 impl TtlKeys {
-    pub(super) fn new(address: &str) -> TtlKeys {
+    pub(crate) fn new(address: &str) -> TtlKeys {
         TtlKeys {
             address: address.to_owned(),
             stream: None,

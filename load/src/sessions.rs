@@ -117,7 +117,7 @@ fn unexpected(answer: &[u8]) -> Reply {
     ))
 }
 
-pub(super) struct Sessions {
+pub(crate) struct Sessions {
     address: String,
     live: Option<Session>,
     /// The ephemeral node of the dead client.
@@ -125,7 +125,7 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
-    pub(super) fn new(address: &str) -> Sessions {
+    pub(crate) fn new(address: &str) -> Sessions {
         Sessions {
             address: address.to_owned(),
             live: None,

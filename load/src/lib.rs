@@ -9,8 +9,8 @@ mod talk;
 mod ttl;
 mod zookeeper;
 
-pub(crate) use expiry::Expiry;
-pub(crate) use talk::{Reply, Talk};
+pub use expiry::Expiry;
+pub use talk::{Reply, Talk};
 
 use pasc_traces::random::Random;
 use std::collections::VecDeque;
@@ -46,10 +46,10 @@ enum Answer<'b> {
 
 /// Where servers listen, and their protocol.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Load {
+pub struct Load {
     kind: Kind,
     /// One address, or several with commas between them.
-    pub(crate) address: String,
+    pub address: String,
 }
 
 impl Load {
@@ -94,7 +94,7 @@ struct Key {
 }
 
 /// One client with its own keys.
-pub(crate) struct Client {
+pub struct Client {
     protocol: Box<dyn Protocol>,
     number: u64,
     /// How long values are.
@@ -110,7 +110,8 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    pub(crate) fn new(load: &Load, number: u64, keys: usize, size: usize, writes: u64) -> Client {
+    /// A client with `keys` keys and values of `size` bytes; `writes` is the percentage of requests that write.
+    pub fn new(load: &Load, number: u64, keys: usize, size: usize, writes: u64) -> Client {
         Client {
             protocol: match load.kind {
                 Kind::Redis => Box::new(redis::Redis { size }),
@@ -127,7 +128,7 @@ impl Client {
     }
 
     /// How many answers have to come.
-    pub(crate) fn waiting(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.asked.len()
     }
 
@@ -139,7 +140,7 @@ impl Client {
     }
 
     /// Reads or writes the next key.
-    pub(crate) fn ask(&mut self, out: &mut Vec<u8>) {
+    pub fn ask(&mut self, out: &mut Vec<u8>) {
         self.next = (self.next + 1) % self.keys.len();
         if self.random.below(100) < self.writes {
             self.write(self.next, out);
@@ -185,7 +186,7 @@ impl Client {
 
     /// Checks the answer that some bytes begin with. Returns its length, or `None` if more has to come. The error says
     /// what is wrong with it.
-    pub(crate) fn hear(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
+    pub fn hear(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
         let Some((request, key)) = self.asked.front().copied() else {
             return Err(format!("nobody asked for {}", shown(bytes)));
         };
