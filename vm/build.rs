@@ -11,9 +11,9 @@
 
 use std::env::var;
 
-/// What can be taken out, besides the checks of `src/check.rs`.
+/// What can be taken out, besides the checks of `src/base/check.rs`.
 const COUNTERMEASURES: [&str; 2] = ["barriers", "direction"];
-const CHECKS: &str = "src/check.rs";
+const CHECKS: &str = "src/base/check.rs";
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -80,13 +80,13 @@ fn parse(code: &str) -> Line {
 }
 
 fn find(lane: &str, mnemonic: &str) -> Option<&'static [Line]> {
-    let name = format!("pasc_vm::exec::threaded::{lane}::{mnemonic}");
+    let name = format!("pasc_vm::gate::threaded::{lane}::{mnemonic}");
     CODE.0.get(&name).map(|versions| versions[0].as_slice())
 }
 
 /// How far each instruction of a function of the lane behind is from the function's start.
 fn distances(mnemonic: &str) -> &'static [u64] {
-    let name = format!("pasc_vm::exec::threaded::behind::{mnemonic}");
+    let name = format!("pasc_vm::gate::threaded::behind::{mnemonic}");
     CODE.1
         .get(&name)
         .map_or(&[], |versions| versions[0].as_slice())
@@ -186,7 +186,7 @@ fn a_hardened_lane_loads_both_copies_and_compares_them() {
 
 #[test]
 fn map_reads_of_a_hardened_lane_load_both_copies_and_compare_them() {
-    let is_read = |name: &str| name.contains("memory::Memory<R>") && name.ends_with("::chain_find");
+    let is_read = |name: &str| name.ends_with("values::map::chain_find");
     let versions: Vec<bool> = CODE
         .0
         .iter()

@@ -1,71 +1,64 @@
-//! The pasc machine: runs checked programs, each message on two copies of the state.
+//! The pasc machine runs each message on two copies of the state, and stops before anything that differs can leave.
 //!
-//! No input, no output, no clock, no randomness, no threads: a frame goes in, frames come out.
-//! A host starts with [`process::Process`]; a compiler with [`assemble::Assembler`].
+//! It does no input or output, and has no clock. A host gives it frames, and delivers the frames that come back:
+//!
+//! | to | use |
+//! | --- | --- |
+//! | load a built program | [`file::read`], which gives a [`Program`] |
+//! | start it | [`Process::start`] with [`Options`], in the mode [`Lockstep`], [`Sequential`] or [`Plain`] |
+//! | build and read messages | [`frame`], and [`wire`] for their [`Value`]s |
+//! | handle them | [`Process::handle_batch`], which turns [`Input`]s into a [`Batch`] of frames and redo records |
+//! | fire timers | [`timer`] |
+//! | survive a restart | [`Process::snapshot`] and [`Recovery`] |
+//!
+//! A [`Failure`] is either a handler's mistake, after which the process continues, or detected corruption, which stops
+//! it. `docs/host.rs` in the repository is a complete host. Compilers start with [`program::assemble`].
 
-pub mod assemble;
-pub mod bytes;
-pub mod check;
-pub mod disassemble;
-pub mod error;
-pub mod file;
-mod fill;
-pub mod frame;
-mod frames;
-pub mod isa;
-pub mod legacy;
-pub mod limits;
-pub mod map;
-pub mod memory;
-pub mod native;
-pub mod packing;
-pub mod process;
+// The layers, from the bottom up. Each imports only from those above it in this list.
+mod base;
+
+mod seam;
+
 pub mod program;
-mod progress;
-pub mod record;
-pub mod recovery;
-pub mod signature;
-pub mod state;
-pub mod timer;
-pub mod trap;
-pub mod types;
-pub mod upgrade;
-pub mod value;
-pub mod verify;
-pub mod wire;
 
-mod attempts;
-mod batch;
-mod crc;
-mod delta;
-mod describe;
-mod exec;
-mod extents;
-mod harden;
-mod heap;
-mod input;
+#[doc(hidden)]
+pub mod memory;
+
+mod values;
+
+mod codec;
+
 mod lane;
-mod lifetime;
-mod list;
-mod mode;
-mod options;
-mod outbox;
-mod params;
-pub mod peers;
+
+mod gate;
+
+mod storage;
+
+pub mod process;
+
 #[cfg(pasc_probe)]
 pub mod probe;
-#[cfg(not(pasc_probe))]
-#[path = "probe/off.rs"]
-mod probe;
-mod random;
-mod receive;
-mod schema;
-mod sort;
-mod values;
-mod work;
 
-/// The dispatcher of this build: `threaded`, or `match` in debug builds and where calls at the end of
-/// a function are no jumps.
+pub use base::{error, limits, seeded, trap};
+pub use codec::{frame, timer, versions, wire};
+#[doc(inline)]
+pub use process::recovery::{self, Recovery};
+#[doc(inline)]
+pub use process::{Batch, Failure, Input, Lockstep, Options, Plain, Process, Sequential};
+#[doc(inline)]
+pub use program::{Program, file, host_value::Value, types};
+pub use storage::upgrade;
+
+pub mod record {
+    //! Redo records and snapshots: the bytes that a host stores.
+
+    pub use crate::gate::record::{RECORD_MAGIC, needs_sync};
+    pub use crate::storage::RecoveryError;
+    pub use crate::storage::merge::Merge;
+    pub use crate::storage::snapshot::{SNAPSHOT_MAGIC, SNAPSHOT_VERSION, snapshot_of};
+}
+
+/// The dispatcher of this build: `threaded`, or `match` where the compiler does not turn tail calls into jumps.
 pub const DISPATCH: &str = if cfg!(pasc_threaded) {
     "threaded"
 } else if cfg!(pasc_probe) {
@@ -74,6 +67,13 @@ pub const DISPATCH: &str = if cfg!(pasc_threaded) {
     "match"
 };
 
-pub use extents::Extent;
-pub use program::Program;
-pub use value::Value;
+// Released paths that embedders rarely need. They stay, but not on the front page.
+#[doc(hidden)]
+pub use {
+    base::check,
+    codec::versions as peers,
+    process::Extent,
+    program::{abi as bytes, abi as map, abi as state, host_value as value},
+    program::{assemble, disassemble, isa, native, packing, signature, verify},
+    storage::legacy,
+};

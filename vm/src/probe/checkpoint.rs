@@ -1,9 +1,9 @@
 //! Checkpoints of lanes: how one is taken back, and whether two lanes are the same.
 
-use crate::delta::Delta;
-use crate::frames::Frames;
 use crate::lane::Lane;
-use crate::work::Work;
+use crate::memory::call_stack::CallStack;
+use crate::memory::delta::Delta;
+use crate::memory::work::Work;
 
 /// Makes `this` what `that` is, without giving up its memory. With `constants` also what never
 /// changes in a right run.
@@ -28,7 +28,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
         trail,
         noted,
         poison,
-        peers,
+        versions,
     } = this;
     if constants {
         *own_constants = that.constants.clone();
@@ -52,12 +52,12 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
     *trail = that.trail;
     *noted = that.noted;
     *poison = that.poison;
-    peers.clone_from(&that.peers);
+    versions.clone_from(&that.versions);
 }
 
 fn copy_work(this: &mut Work, that: &Work) {
     let Work {
-        words,
+        local,
         delta,
         fuel,
         time,
@@ -69,13 +69,13 @@ fn copy_work(this: &mut Work, that: &Work) {
         attempts,
         error_place,
     } = this;
-    let (calls, other) = (&mut words.frames, &that.words.frames);
+    let (calls, other) = (&mut local.calls, &that.local.calls);
     calls.words.clone_from(&other.words);
     (calls.end, calls.depth) = (other.end, other.depth);
     (calls.most, calls.poison) = (other.most, other.poison);
-    words.words.clone_from(&that.words.words);
-    words.scratch.clone_from(&that.words.scratch);
-    (words.arena, words.top, words.poison) = (that.words.arena, that.words.top, that.words.poison);
+    local.words.clone_from(&that.local.words);
+    local.scratch.clone_from(&that.local.scratch);
+    (local.arena, local.top, local.poison) = (that.local.arena, that.local.top, that.local.poison);
     delta.table.clone_from(&that.delta.table);
     delta.pages.clone_from(&that.delta.pages);
     (delta.used, delta.filter) = (that.delta.used, that.delta.filter);
@@ -105,17 +105,17 @@ pub(crate) fn same_lane(a: &Lane, b: &Lane, constants: bool) -> bool {
         && a.record == b.record
         && a.frame == b.frame
         && a.poison == b.poison
-        && a.peers == b.peers
+        && a.versions == b.versions
         && (!constants || a.constants == b.constants)
 }
 
 fn same_work(a: &Work, b: &Work) -> bool {
     let pages = |delta: &Delta| (delta.used, delta.filter);
-    a.words.words == b.words.words
-        && (a.words.arena, a.words.top, a.words.poison)
-            == (b.words.arena, b.words.top, b.words.poison)
-        && a.words.scratch == b.words.scratch
-        && same_calls(&a.words.frames, &b.words.frames)
+    a.local.words == b.local.words
+        && (a.local.arena, a.local.top, a.local.poison)
+            == (b.local.arena, b.local.top, b.local.poison)
+        && a.local.scratch == b.local.scratch
+        && same_calls(&a.local.calls, &b.local.calls)
         && a.delta.table == b.delta.table
         && a.delta.pages.len() == b.delta.pages.len()
         && a.delta
@@ -128,7 +128,7 @@ fn same_work(a: &Work, b: &Work) -> bool {
 }
 
 /// Words that no call used since the last message hold poison in both, however many there are.
-fn same_calls(a: &Frames, b: &Frames) -> bool {
+fn same_calls(a: &CallStack, b: &CallStack) -> bool {
     let shared = a.words.len().min(b.words.len());
     a.words[..shared] == b.words[..shared]
         && (a.end, a.depth, a.poison) == (b.end, b.depth, b.poison)

@@ -1,113 +1,14 @@
 //! A process under fault injection: it can be looked at, taken back to a checkpoint, and compared.
 
 use super::checkpoint::{copy_lane, same_lane};
-use super::session;
-use super::visitor::{Group, Place, Purpose, SHARED, Visitor};
-use super::{Part, point};
-use crate::error::{Refusal, Stop};
-use crate::exec::{Dispatcher, stepped};
-use crate::harden::doubled::DoubledBody;
-use crate::harden::grain::Grain;
-use crate::harden::plain::PlainBody;
-use crate::harden::{Emission, Outcome};
-use crate::lane::Lane;
-use crate::mode::Mode;
+use crate::base::error::Refusal;
+use crate::base::trap::Trap;
+use crate::gate::mode::Mode;
+use crate::gate::{Gate, stepped};
 use crate::process::{Failure, Handled, Input, Options, Process, StartError};
 use crate::program::Program;
-use crate::state::StateCopy;
-use crate::trap::Trap;
-use crate::value::Value;
-
-/// What fault injection asks of lanes and copies.
-pub(crate) trait Probed: Sync {
-    /// All lanes and copies.
-    fn parts(&mut self) -> (&mut [Lane], &mut [StateCopy]);
-    /// All lanes and copies, to look at.
-    fn looked_at(&self) -> (&[Lane], &[StateCopy]);
-    /// The names of the phases of a message.
-    fn phases() -> &'static [&'static str];
-}
-
-impl<G: Grain> Probed for DoubledBody<G> {
-    fn parts(&mut self) -> (&mut [Lane], &mut [StateCopy]) {
-        (&mut self.lanes, &mut self.copies)
-    }
-    fn looked_at(&self) -> (&[Lane], &[StateCopy]) {
-        (&self.lanes, &self.copies)
-    }
-    fn phases() -> &'static [&'static str] {
-        Self::PHASES
-    }
-}
-
-impl<D: Dispatcher> Probed for PlainBody<D> {
-    fn parts(&mut self) -> (&mut [Lane], &mut [StateCopy]) {
-        let (lane, copy) = (&mut self.lane, &mut self.copy);
-        (std::slice::from_mut(lane), std::slice::from_mut(copy))
-    }
-    fn looked_at(&self) -> (&[Lane], &[StateCopy]) {
-        (
-            std::slice::from_ref(&self.lane),
-            std::slice::from_ref(&self.copy),
-        )
-    }
-    fn phases() -> &'static [&'static str] {
-        Self::PHASES
-    }
-}
-
-/// How a phase is called, and its name.
-type PhaseOf<B> = (
-    &'static str,
-    fn(&mut B, &Input, &mut Emission) -> Result<Option<Outcome>, Stop>,
-);
-
-/// Takes a message through its phases. A fault can change which one comes next.
-pub(crate) fn drive<B: Probed>(
-    body: &mut B,
-    phases: &[PhaseOf<B>],
-    input: &Input,
-    out: &mut Emission,
-) -> Result<Outcome, Stop> {
-    let mut frame = input.frame.to_vec();
-    let mut input = *input;
-    let mut phase: u32 = 0;
-    loop {
-        let Some((name, run)) = phases.get(phase as usize) else {
-            return Err(Trap::ControlFlow.into());
-        };
-        let shown = at_phase(name, body, (&mut input, &mut frame), out);
-        let given = Input {
-            frame: &frame,
-            ..input
-        };
-        let end = shown.and_then(|()| run(body, &given, out));
-        if let Some(to) = session::take_jump() {
-            phase = to;
-            continue;
-        }
-        match end? {
-            Some(outcome) => return Ok(outcome),
-            None => phase += 1,
-        }
-    }
-}
-
-fn at_phase<B: Probed>(
-    name: &'static str,
-    body: &mut B,
-    (input, frame): (&mut Input, &mut [u8]),
-    out: &mut Emission,
-) -> Result<(), Stop> {
-    point!(name, |v: &mut Visitor| {
-        let (lanes, copies) = body.parts();
-        stepped::visit_all(v, lanes, copies);
-        out.visit(v);
-        input.visit(v);
-        v.local_slice("input.frame", frame);
-    });
-    Ok(())
-}
+use crate::program::host_value::Value;
+use crate::seam::visitor::{Group, Place, Purpose, SHARED, Visit, Visitor};
 
 /// A process under fault injection.
 pub struct Machine<M: Mode> {
@@ -164,7 +65,7 @@ impl<M: Mode> Machine<M> {
 
     /// The names of the phases, by number.
     pub fn phases() -> &'static [&'static str] {
-        M::Body::phases()
+        M::Gate::PHASES
     }
 
     /// Every group that lasts between messages.
@@ -195,13 +96,13 @@ impl<M: Mode> Machine<M> {
 
     fn visit(&mut self, v: &mut Visitor) {
         let Process {
-            body,
+            gate,
             out,
             stopped: _, // set once the machine has stopped; a second fault would be needed
             statistics: _, // counts for people
             heartbeat: _, // the host's
         } = &mut self.process;
-        let (lanes, copies) = body.parts();
+        let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);
         v.side = SHARED;
         out.visit(v);
@@ -209,7 +110,7 @@ impl<M: Mode> Machine<M> {
 
     /// The words of each state copy.
     pub fn copies(&self) -> Vec<&[u64]> {
-        let (_, copies) = self.process.body.looked_at();
+        let (_, copies) = self.process.gate.parts();
         copies.iter().map(|copy| copy.words.as_slice()).collect()
     }
 
@@ -217,7 +118,7 @@ impl<M: Mode> Machine<M> {
     /// that had stopped works again.
     pub fn load(&mut self, copies: &[Vec<u64>]) {
         self.process.stopped = false;
-        let (_, own) = self.process.body.parts();
+        let (_, own) = self.process.gate.parts_mut();
         for (copy, words) in own.iter_mut().zip(copies) {
             copy.words.clone_from(words);
         }
@@ -241,8 +142,8 @@ impl<M: Mode> Machine<M> {
     /// Makes this machine what the other one is, without giving up its memory. With `constants` also
     /// what never changes in a right run.
     pub fn take_back(&mut self, other: &Machine<M>, constants: bool) {
-        let (from_lanes, from_copies) = other.process.body.looked_at();
-        let (lanes, copies) = self.process.body.parts();
+        let (from_lanes, from_copies) = other.process.gate.parts();
+        let (lanes, copies) = self.process.gate.parts_mut();
         for (lane, from) in lanes.iter_mut().zip(from_lanes) {
             copy_lane(lane, from, constants);
         }
@@ -258,8 +159,8 @@ impl<M: Mode> Machine<M> {
     /// Whether later messages cannot tell this machine from the other one. Without `constants` what
     /// never changes in a right run is taken to be the same.
     pub fn is_same(&self, other: &Machine<M>, constants: bool) -> bool {
-        let (lanes, copies) = self.process.body.looked_at();
-        let (other_lanes, other_copies) = other.process.body.looked_at();
+        let (lanes, copies) = self.process.gate.parts();
+        let (other_lanes, other_copies) = other.process.gate.parts();
         let (out, other_out) = (&self.process.out, &other.process.out);
         copies
             .iter()

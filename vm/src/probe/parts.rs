@@ -2,30 +2,24 @@
 //!
 //! What is left out says why.
 
-use super::visitor::{Kind, Visitor};
-use crate::delta::{Delta, Page, Stamp};
-use crate::error::ErrorPlace;
-use crate::exec::code::Code;
-use crate::harden::Emission;
-use crate::input::Input;
+use crate::base::error::ErrorPlace;
+use crate::base::limits::Limits;
+use crate::codec::input::Input;
+use crate::gate::Emission;
+use crate::lane::code::Code;
+use crate::lane::outbox::Outbox;
 use crate::lane::{Constants, Lane};
-use crate::limits::Limits;
-use crate::memory::LaneWords;
-use crate::outbox::Outbox;
-use crate::packing::{self, Form, Length, Number, Packing, PackingId};
+use crate::memory::delta::{Delta, Page, Stamp};
+use crate::memory::local::LocalMemory;
+use crate::memory::state::StateCopy;
+use crate::memory::work::Work;
+use crate::program::packing::{self, Form, Length, Number, Packing, PackingId};
+use crate::program::types::{Field, Layout, Slot, Type, TypeTable, Variant};
 use crate::program::{Handler, MessageSchema, Param, Program, Region, TimerSchema};
-use crate::state::StateCopy;
-use crate::types::{Field, Layout, Slot, Type, TypeTable, Variant};
-use crate::work::Work;
+use crate::seam::visitor::{Kind, SHARED, Visit, Visitor};
 use indexmap::set::MutableValues;
 
-/// A part of the machine.
-pub(crate) trait Part {
-    /// Shows all places in it.
-    fn visit(&mut self, v: &mut Visitor);
-}
-
-impl Part for StateCopy {
+impl Visit for StateCopy {
     fn visit(&mut self, v: &mut Visitor) {
         let StateCopy { words } = self;
         v.kind = Kind::Lasting;
@@ -34,7 +28,7 @@ impl Part for StateCopy {
     }
 }
 
-impl Part for Lane {
+impl Visit for Lane {
     fn visit(&mut self, v: &mut Visitor) {
         let Lane {
             constants,
@@ -56,7 +50,7 @@ impl Part for Lane {
             trail,
             noted,
             poison,
-            peers: _, // empty unless versions are mixed
+            versions: _, // empty unless versions are mixed
         } = self;
         v.kind = Kind::Lasting;
         v.scalar("poison", poison);
@@ -88,10 +82,10 @@ impl Part for Lane {
     }
 }
 
-impl Part for Work {
+impl Visit for Work {
     fn visit(&mut self, v: &mut Visitor) {
         let Work {
-            words,
+            local,
             delta,
             fuel,
             time,
@@ -103,7 +97,7 @@ impl Part for Work {
             attempts,
             error_place,
         } = self;
-        words.visit(v);
+        local.visit(v);
         v.slice("attempts", attempts);
         v.length("attempts.length", attempts, 0);
         delta.visit(v);
@@ -126,17 +120,17 @@ impl Part for Work {
     }
 }
 
-impl Part for LaneWords {
+impl Visit for LocalMemory {
     fn visit(&mut self, v: &mut Visitor) {
-        let LaneWords {
+        let LocalMemory {
             words,
             arena,
             top,
             poison,
             scratch,
-            frames,
+            calls,
         } = self;
-        frames.visit(v);
+        calls.visit(v);
         let fixed = (*arena).min(words.len());
         let (constant, rest) = words.split_at_mut(fixed);
         v.kind = Kind::Lasting;
@@ -152,7 +146,7 @@ impl Part for LaneWords {
     }
 }
 
-impl Part for Delta {
+impl Visit for Delta {
     fn visit(&mut self, v: &mut Visitor) {
         let Delta {
             table,
@@ -201,7 +195,7 @@ impl Part for Delta {
     }
 }
 
-impl Part for Outbox {
+impl Visit for Outbox {
     fn visit(&mut self, v: &mut Visitor) {
         let Outbox { bytes, ends } = self;
         v.kind = Kind::Passing;
@@ -212,7 +206,7 @@ impl Part for Outbox {
     }
 }
 
-impl Part for Constants {
+impl Visit for Constants {
     fn visit(&mut self, v: &mut Visitor) {
         let Constants {
             program,
@@ -250,7 +244,7 @@ impl Part for Constants {
     }
 }
 
-impl Part for Program {
+impl Visit for Program {
     fn visit(&mut self, v: &mut Visitor) {
         let Program {
             name: _, // text for people
@@ -368,7 +362,7 @@ fn visit_length<'l>(
     }
 }
 
-impl Part for TypeTable {
+impl Visit for TypeTable {
     fn visit(&mut self, v: &mut Visitor) {
         let TypeTable { types, layouts } = self;
         let mut part = 0;
@@ -465,10 +459,10 @@ impl Part for TypeTable {
     }
 }
 
-impl Part for Emission {
+impl Visit for Emission {
     fn visit(&mut self, v: &mut Visitor) {
         let Emission { frames, record } = self;
-        v.side = super::visitor::SHARED;
+        v.side = SHARED;
         v.kind = Kind::Passing;
         v.slice("output", frames);
         v.length("output.length", frames, 0);
@@ -477,7 +471,7 @@ impl Part for Emission {
     }
 }
 
-impl Part for Input<'_> {
+impl Visit for Input<'_> {
     fn visit(&mut self, v: &mut Visitor) {
         let Input {
             ordinal,
@@ -485,7 +479,7 @@ impl Part for Input<'_> {
             frame: _, // its bytes are shown apart, by who holds them
             crc,
         } = self;
-        v.side = super::visitor::SHARED;
+        v.side = SHARED;
         v.local("input.ordinal", ordinal);
         v.local("input.time", time);
         v.local("input.crc", crc);

@@ -1,0 +1,132 @@
+//! Messages of other versions of a program.
+//!
+//! A fingerprint tells a message apart from the same one of another version. So a process introduces itself to its peers:
+//! the body of an [`introduction`] holds the types of its messages. Each lane of the receiver keeps them, and converts what
+//! comes in another version's form, by the rules of [`crate::program::conversion`]. In: frames. Out: bodies as the own program
+//! has them.
+
+use super::frame::{self, Header};
+use super::wire;
+use crate::program::conversion::{Change, Comparison, Unknown};
+use crate::program::types::{TypeId, TypeTable};
+use crate::program::{MessageId, Program};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// What stands in place of a fingerprint in a frame that introduces its sender.
+pub const INTRODUCTION: u64 = 0;
+/// How many messages of other versions a process knows at the most.
+const MOST_KNOWN: usize = 4096;
+
+/// What an introduction holds.
+#[derive(Serialize, Deserialize)]
+struct Introduced {
+    types: TypeTable,
+    /// The records of the messages.
+    messages: Vec<TypeId>,
+}
+
+/// The frame by which a process tells another one what its messages look like. A host sends it once for each connection,
+/// before all other frames. The error is a phrase for people.
+pub fn introduction(program: &Program, sender: &str, destination: &str) -> Result<Vec<u8>, String> {
+    let introduced = Introduced {
+        types: program.types.clone(),
+        messages: program
+            .messages
+            .iter()
+            .map(|message| message.record)
+            .collect(),
+    };
+    let body = postcard::to_stdvec(&introduced).map_err(|error| error.to_string())?;
+    let header = Header {
+        fingerprint: INTRODUCTION,
+        incarnation: 0,
+        number: 0,
+        sender: sender.as_bytes(),
+        destination: destination.as_bytes(),
+    };
+    frame::build(&header, &body)
+}
+
+/// A message of another version.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Foreign {
+    types: Arc<TypeTable>,
+    record: TypeId,
+    own: MessageId,
+    change: Arc<Change>,
+}
+
+/// The messages of other versions, by fingerprint.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct OtherVersions {
+    messages: BTreeMap<u64, Foreign>,
+}
+
+impl OtherVersions {
+    /// Takes in an introduction; false if it is none. What cannot be converted stays unknown.
+    pub(crate) fn meet(&mut self, program: &Program, body: &[u8]) -> bool {
+        let Ok(Introduced { types, messages }) = postcard::from_bytes(body) else {
+            return false;
+        };
+        let types = Arc::new(types);
+        let defaults = &program.lifetime.defaults;
+        let mut comparison = Comparison::new(&types, &program.types, defaults, Unknown::LeftOut);
+        for record in messages {
+            let fingerprint = types.fingerprint(record);
+            let own = program.find_message(&types.name(record));
+            let is_known = program.find_fingerprint(fingerprint).is_some();
+            let (Some(own), false) = (own, is_known || self.messages.len() >= MOST_KNOWN) else {
+                continue;
+            };
+            let to = program.message_record(own);
+            if let Some(Ok(change)) = to.map(|to| comparison.change(record, to)) {
+                let types = types.clone();
+                let foreign = Foreign {
+                    types,
+                    record,
+                    own,
+                    change,
+                };
+                self.messages.insert(fingerprint, foreign);
+            }
+        }
+        true
+    }
+
+    /// The own message that one of another version stands for, and its body. Nothing if it is not known, or holds what
+    /// the own version has no value for.
+    pub(crate) fn convert(
+        &self,
+        program: &Program,
+        fingerprint: u64,
+        body: &[u8],
+    ) -> Option<(MessageId, Vec<u8>)> {
+        let foreign = self.messages.get(&fingerprint)?;
+        let value = wire::decode_value(&foreign.types, foreign.record, body)?;
+        let value = foreign.change.apply(value)?;
+        let record = program.message_record(foreign.own)?;
+        let mut own = Vec::new();
+        wire::encode_value(&program.types, record, &value, &mut own).ok()?;
+        Some((foreign.own, own))
+    }
+}
+
+/// Why a program cannot read the messages of another one: names and reasons. Messages that only one of them has are no
+/// reason.
+pub fn unreadable(sender: &Program, receiver: &Program) -> Vec<(String, String)> {
+    let defaults = &receiver.lifetime.defaults;
+    let (from, to) = (&sender.types, &receiver.types);
+    let mut comparison = Comparison::new(from, to, defaults, Unknown::LeftOut);
+    let mut problems = Vec::new();
+    for message in &sender.messages {
+        let name = from.name(message.record);
+        let own = receiver.find_message(&name);
+        let own = own.and_then(|own| receiver.message_record(own));
+        if let Some(Err(problem)) = own.map(|own| comparison.change(message.record, own)) {
+            problems.push((name, problem));
+        }
+    }
+    problems
+}

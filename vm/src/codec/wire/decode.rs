@@ -1,0 +1,199 @@
+//! Values from the bytes of a body, in the memory of a lane.
+
+use super::cursor::Cursor;
+use crate::base::barrier::opaque;
+use crate::base::error::{Refusal, Stop};
+use crate::base::trap::Trap;
+use crate::memory::{LANE, Memory, Role, at};
+use crate::program::types::{Kind, Slot, Type, TypeId, TypeTable};
+use crate::seam::{point, touch};
+use crate::values::list::{self, ListType};
+use crate::values::map::{self, MapType};
+use crate::values::{self, bytes};
+
+/// The bytes are none of the type.
+const REFUSED: Stop = Stop::Refused(Refusal::Body);
+
+/// Decodes a body of type `ty` into the arena: the value in a register's representation.
+pub(crate) fn decode_body(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    ty: TypeId,
+    body: &[u8],
+) -> Result<u64, Stop> {
+    let mut cursor = Cursor { rest: body };
+    let width = u64::from(types.width(ty));
+    let place = if types.is_flat(ty) {
+        // Each word is written below.
+        let (place, _) = memory.take_arena(width)?;
+        memory.charge(1)?;
+        decode_parts(memory, types, ty, place, &mut cursor)?;
+        place
+    } else {
+        let place = memory.alloc_arena(width.max(1))?;
+        decode_into(memory, types, ty, place, &mut cursor)?;
+        place
+    };
+    if !cursor.rest.is_empty() {
+        return Err(Refusal::Body.into());
+    }
+    values::value_at(memory, types, ty, place)
+}
+
+fn decode_into(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    ty: TypeId,
+    place: u64,
+    cursor: &mut Cursor,
+) -> Result<(), Stop> {
+    let refused = REFUSED;
+    memory.charge(1)?;
+    match types.get(ty).ok_or(Stop::Trap(Trap::Code))? {
+        Type::Int | Type::Duration => {
+            memory.write(place, cursor.int().ok_or(refused)?.cast_unsigned())
+        }
+        Type::Bool => memory.write(place, u64::from(cursor.bool().ok_or(refused)?)),
+        string @ (Type::Text | Type::Bytes | Type::Address) => {
+            let string = cursor.string(string.kind()).ok_or(refused)?;
+            let reference = bytes::new(memory, string)?;
+            memory.write(place, reference)
+        }
+        Type::List { element } => {
+            let list = ListType {
+                types,
+                element: *element,
+            };
+            for _ in 0..cursor.entries().ok_or(refused)? {
+                let item = list::grow(memory, list, place)?;
+                decode_into(memory, types, *element, item, cursor)?;
+            }
+            Ok(())
+        }
+        Type::Map { key, .. } | Type::Set { element: key } => {
+            let map = MapType::of(types, ty)?;
+            let mut last: Option<u64> = None;
+            let scratch = memory.alloc_arena(u64::from(types.width(*key)).max(1))?;
+            for _ in 0..cursor.entries().ok_or(refused)? {
+                decode_into(memory, types, *key, scratch, cursor)?;
+                let entry_key = values::value_at(memory, types, *key, scratch)?;
+                if let Some(last) = last
+                    && values::compare(memory, types, *key, last, entry_key)?.is_ge()
+                {
+                    return Err(refused);
+                }
+                let (entry, _) = map::find_or_insert(memory, map, place, entry_key)?;
+                if let Some(value) = map.value {
+                    decode_into(memory, types, value, map.value_of(entry), cursor)?;
+                }
+                last = Some(values::value_at(memory, types, *key, map.key_of(entry))?);
+            }
+            Ok(())
+        }
+        Type::Record { .. } | Type::Tuple { .. } => decode_parts(memory, types, ty, place, cursor),
+        // The words of what is not there stay 0, as the place is new.
+        Type::Option { .. } => {
+            let is_some = cursor.bool().ok_or(refused)?;
+            memory.write(place, u64::from(is_some))?;
+            if is_some {
+                let content = types.walk(ty).get(1).ok_or(Stop::Trap(Trap::Code))?;
+                decode_slot(memory, types, content, place, cursor)?;
+            }
+            Ok(())
+        }
+        Type::Enum { .. } => {
+            let variant = cursor.variant(types, ty).ok_or(refused)?;
+            memory.write(place, variant as u64)?;
+            types
+                .variant_slots(ty, variant)
+                .iter()
+                .try_for_each(|slot| {
+                    let slot = types.walk(ty).get(*slot).ok_or(Stop::Trap(Trap::Code))?;
+                    decode_slot(memory, types, slot, place, cursor)
+                })
+        }
+    }
+}
+
+/// Decodes the parts of a record or tuple at `place`.
+#[inline(never)]
+fn decode_parts(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    ty: TypeId,
+    place: u64,
+    cursor: &mut Cursor,
+) -> Result<(), Stop> {
+    let walk = types.walk(ty);
+    if place & LANE == 0 {
+        return (walk.iter()).try_for_each(|slot| decode_slot(memory, types, slot, place, cursor));
+    }
+    let start = (place ^ LANE) as usize;
+    let mut index = 0;
+    while let Some(slot) = walk.get(index) {
+        touch(slot);
+        let word = start.wrapping_add(slot.offset as usize);
+        index += slot.together();
+        match slot.kind {
+            Kind::Int => {
+                memory.charge(slot.together() as u64)?;
+                let ints = cursor.take(8 * slot.together()).ok_or(REFUSED)?;
+                for (index, int) in ints.as_chunks::<8>().0.iter().enumerate() {
+                    put(memory, word.wrapping_add(index), u64::from_le_bytes(*int))?;
+                }
+            }
+            Kind::Bytes | Kind::Text | Kind::Address => {
+                memory.charge(1)?;
+                let string = cursor.string(slot.kind).ok_or(REFUSED)?;
+                let reference = bytes::new_inline(memory, string)?;
+                put(memory, word, reference)?;
+            }
+            _ => decode_slot(memory, types, slot, place, cursor)?,
+        }
+    }
+    Ok(())
+}
+
+/// Decodes one part of the value at `place`.
+fn decode_slot(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    slot: &Slot,
+    place: u64,
+    cursor: &mut Cursor,
+) -> Result<(), Stop> {
+    touch(slot);
+    decode_into(
+        memory,
+        types,
+        slot.ty,
+        at(place, u64::from(slot.offset)),
+        cursor,
+    )
+}
+
+/// Writes a word of the arena.
+#[inline(always)]
+#[cfg_attr(
+    not(pasc_probe),
+    expect(unused_mut, reason = "a fault can change them")
+)]
+fn put<R: Role>(memory: &mut Memory<R>, mut index: usize, mut word: u64) -> Result<(), Stop> {
+    point!("write", |v: &mut crate::seam::Visitor| {
+        v.side = R::SIDE;
+        v.local("address.write", &mut index);
+        v.local("value.write", &mut word);
+        crate::seam::Visit::visit(memory.work, v);
+    });
+    let words = &mut memory.work.local;
+    touch(&words.arena);
+    touch(&words.top);
+    touch(&words.words);
+    if index < words.arena || index >= words.top {
+        return Err(Trap::Address.into());
+    }
+    let place = words.words.get_mut(index).ok_or(Trap::Address)?;
+    touch(place);
+    *place = opaque(word);
+    Ok(())
+}

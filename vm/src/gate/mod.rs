@@ -1,0 +1,168 @@
+//! The gate: runs a message on both lanes, compares what they did, applies it and emits the outputs.
+//!
+//! The steps have the numbers of `docs/hardening.md`: 0 enter, 1 receive, 2 decode, 3 guard and body, 4 compare, 5 apply,
+//! 6 emit. `hardened` is the gate of `lockstep` and `sequential`. `plain` has one lane and no checks, and is the baseline
+//! for every cost. A dispatcher (`portable`, `threaded` or `stepped`) takes the lanes through a handler's instructions.
+
+pub(crate) mod agree;
+mod dispatch;
+#[cfg(pasc_probe)]
+mod drive;
+mod grain;
+mod hardened;
+pub(crate) mod mode;
+mod plain;
+mod portable;
+pub(crate) mod record;
+#[cfg(pasc_probe)]
+pub(crate) mod stepped;
+#[cfg(pasc_threaded)]
+mod threaded;
+
+use crate::base::error::Stop;
+use crate::base::fill::drop_bytes;
+use crate::base::trap::Trap;
+use crate::codec::input::Input;
+use crate::lane::{Lane, LaneParts};
+use crate::memory::state::StateCopy;
+use crate::program::host_value::Value;
+use crate::program::isa::StateOffset;
+use crate::program::types::TypeId;
+use crate::program::{HandlerId, HandlerKind};
+use crate::seam::touch;
+
+/// What became of a message that no lane objected to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Outcome {
+    /// A handler ran and its writes were committed.
+    Handled(Option<HandlerId>),
+    /// There is no handler of this kind, or no guard held.
+    Unhandled(Option<HandlerKind>),
+}
+
+/// What bytes hold that left once.
+pub(crate) const SPOILT: u8 = 0xff;
+
+/// What a handled message gives to the host.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Emission {
+    /// The frames that were sent, one after the other.
+    pub(crate) frames: Vec<u8>,
+    /// The redo record of the commit.
+    pub(crate) record: Vec<u8>,
+}
+
+impl Emission {
+    /// Forgets what the last message gave.
+    pub(crate) fn clear(&mut self) {
+        touch(&self.frames);
+        touch(self.frames.as_slice());
+        touch(&self.record);
+        touch(self.record.as_slice());
+        // What left once must not leave again, even if a fault gives the buffer its length back.
+        drop_bytes(&mut self.frames, SPOILT);
+        drop_bytes(&mut self.record, SPOILT);
+    }
+}
+
+/// The phases of a message, in order, and how a message goes through them: each is given the input and
+/// where outputs go, and ends the message with an outcome or goes on.
+macro_rules! phases {
+    ($($phase:ident)+) => {
+        /// Takes a message through all phases.
+        #[cfg(not(pasc_probe))]
+        #[inline]
+        pub(super) fn run_phases(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
+            $(
+                crate::base::barrier::clear_direction();
+                if let Some(outcome) = self.$phase(input, out)? {
+                    return Ok(outcome);
+                }
+            )+
+            Err(Trap::ControlFlow.into())
+        }
+
+        /// Takes a message through the phases, as far as faults let it.
+        #[cfg(pasc_probe)]
+        pub(super) fn run_phases(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
+            $crate::gate::drive::drive(self, &[$((stringify!($phase), Self::$phase)),+], input, out)
+        }
+
+        /// The names of the phases.
+        #[cfg(pasc_probe)]
+        pub(super) const PHASE_NAMES: &[&str] = &[$(stringify!($phase)),+];
+    };
+}
+use phases;
+
+/// A phase goes on.
+const ON: Result<Option<Outcome>, Stop> = Ok(None);
+
+/// Makes a lane ready for a handler that no message belongs to.
+pub(crate) type Prepare<'p> = &'p dyn Fn(&mut Lane, &StateCopy, usize) -> Result<(), Stop>;
+
+/// The lanes and state copies of a process, and the way that one mode runs them.
+pub(crate) trait Gate: Sized + Send + Sync {
+    /// The names of the phases of a message.
+    #[cfg(pasc_probe)]
+    const PHASES: &[&str];
+
+    /// Lanes and copies of a new process. The initial values are not there yet.
+    fn new(parts: &LaneParts) -> Result<Self, Stop>;
+
+    /// Runs the handler of a kind for which no message comes, if there is one, and commits what it writes. What it
+    /// sends does not leave. Each lane is made ready by `prepare`, which is told its number.
+    fn run_alone(&mut self, kind: HandlerKind, time: u64, prepare: Prepare) -> Result<(), Stop>;
+
+    /// Handles a message; what it gives is appended to `out`.
+    fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop>;
+
+    /// Runs a probe or invariant on the state without committing anything. Gives its result, if it
+    /// has one; frames that it sent are appended to `out`.
+    fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop>;
+
+    /// Drops what the lanes hold of a message that was not committed.
+    fn abandon(&mut self) {
+        self.parts_mut().0.iter_mut().for_each(Lane::clear);
+    }
+
+    /// Reads the value at a place of the state, compared with its replica.
+    fn read(&mut self, ty: TypeId, place: StateOffset) -> Result<Value, Stop>;
+
+    /// The orders of all timers that are set, one after another.
+    fn armed(&mut self) -> Result<Vec<u8>, Stop>;
+
+    /// Compares the copies, and what the lanes hold of the program.
+    fn compare_copies(&self) -> Result<(), Stop>;
+
+    /// The first lane and its state copy, to look at.
+    fn first(&mut self) -> (&mut Lane, &StateCopy);
+
+    /// All lanes and copies.
+    fn parts(&self) -> (&[Lane], &[StateCopy]);
+
+    /// All lanes and copies, to change them.
+    fn parts_mut(&mut self) -> (&mut [Lane], &mut [StateCopy]);
+}
+
+/// Appends a finished frame or record: the bytes of one lane and the CRC of the other's.
+fn append_with_crc(bytes: &[u8], crc: u32, out: &mut Vec<u8>) {
+    touch(bytes);
+    touch(out);
+    out.extend_from_slice(bytes);
+    out.extend_from_slice(&crc.to_le_bytes());
+}
+
+/// How many words a state copy needs to take what a lane logged. A log that reaches beyond the limit
+/// was not written by a handler.
+pub(crate) fn words_needed(lane: &Lane, copy: &StateCopy) -> Result<usize, Stop> {
+    let length = copy.words().len();
+    if lane.work.delta.pages_end() <= length as u64 {
+        return Ok(length);
+    }
+    let end = lane.work.delta.end();
+    if end > lane.constants.limits.state_words {
+        return Err(Trap::Address.into());
+    }
+    Ok((end as usize).max(length))
+}

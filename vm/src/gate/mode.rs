@@ -1,0 +1,154 @@
+//! The modes, as types: what a process of each is made of.
+
+/// How a process is hardened: chosen by type, so that no flag in memory can be flipped.
+pub trait Mode: sealed::Mode {
+    /// The name on the command line.
+    const NAME: &'static str;
+}
+
+/// One lane, no checks: the baseline that every cost is measured against.
+#[derive(Debug)]
+pub enum Plain {}
+
+/// Two lanes that alternate by basic block: the default.
+#[derive(Debug)]
+pub enum Lockstep {}
+
+/// Two lanes, one after the other, each for the whole handler: the order of the PASC paper.
+#[derive(Debug)]
+pub enum Sequential {}
+
+impl Mode for Plain {
+    const NAME: &'static str = "plain";
+}
+
+impl Mode for Lockstep {
+    const NAME: &'static str = "lockstep";
+}
+
+impl Mode for Sequential {
+    const NAME: &'static str = "sequential";
+}
+
+/// A mode with the portable dispatcher, whatever the build's own is: for tests that compare the two.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Portable<M>(std::marker::PhantomData<M>);
+
+impl<M: Mode> Mode for Portable<M> {
+    const NAME: &'static str = M::NAME;
+}
+
+mod sealed {
+    use super::machines;
+    use crate::gate::Gate;
+    use crate::gate::grain::{ByBlock, ByHandler};
+    use crate::gate::hardened::HardenedGate;
+    use crate::gate::plain::PlainGate;
+    use crate::gate::portable::Portable;
+
+    /// What a mode is made of.
+    pub trait Mode {
+        /// Its lanes and state copies.
+        #[expect(private_bounds, reason = "hosts choose among modes and cannot add one")]
+        type Gate: Gate;
+        /// The same with the portable dispatcher. It is generic, so only crates that use it compile it.
+        #[expect(private_bounds, reason = "hosts choose among modes and cannot add one")]
+        type PortableGate: Gate;
+    }
+
+    impl<M: Mode> Mode for super::Portable<M> {
+        type Gate = M::PortableGate;
+        type PortableGate = M::PortableGate;
+    }
+
+    impl Mode for super::Plain {
+        type Gate = machines::Plain;
+        type PortableGate = PlainGate<Portable>;
+    }
+
+    impl Mode for super::Lockstep {
+        type Gate = machines::Lockstep;
+        type PortableGate = HardenedGate<ByBlock<Portable>>;
+    }
+
+    impl Mode for super::Sequential {
+        type Gate = machines::Sequential;
+        type PortableGate = HardenedGate<ByHandler<Portable>>;
+    }
+}
+
+/// The machine of each mode as a type without parameters: the compiler makes its code here, once,
+/// with the settings of this crate, and not again in each crate that names the mode.
+mod machines {
+    use crate::base::error::Stop;
+    use crate::codec::input::Input;
+    use crate::gate::dispatch::Fastest;
+    use crate::gate::grain::{ByBlock, ByHandler};
+    use crate::gate::hardened::HardenedGate;
+    use crate::gate::plain::PlainGate;
+    use crate::gate::{Emission, Gate, Outcome, Prepare};
+    use crate::lane::{Lane, LaneParts};
+    use crate::memory::state::StateCopy;
+    use crate::program::host_value::Value;
+    use crate::program::isa::StateOffset;
+    use crate::program::types::TypeId;
+    use crate::program::{HandlerId, HandlerKind};
+
+    macro_rules! machines {
+        ($($name:ident($gate:ty);)+) => {$(
+            #[derive(Debug)]
+            pub struct $name(pub $gate);
+
+            impl Gate for $name {
+                #[cfg(pasc_probe)]
+                const PHASES: &[&str] = <$gate>::PHASES;
+
+                fn new(parts: &LaneParts) -> Result<Self, Stop> {
+                    <$gate>::new(parts).map($name)
+                }
+
+                fn run_alone(&mut self, kind: HandlerKind, time: u64, prepare: Prepare) -> Result<(), Stop> {
+                    self.0.run_alone(kind, time, prepare)
+                }
+
+                fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
+                    self.0.handle(input, out)
+                }
+
+                fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop> {
+                    self.0.probe(handler, out)
+                }
+
+                fn read(&mut self, ty: TypeId, place: StateOffset) -> Result<Value, Stop> {
+                    self.0.read(ty, place)
+                }
+
+                fn armed(&mut self) -> Result<Vec<u8>, Stop> {
+                    self.0.armed()
+                }
+
+                fn compare_copies(&self) -> Result<(), Stop> {
+                    self.0.compare_copies()
+                }
+
+                fn first(&mut self) -> (&mut Lane, &StateCopy) {
+                    self.0.first()
+                }
+
+                fn parts(&self) -> (&[Lane], &[StateCopy]) {
+                    self.0.parts()
+                }
+
+                fn parts_mut(&mut self) -> (&mut [Lane], &mut [StateCopy]) {
+                    self.0.parts_mut()
+                }
+            }
+        )+};
+    }
+    machines! {
+        Plain(PlainGate<Fastest>);
+        Lockstep(HardenedGate<ByBlock<Fastest>>);
+        Sequential(HardenedGate<ByHandler<Fastest>>);
+    }
+}

@@ -1,0 +1,190 @@
+//! Attempts: parts of a handler whose changes are undone if they fail.
+//!
+//! An attempt begins like a call: it saves registers on the call stack, with the place where control goes on if it fails. A
+//! savepoint notes how far log and outbox are, and from then on the log keeps what each write replaces. To undo the
+//! attempt is to take all of this back. Nothing is taken back of fuel and temporary memory, so a handler that fails
+//! again and again ends like any other that runs too long.
+//!
+//! Each lane undoes its own attempts. Besides the instruction only an error that both lanes met leads there, and each
+//! lane asks for its own note of that error ([`Lane::undo_failed_attempt`]).
+
+use super::Lane;
+use super::outbox::Outbox;
+use crate::base::error::{ErrorCode, ErrorPlace, Stop};
+use crate::base::trap::Trap;
+use crate::memory::call_stack::NO_CALL;
+use crate::memory::work::Work;
+use crate::program::isa::REGISTERS;
+use crate::seam::touch;
+
+/// The words of a savepoint: end and depth of the call stack, writes that the log noted and the end of its pages, frames in
+/// the outbox.
+const PARTS: usize = 5;
+
+impl Work {
+    /// Opens an attempt, whose entry is on top of the call stack.
+    pub(crate) fn attempt(&mut self, outbox: &Outbox) {
+        let [noted, pages_end] = self.delta.begin_notes();
+        let calls = &self.local.calls;
+        touch(&self.attempts);
+        touch(&calls.end);
+        touch(&calls.depth);
+        let (end, depth, sent) = (calls.end as u64, calls.depth, outbox.len() as u64);
+        self.attempts.extend([end, depth, noted, pages_end, sent]);
+    }
+
+    /// Closes the last attempt: its savepoint.
+    fn close_attempt(&mut self) -> Result<[u64; PARTS], Stop> {
+        touch(&self.attempts);
+        touch(self.attempts.as_slice());
+        let parts = self.attempts.last_chunk::<PARTS>().copied();
+        self.attempts
+            .truncate(self.attempts.len().saturating_sub(PARTS));
+        parts.ok_or(Trap::ControlFlow.into())
+    }
+
+    /// The last attempt succeeded: only one around it can undo what it did.
+    pub(crate) fn keep(&mut self, state_words: u64) -> Result<(), Stop> {
+        let [end, ..] = self.close_attempt()?;
+        let calls = &mut self.local.calls;
+        touch(&calls.end);
+        if calls.end as u64 != end || !calls.forget() {
+            return Err(Trap::ControlFlow.into());
+        }
+        self.end_notes(state_words);
+        Ok(())
+    }
+
+    /// Without open attempts nothing has to be noted.
+    fn end_notes(&mut self, state_words: u64) {
+        if self.attempts.is_empty() {
+            self.delta.end_notes(state_words);
+        }
+    }
+
+    /// Undoes the last attempt: where control goes on.
+    pub(crate) fn undo(
+        &mut self,
+        registers: &mut [u64; REGISTERS],
+        outbox: &mut Outbox,
+        state_words: u64,
+    ) -> Result<u32, Stop> {
+        let [end, depth, noted, pages_end, sent] = self.close_attempt()?;
+        let calls = &mut self.local.calls;
+        touch(&calls.end);
+        touch(&calls.depth);
+        (calls.end, calls.depth) = (end as usize, depth);
+        let mark = calls.leave(registers);
+        if mark == NO_CALL {
+            return Err(Trap::ControlFlow.into());
+        }
+        touch(&self.local.scratch);
+        self.local.scratch.clear();
+        self.delta.undo(noted as usize, pages_end as u32);
+        outbox.shorten(sent as usize, self.delta.poison);
+        self.end_notes(state_words);
+        Ok(mark as u32)
+    }
+}
+
+impl Lane {
+    /// After an error in an attempt: undoes it, and tells where control goes on. `None` if no attempt is open, or if there
+    /// is no fuel to go on with.
+    pub(crate) fn undo_failed_attempt(&mut self) -> Result<Option<u32>, Stop> {
+        touch(&self.work.attempts);
+        touch(&self.work.error_place);
+        let code = self.work.error_place.code;
+        if self.work.attempts.is_empty() || code == ErrorCode::OutOfFuel as u8 {
+            return Ok(None);
+        }
+        if code == 0 {
+            // Control came here without an error.
+            return Err(Trap::ControlFlow.into());
+        }
+        self.work.error_place = ErrorPlace::default();
+        let state_words = self.constants.limits.state_words;
+        let to = self
+            .work
+            .undo(&mut self.registers, &mut self.outbox, state_words)?;
+        // The region goes on, and does not begin once more.
+        touch(&self.work.borders);
+        self.work.borders = self.work.borders.wrapping_sub(1);
+        Ok(Some(to))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::memory::delta::{Delta, Stamp};
+    use crate::memory::local::LocalMemory;
+
+    const STATE_WORDS: u64 = 10_000;
+
+    fn begin(work: &mut Work, registers: &mut [u64; REGISTERS], to: u32, outbox: &Outbox) {
+        let calls = &mut work.local.calls;
+        calls.make_room(2, 9).unwrap();
+        calls.call(registers, (2, 0), to).unwrap();
+        work.attempt(outbox);
+    }
+
+    fn work() -> Work {
+        let mut delta = Delta::new(!0);
+        delta.open(Stamp::default(), 0);
+        delta.end_notes(STATE_WORDS);
+        Work::new(LocalMemory::new(vec![0], !0), delta, 100)
+    }
+
+    fn write(work: &mut Work, address: u64, word: u64) {
+        if address >= work.delta.unnoted_end {
+            work.delta.note(address);
+        }
+        work.delta.set(address, word);
+    }
+
+    #[test]
+    fn what_is_undone_was_never_there() {
+        let (mut work, mut outbox) = (work(), Outbox::new());
+        let mut registers = [7; REGISTERS];
+        write(&mut work, 200, 1);
+        let before = work.delta.clone();
+        begin(&mut work, &mut registers, 50, &outbox);
+        registers[..3].fill(8);
+        for (address, word) in [(200, 2), (201, 3), (900, 4), (200, 5)] {
+            write(&mut work, address, word);
+        }
+        let start = outbox.open([0; 3], [1, 1]);
+        outbox.close(start);
+        begin(&mut work, &mut registers, 60, &outbox);
+        write(&mut work, 201, 6);
+        // A call that the error left open is gone with the attempt.
+        work.local.calls.make_room(1, 9).unwrap();
+        work.local.calls.call(&mut registers, (1, 0), 70).unwrap();
+        assert_eq!(work.undo(&mut registers, &mut outbox, STATE_WORDS), Ok(60));
+        assert_eq!((work.delta.get(201), outbox.len()), (Some(3), 1));
+        assert_eq!(work.undo(&mut registers, &mut outbox, STATE_WORDS), Ok(50));
+        assert_eq!(registers[..4], [7, 7, 8, 7]);
+        assert!(work.delta.agrees_with(&before) && outbox.len() == 0);
+        assert_eq!(
+            (work.delta.get(900), work.delta.unnoted_end),
+            (None, STATE_WORDS)
+        );
+        assert!(work.local.calls.is_empty());
+        let none = work.undo(&mut registers, &mut outbox, STATE_WORDS);
+        assert_eq!(none, Err(Trap::ControlFlow.into()));
+    }
+
+    #[test]
+    fn an_attempt_that_succeeded_is_undone_with_the_one_around_it() {
+        let (mut work, mut outbox) = (work(), Outbox::new());
+        let mut registers = [7; REGISTERS];
+        begin(&mut work, &mut registers, 50, &outbox);
+        begin(&mut work, &mut registers, 60, &outbox);
+        write(&mut work, 300, 1);
+        assert_eq!(work.keep(STATE_WORDS), Ok(()));
+        assert_eq!(work.delta.get(300), Some(1));
+        assert_eq!(work.undo(&mut registers, &mut outbox, STATE_WORDS), Ok(50));
+        assert_eq!((work.delta.get(300), work.delta.used), (None, 0));
+    }
+}

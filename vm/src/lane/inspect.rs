@@ -1,0 +1,83 @@
+//! Reads the state from outside any handler: for hosts, and for error messages.
+
+use super::{Constants, Lane};
+use crate::base::crc::crc32;
+use crate::base::error::Stop;
+use crate::base::trap::Trap;
+use crate::codec::timer::{self, Order, Setting};
+use crate::codec::{frame, wire};
+use crate::memory::state::StateCopy;
+use crate::memory::{Memory, Role, Single};
+use crate::program::host_value::Value;
+use crate::program::isa::StateOffset;
+use crate::program::types::TypeId;
+use crate::program::{Program, TimerId};
+use crate::seam::copied;
+use crate::values;
+use crate::values::host::{self, reading_fuel};
+use crate::values::map::{self, MapType};
+
+/// What is needed to read the state outside handlers, with enough fuel.
+fn reader<'a, R: Role>(
+    lane: &'a mut Lane,
+    [own, other]: [&'a StateCopy; 2],
+) -> (&'a Program, Memory<'a, R>) {
+    lane.clear();
+    let Constants {
+        program, limits, ..
+    } = &lane.constants;
+    lane.work.fuel = reading_fuel(&program.types, own);
+    (program, Memory::new(&mut lane.work, limits, own, other))
+}
+
+/// Reads a value of the state.
+pub(crate) fn read_state<R: Role>(
+    lane: &mut Lane,
+    copies: [&StateCopy; 2],
+    ty: TypeId,
+    place: StateOffset,
+) -> Result<Value, Stop> {
+    let (program, mut memory) = reader::<R>(lane, copies);
+    let value = values::value_at(&memory, &program.types, ty, u64::from(place.0))?;
+    host::read(&mut memory, &program.types, ty, value)
+}
+
+/// The orders of all timers that are set, one after another.
+pub(crate) fn armed_timers<R: Role>(
+    lane: &mut Lane,
+    copies: [&StateCopy; 2],
+) -> Result<Vec<u8>, Stop> {
+    let (program, mut memory) = reader::<R>(lane, copies);
+    let types = &program.types;
+    let mut orders = Vec::new();
+    for timer in (0..program.timers.len() as u32).map(TimerId) {
+        let (map, place) = program.timer_place(timer).ok_or(Trap::Code)?;
+        let ty = MapType::of(types, map)?;
+        let map = values::value_at(&memory, types, map, u64::from(place.0))?;
+        let mut entry = map::first_entry(&memory, map)?;
+        while entry != 0 {
+            let order = Order {
+                timer,
+                now: timer::read_setting(&memory, ty.value_of(entry))?,
+                before: Setting::NONE,
+            };
+            let start = orders.len();
+            timer::write_order(order, &mut orders);
+            let key = values::value_at(&memory, types, ty.key, ty.key_of(entry))?;
+            wire::encode_body(&mut memory, types, ty.key, key, &mut orders, u64::MAX)?;
+            frame::write_length(&mut orders, start);
+            orders.extend(crc32(&orders[start..]).to_le_bytes());
+            entry = map::next_entry(&memory, entry)?;
+        }
+    }
+    Ok(orders)
+}
+
+/// Renders an operand for an error message, with as much fuel as it takes.
+pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) -> Option<Value> {
+    let program = lane.constants.program.clone();
+    copied!(program);
+    lane.work.fuel = lane.constants.limits.instructions;
+    let mut memory = lane.memory::<Single>(copy, copy);
+    host::read(&mut memory, &program.types, ty, value).ok()
+}

@@ -1,0 +1,144 @@
+//! A lane's own memory, which no other lane reads or writes.
+
+use super::call_stack::CallStack;
+use crate::base::error::{ErrorCode, Stop};
+use crate::base::fill::{GROUP, fill_words, longer};
+use crate::base::trap::Trap;
+use crate::program::abi::LANE;
+use crate::seam::touch;
+
+/// A lane's own memory: the fixed area (parameters, constants, own address), then the arena, which
+/// is dropped as a whole after each message.
+#[derive(Clone, Debug)]
+pub(crate) struct LocalMemory {
+    pub(crate) words: Vec<u64>,
+    /// The first word of the arena.
+    pub(crate) arena: usize,
+    /// The first unused word of the arena.
+    pub(crate) top: usize,
+    pub(crate) poison: u64,
+    /// Room for work that is no part of any value; empty between instructions.
+    pub(crate) scratch: Vec<u64>,
+    pub(crate) calls: CallStack,
+}
+
+impl LocalMemory {
+    /// The memory of a lane with this fixed area and an empty arena.
+    pub(crate) fn new(fixed: Vec<u64>, poison: u64) -> LocalMemory {
+        let arena = fixed.len();
+        LocalMemory {
+            words: fixed,
+            arena,
+            top: arena,
+            poison,
+            scratch: Vec::new(),
+            calls: CallStack::new(poison),
+        }
+    }
+
+    /// Drops the arena: every word that the last message used becomes poison.
+    pub(crate) fn reset(&mut self) {
+        self.touch_bounds();
+        touch(&self.poison);
+        touch(&self.scratch);
+        let top = self.top.min(self.words.len());
+        let used = self.arena.min(top);
+        // The words behind the top are poison already; whole groups are faster to fill.
+        let end = (used + (top - used).next_multiple_of(GROUP)).min(self.words.len());
+        touch(&self.words[used..end]);
+        fill_words(&mut self.words[used..end], self.poison);
+        self.top = self.arena;
+        self.scratch.clear();
+        self.calls.reset();
+    }
+
+    /// Makes all that the arena holds part of the fixed area.
+    pub(crate) fn freeze(&mut self) {
+        self.arena = self.top;
+    }
+
+    /// The fixed area.
+    pub(crate) fn fixed(&self) -> &[u64] {
+        self.touch_bounds();
+        let fixed = &self.words[..self.arena.min(self.words.len())];
+        touch(fixed);
+        fixed
+    }
+
+    /// The words of the arena in use.
+    pub(crate) fn arena(&self) -> &[u64] {
+        self.touch_bounds();
+        let used = self.used();
+        let arena = &used[self.arena.min(used.len())..];
+        touch(arena);
+        arena
+    }
+
+    /// The fixed area and what the arena holds.
+    pub(crate) fn used(&self) -> &[u64] {
+        &self.words[..self.top.min(self.words.len())]
+    }
+
+    pub(crate) fn words_mut(&mut self) -> &mut [u64] {
+        &mut self.words
+    }
+
+    /// Says that the bounds of the arena are looked at.
+    #[inline]
+    pub(super) fn touch_bounds(&self) {
+        touch(&self.arena);
+        touch(&self.top);
+        touch(&self.words);
+    }
+
+    /// Takes `size` words from the arena, which hold poison: where they start.
+    #[inline]
+    pub(super) fn take(&mut self, size: u64, limit: u64) -> Result<usize, Stop> {
+        self.touch_bounds();
+        let start = self.top;
+        let taken = start.wrapping_sub(self.arena) as u64;
+        // A counter that was hit must not ask the host for gigabytes.
+        if self.arena > start || start > self.words.len() {
+            return Err(Trap::Address.into());
+        }
+        if size > limit.saturating_sub(taken) {
+            return Err(Stop::Error(ErrorCode::ArenaFull));
+        }
+        let end = start + size as usize;
+        if end > self.words.len() {
+            self.grow(end)?;
+        }
+        self.top = end;
+        Ok(start)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn grow(&mut self, end: usize) -> Result<(), Stop> {
+        let length = end.max(2 * self.words.len());
+        touch(&self.poison);
+        let longer = longer(&self.words, length, self.poison);
+        self.words = longer.ok_or(Stop::Error(ErrorCode::OutOfMemory))?;
+        Ok(())
+    }
+
+    /// The words of a block, of which none lies behind the top.
+    #[inline]
+    pub(super) fn block(&self, address: u64, size: u64) -> Result<&[u64], Stop> {
+        self.touch_bounds();
+        let start = (address ^ LANE) as usize;
+        let used = &self.words[..self.top.min(self.words.len())];
+        let block = used.get(start..start.saturating_add(size as usize));
+        let block = block.ok_or(Stop::Trap(Trap::Address))?;
+        touch(block);
+        Ok(block)
+    }
+
+    /// Gives back the words of the arena from one on, which become poison.
+    pub(crate) fn drop_from(&mut self, start: usize) {
+        if let Some(words) = self.words.get_mut(start..self.top) {
+            fill_words(words, self.poison);
+            self.top = start;
+        }
+    }
+}

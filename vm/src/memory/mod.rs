@@ -1,0 +1,559 @@
+//! The memory as one lane sees it while it handles a message.
+//!
+//! One address space: an address with its top bit clear names a word of the state, one with its top
+//! bit set a word of the lane's own memory. Reads of the state see the lane's log before the lane's
+//! copy; a lane compares every word that it reads from its copy with the other copy, before the word
+//! can leave. Every word of the state counts as a variable: lengths, discriminants, links
+//! and list heads as well as what the program put there.
+
+pub(crate) mod call_stack;
+pub(crate) mod delta;
+pub(crate) mod heap;
+pub(crate) mod local;
+mod role;
+pub(crate) mod state;
+pub(crate) mod work;
+
+pub use crate::program::abi::LANE;
+#[cfg(pasc_threaded)]
+pub(crate) use role::Paired;
+pub(crate) use role::{First, Role, Second, Single};
+
+use crate::base::barrier::opaque;
+use crate::base::check::Check;
+use crate::base::error::{ErrorCode, Stop};
+use crate::base::fill::fill_words;
+use crate::base::limits::Limits;
+use crate::base::trap::Trap;
+use crate::seam::{keeps, point, seen, tick, touch};
+use state::{PAGE_WORDS, StateCopy};
+use std::marker::PhantomData;
+use work::Work;
+
+/// The address `offset` words after `base`. A corrupted base wraps and fails its next use.
+#[inline]
+pub(crate) fn at(base: u64, offset: u64) -> u64 {
+    base.wrapping_add(offset)
+}
+
+/// The memory of the lane of role `R`, and what it may still take.
+pub(crate) struct Memory<'m, R: Role> {
+    pub(crate) work: &'m mut Work,
+    limits: &'m Limits,
+    own: &'m [u64],
+    other: &'m [u64],
+    role: PhantomData<R>,
+}
+
+impl<'m, R: Role> Memory<'m, R> {
+    /// `own` is the lane's copy of the state, `other` the other lane's.
+    #[inline]
+    pub(crate) fn new(
+        work: &'m mut Work,
+        limits: &'m Limits,
+        own: &'m StateCopy,
+        other: &'m StateCopy,
+    ) -> Memory<'m, R> {
+        Memory {
+            work,
+            limits,
+            own: own.words(),
+            other: other.words(),
+            role: PhantomData,
+        }
+    }
+
+    /// The word at an address.
+    #[inline]
+    pub(crate) fn read(&self, address: u64) -> Result<u64, Stop> {
+        #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
+        let mut word = if address & LANE == 0 {
+            self.read_state(address)?
+        } else {
+            self.read_lane(address)?
+        };
+        point!("read", |v: &mut crate::seam::Visitor| {
+            v.side = R::SIDE;
+            v.local("value.read", &mut word);
+        });
+        Ok(word)
+    }
+
+    #[inline]
+    fn read_lane(&self, address: u64) -> Result<u64, Stop> {
+        let index = (address ^ LANE) as usize;
+        self.work.local.touch_bounds();
+        if index >= self.work.local.top {
+            return Err(Trap::Address.into());
+        }
+        let word = self.work.local.words.get(index).ok_or(Trap::Address)?;
+        touch(word);
+        Ok(*word)
+    }
+
+    #[inline]
+    fn read_state(&self, address: u64) -> Result<u64, Stop> {
+        match self.work.delta.get(address) {
+            Some(word) => Ok(word),
+            None => self.read_copies(address),
+        }
+    }
+
+    /// The word of the state at an address as it was before the message.
+    #[inline]
+    pub(crate) fn read_copies(&self, address: u64) -> Result<u64, Stop> {
+        let Some(own) = self.own.get(address as usize) else {
+            return Err(Trap::Address.into());
+        };
+        touch(own);
+        let own = seen(own);
+        if R::HARDENED {
+            // The barrier keeps the compiler from taking the compared word for the lane's own.
+            let Some(other) = self.other.get(opaque(address) as usize) else {
+                return Err(Trap::State.into());
+            };
+            touch(other);
+            if own != seen(other) && keeps(Check::StateRead) {
+                return Err(Trap::State.into());
+            }
+        }
+        Ok(own)
+    }
+
+    /// Changes the word at an address: of the state in the log, of the lane at once.
+    #[inline]
+    #[cfg_attr(
+        not(pasc_probe),
+        expect(unused_mut, reason = "a fault can change them")
+    )]
+    pub(crate) fn write(&mut self, mut address: u64, mut word: u64) -> Result<(), Stop> {
+        point!("write", |v: &mut crate::seam::Visitor| {
+            v.side = R::SIDE;
+            v.local("address.write", &mut address);
+            v.local("value.write", &mut word);
+            crate::seam::Visit::visit(self.work, v);
+            crate::seam::session::overlay(self.own, v, R::SIDE);
+            if R::HARDENED {
+                crate::seam::session::overlay(self.other, v, 1 - R::SIDE);
+            }
+        });
+        if address & LANE == 0 {
+            touch(&self.work.delta.unnoted_end);
+            if address == 0 || address >= self.work.delta.unnoted_end {
+                self.note_writes(address, 1)?;
+            }
+            self.work.delta.set(address, word);
+            self.charge_writes(1);
+            return Ok(());
+        }
+        let index = (address ^ LANE) as usize;
+        self.work.local.touch_bounds();
+        if index < self.work.local.arena || index >= self.work.local.top {
+            return Err(Trap::Address.into());
+        }
+        match self.work.local.words.get_mut(index) {
+            Some(place) => {
+                touch(place);
+                *place = word;
+            }
+            None => return Err(Trap::Address.into()),
+        }
+        Ok(())
+    }
+
+    /// Takes `steps` from the fuel.
+    #[inline]
+    pub(crate) fn charge(&mut self, steps: u64) -> Result<(), Stop> {
+        tick()?;
+        touch(&self.work.fuel);
+        match self.work.fuel.checked_sub(steps) {
+            Some(rest) => self.work.fuel = rest,
+            None => return Err(Stop::Error(ErrorCode::OutOfFuel)),
+        }
+        Ok(())
+    }
+
+    /// The address of `size` new words in the arena, all 0.
+    pub(crate) fn alloc_arena(&mut self, size: u64) -> Result<u64, Stop> {
+        let (address, words) = self.take_arena(size)?;
+        fill_words(words, 0);
+        Ok(address)
+    }
+
+    /// `size` new words in the arena, which the caller writes all: their address, and they.
+    #[inline]
+    pub(crate) fn take_arena(&mut self, size: u64) -> Result<(u64, &mut [u64]), Stop> {
+        self.charge(1 + size / 8)?;
+        touch(&self.limits.temporary_words);
+        let limit = self.limits.temporary_words;
+        #[cfg(pasc_probe)]
+        let before = self.work.local.words.len();
+        let start = self.work.local.take(size, limit)?;
+        #[cfg(pasc_probe)]
+        if self.work.local.words.len() != before {
+            point!("grown", |v: &mut crate::seam::Visitor| {
+                v.side = R::SIDE;
+                crate::seam::Visit::visit(self.work, v);
+            });
+        }
+        let words = &mut self.work.local;
+        let block = words
+            .words
+            .get_mut(start..start.wrapping_add(size as usize));
+        let block = block.ok_or(Stop::Trap(Trap::Address))?;
+        touch(block);
+        Ok((LANE | start as u64, block))
+    }
+
+    /// The words of a block in the lane's own memory.
+    #[inline]
+    pub(crate) fn lane_block(&self, address: u64, size: u64) -> Result<&[u64], Stop> {
+        self.work.local.block(address, size)
+    }
+
+    /// The addresses of what the lane works on, and of its state copy.
+    #[inline]
+    pub(crate) fn bases(&self) -> [usize; 2] {
+        [
+            std::ptr::from_ref::<Work>(self.work).addr(),
+            self.own.as_ptr().addr(),
+        ]
+    }
+
+    /// Room for work that is no part of any value. Who pushes takes away again.
+    pub(crate) fn scratch(&mut self) -> &mut Vec<u64> {
+        touch(&self.work.local.scratch);
+        touch(self.work.local.scratch.as_slice());
+        &mut self.work.local.scratch
+    }
+
+    /// The limits of the process.
+    pub(crate) fn limits(&self) -> &Limits {
+        touch(self.limits);
+        self.limits
+    }
+}
+
+/// Reads and writes in the common case, for the threaded dispatcher. They give up where [`Memory::read`] or
+/// [`Memory::write`] has more to do: a logged word, copies that differ, an address outside the memory.
+#[cfg(pasc_threaded)]
+impl<R: Role> Memory<'_, R> {
+    /// The word at an address, where nothing was logged near it and nothing is wrong; else
+    /// [`Memory::read`] knows what there is to say. It makes no call, so that an instruction that asks
+    /// keeps all it has in machine registers.
+    #[inline(always)]
+    pub(crate) fn peek(&self, address: u64) -> Option<u64> {
+        if address & LANE == 0 {
+            self.peek_state(address)
+        } else {
+            self.peek_lane(address)
+        }
+    }
+
+    /// [`Memory::peek`] for words of the lane's own memory.
+    #[inline(always)]
+    pub(crate) fn peek_lane(&self, address: u64) -> Option<u64> {
+        let words = &self.work.local;
+        let index = (address ^ LANE) as usize;
+        if index >= words.top {
+            return None;
+        }
+        words.words.get(index).copied()
+    }
+
+    /// What is in use of the lane's own memory.
+    #[inline(always)]
+    pub(crate) fn peek_used(&self) -> Option<&[u64]> {
+        let words = &self.work.local;
+        words.words.get(..words.top)
+    }
+
+    /// [`Memory::peek`] for words of the state.
+    #[inline(always)]
+    pub(crate) fn peek_state(&self, address: u64) -> Option<u64> {
+        if self.work.delta.may_have(address) {
+            return None;
+        }
+        let own = *self.own.get(address as usize)?;
+        // The barrier: as in `read_state`.
+        if R::HARDENED && own != *self.other.get(opaque(address) as usize)? {
+            return None;
+        }
+        Some(own)
+    }
+
+    /// Changes a word of the lane's own memory at once, as [`Memory::write`] does; whether it could.
+    #[inline(always)]
+    pub(crate) fn poke_lane(&mut self, address: u64, word: u64) -> bool {
+        let words = &mut self.work.local;
+        let index = (address ^ LANE) as usize;
+        if index < words.arena || index >= words.top {
+            return false;
+        }
+        match words.words.get_mut(index) {
+            Some(place) => *place = word,
+            None => return false,
+        }
+        true
+    }
+}
+
+/// What writing a word to the state costs in instructions: it is logged, compared and applied, and with a large
+/// state it is seldom in the processor's cache.
+const WRITE_FUEL: u64 = 8;
+
+/// Up to how many words are copied one by one within the state, and how many go at once if there are more.
+const FEW: u64 = 8;
+const MANY: u64 = 1024;
+
+/// Copying runs of words, page by page of the log. Fault injection copies word by word instead, so that a fault can
+/// hit each one.
+impl<R: Role> Memory<'_, R> {
+    /// Takes fuel for words that are written to the state. If too little is left, the next charge fails: the
+    /// machine itself writes there after the handler has ended.
+    #[inline(always)]
+    fn charge_writes(&mut self, count: u64) {
+        touch(&self.work.fuel);
+        self.work.fuel = self.work.fuel.saturating_sub(WRITE_FUEL * count);
+    }
+
+    /// What is asked before writes that the log has to note, or that go nowhere.
+    #[cold]
+    #[inline(never)]
+    fn note_writes(&mut self, start: u64, count: u64) -> Result<(), Stop> {
+        touch(&self.limits.state_words);
+        let end = start.saturating_add(count);
+        if start == 0 || end > self.limits.state_words {
+            return Err(Trap::Address.into());
+        }
+        if !self.work.attempts.is_empty() {
+            (start..end).for_each(|address| self.work.delta.note(address));
+        }
+        Ok(())
+    }
+
+    /// Copies words that do not overlap.
+    #[inline]
+    pub(crate) fn copy_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        match (from & LANE, to & LANE) {
+            (0, LANE) if !cfg!(pasc_probe) => self.load_words(from, to, count),
+            (LANE, 0) if !cfg!(pasc_probe) => self.store_words(from, to, count),
+            (0, 0) if !cfg!(pasc_probe) && count > FEW => {
+                // By way of the arena.
+                let (between, _) = self.take_arena(count.min(MANY))?;
+                for done in (0..count).step_by(MANY as usize) {
+                    let part = MANY.min(count - done);
+                    self.load_words(at(from, done), between, part)?;
+                    self.store_words(between, at(to, done), part)?;
+                }
+                Ok(())
+            }
+            _ => {
+                for index in 0..count {
+                    let word = self.read(at(from, index))?;
+                    self.write(at(to, index), word)?;
+                }
+                Ok(())
+            }
+        }
+    }
+
+    /// From the state to the lane.
+    fn load_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        let (own, other, delta) = (self.own, self.other, &self.work.delta);
+        let words = &mut self.work.local;
+        let (start, end) = (
+            (to ^ LANE) as usize,
+            (to ^ LANE).saturating_add(count) as usize,
+        );
+        if start < words.arena || end > words.top {
+            return Err(Trap::Address.into());
+        }
+        let mut places = words.words.get_mut(start..end).ok_or(Trap::Address)?;
+        let mut address = from;
+        while !places.is_empty() {
+            let here = (PAGE_WORDS - address % PAGE_WORDS).min(places.len() as u64);
+            let (run, rest) = places.split_at_mut(here as usize);
+            match delta.page(address) {
+                None => compared::<R>(own, other, address, run)?,
+                Some(page) => {
+                    for (index, place) in (address..).zip(run) {
+                        match page.word(index) {
+                            Some(word) => *place = word,
+                            None => compared::<R>(own, other, index, std::slice::from_mut(place))?,
+                        }
+                    }
+                }
+            }
+            (places, address) = (rest, address + here);
+        }
+        Ok(())
+    }
+
+    /// From the lane to the log.
+    fn store_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        if to == 0 || to.saturating_add(count) > self.work.delta.unnoted_end {
+            self.note_writes(to, count)?;
+        }
+        let words = self.work.local.block(from, count)?;
+        self.work.delta.set_words(to, words);
+        self.charge_writes(count);
+        Ok(())
+    }
+}
+
+/// The words of the state from an address on as they were before the message, which both copies agree on.
+#[inline]
+fn compared<R: Role>(
+    own: &[u64],
+    other: &[u64],
+    address: u64,
+    places: &mut [u64],
+) -> Result<(), Stop> {
+    let count = places.len();
+    let run = |start: u64| start as usize..(start as usize).saturating_add(count);
+    let own = own.get(run(address)).ok_or(Trap::Address)?;
+    if !R::HARDENED {
+        let words = places.iter_mut().zip(own);
+        words.for_each(|(place, own)| *place = opaque(*own));
+        return Ok(());
+    }
+    let other = other.get(run(opaque(address))).ok_or(Trap::State)?;
+    let mut different = 0;
+    for ((place, own), other) in places.iter_mut().zip(own).zip(other) {
+        // The barrier keeps the compiler from taking the compared word for the lane's own.
+        let word = opaque(*own);
+        different |= word ^ other;
+        *place = word;
+    }
+    match different {
+        0 => Ok(()),
+        _ => Err(Trap::State.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::memory::delta::{Delta, Stamp};
+
+    struct Parts {
+        work: Work,
+        limits: Limits,
+    }
+
+    fn parts() -> Parts {
+        let mut delta = Delta::new(0);
+        delta.open(Stamp::default(), 0);
+        let limits = Limits {
+            temporary_words: 4,
+            state_words: 100,
+            ..Limits::default()
+        };
+        Parts {
+            work: Work::new(LocalMemory::new(vec![0, 7], 0), delta, 100),
+            limits,
+        }
+    }
+
+    impl Parts {
+        fn memory<'m, R: Role>(
+            &'m mut self,
+            own: &'m StateCopy,
+            other: &'m StateCopy,
+        ) -> Memory<'m, R> {
+            Memory::new(&mut self.work, &self.limits, own, other)
+        }
+    }
+
+    fn state(words: &[u64]) -> StateCopy {
+        StateCopy::from_words(words.to_vec())
+    }
+
+    #[test]
+    fn a_lane_traps_on_a_word_that_differs_between_the_copies() {
+        let (own, other) = (state(&[0, 5, 6]), state(&[0, 5, 7]));
+        let trap = Err(Stop::Trap(Trap::State));
+        assert_eq!(parts().memory::<First>(&own, &other).read(1), Ok(5));
+        assert_eq!(parts().memory::<First>(&own, &other).read(2), trap);
+        assert_eq!(parts().memory::<Second>(&other, &own).read(1), Ok(5));
+        assert_eq!(parts().memory::<Second>(&other, &own).read(2), trap);
+        assert_eq!(parts().memory::<Single>(&own, &other).read(2), Ok(6));
+    }
+
+    #[test]
+    fn a_written_word_is_read_from_the_log_and_the_state_stays() {
+        let mut parts = parts();
+        let own = state(&[0, 5]);
+        let mut memory = parts.memory::<First>(&own, &own);
+        memory.write(1, 9).unwrap();
+        assert_eq!(memory.read(1), Ok(9));
+    }
+
+    #[test]
+    fn addresses_outside_of_the_memory_trap_and_the_fixed_area_is_not_written() {
+        let mut parts = parts();
+        let own = state(&[0; 3]);
+        let mut memory = parts.memory::<First>(&own, &own);
+        let trap = Stop::Trap(Trap::Address);
+        assert_eq!(memory.read(64), Err(trap));
+        assert_eq!(memory.read(LANE - 1), Err(trap));
+        assert_eq!(memory.read(LANE | 2), Err(trap));
+        assert_eq!(memory.read(LANE | 1), Ok(7));
+        assert_eq!(memory.write(LANE | 1, 8), Err(trap));
+        assert_eq!(memory.write(0, 8), Err(trap));
+        assert_eq!(memory.write(100, 8), Err(trap));
+    }
+
+    #[test]
+    fn the_arena_ends_at_its_limit() {
+        let mut parts = parts();
+        let own = state(&[0; 3]);
+        let mut memory = parts.memory::<First>(&own, &own);
+        assert_eq!(memory.alloc_arena(4), Ok(LANE | 2));
+        assert_eq!(
+            memory.alloc_arena(1),
+            Err(Stop::Error(ErrorCode::ArenaFull))
+        );
+    }
+
+
+    const LENGTH: u64 = 200;
+
+    #[test]
+    fn runs_are_copied_as_their_words_are_read_and_written() {
+        let state = StateCopy::from_words((0..LENGTH).map(|word| 1000 + word).collect());
+        let mut damaged: Vec<u64> = state.words().to_vec();
+        damaged[150] ^= 1;
+        let damaged = StateCopy::from_words(damaged);
+        let mut delta = Delta::new(0);
+        delta.open(Stamp::default(), 0);
+        let mut work = Work::new(LocalMemory::new(vec![0], 0), delta, 10_000);
+        let limits = Limits::default();
+        let mut memory = Memory::<First>::new(&mut work, &limits, &state, &state);
+        let lane = memory.alloc_arena(2 * LENGTH).unwrap();
+        for index in 0..90 {
+            memory.write(at(lane, index), index).unwrap();
+        }
+        // The log has some words of the first two pages, and words behind the end of the state.
+        for (to, count) in [(60, 10), (70, 0), (LENGTH - 5, 90)] {
+            memory.copy_words(lane, to, count).unwrap();
+        }
+        for (from, count) in [(1, 1), (0, 64), (59, 100), (3, LENGTH + 80)] {
+            memory.copy_words(from, at(lane, 100), count).unwrap();
+            for index in 0..count {
+                let copied = memory.read(at(lane, 100 + index)).unwrap();
+                assert_eq!(copied, memory.read(from + index).unwrap());
+            }
+        }
+        assert_eq!(memory.read(61), Ok(1));
+        assert_eq!(memory.read(70), Ok(1070));
+        let mut memory = Memory::<First>::new(&mut work, &limits, &state, &damaged);
+        assert_eq!(memory.copy_words(100, lane, 50), Ok(()));
+        let different = memory.copy_words(101, lane, 50);
+        assert_eq!(different, Err(Trap::State.into()));
+        let outside = memory.copy_words(LENGTH + 80, lane, 50);
+        assert_eq!(outside, Err(Trap::Address.into()));
+    }
+}

@@ -1,0 +1,262 @@
+//! How values of one version of a program become values of another.
+//!
+//! In: two types, each with the table it belongs to. Out: a [`Change`], which turns any value of the old type
+//! into one of the new type, or the reason why there is none. State and messages follow the same rules; messages may
+//! in addition leave out what the receiver does not know.
+
+use super::FieldDefault;
+use super::host_value::Value;
+use super::types::{Field, Type, TypeId, TypeTable, Variant};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// How a value changes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Change {
+    /// It stays as it is.
+    Same,
+    /// So does each element of a list, or what an option holds.
+    Each(Arc<Change>),
+    /// The values of a map change; its keys stay.
+    Values(Arc<Change>),
+    /// What was always there may be missing from now on.
+    Wrap(Arc<Change>),
+    /// A record or tuple with so many parts gets others.
+    Fields { from: Vec<Origin>, count: usize },
+    /// For each old variant the number of the new one, and how the values change that it carries.
+    Variants(Vec<Option<(u32, Vec<Arc<Change>>)>>),
+}
+
+/// Where a field comes from.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    /// From the old field with this number.
+    Old(usize, Arc<Change>),
+    /// It is new, and has its default.
+    Default(Value),
+}
+
+/// What the receiver does not know.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Unknown {
+    /// It would be lost, so the types do not fit.
+    Refused,
+    /// It is left out: fields of a message that another version sent.
+    LeftOut,
+}
+
+/// Compares types of two programs.
+pub(crate) struct Comparison<'t> {
+    old: &'t TypeTable,
+    new: &'t TypeTable,
+    defaults: &'t [FieldDefault],
+    unknown: Unknown,
+    /// What was found already. Types may share parts, so that walking over all of them again would not end.
+    found: BTreeMap<(TypeId, TypeId), Result<Arc<Change>, String>>,
+}
+
+impl<'t> Comparison<'t> {
+    pub(crate) fn new(
+        old: &'t TypeTable,
+        new: &'t TypeTable,
+        defaults: &'t [FieldDefault],
+        unknown: Unknown,
+    ) -> Comparison<'t> {
+        Comparison {
+            old,
+            new,
+            defaults,
+            unknown,
+            found: BTreeMap::new(),
+        }
+    }
+
+    /// How values of an old type become values of a new one. The error is a phrase that says why not.
+    pub(crate) fn change(&mut self, old: TypeId, new: TypeId) -> Result<Arc<Change>, String> {
+        if self.old.fingerprint(old) == self.new.fingerprint(new) {
+            return Ok(Arc::new(Change::Same));
+        }
+        if let Some(found) = self.found.get(&(old, new)) {
+            return found.clone();
+        }
+        let change = self.compare(old, new).map(Change::simplified).map(Arc::new);
+        self.found.insert((old, new), change.clone());
+        change
+    }
+
+    fn compare(&mut self, old: TypeId, new: TypeId) -> Result<Change, String> {
+        let (before, after) = (self.old, self.new);
+        match (before.get(old), after.get(new)) {
+            (Some(Type::List { element: old }), Some(Type::List { element: new }))
+            | (Some(Type::Option { value: old }), Some(Type::Option { value: new })) => {
+                Ok(Change::Each(self.change(*old, *new)?))
+            }
+            (Some(Type::Set { element: old }), Some(Type::Set { element: new })) => {
+                self.key(*old, *new)?;
+                Ok(Change::Same)
+            }
+            (
+                Some(Type::Map { key, value }),
+                Some(Type::Map {
+                    key: new_key,
+                    value: new_value,
+                }),
+            ) => {
+                self.key(*key, *new_key)?;
+                Ok(Change::Values(self.change(*value, *new_value)?))
+            }
+            (Some(Type::Record { fields: old, .. }), Some(Type::Record { fields, .. })) => {
+                self.fields(old, fields, new)
+            }
+            (Some(Type::Tuple { elements: old }), Some(Type::Tuple { elements }))
+                if old.len() == elements.len() =>
+            {
+                let pairs = old.iter().zip(elements).enumerate();
+                let origins = pairs
+                    .map(|(index, (old, new))| Ok(Origin::Old(index, self.change(*old, *new)?)));
+                Ok(Change::Fields {
+                    from: origins.collect::<Result<_, String>>()?,
+                    count: old.len(),
+                })
+            }
+            (Some(Type::Enum { variants: old, .. }), Some(Type::Enum { variants, .. })) => {
+                self.variants(old, variants)
+            }
+            (Some(_), Some(Type::Option { value })) => Ok(Change::Wrap(self.change(old, *value)?)),
+            _ => Err(format!(
+                "`{}` cannot become `{}`",
+                before.name(old),
+                after.name(new)
+            )),
+        }
+    }
+
+    /// Keys stay as they are: others could collide, or come in another order.
+    fn key(&mut self, old: TypeId, new: TypeId) -> Result<(), String> {
+        match *self.change(old, new)? {
+            Change::Same => Ok(()),
+            _ => Err(format!(
+                "`{}` changed, and is the type of a key or of elements of a set",
+                self.new.name(new)
+            )),
+        }
+    }
+
+    /// Fields are found by their names.
+    fn fields(&mut self, old: &[Field], new: &[Field], record: TypeId) -> Result<Change, String> {
+        let name = self.new.name(record);
+        let gone = old
+            .iter()
+            .find(|field| new.iter().all(|new| new.name != field.name));
+        if let (Some(gone), Unknown::Refused) = (gone, self.unknown) {
+            return Err(format!("`{name}` has no field `{}` any more", gone.name));
+        }
+        let mut origins = Vec::new();
+        for (number, field) in new.iter().enumerate() {
+            let before = old.iter().position(|old| old.name == field.name);
+            origins.push(match before {
+                Some(index) => {
+                    let change = self.change(old[index].ty, field.ty);
+                    let reason = |reason| format!("`{}` of `{name}`: {reason}", field.name);
+                    Origin::Old(index, change.map_err(reason)?)
+                }
+                None => {
+                    let is_default =
+                        |it: &&FieldDefault| (it.record, it.field as usize) == (record, number);
+                    let default = self.defaults.iter().find(is_default);
+                    let default = default.ok_or_else(|| {
+                        format!("the new field `{}` of `{name}` has no default", field.name)
+                    })?;
+                    Origin::Default(default.value.clone())
+                }
+            });
+        }
+        Ok(Change::Fields {
+            from: origins,
+            count: old.len(),
+        })
+    }
+
+    /// Variants are found by their names.
+    fn variants(&mut self, old: &[Variant], new: &[Variant]) -> Result<Change, String> {
+        let mut changes = Vec::new();
+        for variant in old {
+            let Some(index) = new.iter().position(|new| new.name == variant.name) else {
+                if self.unknown == Unknown::Refused {
+                    return Err(format!("the variant `{}` is gone", variant.name));
+                }
+                changes.push(None);
+                continue;
+            };
+            let fields = &new[index].fields;
+            if fields.len() != variant.fields.len() {
+                let name = &variant.name;
+                return Err(format!("the variant `{name}` carries other values"));
+            }
+            let pairs = variant.fields.iter().zip(fields);
+            let values = pairs.map(|(old, new)| self.change(*old, *new));
+            changes.push(Some((index as u32, values.collect::<Result<_, _>>()?)));
+        }
+        Ok(Change::Variants(changes))
+    }
+}
+
+impl Change {
+    /// The same change, or none if it leaves every value as it is.
+    fn simplified(self) -> Change {
+        let keeps = |change: &Arc<Change>| **change == Change::Same;
+        let is_same = match &self {
+            Change::Same => true,
+            Change::Each(change) | Change::Values(change) => keeps(change),
+            Change::Wrap(_) => false,
+            Change::Fields { from, count } => {
+                let stays = |(number, origin): (usize, &Origin)| matches!(origin, Origin::Old(index, change) if *index == number && keeps(change));
+                from.len() == *count && from.iter().enumerate().all(stays)
+            }
+            Change::Variants(variants) => variants.iter().zip(0..).all(|(variant, number)| {
+                let known = variant.as_ref();
+                known.is_some_and(|(index, values)| *index == number && values.iter().all(keeps))
+            }),
+        };
+        if is_same { Change::Same } else { self }
+    }
+
+    /// The value after the change; none if it is a variant that the receiver does not know.
+    pub(crate) fn apply(&self, value: Value) -> Option<Value> {
+        Some(match (self, value) {
+            (Change::Same, value) => value,
+            (Change::Wrap(change), value) => Value::Option(Some(change.apply(value)?.into())),
+            (Change::Each(change), Value::List(items)) => {
+                let items = items.into_iter().map(|item| change.apply(item));
+                Value::List(items.collect::<Option<_>>()?)
+            }
+            (Change::Each(change), Value::Option(Some(content))) => {
+                Value::Option(Some(change.apply(*content)?.into()))
+            }
+            (Change::Each(_), Value::Option(None)) => Value::Option(None),
+            (Change::Values(change), Value::Map(entries)) => {
+                let entries = entries.into_iter();
+                let entries = entries.map(|(key, value)| Some((key, change.apply(value)?)));
+                Value::Map(entries.collect::<Option<_>>()?)
+            }
+            (Change::Fields { from, .. }, Value::Record(old)) => Value::Record(fields(from, old)?),
+            (Change::Fields { from, .. }, Value::Tuple(old)) => Value::Tuple(fields(from, old)?),
+            (Change::Variants(variants), Value::Variant(variant, values)) => {
+                let (variant, changes) = variants.get(variant as usize)?.as_ref()?;
+                let values = changes.iter().zip(values);
+                let values = values.map(|(change, value)| change.apply(value));
+                Value::Variant(*variant, values.collect::<Option<_>>()?)
+            }
+            _ => return None,
+        })
+    }
+}
+
+fn fields(origins: &[Origin], old: Vec<Value>) -> Option<Vec<Value>> {
+    let mut old: Vec<Option<Value>> = old.into_iter().map(Some).collect();
+    let field = |origin: &Origin| match origin {
+        Origin::Old(index, change) => change.apply(old.get_mut(*index)?.take()?),
+        Origin::Default(value) => Some(value.clone()),
+    };
+    origins.iter().map(field).collect()
+}

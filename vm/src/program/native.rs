@@ -1,0 +1,134 @@
+//! The table of native functions: what programs can call that is written in Rust.
+//!
+//! A row gives the function's number, its types and the name of its code in `values/native`. Built programs contain
+//! the numbers, so a number never changes.
+
+/// What a native function takes or gives.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NativeType {
+    /// `int` or `duration`.
+    Int,
+    /// `bool`
+    Bool,
+    /// `text`
+    Text,
+    /// `bytes`
+    Bytes,
+    /// `text`, `bytes` or `address`; as a result, what the first argument is.
+    Str,
+    /// `address`
+    Address,
+}
+
+/// The greatest number of arguments.
+pub const MAX_NATIVE_ARGUMENTS: usize = 3;
+
+/// Calls the macro `$user` with all rows of the table.
+macro_rules! native_table {
+    ($user:ident) => {
+        $user! {
+            0 WrappingAdd(Int, Int) -> Int = number::wrapping_add, "the sum modulo 2^64";
+            1 WrappingSub(Int, Int) -> Int = number::wrapping_sub, "the difference modulo 2^64";
+            2 WrappingMul(Int, Int) -> Int = number::wrapping_mul, "the product modulo 2^64";
+            3 BitAnd(Int, Int) -> Int = number::bit_and, "the bits that both have";
+            4 BitOr(Int, Int) -> Int = number::bit_or, "the bits that one has";
+            5 BitXor(Int, Int) -> Int = number::bit_xor, "the bits that only one has";
+            6 ShiftLeft(Int, Int) -> Int = number::shift_left, "the bits moved up, by 0 to 63 places";
+            7 ShiftRight(Int, Int) -> Int = number::shift_right, "the bits moved down, by 0 to 63 places, zeros in front";
+            8 IntToText(Int) -> Text = number::int_to_text, "the number in decimal digits";
+            9 IsInt(Str, Int, Int) -> Bool = number::is_int, "whether the range is a number in decimal digits that fits";
+            10 ParseInt(Str, Int, Int) -> Int = number::parse_int, "the number in the range, -1 if there is none";
+            11 PackBig(Int, Int) -> Bytes = number::pack_big, "the number in so many bytes, the most significant first";
+            12 PackLittle(Int, Int) -> Bytes = number::pack_little, "the number in so many bytes, the least significant first";
+            13 UnpackBig(Bytes, Int, Int) -> Int = number::unpack_big, "the number without sign in a range of bytes, the most significant first";
+            14 UnpackLittle(Bytes, Int, Int) -> Int = number::unpack_little, "the number without sign in a range of bytes, the least significant first";
+            15 UnpackSignedBig(Bytes, Int, Int) -> Int = number::unpack_signed_big, "the number with sign in a range of bytes, the most significant first";
+            16 UnpackSignedLittle(Bytes, Int, Int) -> Int = number::unpack_signed_little, "the number with sign in a range of bytes, the least significant first";
+            17 ByteAt(Bytes, Int) -> Int = number::byte_at, "the byte at the index";
+            18 Fail(Int) -> Int = number::fail, "always an error: what `assert` states does not hold";
+
+            32 SliceBytes(Bytes, Int, Int) -> Bytes = string::slice_bytes, "the bytes from one index on, without the other";
+            33 SliceText(Text, Int, Int) -> Text = string::slice_text, "the text from one byte on, without the other";
+            34 StartsWith(Str, Str, Int) -> Bool = string::starts_with, "whether the second stands at this index of the first";
+            35 EndsWith(Str, Str) -> Bool = string::ends_with, "whether the first ends with the second";
+            36 Find(Str, Str, Int) -> Int = string::find, "the first index, from the third on, at which the second stands in the first; -1 if there is none";
+            37 Trim(Text) -> Text = string::trim, "the text without white space at its ends";
+            38 ToUpper(Str) -> Str = string::to_upper, "the same with ASCII letters as capitals";
+            39 ToLower(Str) -> Str = string::to_lower, "the same with ASCII letters small";
+            40 IsText(Bytes) -> Bool = string::is_text, "whether the bytes are UTF-8";
+            41 ToText(Bytes) -> Text = string::to_text, "the bytes as text, or an error";
+            42 ToBytes(Str) -> Bytes = string::to_bytes, "the UTF-8 bytes of the text";
+            43 ToHex(Bytes) -> Text = string::to_hex, "two hexadecimal digits for each byte";
+            44 IsAddress(Text) -> Bool = string::is_address, "whether the text can be an address";
+            45 ToAddress(Text) -> Address = string::to_address, "the text as an address, or an error";
+            46 Replace(Text, Text, Text) -> Text = string::replace, "the first text with the third wherever it has the second";
+            47 IsHex(Text) -> Bool = string::is_hex, "whether the text is an even number of hexadecimal digits";
+            48 FromHex(Text) -> Bytes = string::from_hex, "the bytes of hexadecimal digits, nothing if they are none";
+            49 FindLast(Str, Str) -> Int = string::find_last, "the last index at which the second stands in the first; -1 if there is none";
+
+            64 Crc32(Bytes) -> Int = hash::crc32, "CRC-32 (IEEE)";
+            65 Sha256(Bytes) -> Bytes = hash::sha256, "SHA-256 (FIPS 180-4), 32 bytes";
+            66 HmacSha256(Bytes, Bytes) -> Bytes = hash::hmac_sha256, "HMAC with SHA-256 (RFC 2104) of a key and a message, 32 bytes";
+            67 Sha1(Bytes) -> Bytes = hash::sha1, "SHA-1 (FIPS 180-4), 20 bytes";
+
+            // Only converted programs of format 2 call these; see `legacy/program.rs`.
+            96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";
+            97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the number that the text is, 0 if it is none";
+            98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first begins with the second";
+        }
+    };
+}
+pub(crate) use native_table;
+
+macro_rules! natives {
+    ($($code:literal $name:ident($($ty:ident),*) -> $result:ident = $module:ident::$method:ident, $meaning:literal;)+) => {
+        /// A native function.
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+        #[repr(u32)]
+        pub enum Native { $(#[doc = $meaning] $name = $code,)+ }
+
+        impl Native {
+            /// Every row of the table.
+            pub const ALL: &[Native] = &[$(Native::$name),+];
+
+            /// The function with this number.
+            pub fn from_number(number: u32) -> Option<Native> {
+                match number { $($code => Some(Native::$name),)+ _ => None }
+            }
+
+            /// The name in listings.
+            pub fn name(self) -> &'static str {
+                match self { $(Native::$name => stringify!($method),)+ }
+            }
+
+            /// The types of the arguments.
+            pub fn arguments(self) -> &'static [NativeType] {
+                match self { $(Native::$name => &[$(NativeType::$ty),*],)+ }
+            }
+
+            /// The type of the value.
+            pub fn result(self) -> NativeType {
+                match self { $(Native::$name => NativeType::$result,)+ }
+            }
+
+            /// The meaning in one line.
+            pub fn meaning(self) -> &'static str {
+                match self { $(Native::$name => $meaning,)+ }
+            }
+        }
+    };
+}
+native_table!(natives);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_function_has_few_enough_arguments_and_its_own_number() {
+        for native in Native::ALL {
+            assert_eq!(Native::from_number(*native as u32), Some(*native));
+            assert!(native.arguments().len() <= MAX_NATIVE_ARGUMENTS);
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Snapshots: a whole copy of the state, with its types.
+//!
+//! | snapshot, offset | bytes | content |
+//! | --- | --- | --- |
+//! | 0 | 4 | `PSCS` |
+//! | 4 | 4 | version of the format |
+//! | 8 | 8 | schema of the state ([`crate::program::Program::schema`]) |
+//! | 16 | 8 | number of words |
+//! | 24 | … | the words of the state ([`crate::memory::state`]) |
+//! | … | … | the types of the state ([`crate::storage::snapshot::Schema`]), in the postcard encoding |
+//! | last 4 | 4 | CRC-32 (IEEE) over all bytes before |
+//!
+//! Integers are little-endian. The bytes come from the first copy and the CRC from the second, so a snapshot that one
+//! copy spoilt is refused.
+
+use super::{RecoveryError, checked, word_at};
+use crate::base::barrier::black_box;
+use crate::base::crc::crc32;
+use crate::base::error::Stop;
+use crate::base::trap::Trap;
+use crate::codec::frame::CRC_BYTES;
+use crate::gate::Gate;
+use crate::gate::agree::both;
+use crate::lane::Lane;
+use crate::memory::state::{HASH_KEY, PAGE_WORDS, StateCopy};
+use crate::program::Program;
+use crate::program::abi::ROOT;
+use crate::program::types::{Type, TypeId, TypeTable};
+use crate::seam::rest;
+use serde::{Deserialize, Serialize};
+
+/// What every snapshot begins with.
+pub const SNAPSHOT_MAGIC: [u8; 4] = *b"PSCS";
+pub(crate) const SNAPSHOT_HEADER: usize = 24;
+/// The version of the snapshot format.
+pub const SNAPSHOT_VERSION: u32 = 2;
+
+/// Takes a snapshot, after comparing the copies and the lanes' programs.
+pub(crate) fn take(gate: &impl Gate) -> Result<Vec<u8>, Stop> {
+    gate.compare_copies()?;
+    let bytes_of = |lane: &Lane, copy: &StateCopy| {
+        let mut bytes = Vec::new();
+        write_snapshot(&lane.constants.program, black_box(copy), &mut bytes);
+        bytes
+    };
+    let (mut snapshot, replica) = match gate.parts() {
+        ([lane], [copy]) => (bytes_of(lane, copy), None),
+        ([a, b], [copy_a, copy_b]) => (bytes_of(a, copy_a), Some(bytes_of(b, copy_b))),
+        _ => return Err(Trap::State.into()),
+    };
+    let crc = crc32(replica.as_ref().unwrap_or(&snapshot));
+    snapshot.extend(crc.to_le_bytes());
+    Ok(snapshot)
+}
+
+/// Reads each copy of the state from a snapshot, which may be of another version of the program.
+pub(crate) fn restore(gate: &mut impl Gate, snapshot: &[u8]) -> Result<(), RecoveryError> {
+    let restore = |lane: &Lane, copy: &mut StateCopy| {
+        let (words, schema) = split_snapshot(black_box(snapshot))?;
+        let schema = Schema::from_bytes(schema).ok_or(RecoveryError::Damaged)?;
+        *copy = read_snapshot(words, schema.width(), lane.constants.limits.state_words)?;
+        Ok(())
+    };
+    match gate.parts_mut() {
+        ([lane], [copy]) => restore(lane, copy),
+        ([a, b], [copy_a, copy_b]) => {
+            let (a, b) = both(snapshot.len(), || restore(a, copy_a), || restore(b, copy_b));
+            a.and(b)
+        }
+        _ => Err(RecoveryError::Damaged),
+    }
+}
+
+/// Appends the snapshot of a copy without its CRC.
+fn write_snapshot(program: &Program, copy: &StateCopy, out: &mut Vec<u8>) {
+    let (words, schema) = (copy.words(), Schema::of(program).to_bytes());
+    out.reserve(SNAPSHOT_HEADER + 8 * words.len() + schema.len() + CRC_BYTES);
+    out.extend(SNAPSHOT_MAGIC);
+    out.extend(SNAPSHOT_VERSION.to_le_bytes());
+    out.extend(program.schema().to_le_bytes());
+    out.extend((words.len() as u64).to_le_bytes());
+    for word in words {
+        #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
+        let mut word = *word;
+        rest!("snapshot", |v: &mut crate::seam::Visitor| {
+            v.local("snapshot.word", &mut word);
+        });
+        out.extend(word.to_le_bytes());
+    }
+    out.extend(schema);
+}
+
+/// A snapshot of these words, for who takes states apart and puts them together again.
+pub fn snapshot_of(program: &Program, words: &[u64]) -> Vec<u8> {
+    let mut out = Vec::new();
+    let words = words.to_vec();
+    write_snapshot(program, &StateCopy { words }, &mut out);
+    out.extend(crc32fast::hash(&out).to_le_bytes());
+    out
+}
+
+/// The parts of a snapshot whose CRC matches: its words, and the types of the state.
+pub(crate) fn split_snapshot(bytes: &[u8]) -> Result<(&[u8], &[u8]), RecoveryError> {
+    let damaged = RecoveryError::Damaged;
+    let content = checked(bytes, SNAPSHOT_MAGIC, SNAPSHOT_HEADER)?;
+    if word_at(content, 0).ok_or(damaged)? >> 32 != u64::from(SNAPSHOT_VERSION) {
+        return Err(RecoveryError::Version);
+    }
+    let count = usize::try_from(word_at(content, 16).ok_or(damaged)?).map_err(|_| damaged)?;
+    let length = count.checked_mul(8).ok_or(damaged)?;
+    let data = &content[SNAPSHOT_HEADER..];
+    data.split_at_checked(length).ok_or(damaged)
+}
+
+/// The identity of the types in a snapshot. Does not check its CRC.
+pub(crate) fn schema(snapshot: &[u8]) -> Option<u64> {
+    word_at(snapshot, 8)
+}
+
+/// The hash key of the state in a snapshot whose CRC matches.
+pub(crate) fn hash_key(snapshot: &[u8]) -> Option<[u64; 2]> {
+    let at = SNAPSHOT_HEADER + 8 * HASH_KEY as usize;
+    Some([word_at(snapshot, at)?, word_at(snapshot, at + 8)?])
+}
+
+/// The copy in the words of a snapshot whose variables take `width` words.
+fn read_snapshot(words: &[u8], width: u32, limit_words: u64) -> Result<StateCopy, RecoveryError> {
+    let count = words.len() as u64 / 8;
+    if count < u64::from(ROOT + width) {
+        return Err(RecoveryError::Damaged);
+    }
+    if count > limit_words.next_multiple_of(PAGE_WORDS) {
+        return Err(RecoveryError::TooLarge);
+    }
+    let words = words.as_chunks::<8>().0.iter().map(|bytes| {
+        #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
+        let mut word = u64::from_le_bytes(*bytes);
+        rest!("restore", |v: &mut crate::seam::Visitor| {
+            v.local("restore.word", &mut word);
+        });
+        word
+    });
+    Ok(StateCopy::from_words(words.collect()))
+}
+
+/// The types of a state.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Schema {
+    pub(super) types: TypeTable,
+    /// The record that holds all variables, timers among them.
+    pub(super) state: TypeId,
+}
+
+impl Schema {
+    /// The types of the state of a program.
+    pub fn of(program: &Program) -> Schema {
+        Schema {
+            types: program.types.clone(),
+            state: program.state_record,
+        }
+    }
+
+    /// The types of the state in a snapshot.
+    pub fn of_snapshot(snapshot: &[u8]) -> Result<Schema, RecoveryError> {
+        let (_, types) = split_snapshot(snapshot)?;
+        Schema::from_bytes(types).ok_or(RecoveryError::Damaged)
+    }
+
+    /// Its bytes in a snapshot. Fails only without memory.
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// The types in the bytes, if they are those of a state.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Schema> {
+        let schema: Schema = postcard::from_bytes(bytes).ok()?;
+        let is_record = matches!(schema.types.get(schema.state), Some(Type::Record { .. }));
+        is_record.then_some(schema)
+    }
+
+    /// [`Program::schema`] of programs with this state.
+    pub(crate) fn identity(&self) -> u64 {
+        self.types.fingerprint(self.state)
+    }
+
+    /// The words of all variables.
+    pub(crate) fn width(&self) -> u32 {
+        self.types.width(self.state)
+    }
+}
