@@ -3,38 +3,29 @@
 //! What is drawn for one purpose does not depend on what was drawn for another: each purpose, and each
 //! message on a link, has a key of its own. So a run that is changed a little stays much the same.
 
-/// SplitMix64.
+use pasc_vm::seeded::SplitMix64;
+pub(crate) use pasc_vm::seeded::mix;
+
+/// The numbers for one purpose.
 #[derive(Clone, Debug)]
-pub(crate) struct Random {
-    state: u64,
-}
-
-const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
-
-/// A word in which each bit of the input counts.
-pub(crate) fn mix(word: u64) -> u64 {
-    let word = (word ^ word >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let word = (word ^ word >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-    word ^ word >> 31
-}
+pub(crate) struct Random(SplitMix64);
 
 impl Random {
     /// The numbers of a seed for a purpose.
     pub(crate) fn new(seed: u64, purpose: u64) -> Random {
-        Random {
-            state: mix(mix(seed.wrapping_add(STEP)) ^ purpose.wrapping_mul(STEP)),
-        }
+        let run = SplitMix64(seed).word();
+        let key = run ^ purpose.wrapping_mul(SplitMix64::STEP);
+        Random(SplitMix64(mix(key)))
     }
 
     /// The next word.
     pub(crate) fn word(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(STEP);
-        mix(self.state)
+        self.0.word()
     }
 
     /// A number below a bound; 0 if that is 0.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        ((u128::from(self.word()) * u128::from(bound)) >> 64) as u64
+        self.0.scaled(bound)
     }
 
     /// A number between two, both included.

@@ -74,9 +74,17 @@ pub(crate) fn pasc_with_input(args: &[&str], input: &[u8]) -> Ran {
     Ran::of(output)
 }
 
-/// A folder of its own for a test, empty.
+/// Whether `PASC_FULL` asks for the full form of long tests.
+pub(crate) fn is_full() -> bool {
+    std::env::var_os("PASC_FULL").is_some_and(|value| value == "1")
+}
+
+/// An empty folder for a test. The name must be unique within the caller's file.
+#[track_caller]
 pub(crate) fn folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let caller = Path::new(std::panic::Location::caller().file());
+    let own = Path::new(env!("CARGO_TARGET_TMPDIR")).join(caller.file_stem().unwrap());
+    let folder = own.join(name);
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).expect("the folder can be made");
     folder

@@ -1,8 +1,9 @@
 //! Draws faults, lets each happen, and judges what was written.
 
-use crate::tracing::{Dice, Ended, Point, Subject};
+use crate::tracing::{Ended, Point, Subject};
 use libtest_mimic::{Arguments, Failed, Trial};
 use pasc_lang::SourceFile;
+use pasc_vm::seeded::SplitMix64;
 use pasc_vm::{Program, file};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -124,7 +125,12 @@ fn campaign(
                 return;
             }
             let subject = subject(folder.join(thread.to_string()));
-            let outcome = strike(&subject, &points, Dice::new(seed, first + fault), &right);
+            let outcome = strike(
+                &subject,
+                &points,
+                SplitMix64(seed << 32 ^ (first + fault) << 8),
+                &right,
+            );
             if outcome == Outcome::Wrong {
                 let kept = folder.join(format!("wrong-{seed}-{}.pascb", first + fault));
                 std::fs::copy(subject.folder.join(BUILT), &kept).unwrap();
@@ -150,7 +156,7 @@ fn campaign(
 }
 
 /// Lets one fault happen, and judges what was written.
-fn strike(subject: &Subject, points: &[Point], mut dice: Dice, right: &Program) -> Outcome {
+fn strike(subject: &Subject, points: &[Point], mut dice: SplitMix64, right: &Program) -> Outcome {
     let ended = loop {
         // A process that does not get there, because the point is passed less often, is started again.
         if let Some(ended) = subject.strike(points, &mut dice) {

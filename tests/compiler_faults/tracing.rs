@@ -9,6 +9,7 @@ use nix::sys::resource::{Resource, setrlimit};
 use nix::sys::signal::Signal;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
+use pasc_vm::seeded::SplitMix64;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Write;
@@ -141,7 +142,7 @@ impl Subject<'_> {
     }
 
     /// Flips a bit at one of the points. Nothing if the process ended before.
-    pub(crate) fn strike(&self, points: &[Point], dice: &mut Dice) -> Option<Ended> {
+    pub(crate) fn strike(&self, points: &[Point], dice: &mut SplitMix64) -> Option<Ended> {
         let tracee = self.start().unwrap();
         let pid = tracee.pid;
         let debug = |register: usize, value: u64| {
@@ -185,7 +186,7 @@ fn chosen(executable: &Path, code: &[u8], start: u64, base: u64) -> BTreeSet<u64
         .map(|symbol| symbol.address() + base)
         .filter(|address| *address >= start)
         .collect();
-    let mut dice = Dice::new(0, 0);
+    let mut dice = SplitMix64(0);
     let mut chosen = BTreeSet::new();
     for function in functions {
         let own = &code[(function - start) as usize..];
@@ -203,7 +204,7 @@ fn chosen(executable: &Path, code: &[u8], start: u64, base: u64) -> BTreeSet<u64
 }
 
 /// Flips a bit of a register, or of a word of memory.
-fn flip(pid: Pid, dice: &mut Dice) {
+fn flip(pid: Pid, dice: &mut SplitMix64) {
     let mut registers = ptrace::getregs(pid).unwrap();
     let all = [
         &mut registers.rsp,
@@ -238,7 +239,7 @@ fn flip(pid: Pid, dice: &mut Dice) {
 
 /// A word of the heap to which a register or the top of the stack leads, directly or over some pointers; else one
 /// of the stack.
-fn place(pid: Pid, registers: &[u64], dice: &mut Dice) -> u64 {
+fn place(pid: Pid, registers: &[u64], dice: &mut SplitMix64) -> u64 {
     let maps = maps(pid);
     let heap = maps.iter().find(|map| map.name == "[heap]");
     let is_heap = |address: u64| heap.is_some_and(|map| (map.start..map.end).contains(&address));
@@ -284,20 +285,4 @@ fn maps(pid: Pid) -> Vec<Map> {
         })
     };
     text.lines().filter_map(map).collect()
-}
-
-/// The same numbers for the same fault (SplitMix64).
-pub(crate) struct Dice(u64);
-
-impl Dice {
-    pub(crate) fn new(seed: u64, fault: u64) -> Dice {
-        Dice(seed << 32 ^ fault << 8)
-    }
-
-    pub(crate) fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ mixed >> 31) % end
-    }
 }

@@ -1,22 +1,20 @@
-//! Random numbers that one seed determines: SplitMix64.
+//! Random numbers that one seed determines.
+
+use pasc_vm::seeded::SplitMix64;
 
 /// A generator.
-pub(crate) struct Dice(u64);
+pub(crate) struct Dice(SplitMix64);
 
 impl Dice {
     /// The generator of case `case` of a run with this seed.
     pub(crate) fn new(seed: u64, case: u64) -> Dice {
-        let mut dice = Dice(seed ^ case.wrapping_mul(0xa076_1d64_78bd_642f));
+        let mut dice = Dice(SplitMix64(seed ^ case.wrapping_mul(0xa076_1d64_78bd_642f)));
         dice.word();
         dice
     }
 
     pub(crate) fn word(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut word = self.0;
-        word = (word ^ word >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        word = (word ^ word >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        word ^ word >> 31
+        self.0.word()
     }
 
     /// A number below `end`, which is not 0.

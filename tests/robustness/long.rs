@@ -1,5 +1,5 @@
 //! The long form of the robustness tests:
-//! `cargo run --release --example mutate -- --cases 10000000 --seed 1`. A single case:
+//! `cargo bench --bench mutate -- --cases 10000000 --seed 1`. A single case:
 //! `-- --seed 1 --only 4711`. With `--sweep 1` the cases are every byte of every program file, changed to
 //! every other value.
 //!
@@ -51,7 +51,7 @@ fn arguments() -> Result<Arguments, String> {
         sweep: false,
         workers: cores as u64,
     };
-    let mut words = std::env::args().skip(1);
+    let mut words = std::env::args().skip(1).filter(|word| word != "--bench");
     while let Some(name) = words.next() {
         let value = words.next().ok_or(format!("{name} needs a number"))?;
         let value: u64 = value.parse().map_err(|_| format!("{value} is no number"))?;

@@ -1,5 +1,5 @@
 //! Nothing hostile makes the machine panic, hang or trap: the short form, for every test run. The
-//! long form is the command `cargo run --release --example mutate`.
+//! long form is the command `cargo bench --bench mutate`.
 
 #![allow(clippy::unwrap_used)]
 

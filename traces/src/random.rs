@@ -4,29 +4,11 @@
 //! largest integers.
 
 use pasc_vm::Value;
+pub use pasc_vm::seeded::SplitMix64 as Random;
 use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 
 /// The most elements of a generated container.
 const MAX_ELEMENTS: u64 = 4;
-
-/// A generator whose numbers depend on its seed alone: splitmix64, by Steele, Lea and Flood.
-pub struct Random(pub u64);
-
-impl Random {
-    /// Any number.
-    pub fn word(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
-    }
-
-    /// A number below `bound`, which is not 0.
-    pub fn below(&mut self, bound: u64) -> u64 {
-        self.word() % bound.max(1)
-    }
-}
 
 /// Makes values of the types of one program.
 pub struct Values<'p> {

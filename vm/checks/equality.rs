@@ -81,8 +81,9 @@ fn every_flipped_bit_of_the_code_gives_the_same_with_both_dispatchers() {
     });
     let right = same::<Lockstep>(&program, 10_000, None);
     let mut trapped = 0;
-    // A debug build has one dispatcher; there some bits of each word do, and release builds flip all.
-    let apart = if cfg!(debug_assertions) { 7 } else { 1 };
+    // The short form flips every seventh bit of each word.
+    let is_full = std::env::var_os("PASC_FULL").is_some_and(|value| value == "1");
+    let apart = if is_full { 1 } else { 7 };
     for word in 0..program.code.len() {
         for bit in (word as u32 % apart..64).step_by(apart as usize) {
             let fault = |lane| Some((Location::Code { lane, word }, bit));

@@ -1,6 +1,6 @@
 //! How long an instruction takes: a loop of seven, in each mode, with both dispatchers in one run.
 //!
-//! `cargo run --release -p pasc-vm --example dispatch_speed [ROUNDS [MODE [DISPATCHER]]]`, the last two
+//! `cargo bench -p pasc-vm --bench dispatch_speed -- [ROUNDS [MODE [DISPATCHER]]]`, the last two
 //! for counting instructions under callgrind.
 
 #![allow(
@@ -76,7 +76,10 @@ fn time<M: Mode>(program: &Program, rounds: u64, samples: usize) -> f64 {
 }
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|word| word != "--bench")
+        .collect();
     let argument = |index: usize| arguments.get(index).map(String::as_str);
     let rounds = argument(0).map_or(1_000_000, |text| text.parse().expect("a number"));
     let program = integers(rounds as i32);

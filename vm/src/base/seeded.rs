@@ -1,5 +1,12 @@
 //! Seeded random numbers, for everything that must repeat from a seed: simulations, campaigns and generated traces.
 
+/// Scrambles a word, so that each of its bits affects all bits of the result.
+pub fn mix(word: u64) -> u64 {
+    let word = (word ^ word >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let word = (word ^ word >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+    word ^ word >> 31
+}
+
 /// The SplitMix64 generator of Steele, Lea and Flood. The field is its whole state, and any seed will do.
 #[derive(Clone, Debug)]
 pub struct SplitMix64(pub u64);
@@ -8,17 +15,10 @@ impl SplitMix64 {
     /// What each number adds to the state.
     pub const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 
-    /// Scrambles a word, so that each of its bits affects all bits of the result.
-    pub fn mix(word: u64) -> u64 {
-        let word = (word ^ word >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let word = (word ^ word >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        word ^ word >> 31
-    }
-
     /// The next number.
     pub fn word(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(Self::STEP);
-        Self::mix(self.0)
+        mix(self.0)
     }
 
     /// A number below `bound`, or 0 if that is 0: the remainder of the next number.

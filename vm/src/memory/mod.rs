@@ -518,7 +518,6 @@ mod tests {
         );
     }
 
-
     const LENGTH: u64 = 200;
 
     #[test]

@@ -1,0 +1,203 @@
+//! What a host sees of a process: batches, timers, memory.
+
+use super::bench::{compile, message};
+use pasc_vm::process::{
+    Batch, End, Handled, Input, Lockstep, Mode, Options, Outputs, Plain, Process, Sequential,
+};
+use pasc_vm::record::needs_sync;
+use pasc_vm::timer::{self, Order, Setting, start_input};
+use pasc_vm::{Program, Value};
+use std::sync::OnceLock;
+
+const PROGRAM: &str = "message Put { key: int, size: int }
+message Get { key: int }
+message Size { size: int }
+timer expiry(int)
+state { last: int = 0; sizes: map<int, int> }
+on start { set expiry(0) in 5s }
+on Put(m) when m.key != 0 {
+    sizes[m.key] = 100 / m.size
+    set expiry(m.key) in 1s * m.key
+    reply Size { size: m.size }
+}
+on Get(m) {
+    last = m.key
+    reply Size { size: sizes.get_or(m.key, random(1)) }
+}
+on timer expiry(key) { sizes.remove(key) }
+";
+
+fn program() -> &'static Program {
+    static STORE: OnceLock<Program> = OnceLock::new();
+    STORE.get_or_init(|| compile("store.pasc", PROGRAM))
+}
+
+fn process<M: Mode>() -> Process<M> {
+    let mut options = Options::reproducible("self");
+    options.records = true;
+    Process::start(program(), &options.sealed()).unwrap()
+}
+
+fn put(key: i64, size: i64) -> Vec<u8> {
+    message(program(), "Put", vec![Value::Int(key), Value::Int(size)])
+}
+
+fn get(key: i64) -> Vec<u8> {
+    message(program(), "Get", vec![Value::Int(key)])
+}
+
+fn inputs(frames: &[Vec<u8>]) -> Vec<Input<'_>> {
+    let number = |(index, frame)| Input::new(index as u64 + 1, 0, frame);
+    let frames = frames.iter().map(Vec::as_slice);
+    frames.enumerate().map(number).collect()
+}
+
+fn a_batch_gives_what_its_inputs_give_one_by_one<M: Mode>() {
+    let mut damaged = get(1);
+    damaged[20] ^= 1;
+    let start = start_input().to_vec();
+    let frames = [start, put(1, 7), put(0, 7), damaged, put(2, 0), get(1)];
+    let mut single = process::<M>();
+    let mut expected = Batch::default();
+    for input in inputs(&frames) {
+        if let Ok(Handled::Done { outputs, .. }) = single.handle(&input) {
+            expected.frames.extend(outputs.bytes());
+            expected.records.extend(single.record());
+        }
+    }
+    let mut batch = Batch::default();
+    let whole = process::<M>().handle_batch(inputs(&frames), &mut batch);
+    assert_eq!(whole, Ok(()));
+    assert_eq!(batch.records, expected.records);
+    assert_eq!(batch.frames, expected.frames);
+    let (records, frames) = (Outputs::new(&batch.records), Outputs::new(&batch.frames));
+    assert_eq!((records.count(), frames.count()), (3, 4));
+    let expected = matches!(
+        batch.ends.as_slice(),
+        [
+            End::Handled(_),
+            End::Handled(_),
+            End::Unhandled(_),
+            End::Refused(_),
+            End::Failed(_),
+            End::Handled(_),
+        ]
+    );
+    assert!(expected, "{:?}", batch.ends);
+    batch.clear();
+    assert!(batch.records.is_empty() && batch.frames.is_empty() && batch.ends.is_empty());
+}
+
+#[test]
+fn a_batch_gives_what_its_inputs_give_one_by_one_in_every_mode() {
+    a_batch_gives_what_its_inputs_give_one_by_one::<Plain>();
+    a_batch_gives_what_its_inputs_give_one_by_one::<Lockstep>();
+    a_batch_gives_what_its_inputs_give_one_by_one::<Sequential>();
+}
+
+#[test]
+fn a_batch_ends_where_corruption_is_found() {
+    let mut process = process::<Lockstep>();
+    let frames = [put(1, 1), get(1), get(1)];
+    let inputs = inputs(&frames);
+    let mut batch = Batch::default();
+    let whole = process.handle_batch(inputs[..1].iter().copied(), &mut batch);
+    assert_eq!(whole, Ok(()));
+    let words = process.copies()[0].len();
+    for word in 1..words {
+        process.flip(pasc_vm::process::Location::State { copy: 1, word }, 3);
+    }
+    let (records, frames) = (batch.records.clone(), batch.frames.clone());
+    let stopped = process.handle_batch(inputs[1..].iter().copied(), &mut batch);
+    assert!(stopped.is_err());
+    assert_eq!((batch.records, batch.frames), (records, frames));
+    assert_eq!(batch.ends.len(), 1);
+}
+
+#[test]
+fn only_records_that_change_the_state_need_a_sync() {
+    let mut process = process::<Lockstep>();
+    // The second `Get` stores what was there already.
+    let frames = [put(1, 1), get(1), get(1), get(2)];
+    let mut batch = Batch::default();
+    let whole = process.handle_batch(inputs(&frames), &mut batch);
+    assert_eq!(whole, Ok(()));
+    let synced: Vec<bool> = Outputs::new(&batch.records).map(needs_sync).collect();
+    assert_eq!(synced, [true, true, false, true]);
+    assert!(batch.needs_sync());
+    batch.clear();
+    let again = process.handle_batch([Input::new(9, 0, &get(2))], &mut batch);
+    assert_eq!(again, Ok(()));
+    assert!(!batch.needs_sync() && !batch.records.is_empty());
+}
+
+#[test]
+fn a_host_finds_the_timers_that_are_set_and_whether_the_process_started() {
+    let mut process = process::<Lockstep>();
+    assert!(!process.has_started());
+    let frames = [start_input().to_vec(), put(3, 1), put(1, 1), put(3, 2)];
+    let mut batch = Batch::default();
+    assert_eq!(process.handle_batch(inputs(&frames), &mut batch), Ok(()));
+    assert!(process.has_started());
+    let orders = Outputs::new(&batch.frames).filter(|frame| frame.starts_with(&timer::MAGIC));
+    let set = |order| {
+        let (order, key): (Order, &[u8]) = Order::parse(order).unwrap();
+        (order.now, order.before, key.to_vec())
+    };
+    let mut latest: Vec<_> = orders.map(set).collect();
+    // The last `Put` sets the timer of the first one anew, and says so.
+    let replaced = latest.remove(1).0;
+    assert_eq!(latest[2].1, replaced);
+    latest[2].1 = Setting::NONE;
+    let orders = process.armed_timers().unwrap();
+    let mut armed: Vec<_> = Outputs::new(&orders).map(set).collect();
+    armed.sort_by_key(|(now, ..)| now.generation);
+    assert_eq!(armed, latest);
+}
+
+#[test]
+fn a_process_says_how_much_memory_it_takes() {
+    let mut process = process::<Lockstep>();
+    let before = process.memory();
+    let frames: Vec<Vec<u8>> = (1..1000).map(|key| put(key, 1)).collect();
+    let mut batch = Batch::default();
+    assert_eq!(process.handle_batch(inputs(&frames), &mut batch), Ok(()));
+    let after = process.memory();
+    let grown = after.state_words - before.state_words;
+    assert!(grown > 4000, "{before:?} {after:?}");
+    // Two copies of the state, and not much else.
+    assert!(
+        after.bytes - before.bytes >= 16 * grown,
+        "{before:?} {after:?}"
+    );
+    assert!(after.bytes < 100 * grown, "{before:?} {after:?}");
+}
+
+#[test]
+fn heartbeats_that_change_volatile_variables_need_no_sync() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/raft/raft.pasc");
+    let raft = compile("raft.pasc", &std::fs::read_to_string(path).unwrap());
+    let append = |term, entries| {
+        let (int, index) = (Value::Int, 0);
+        let fields = vec![int(term), int(index), int(0), Value::List(entries), int(0)];
+        message(&raft, "AppendEntries", fields)
+    };
+    let entry = Value::Record(vec![Value::Int(1), Value::Bytes(b"x".to_vec())]);
+    let frames = [
+        start_input().to_vec(),
+        append(1, vec![]),
+        append(1, vec![]),
+        append(1, vec![entry]),
+        append(1, vec![]),
+    ];
+    let options = Options {
+        records: true,
+        ..Options::reproducible("self")
+    };
+    let mut process = Process::<Lockstep>::start(&raft, &options).unwrap();
+    let mut batch = Batch::default();
+    assert_eq!(process.handle_batch(inputs(&frames), &mut batch), Ok(()));
+    let synced: Vec<bool> = Outputs::new(&batch.records).map(needs_sync).collect();
+    // The start, a new term and an entry have to last.
+    assert_eq!(synced, [true, true, false, true, false]);
+}

@@ -1,0 +1,10 @@
+//! Faults in the memory of a process: what the machine promises, tried bit by bit.
+
+mod batch;
+mod bench;
+mod code_bits;
+mod errors;
+mod recovery;
+mod state_bits;
+mod upgrade;
+mod watchdog;

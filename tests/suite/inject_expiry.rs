@@ -1,0 +1,137 @@
+//! `pasc inject --load` notices keys and sessions that expire too early or never.
+//!
+//! The servers get planted bugs, and the bit flip goes into an idle process, so that chance plays no part.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use crate::common::{content, file, folder, pasc, root};
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::{Child, Command, Stdio};
+
+struct Process(Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+struct Server {
+    example: &'static str,
+    protocol: &'static str,
+    params: &'static str,
+    /// The file that decides when something expires, and the condition in it.
+    module: &'static str,
+    condition: &'static str,
+}
+
+const SIMPLEKV: Server = Server {
+    example: "simplekv",
+    protocol: "redis",
+    params: "{ slots = 64 }",
+    module: "simplekv/value.pasc",
+    condition: "expires <= now_ms",
+};
+
+const ZOOKEEPER: Server = Server {
+    example: "zookeeper",
+    protocol: "zookeeper",
+    params: "{ replicas = [] }",
+    module: "zookeeper/zookeeper.pasc",
+    condition: "is_late(id, session, is_first)",
+};
+
+impl Server {
+    /// Copies the example with another condition, and returns its cluster file.
+    fn with_condition(&self, name: &str, condition: &str) -> String {
+        let Server {
+            example, params, ..
+        } = self;
+        let copy = folder(&format!("inject_expiry_{example}_{name}"));
+        for example in ["paxos", example] {
+            fs::create_dir_all(copy.join(example)).unwrap();
+            let entries = fs::read_dir(root().join("examples").join(example)).unwrap();
+            for entry in entries.flatten().filter(|entry| entry.path().is_file()) {
+                fs::copy(entry.path(), copy.join(example).join(entry.file_name())).unwrap();
+            }
+        }
+        // This marks the folder within which programs can import files.
+        file(&copy, "Cargo.toml", "");
+        let source = content(&format!("examples/{}", self.module));
+        assert_eq!(source.matches(self.condition).count(), 1);
+        file(
+            &copy,
+            self.module,
+            source.replace(self.condition, condition),
+        );
+        let cluster = format!(
+            "name = \"expiry\"\nnodes = {{ port = 0 }}\n\
+             [[process]]\nname = \"server\"\nprogram = \"{example}/{example}.pasc\"\nparams = {params}\n\
+             durability = \"none\"\nlimits = {{ instructions = 500_000_000 }}\n\
+             [[port]]\nlisten = \"127.0.0.1:0\"\nprocess = \"server\"\n"
+        );
+        file(&copy, "cluster.toml", cluster)
+    }
+
+    fn assert_verdict(&self, name: &str, condition: &str, code: i32, report: &str) {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_pasc"));
+        command.args(["node", &self.with_condition(name, condition)]);
+        let mut node = Process(command.stderr(Stdio::piped()).spawn().unwrap());
+        let mut log = BufReader::new(node.0.stderr.take().unwrap()).lines();
+        let address = log.find_map(|line| {
+            Some(
+                line.unwrap()
+                    .split_once("`server` listens on ")?
+                    .1
+                    .to_owned(),
+            )
+        });
+        let load = format!("{}={}", self.protocol, address.unwrap());
+        let ran = pasc(&[
+            "inject",
+            "--server",
+            "sleep 600",
+            "--load",
+            &load,
+            "--only=memory",
+            "--samples=1",
+        ]);
+        assert!(ran.code == code && ran.err.contains(report), "{}", ran.err);
+    }
+}
+
+#[test]
+fn correct_servers_pass() {
+    for server in [SIMPLEKV, ZOOKEEPER] {
+        server.assert_verdict("correct", server.condition, 0, "no effect");
+    }
+}
+
+#[test]
+fn keys_must_expire_on_time() {
+    SIMPLEKV.assert_verdict(
+        "early",
+        "expires <= now_ms + 1_000_000",
+        1,
+        "TTL of 120s is gone",
+    );
+    SIMPLEKV.assert_verdict(
+        "late",
+        "expires <= now_ms - 1_000_000",
+        1,
+        "TTL of 100ms is still there",
+    );
+}
+
+#[test]
+fn a_live_session_must_stay() {
+    let ends_all = "any(is_late(key, other, is_first) for key, other in store.sessions)";
+    ZOOKEEPER.assert_verdict("early", ends_all, 1, "a live session");
+}
+
+#[test]
+fn the_session_of_a_dead_client_must_end() {
+    ZOOKEEPER.assert_verdict("late", "false", 1, "a dead client is still there");
+}

@@ -1,0 +1,45 @@
+//! End-to-end tests of the `pasc` command, the examples and the documents. They are one binary, which links once.
+
+#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
+
+#[path = "../common/mod.rs"]
+mod common;
+#[path = "../common/expectations.rs"]
+mod expectations;
+
+mod command;
+mod counts;
+mod damage;
+mod demo;
+mod drafts;
+mod examples;
+mod explain;
+mod fmt;
+mod hardening;
+mod host;
+mod inject;
+mod inject_expiry;
+mod inject_native;
+mod listing;
+mod model;
+mod modes;
+mod paxos;
+mod profile;
+mod project;
+mod readme;
+mod released;
+mod run;
+mod servers;
+mod sim;
+mod sim_outages;
+mod sim_small;
+mod sources;
+mod stdlib;
+mod streams;
+mod terminal;
+mod tester;
+mod tidy;
+mod timers;
+mod trace;
+mod traces;
+mod upgrade;

@@ -1,0 +1,171 @@
+//! Multi-Paxos and PBFT as whole clusters: what must hold does, and what is wrong on purpose is noticed.
+//! The long form stands in `examples/paxos/README.md`.
+
+use crate::common::{MODES, content, folder, pasc, text};
+use serde_json::Value;
+
+/// Runs all these clusters; the exit code, and the report.
+fn sim(args: &str) -> (i32, Value) {
+    runs(&format!("{args} --all"))
+}
+
+/// Runs clusters up to the first that breaks something; the exit code, and the report.
+fn runs(args: &str) -> (i32, Value) {
+    let args = format!("sim examples/paxos/{args} --json -");
+    let ran = pasc(&args.split(' ').collect::<Vec<_>>());
+    let report = serde_json::from_str(&ran.out);
+    (
+        ran.code,
+        report.unwrap_or_else(|_| panic!("{args}: {}", ran.err)),
+    )
+}
+
+/// What was found first.
+fn kind(report: &Value) -> &str {
+    report["violations"][0]["kind"]
+        .as_str()
+        .unwrap_or("nothing")
+}
+
+#[test]
+fn multi_paxos_is_no_longer_than_five_hundred_lines() {
+    let mut lines = 0;
+    for file in ["paxos.pasc", "messages.pasc"] {
+        let text = content(&format!("examples/paxos/{file}"));
+        let program = text.split("\nfn batch_of(").next().unwrap_or("");
+        let code = program.lines().filter(|line| {
+            let line = line.trim_start();
+            !line.is_empty() && !line.starts_with("//")
+        });
+        lines += code.count();
+    }
+    assert!((300..=500).contains(&lines), "{lines} lines");
+}
+
+#[test]
+fn five_servers_keep_what_they_promise_whatever_happens() {
+    let (code, report) = sim("cluster.toml --seed 1 --seeds 2 --set clients.operations=300");
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    let least = |what: &str| report["least"][what].as_u64().unwrap_or(0);
+    assert!(
+        least("crashes") >= 3 && least("partitions") >= 3,
+        "{report}"
+    );
+    assert!(
+        least("leader_changes") >= 2 && least("asc") >= 50,
+        "{report}"
+    );
+    assert_eq!(report["lost"], 0);
+}
+
+#[test]
+fn leases_and_changes_of_members_keep_it_too() {
+    for file in ["leases.toml", "members.toml"] {
+        let (code, report) = sim(&format!("{file} --seed 1 --set clients.operations=800"));
+        assert_eq!((code, kind(&report)), (0, "nothing"), "{file}: {report}");
+    }
+}
+
+#[test]
+fn servers_that_lose_their_disks_come_back() {
+    let (code, report) = sim("rejoin.toml --seed 1 --seeds 4 --set clients.operations=500");
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    assert!(report["sent"]["Hello"].as_u64() > Some(100), "{report}");
+}
+
+/// The disks stay slow, so the timeout only shrinks again if heartbeats cause no syncs.
+#[test]
+fn the_timeout_grows_on_slow_disks_and_an_idle_cluster_does_not_sync() {
+    let log = text(&folder("paxos_idle").join("log"));
+    let args = "sim examples/paxos/three.toml --seed 1 --set disk.sync=400ms \
+        --set disk.group_commit=true --set checks.settle=30s --set clients.operations=5 \
+        --set faults.crashes=0 --set faults.partitions=0 --set faults.leader=0 --set faults.asc=0 --log";
+    let args: Vec<&str> = args.split(' ').chain([log.as_str()]).collect();
+    let ran = pasc(&args);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let timeouts_us: Vec<u64> = content(&log)
+        .split("\"patience\": ")
+        .filter_map(|rest| rest.split_once(',')?.0.parse().ok())
+        .collect();
+    assert!(timeouts_us.iter().any(|&timeout| timeout >= 800_000));
+    assert_eq!(timeouts_us.last(), Some(&150_000));
+}
+
+#[test]
+fn an_application_that_errs_is_outvoted_named_and_healed() {
+    let (code, report) = sim("heal.toml --seed 1 --seeds 3 --set clients.operations=500");
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    assert_eq!(report["named_wrongly"], 0, "{report}");
+    assert!(report["sent"]["Rebuild"].as_u64() > Some(0), "{report}");
+}
+
+#[test]
+fn what_is_wrong_on_purpose_is_noticed() {
+    // In plain mode some seeds set a timer that waits for hours of virtual time. With one thread, none of
+    // them runs beside the first seed, which fails.
+    for name in ["forget", "quorum", "phase1", "order", "plain"] {
+        let (code, report) = runs(&format!("bad/{name}.toml --seeds 60 --threads 1"));
+        assert_eq!(code, 1, "{name}: {report}");
+        assert_ne!(kind(&report), "nothing", "{name}");
+    }
+    let (code, report) = runs("bad/clock.toml --seed 26");
+    assert_eq!((code, kind(&report)), (1, "linearizability"), "{report}");
+}
+
+/// Each was wrong once: a client that lost its timer with a spoilt output, tables that were compared
+/// while the last server was still coming back, and applications that never came back to work.
+#[test]
+fn what_was_wrong_in_these_runs_is_right() {
+    for seed in [132, 558] {
+        let (code, report) = sim(&format!("cluster.toml --seed {seed}"));
+        assert_eq!((code, kind(&report)), (0, "nothing"), "{seed}: {report}");
+    }
+    // An application saved the state that had made it stop, so it stopped again after each restart; others deleted a checkpoint
+    // that was still needed.
+    for run in [
+        "heal.toml --seed 44",
+        "heal.toml --seed 527",
+        "rejoin.toml --seed 509",
+    ] {
+        let (code, report) = sim(run);
+        assert_eq!((code, kind(&report)), (0, "nothing"), "{run}: {report}");
+    }
+}
+
+const CLUSTER: &str = "run examples/paxos/paxos.pasc \
+    --process paxos2=examples/paxos/paxos.pasc --process paxos3=examples/paxos/paxos.pasc \
+    --process paxos4=examples/paxos/paxos.pasc --process store=examples/paxos/store.pasc \
+    --process store2=examples/paxos/store.pasc --process store3=examples/paxos/store.pasc \
+    --process store4=examples/paxos/store.pasc --process gateway=examples/paxos/gateway.pasc \
+    --param paxos2/id=1 --param paxos3/id=2 --param paxos4/id=3 --param paxos2/store=store2 \
+    --param paxos3/store=store3 --param paxos4/store=store4 --param store2/replica=paxos2 \
+    --param store3/replica=paxos3 --param store4/replica=paxos4 \
+    --param gateway/replicas=[\"paxos\",\"paxos2\",\"paxos3\",\"paxos4\"] \
+    --param gateway/stores=[\"store\",\"store2\",\"store3\",\"store4\"] \
+    --trace examples/paxos/cluster.jsonl --timers auto --check";
+
+#[test]
+fn a_server_joins_three_others() {
+    let expected = content("examples/paxos/cluster_expected.jsonl");
+    for mode in MODES {
+        let args = format!("{CLUSTER} --mode {mode}");
+        let ran = pasc(&args.split_whitespace().collect::<Vec<_>>());
+        assert_eq!((ran.code, &ran.out), (0, &expected), "{mode}: {}", ran.err);
+    }
+    let told = |text: &str| expected.lines().filter(|line| line.contains(text)).count();
+    assert_eq!(told("\"type\": \"Answer\""), 12);
+    // The application of the server that joined is given a checkpoint, and then answers as the others do.
+    assert_eq!(told("\"to\": \"store4\", \"type\": \"Copy\""), 1);
+    assert_eq!(
+        told("\"from\": \"store4\", \"to\": \"gateway\", \"type\": \"Reply\""),
+        3
+    );
+}
+
+#[test]
+fn applications_and_gateways_pass_their_tests() {
+    for file in ["store", "gateway", "membership"] {
+        let ran = pasc(&["test", &format!("examples/paxos/{file}.pasc")]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+    }
+}

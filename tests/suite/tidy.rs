@@ -1,0 +1,265 @@
+//! The style that a machine can check: imports, comments, white space, things left behind.
+
+use crate::common::root;
+use crate::expectations::{Expectations, Found};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The files of the repository with their text, without those that are built or no text.
+fn files() -> Vec<(String, String)> {
+    let mut files = Vec::new();
+    collect(&root(), &mut files);
+    assert!(files.len() > 100, "{} files", files.len());
+    files
+}
+
+fn collect(folder: &Path, files: &mut Vec<(String, String)>) {
+    for entry in std::fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let name = path.file_name().unwrap().to_str().unwrap();
+        if path.is_dir() {
+            // `corpus` and `artifacts` hold what fuzzing left.
+            if !["target", "corpus", "artifacts"].contains(&name)
+                && (!name.starts_with('.') || name == ".ci")
+            {
+                collect(&path, files);
+            }
+        } else if name != ".git"
+            && let Ok(text) = std::fs::read_to_string(&path)
+            && !text.contains('\0')
+        {
+            files.push((
+                crate::common::text(path.strip_prefix(root()).unwrap()),
+                text,
+            ));
+        }
+    }
+}
+
+/// The lines that break a rule, as `file:line`.
+fn offences(applies: impl Fn(&str) -> bool, breaks: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, text) in files().iter().filter(|(name, _)| applies(name)) {
+        for (index, line) in text.lines().enumerate().filter(|(_, line)| breaks(line)) {
+            found.push(format!("{name}:{}: {line}", index + 1));
+        }
+    }
+    found
+}
+
+fn is_rust(name: &str) -> bool {
+    name.ends_with(".rs")
+}
+
+/// Text that people wrote, and not a tool.
+fn is_written(name: &str) -> bool {
+    !name.ends_with(".snap") && name != "Cargo.lock" && !name.starts_with("LICENSE")
+}
+
+/// The folder or file right below a crate's `src` that a path belongs to.
+fn top_module(path: &str) -> Option<(&str, &str)> {
+    let (package, rest) = path.split_once("src/")?;
+    Some((package, rest.split(['/', '.']).next()?))
+}
+
+#[test]
+fn no_folder_of_a_crate_is_in_an_import_cycle() {
+    let files = files();
+    let mut imports: BTreeMap<(&str, &str), BTreeSet<(&str, &str)>> = BTreeMap::new();
+    let mut folders = BTreeSet::new();
+    for (name, text) in files.iter().filter(|(name, _)| is_rust(name)) {
+        let Some(from) = top_module(name).filter(|(_, top)| !["lib", "main"].contains(top)) else {
+            continue;
+        };
+        // How often `super::` leads from this file to the root of the crate.
+        let below = name[from.0.len()..].trim_end_matches("/mod.rs");
+        let up = "super::".repeat(below.matches('/').count());
+        if !name.ends_with(&format!("src/{}.rs", from.1)) {
+            folders.insert(from);
+        }
+        for line in text.lines().filter(|line| !line.trim().starts_with("//")) {
+            let relative = line
+                .strip_prefix("use ")
+                .and_then(|path| path.strip_prefix(&up));
+            for path in line.split("crate::").skip(1).chain(relative) {
+                let names = match path.strip_prefix('{') {
+                    Some(group) => group.split(", ").collect(),
+                    None => vec![path],
+                };
+                let tops = names.into_iter().filter_map(|name| {
+                    name.split(|c: char| !c.is_alphanumeric() && c != '_')
+                        .next()
+                });
+                let others = tops.map(|top| (from.0, top)).filter(|to| *to != from);
+                imports.entry(from).or_default().extend(others);
+            }
+        }
+    }
+    assert!(imports[&("vm/", "gate")].contains(&("vm/", "lane")));
+    for folder in folders {
+        let (mut seen, mut paths) = (BTreeSet::new(), vec![vec![folder]]);
+        while let Some(path) = paths.pop() {
+            for next in imports.get(path.last().unwrap()).into_iter().flatten() {
+                assert_ne!(*next, folder, "a cycle: {path:?}");
+                if seen.insert(next) {
+                    paths.push([path.as_slice(), &[*next]].concat());
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn every_rust_file_says_what_it_is_for() {
+    for (name, text) in files().iter().filter(|(name, _)| is_rust(name)) {
+        assert!(
+            text.starts_with("//! "),
+            "{name} does not begin with a `//!` comment"
+        );
+    }
+}
+
+#[test]
+fn nothing_is_left_for_later() {
+    let marks = [
+        "todo!",
+        "unimplemented!",
+        "dbg!",
+        "#[ignore",
+        "FIXME",
+        "XXX",
+    ]
+    .map(str::to_owned);
+    let this_file = |name: &str| name == "tests/suite/tidy.rs";
+    let found = offences(
+        |name| is_rust(name) && !this_file(name),
+        |line| marks.iter().any(|mark| line.contains(mark)),
+    );
+    assert_eq!(found, [""; 0]);
+}
+
+#[test]
+fn no_line_ends_in_white_space_and_every_file_in_a_newline() {
+    let found = offences(is_written, |line| line.ends_with([' ', '\t', '\r']));
+    assert_eq!(found, [""; 0]);
+    for (name, text) in files().iter().filter(|(name, _)| is_written(name)) {
+        assert!(
+            text.is_empty() || text.ends_with('\n'),
+            "{name} has no newline at its end"
+        );
+        assert!(!text.ends_with("\n\n"), "{name} ends in empty lines");
+    }
+}
+
+#[test]
+fn no_file_holds_a_path_of_somebodys_machine() {
+    // Put together here, so that this file does not hold them.
+    let paths = ["home", "root", "work", "Users"].map(|name| format!("/{name}/"));
+    let found = offences(
+        |_| true,
+        |line| paths.iter().any(|path| line.contains(path)),
+    );
+    assert_eq!(found, [""; 0]);
+}
+
+#[test]
+fn every_dependency_says_what_it_is_for() {
+    let manifest = crate::common::content("Cargo.toml");
+    let section = manifest.split("[workspace.dependencies]").nth(1).unwrap();
+    let section = section.split("\n[").next().unwrap();
+    for line in section
+        .lines()
+        .filter(|line| line.contains(" = ") && !line.contains("path = "))
+    {
+        assert!(line.contains(" # "), "no comment: {line}");
+    }
+}
+
+#[test]
+fn every_example_has_all_its_files() {
+    for entry in std::fs::read_dir(root().join("examples")).unwrap() {
+        let folder: PathBuf = entry.unwrap().path();
+        let name = folder.file_name().unwrap().to_str().unwrap().to_owned();
+        for file in [
+            &format!("{name}.pasc"),
+            "trace.jsonl",
+            "expected.jsonl",
+            "README.md",
+        ] {
+            assert!(
+                folder.join(file).is_file(),
+                "examples/{name}/{file} is missing"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_language_test_that_expects_nothing_or_gibberish_is_refused() {
+    for source in [
+        "message A {}\n",
+        "// expect okay\n",
+        "// expect error E0100\n",
+        "// expect error E0100 at x: text\n",
+        "// expect ok\n// expect error E0100 at 1: text\n",
+        "// expect ok\n// output {}\n",
+        "// expect ok\n// expect runtime error R01 at 1: text\n",
+    ] {
+        assert!(Expectations::read(source).is_err(), "{source}");
+    }
+}
+
+#[test]
+fn a_language_test_notices_every_difference() {
+    let report = "error[E0100]: no `x`\n --> a.pasc:2:5\n  = hint: `y`\n\nerror: a.pasc: 1 error\n";
+    let compare = |source: &str, report: &str| {
+        let expected = Expectations::read(source).unwrap();
+        let found = Found::all(report, &["error[", "warning["]);
+        crate::expectations::compare(&expected.diagnostics, &found)
+    };
+    assert_eq!(compare("\n// expect error E0100 at 5: `y`", report), Ok(()));
+    assert_eq!(
+        compare("// expect error E0100 at 2:*: hint", report),
+        Ok(())
+    );
+    for source in [
+        "\n// expect error E0101 at 5: `y`",
+        "\n// expect error E0100 at 6: `y`",
+        "// expect error E0100 at 5: `y`",
+        "\n// expect error E0100 at 5: `z`",
+        "\n// expect error E0100 at 5: `y`\n// expect error E0100 at 6: z",
+        "// expect ok",
+    ] {
+        assert!(compare(source, report).is_err(), "{source}");
+    }
+    assert!(compare("\n// expect error E0100 at 5: `y`", "").is_err());
+}
+
+#[test]
+fn every_dependency_has_a_licence_that_deny_toml_allows() {
+    let rules: toml::Table = crate::common::content("deny.toml").parse().unwrap();
+    let allowed = rules["licenses"]["allow"].as_array().unwrap();
+    let exceptions = rules["licenses"]["exceptions"].as_array().unwrap();
+    let is_exception = |name| exceptions.iter().any(|one| one["crate"].as_str() == name);
+    let metadata = std::process::Command::new(env!("CARGO"))
+        .args(["metadata", "--locked", "--format-version", "1"])
+        .current_dir(root())
+        .output()
+        .unwrap();
+    let metadata: serde_json::Value = serde_json::from_slice(&metadata.stdout).unwrap();
+    let packages = metadata["packages"].as_array().unwrap();
+    assert!(packages.len() > 100);
+    for package in packages {
+        let (name, licence) = (package["name"].as_str(), package["license"].as_str());
+        let licence = licence.unwrap_or("none").replace('/', " OR ");
+        let licence = licence.replace(['(', ')'], "");
+        let is_allowed = |one: &str| {
+            allowed
+                .iter()
+                .any(|known| known.as_str() == Some(one.trim()))
+        };
+        let mut parts = licence.split(" AND ");
+        let is_fine = parts.all(|part| part.split(" OR ").any(is_allowed));
+        assert!(is_fine || is_exception(name), "{name:?}: {licence}");
+    }
+}
