@@ -105,6 +105,17 @@ pub enum ModeName {
     Sequential,
 }
 
+impl ModeName {
+    /// The name on the command line.
+    pub fn label(self) -> &'static str {
+        match self {
+            ModeName::Plain => "plain",
+            ModeName::Lockstep => "hardened",
+            ModeName::Sequential => "sequential",
+        }
+    }
+}
+
 /// A kind of process.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

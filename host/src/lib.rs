@@ -17,6 +17,7 @@
 
 pub mod batch;
 pub mod clock;
+pub mod cluster_file;
 pub mod commit;
 pub mod compact;
 pub mod config;

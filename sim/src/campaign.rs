@@ -2,8 +2,8 @@
 //!
 //! The report depends on the cluster and the seeds alone, not on the number of threads.
 
+use crate::check::history::Outcome;
 use crate::cluster::Cluster;
-use crate::history::Outcome;
 use crate::schedule::Schedule;
 use crate::world::{Settings, Worker};
 use serde::Serialize;
@@ -155,7 +155,7 @@ impl Latencies {
         (8 + place as u64 % 8) << (place / 8).saturating_sub(3)
     }
 
-    fn take(&mut self, history: &[crate::history::Done]) {
+    fn take(&mut self, history: &[crate::check::history::Done]) {
         for done in history {
             if let Some(answered) = done.answered {
                 let place = Latencies::place(answered - done.asked);

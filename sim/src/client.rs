@@ -3,11 +3,11 @@
 //! In: what comes for a client, and that its time has come. Out: frames to send, the history, and who
 //! was named because its reply differs from what was accepted.
 
+use crate::check::history::Done;
+use crate::cluster::template::{Path, Received};
 use crate::cluster::{ClientsOf, Cluster, OperationOf};
-use crate::config::{Ask, Meaning};
-use crate::history::Done;
+use crate::config::{Ask, Draw, Meaning};
 use crate::random::Random;
-use crate::template::{Path, Received};
 use pasc_vm::frame::Frame;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, VecDeque};
@@ -224,10 +224,10 @@ impl Client {
     }
 
     fn choose(&mut self, clients: &ClientsOf) -> usize {
-        let all: u64 = clients.operations.iter().map(weight_of).sum();
+        let all: u64 = clients.operations.iter().map(OperationOf::weight).sum();
         let mut place = self.random.below(all);
         for (index, of) in clients.operations.iter().enumerate() {
-            let weight = weight_of(of);
+            let weight = of.weight();
             if place < weight {
                 return index;
             }
@@ -468,13 +468,5 @@ impl Client {
                 .push((*to, template.frame(&body, self.number, own, &address)?));
         }
         Ok(())
-    }
-}
-
-/// How often an operation is drawn; one that is asked once is not.
-pub(crate) fn weight_of(of: &OperationOf) -> u64 {
-    match of.written.after {
-        None => u64::from(of.written.weight),
-        Some(_) => 0,
     }
 }

@@ -7,41 +7,32 @@ pub mod campaign;
 pub mod chart;
 pub mod check;
 mod client;
-mod clock;
 pub mod cluster;
 pub mod config;
-mod disk;
-pub mod explain;
-mod happen;
-pub mod history;
-mod host;
-mod label;
-pub mod linear;
 pub mod live;
 pub mod log;
-mod machine;
-pub mod merge;
 pub mod model;
-mod net;
-mod numbers;
-mod queue;
+mod process;
 mod random;
 pub mod recording;
 pub mod replay;
 pub mod schedule;
 pub mod shrink;
-mod span;
-mod strike;
-mod template;
 pub mod world;
 
 pub use campaign::{Report, run};
 pub use chart::Chart;
+pub use check::history::{Outcome, Violation, Wrong};
 pub use cluster::{Cluster, parse};
-pub use history::{Outcome, Violation, Wrong};
 pub use live::Live;
+pub use pasc_host::Span;
 pub use replay::Replay;
 pub use schedule::Schedule;
 pub use shrink::Shrink;
-pub use span::Span;
 pub use world::{Settings, Worker};
+
+#[doc(hidden)]
+pub use {
+    check::{explain, history, linear},
+    pasc_host::cluster_file::merge,
+};

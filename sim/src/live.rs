@@ -3,10 +3,10 @@
 //!
 //! In: the time, and what comes. Out: frames to send, and how long each operation took.
 
+use crate::check::history::Done;
 use crate::check::{judge_histories, lost_of_all};
 use crate::client::{Client, Told};
 use crate::cluster::Cluster;
-use crate::history::Done;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 

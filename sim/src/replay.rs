@@ -1,7 +1,7 @@
 //! A run as a file: to run it again, and to keep it as a test.
 
 use crate::schedule::Schedule;
-use crate::span::Span;
+use pasc_host::Span;
 use serde::{Deserialize, Serialize};
 
 /// What a run is expected to come to.

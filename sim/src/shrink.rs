@@ -3,8 +3,8 @@
 //! In: a schedule whose run has a violation. Out: one that has a violation of the same sort, with fewer
 //! faults, operations and disturbances; no part of those that were tried can be left out.
 
+use crate::check::history::{Outcome, Wrong};
 use crate::cluster::Cluster;
-use crate::history::{Outcome, Wrong};
 use crate::schedule::{Clock, Happening, Planned, Schedule};
 use crate::world::{Settings, Worker};
 

@@ -51,8 +51,9 @@ impl Network {
     fn log(&self, steps: &[(Whole, Option<Step>)], text: &str) -> Log {
         let mut log = Log::default();
         let tables = self.tables();
-        let label =
-            |id: u32| crate::label::message(&self.cluster, &tables.messages[id as usize].frame);
+        let label = |id: u32| {
+            crate::cluster::label::message(&self.cluster, &tables.messages[id as usize].frame)
+        };
         let mut sent_before: Vec<u64> = Vec::new();
         for (index, (whole, step)) in steps.iter().enumerate() {
             let time = 1_000 * index as u64;

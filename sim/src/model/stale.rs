@@ -8,23 +8,8 @@
 //! remembered, so that to know it earlier makes nothing right that was wrong.
 
 use super::{Network, Tables, Whole, has, ids};
-use crate::cluster::Cluster;
-use crate::template::{Path, Received};
+use crate::cluster::{Cluster, StaleOf};
 use pasc_vm::Value;
-
-/// A rule.
-#[derive(Clone, Debug)]
-pub(crate) struct StaleOf {
-    /// The kind of the receiver.
-    pub(crate) kind: usize,
-    pub(crate) message: Received,
-    /// The field.
-    pub(crate) field: Path,
-    /// The variable's place.
-    pub(crate) place: usize,
-    /// For people.
-    pub(crate) text: String,
-}
 
 /// For each rule the variable's value in a state, below which fields are stale.
 pub(super) fn floors(cluster: &Cluster, kind: usize, state: &Value) -> Box<[i64]> {
@@ -115,8 +100,10 @@ impl Network {
             Some(rule) => self.refute(rule, "it has an effect"),
             None => {
                 let mut tables = self.tables_mut();
-                let name =
-                    crate::label::message(&self.cluster, &tables.messages[id as usize].frame);
+                let name = crate::cluster::label::message(
+                    &self.cluster,
+                    &tables.messages[id as usize].frame,
+                );
                 let text =
                     format!("`model.eager` is wrong: {name} has an effect when it comes again");
                 tables.refuted = Some(text);

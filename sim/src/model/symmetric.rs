@@ -4,9 +4,9 @@
 //! the whole the first among those that exchanges make of it. Whatever the machine computes is computed for
 //! each exchange too, and compared: with addresses exchanged it must be the same.
 
-use super::{Network, Step, Tables, Whole, ids, key, order};
+use super::{Network, Step, Tables, Whole, ids, key, variables};
 use crate::cluster::Cluster;
-use crate::template::Received;
+use crate::cluster::template::Received;
 use pasc_vm::Value;
 use pasc_vm::frame::Frame;
 use std::collections::{BTreeSet, HashMap};
@@ -205,7 +205,7 @@ impl Network {
             let ordered = self.cluster.config.model.ordered;
             let values = values.map(|value| match ordered {
                 true => value,
-                false => order::sorted(&value),
+                false => variables::sorted(&value),
             });
             let key = key(&values.collect::<Vec<_>>());
             ((of.members[before.member], key), before.origin)
@@ -260,7 +260,8 @@ impl Network {
     /// A frame in which addresses are exchanged.
     fn exchanged(&self, of: &Exchange, bytes: &[u8]) -> Option<Vec<u8>> {
         let frame = Frame::parse(bytes).ok()?;
-        let message = Received::of(&self.cluster, frame.fingerprint)?;
+        let programs = self.cluster.kinds.iter().map(|kind| &kind.program);
+        let message = Received::of(programs, frame.fingerprint)?;
         let types = &self.cluster.kinds[message.kind].program.types;
         let value = of.value(&message.decode(types, frame.body)?);
         message.frame(
@@ -289,7 +290,7 @@ impl Network {
             if step.as_ref() != Some(&expected) {
                 let mut tables = self.tables_mut();
                 let frame = &tables.messages[message as usize].frame;
-                let name = crate::label::message(&self.cluster, frame);
+                let name = crate::cluster::label::message(&self.cluster, frame);
                 let to = tables.parts[before as usize].member;
                 let text = format!(
                     "`model.symmetric` is wrong: {name} has another effect on {} than on the others",

@@ -1,6 +1,6 @@
 //! What the search takes from the variables of one process.
 
-use super::{Network, order};
+use super::Network;
 use pasc_vm::Value;
 
 impl Network {
@@ -14,7 +14,7 @@ impl Network {
         let kept: Vec<&Value> = kept.map(|(_, value)| value).collect();
         match self.cluster.config.model.ordered {
             true => kept.into_iter().cloned().collect(),
-            false => kept.into_iter().map(order::sorted).collect(),
+            false => kept.into_iter().map(sorted).collect(),
         }
     }
 
@@ -30,7 +30,7 @@ impl Network {
         let kept = fields.enumerate();
         let kept = kept.filter(|(index, _)| self.is_told_apart(kind, *index));
         let named = kept.map(|(_, field)| (field.name.as_str(), field.ty));
-        crate::label::variables(&program.types, named.zip(values))
+        crate::cluster::label::variables(&program.types, named.zip(values))
     }
 
     pub(super) fn is_beyond(&self, kind: usize, state: &Value) -> bool {
@@ -68,5 +68,31 @@ impl Network {
                 .map(move |(key, text)| (index, key.clone(), text))
         });
         entries.collect()
+    }
+}
+
+/// A value in which maps and sets stand in the order of their keys.
+pub(super) fn sorted(value: &Value) -> Value {
+    let all = |values: &[Value]| values.iter().map(sorted).collect::<Vec<_>>();
+    match value {
+        Value::Set(items) => {
+            let mut items = all(items);
+            items.sort();
+            Value::Set(items)
+        }
+        Value::Map(entries) => {
+            let entries = entries
+                .iter()
+                .map(|(key, value)| (sorted(key), sorted(value)));
+            let mut entries: Vec<(Value, Value)> = entries.collect();
+            entries.sort();
+            Value::Map(entries)
+        }
+        Value::List(items) => Value::List(all(items)),
+        Value::Record(items) => Value::Record(all(items)),
+        Value::Tuple(items) => Value::Tuple(all(items)),
+        Value::Variant(index, items) => Value::Variant(*index, all(items)),
+        Value::Option(Some(inner)) => Value::Option(Some(Box::new(sorted(inner)))),
+        other => other.clone(),
     }
 }

@@ -4,8 +4,8 @@
 
 use super::{Aim, Happening, Planned, operations, purpose};
 use crate::cluster::Cluster;
+use crate::config::{Draw, Range};
 use crate::random::Random;
-use crate::span::Range;
 use serde::{Deserialize, Serialize};
 
 /// A lasting fault of a node. Times are in microseconds.

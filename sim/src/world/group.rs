@@ -5,11 +5,11 @@
 //! all processes of a node.
 
 use super::World;
+use super::queue::Event;
 use super::sending::destination;
 use crate::config::Durability;
-use crate::queue::What;
+use crate::process::fault::frames;
 use crate::random::Random;
-use crate::strike::frames;
 use pasc_host::commit::GroupCommit;
 use pasc_host::timers::Timers;
 use std::mem::take;
@@ -41,12 +41,12 @@ impl Group {
 
 impl World<'_> {
     /// The number of the last batch on a process's disk.
-    pub(crate) fn synced_batch(&self, member: usize) -> u64 {
+    pub(super) fn synced_batch(&self, member: usize) -> u64 {
         self.nodes[usize::from(self.homes[member])].group.synced
     }
 
     /// Takes the record and the outputs of the last handler. The error says why the process must stop.
-    pub(crate) fn commit_in_group(&mut self, member: usize) -> Result<(), String> {
+    pub(super) fn commit_in_group(&mut self, member: usize) -> Result<(), String> {
         let home = self.homes[member];
         let durability = self.cluster.kind_of(member).durability;
         if durability != Durability::None {
@@ -99,7 +99,7 @@ impl World<'_> {
         let before = commit.deadline();
         let earlier = commit.add_record(record, durability, self.time);
         if let (None, Some(deadline)) = (before, commit.deadline()) {
-            self.queue.push(deadline, What::Flush { node });
+            self.queue.push(deadline, Event::Flush { node });
         }
         self.release(earlier);
         Ok(())
@@ -117,7 +117,7 @@ impl World<'_> {
             *bytes = 0;
             let life = state.life;
             let done = self.time.max(state.hung_until) + state.slow_by + self.sync_takes();
-            self.queue.push(done, What::Synced { node, life });
+            self.queue.push(done, Event::Synced { node, life });
         } else {
             let outputs = take(&mut commit.outputs);
             self.release(outputs);

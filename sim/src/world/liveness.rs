@@ -3,8 +3,8 @@
 //! Deadlines count from the last time that a crash, partition or outage began or ended.
 
 use super::World;
-use crate::history::Wrong;
-use crate::template::Path;
+use crate::check::history::Wrong;
+use crate::cluster::template::Path;
 use pasc_vm::Value;
 use std::collections::BTreeMap;
 

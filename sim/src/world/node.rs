@@ -1,26 +1,28 @@
-//! A simulated node: how its processes stop and start together, and the messages between them and their host.
+//! A simulated node: how its processes stop and recover, alone or together, and their messages to and from the host.
 
 use super::World;
+use super::clock::NodeClock;
 use super::group::Group;
-use super::sending::destination;
-use crate::clock::NodeClock;
-use crate::history::Wrong;
+use super::queue::Event;
+use super::sending::is_for_host;
+use crate::check::history::Wrong;
+use crate::config::{Draw, When};
 use crate::log::Sort;
-use crate::queue::What;
+use crate::process::fault::frames;
 use crate::schedule::Clock;
-use crate::strike::frames;
-use pasc_host::control::{Event, HOST};
+use pasc_host::control::Event as HostEvent;
+use pasc_vm::process::Outputs;
 
 /// What the processes of a node share.
-pub(crate) struct Node {
-    pub(crate) clock: NodeClock,
+pub(super) struct Node {
+    pub(super) clock: NodeClock,
     pub(super) group: Group,
     /// How often the whole node has gone down.
     pub(super) life: u32,
     /// Whether an outage makes it count as down. A slow disk does not.
-    pub(crate) is_impaired: bool,
+    pub(super) is_impaired: bool,
     /// While it is paused, the events that wait for it.
-    pub(super) backlog: Option<Vec<What>>,
+    pub(super) backlog: Option<Vec<Event>>,
     /// The extra time that each sync takes.
     pub(super) slow_by: u64,
     /// No sync finishes before this time.
@@ -43,13 +45,13 @@ impl Node {
 
 impl<'c> World<'c> {
     /// The processes of a node.
-    pub(crate) fn members_of(&self, node: usize) -> impl Iterator<Item = usize> + use<'c> {
+    pub(super) fn members_of(&self, node: usize) -> impl Iterator<Item = usize> + use<'c> {
         let members = &self.cluster.members;
         (0..members.len()).filter(move |member| members[*member].node == node)
     }
 
     /// Stops all processes of a node, and restarts them after `down` microseconds.
-    pub(crate) fn halt(&mut self, node: usize, why: &str, down: u64) {
+    pub(super) fn halt(&mut self, node: usize, why: &str, down: u64) {
         self.nodes[node].group.crash(&mut self.chance);
         for member in self.members_of(node) {
             self.at(member, Sort::Down, why.to_owned());
@@ -57,7 +59,8 @@ impl<'c> World<'c> {
         }
         self.nodes[node].life += 1;
         let (life, node) = (self.nodes[node].life, node as u16);
-        self.queue.push(self.time + down, What::Boot { node, life });
+        self.queue
+            .push(self.time + down, Event::Boot { node, life });
     }
 
     /// Starts a node that was halted.
@@ -81,18 +84,97 @@ impl<'c> World<'c> {
             self.resume(member)?;
             self.close_connections(member)?;
         }
-        self.happen()
+        self.start_due_faults()
+    }
+
+    /// A process stops over a fault, and comes back later.
+    pub(super) fn stop(&mut self, member: usize, why: &str) {
+        self.count("stopped");
+        self.hosts[member].stopped();
+        if self.has_whole_nodes {
+            let down = self.cluster.config.faults.restart.draw(&mut self.chance);
+            let why = format!("{}: {why}", self.cluster.address(member));
+            return self.halt(self.cluster.members[member].node, &why, down);
+        }
+        self.at(member, Sort::Down, why.to_owned());
+        self.take_down(member);
+        let after = self.cluster.config.faults.restart.draw(&mut self.chance);
+        let life = self.hosts[member].life;
+        let member = member as u16;
+        self.queue
+            .push(self.time + after, Event::Restart { member, life });
+    }
+
+    pub(super) fn take_down(&mut self, member: usize) {
+        self.changed = self.time;
+        let batch = self.synced_batch(member);
+        let host = &mut self.hosts[member];
+        if host.is_up() {
+            self.down += 1;
+            self.well = None;
+        }
+        host.end(self.time);
+        let lost = match self.has_whole_nodes {
+            true => host.disk.drop_unsynced(batch),
+            false => host.disk.crash(self.time, &mut self.chance),
+        };
+        if lost.unsynced > 0 {
+            self.count("crashes_with_unsynced_records");
+        }
+        if lost.lost > 0 {
+            *self.outcome.faults.entry("records_lost").or_default() += lost.lost as u64;
+        }
+    }
+
+    /// A process starts again.
+    pub(super) fn restart(&mut self, member: usize, life: u32) -> Result<(), String> {
+        let host = &mut self.hosts[member];
+        if host.life != life || host.is_up() || !self.recover(member) {
+            return Ok(());
+        }
+        self.resume(member)?;
+        self.start_due_faults()
+    }
+
+    /// Loads a process from its disk, and returns whether that worked.
+    pub(super) fn recover(&mut self, member: usize) -> bool {
+        if let Err(why) = self.hosts[member].restart() {
+            let text = format!("{} cannot restart: {why}", self.cluster.address(member));
+            self.violate(Wrong::Recovery, text);
+            return false;
+        }
+        self.down -= 1;
+        self.changed = self.time;
+        let host = &self.hosts[member];
+        if self.settings.records == Some(member)
+            && let Some(recording) = self.log.as_mut().and_then(|log| log.recording.as_mut())
+        {
+            recording.restarted(host.options(), host.last_ordinal());
+        }
+        self.at(member, Sort::Up, String::new());
+        true
+    }
+
+    /// Sets the timers of a recovered process, checks its state, and starts it.
+    pub(super) fn resume(&mut self, member: usize) -> Result<(), String> {
+        let armed = self.hosts[member].armed_timers();
+        for order in Outputs::new(&armed) {
+            self.order(member, order);
+        }
+        self.check_invariants(member);
+        self.check_agreement(When::Always);
+        self.start(member)
     }
 
     /// Gives a process its first inputs after a start.
-    pub(crate) fn start(&mut self, member: usize) -> Result<(), String> {
+    pub(super) fn start(&mut self, member: usize) -> Result<(), String> {
         if self.hosts[member].must_start() {
-            self.hand(member, &pasc_vm::timer::start_input())?;
+            self.handle(member, &pasc_vm::timer::start_input())?;
         }
         let offset = self.clock_of(member).offset(self.time);
         let control = self.cluster.kind_of(member).control;
         for input in control.boot(self.cluster.address(member), offset) {
-            self.hand_from_host(member, &input)?;
+            self.handle_from_host(member, &input)?;
         }
         Ok(())
     }
@@ -107,31 +189,34 @@ impl<'c> World<'c> {
         for member in self.members_of(node) {
             let control = self.cluster.kind_of(member).control;
             if let Some(input) = control.wall_clock(self.cluster.address(member), offset) {
-                self.hand_from_host(member, &input)?;
+                self.handle_from_host(member, &input)?;
             }
         }
         Ok(())
     }
 
     /// Hands over an input that nobody would repeat, so a planned fault inside the process waits for the next one.
-    pub(super) fn hand_from_host(&mut self, member: usize, input: &[u8]) -> Result<(), String> {
+    pub(super) fn handle_from_host(&mut self, member: usize, input: &[u8]) -> Result<(), String> {
         if !self.hosts[member].is_up() {
             return Ok(());
         }
         if self.log.is_some() {
-            let text = format!("gets {}", crate::label::message(self.cluster, input));
+            let text = format!(
+                "gets {}",
+                crate::cluster::label::message(self.cluster, input)
+            );
             self.at(member, Sort::Host, text);
         }
         let hit = self.hosts[member].hit.take();
-        self.hand(member, input)?;
+        self.handle(member, input)?;
         self.hosts[member].hit = hit;
         Ok(())
     }
 
     /// Logs and counts what the last handler told its host. Returns false if its changes must not be saved.
-    pub(crate) fn take_events(&mut self, member: usize) -> bool {
+    pub(super) fn take_events(&mut self, member: usize) -> bool {
         let control = &self.cluster.kind_of(member).control;
-        let events: Vec<(Event, String)> = frames(&self.given.frames)
+        let events: Vec<(HostEvent, String)> = frames(&self.given.frames)
             .filter(|bytes| is_for_host(bytes))
             .filter_map(|bytes| control.event(bytes))
             .map(|(event, line)| (event, line.to_owned()))
@@ -139,10 +224,10 @@ impl<'c> World<'c> {
         for (event, line) in events {
             self.at(member, Sort::Host, format!("reports {event:?}: {line}"));
             match event {
-                Event::Notice => {}
-                Event::Alarm => self.count("alarms"),
-                Event::Diverged => self.count("diverged"),
-                Event::Misconfigured => {
+                HostEvent::Notice => {}
+                HostEvent::Alarm => self.count("alarms"),
+                HostEvent::Diverged => self.count("diverged"),
+                HostEvent::Misconfigured => {
                     // A real node exits for good, so the run cannot recover.
                     let text = format!("{} is misconfigured: {line}", self.cluster.address(member));
                     self.violate(Wrong::Errors, text);
@@ -154,11 +239,7 @@ impl<'c> World<'c> {
     }
 
     /// The clocks of a process's node.
-    pub(crate) fn clock_of(&self, member: usize) -> &NodeClock {
+    pub(super) fn clock_of(&self, member: usize) -> &NodeClock {
         &self.nodes[usize::from(self.homes[member])].clock
     }
-}
-
-pub(super) fn is_for_host(output: &[u8]) -> bool {
-    destination(output) == Some(HOST.as_bytes())
 }

@@ -1,14 +1,14 @@
 //! Begins and ends the faults of whole nodes: outages and clock steps.
 
 use super::World;
-use crate::disk::Disk;
+use super::queue::Event;
 use crate::log::{Entry, Sort};
-use crate::queue::What;
+use crate::process::disk::Disk;
 use crate::schedule::{Outage, Restart};
 use pasc_host::clock::Anchor;
 
 /// An outage that has begun.
-pub(crate) struct Active {
+pub(super) struct Active {
     node: usize,
     kind: Outage,
     backup: Option<Backup>,
@@ -22,7 +22,7 @@ struct Backup {
 
 impl World<'_> {
     /// Begins the outage with this index in the schedule. Returns false if it has to wait.
-    pub(crate) fn begin_outage(
+    pub(super) fn begin_outage(
         &mut self,
         index: usize,
         node: usize,
@@ -57,12 +57,12 @@ impl World<'_> {
                     anchor: self.nodes[node].clock.anchor.clone(),
                 });
                 self.queue
-                    .push(self.time + age, What::Restore { index, down });
+                    .push(self.time + age, Event::Restore { index, down });
             }
             Outage::SlowSync { .. } | Outage::Deaf | Outage::DeafTo(_) | Outage::Mute => {}
         }
         self.outages.insert(index, Active { node, kind, backup });
-        self.queue.push(ends, What::Heal { index });
+        self.queue.push(ends, Event::Heal { index });
         true
     }
 
@@ -148,37 +148,37 @@ impl World<'_> {
         };
         self.note_node(node, &format!("{} ends", kind.names().1[0]));
         if kind == Outage::Pause {
-            for what in self.nodes[node].backlog.take().unwrap_or_default() {
-                self.step(what)?;
+            for event in self.nodes[node].backlog.take().unwrap_or_default() {
+                self.step(event)?;
             }
         }
         self.outages.remove(&index);
         self.apply(node, kind, false);
-        self.happen()
+        self.start_due_faults()
     }
 
     /// Keeps an event for later if it is for a paused node, and returns whether it is.
-    pub(super) fn defer(&mut self, what: What) -> bool {
-        let node = match what {
-            What::Deliver { from, to, .. } => {
+    pub(super) fn defer(&mut self, event: Event) -> bool {
+        let node = match event {
+            Event::Deliver { from, to, .. } => {
                 let [from, to] = [from, to].map(|end| self.homes[usize::from(end)]);
                 if self.net.is_cut(from.into(), to.into()) {
                     return false;
                 }
                 to
             }
-            What::Timer { member, .. } | What::Piece { to: member, .. } => {
+            Event::Timer { member, .. } | Event::Piece { to: member, .. } => {
                 self.homes[usize::from(member)]
             }
-            What::Flush { node } | What::Synced { node, .. } | What::WallClock { node } => node,
+            Event::Flush { node } | Event::Synced { node, .. } | Event::WallClock { node } => node,
             _ => return false,
         };
         let backlog = self.nodes[usize::from(node)].backlog.as_mut();
-        backlog.map(|backlog| backlog.push(what)).is_some()
+        backlog.map(|backlog| backlog.push(event)).is_some()
     }
 
     /// Sets a node's wall clock. Returns false if that has to wait.
-    pub(crate) fn step_clock(&mut self, node: usize, error: i64, restart: Option<Restart>) -> bool {
+    pub(super) fn step_clock(&mut self, node: usize, error: i64, restart: Option<Restart>) -> bool {
         match restart {
             Some(_) if !self.can_spare(node) => return false,
             Some(Restart { down, reboots }) => {
@@ -192,7 +192,7 @@ impl World<'_> {
             }
             None => self
                 .queue
-                .push(self.time, What::WallClock { node: node as u16 }),
+                .push(self.time, Event::WallClock { node: node as u16 }),
         }
         let before = std::mem::replace(&mut self.nodes[node].clock.wall_error, error);
         self.count("clock_steps");

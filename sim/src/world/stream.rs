@@ -4,42 +4,14 @@
 //! and closes all connections, as on a real node.
 
 use super::World;
-use crate::queue::What;
-use crate::template::{message, whole_frame};
-use pasc_vm::Program;
+use super::queue::Event;
+use crate::cluster::template::whole_frame;
 use pasc_vm::frame::Frame;
-use pasc_vm::types::Type;
 
 /// The longest pause between two pieces.
 const MOST_GAP_MICROS: u64 = 200;
 /// In a frame, bytes follow their length.
 const LENGTH_BYTES: usize = 4;
-
-/// The fingerprints of the messages that a program gets from a connection.
-#[derive(Clone, Copy)]
-pub(crate) struct Stream {
-    received: u64,
-    closed: Option<u64>,
-}
-
-impl Stream {
-    /// Returns `None` if the program takes no bytes from clients.
-    pub(crate) fn of(program: &Program) -> Option<Stream> {
-        let find = |name: &str, wanted: &[Type]| {
-            let types = &program.types;
-            let record = program.message_record(message(program, name)?)?;
-            let fields = types
-                .fields(record)
-                .iter()
-                .filter_map(|field| types.get(field.ty));
-            fields.eq(wanted).then(|| types.fingerprint(record))
-        };
-        Some(Stream {
-            received: find("Received", &[Type::Bytes])?,
-            closed: find("Closed", &[]),
-        })
-    }
-}
 
 impl World<'_> {
     /// Hands a message to a process, perhaps in pieces.
@@ -51,7 +23,7 @@ impl World<'_> {
             .stream
             .filter(|_| self.has_whole_nodes);
         let Some((stream, Ok(frame))) = stream.map(|stream| (stream, Frame::parse(bytes))) else {
-            return self.hand(member, bytes);
+            return self.handle(member, bytes);
         };
         self.read(from, to, usize::MAX)?;
         if !self.hosts[member].is_up() {
@@ -65,7 +37,7 @@ impl World<'_> {
                 return self.split(from, to, data.len());
             }
         }
-        self.hand(member, bytes)
+        self.handle(member, bytes)
     }
 
     /// Hands over the rest of a message, or splits it again.
@@ -80,7 +52,7 @@ impl World<'_> {
     fn split(&mut self, from: u16, to: u16, length: usize) -> Result<(), String> {
         self.count("split");
         let next = self.time + self.splits.below(MOST_GAP_MICROS);
-        self.queue.push(next, What::Piece { from, to });
+        self.queue.push(next, Event::Piece { from, to });
         let count = self.splits.between(1, length as u64 - 1);
         self.read(from, to, count as usize)
     }
@@ -97,7 +69,7 @@ impl World<'_> {
         let count = most.min(unread.len());
         let mut body = (count as u32).to_le_bytes().to_vec();
         body.extend(unread.drain(..count));
-        self.hand_from_client(from, to, stream.received, &body)
+        self.handle_from_client(from, to, stream.received, &body)
     }
 
     /// Tells a restarted process that its connections are closed. It may have forgotten that some already were.
@@ -118,10 +90,10 @@ impl World<'_> {
         };
         clients
             .into_iter()
-            .try_for_each(|from| self.hand_from_client(from, to, closed, &[]))
+            .try_for_each(|from| self.handle_from_client(from, to, closed, &[]))
     }
 
-    fn hand_from_client(
+    fn handle_from_client(
         &mut self,
         from: u16,
         to: u16,
@@ -132,6 +104,6 @@ impl World<'_> {
             self.cluster.address(from.into()),
             self.cluster.address(to.into()),
         );
-        self.hand_from_host(to.into(), &whole_frame(fingerprint, 0, ends, body)?)
+        self.handle_from_host(to.into(), &whole_frame(fingerprint, 0, ends, body)?)
     }
 }

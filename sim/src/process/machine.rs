@@ -1,7 +1,7 @@
-//! A process in its mode: fast as it will run elsewhere, or slow and open to faults.
+//! A process in its mode: on the shipped machine, or on the probed one that is open to faults.
 //!
-//! The fast machine is the one that ships. For a message with a fault its state goes over to the machine
-//! of the campaigns, which is the same source with places where faults can happen; once nothing of the
+//! For a message with a fault its state goes over to the
+//! probed machine, which is the same source with places where faults can happen; once nothing of the
 //! fault can be left but words of the state, the state goes back.
 
 use crate::config::ModeName;
@@ -55,8 +55,8 @@ pub(crate) fn recover(
     restoring.finish()
 }
 
-/// A process of the machine of the campaigns.
-pub(crate) enum Slow {
+/// A process of the probed machine.
+pub(crate) enum Probed {
     /// One lane.
     Plain(Machine<probed::process::Plain>),
     /// Two lanes, by basic block.
@@ -65,33 +65,33 @@ pub(crate) enum Slow {
     Sequential(Machine<probed::process::Sequential>),
 }
 
-macro_rules! slow {
-    ($slow:expr, $machine:ident => $with:expr) => {
-        match $slow {
-            Slow::Plain($machine) => $with,
-            Slow::Lockstep($machine) => $with,
-            Slow::Sequential($machine) => $with,
+macro_rules! each {
+    ($probed:expr, $machine:ident => $with:expr) => {
+        match $probed {
+            Probed::Plain($machine) => $with,
+            Probed::Lockstep($machine) => $with,
+            Probed::Sequential($machine) => $with,
         }
     };
 }
 
-impl Slow {
+impl Probed {
     /// Starts a machine. What its state is does not matter: it is loaded.
     pub(crate) fn start(
         mode: ModeName,
         program: &probed::Program,
         options: &probed::process::Options,
-    ) -> Option<Slow> {
+    ) -> Option<Probed> {
         Some(match mode {
-            ModeName::Plain => Slow::Plain(Machine::start(program, options).ok()?),
-            ModeName::Lockstep => Slow::Lockstep(Machine::start(program, options).ok()?),
-            ModeName::Sequential => Slow::Sequential(Machine::start(program, options).ok()?),
+            ModeName::Plain => Probed::Plain(Machine::start(program, options).ok()?),
+            ModeName::Lockstep => Probed::Lockstep(Machine::start(program, options).ok()?),
+            ModeName::Sequential => Probed::Sequential(Machine::start(program, options).ok()?),
         })
     }
 
     /// Gives each copy its words.
     pub(crate) fn load(&mut self, copies: &[Vec<u64>]) {
-        slow!(self, machine => machine.load(copies));
+        each!(self, machine => machine.load(copies));
     }
 
     /// Handles an input.
@@ -102,25 +102,27 @@ impl Slow {
             frame: input.frame,
             crc: input.crc,
         };
-        slow!(self, machine => machine.handle(&input))
+        each!(self, machine => machine.handle(&input))
     }
 
     /// Makes this machine what the other one is.
-    pub(crate) fn take_back(&mut self, other: &Slow, constants: bool) {
+    pub(crate) fn take_back(&mut self, other: &Probed, constants: bool) {
         match (self, other) {
-            (Slow::Plain(this), Slow::Plain(other)) => this.take_back(other, constants),
-            (Slow::Lockstep(this), Slow::Lockstep(other)) => this.take_back(other, constants),
-            (Slow::Sequential(this), Slow::Sequential(other)) => this.take_back(other, constants),
+            (Probed::Plain(this), Probed::Plain(other)) => this.take_back(other, constants),
+            (Probed::Lockstep(this), Probed::Lockstep(other)) => this.take_back(other, constants),
+            (Probed::Sequential(this), Probed::Sequential(other)) => {
+                this.take_back(other, constants)
+            }
             _ => {}
         }
     }
 
     /// Whether nobody can tell this machine from the other one.
-    pub(crate) fn is_same(&self, other: &Slow) -> bool {
+    pub(crate) fn is_same(&self, other: &Probed) -> bool {
         match (self, other) {
-            (Slow::Plain(this), Slow::Plain(other)) => this.is_same(other, true),
-            (Slow::Lockstep(this), Slow::Lockstep(other)) => this.is_same(other, true),
-            (Slow::Sequential(this), Slow::Sequential(other)) => this.is_same(other, true),
+            (Probed::Plain(this), Probed::Plain(other)) => this.is_same(other, true),
+            (Probed::Lockstep(this), Probed::Lockstep(other)) => this.is_same(other, true),
+            (Probed::Sequential(this), Probed::Sequential(other)) => this.is_same(other, true),
             _ => false,
         }
     }
@@ -128,21 +130,21 @@ impl Slow {
     /// How many phases a message has.
     pub(crate) fn phases(&self) -> u32 {
         let phases = match self {
-            Slow::Plain(_) => Machine::<probed::process::Plain>::phases(),
-            Slow::Lockstep(_) => Machine::<probed::process::Lockstep>::phases(),
-            Slow::Sequential(_) => Machine::<probed::process::Sequential>::phases(),
+            Probed::Plain(_) => Machine::<probed::process::Plain>::phases(),
+            Probed::Lockstep(_) => Machine::<probed::process::Lockstep>::phases(),
+            Probed::Sequential(_) => Machine::<probed::process::Sequential>::phases(),
         };
         phases.len() as u32
     }
 
     /// The words of each copy.
     pub(crate) fn copies(&self) -> Vec<Vec<u64>> {
-        slow!(self, machine => machine.copies().into_iter().map(<[u64]>::to_vec).collect())
+        each!(self, machine => machine.copies().into_iter().map(<[u64]>::to_vec).collect())
     }
 
     /// The state as bytes; nothing if its copies differ.
     pub(crate) fn snapshot(&mut self) -> Option<Vec<u8>> {
-        slow!(self, machine => machine.snapshot())
+        each!(self, machine => machine.snapshot())
     }
 
     /// Flips a bit of a word in every copy of the state, where there is one.
@@ -153,7 +155,7 @@ impl Slow {
                 name: "state",
                 index: word as u32,
             };
-            slow!(self, machine => machine.change(place, Change::Flip(bit as u8)));
+            each!(self, machine => machine.change(place, Change::Flip(bit as u8)));
         }
     }
 }

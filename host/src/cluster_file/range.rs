@@ -1,7 +1,5 @@
-//! What each seed draws between two values.
+//! Settings for which each seed draws a value.
 
-use crate::random::Random;
-pub use pasc_host::Span;
 use serde::{Deserialize, Serialize};
 
 /// One value, or two of which each seed draws one between them, both included.
@@ -24,21 +22,5 @@ impl<T: Copy> Range<T> {
             Range::One(value) => [value, value],
             Range::Between(ends) => ends,
         }
-    }
-}
-
-impl Range<Span> {
-    /// Draws one, in microseconds.
-    pub(crate) fn draw(&self, random: &mut Random) -> u64 {
-        let [from, to] = self.ends();
-        random.between(from.0, to.0)
-    }
-}
-
-impl Range<u32> {
-    /// Draws one.
-    pub(crate) fn draw(&self, random: &mut Random) -> u32 {
-        let [from, to] = self.ends();
-        random.between(u64::from(from), u64::from(to)) as u32
     }
 }

@@ -1,13 +1,28 @@
 //! Clients in a run: they ask, they are told, and when all of them are done the run ends.
 
-use super::{LOOK_AGAIN, MOST_IDLE, World};
+use super::World;
+use super::queue::Event;
+use crate::check::history::{Done, Wrong};
 use crate::client::{Client, Told};
 use crate::config::When;
-use crate::history::{Done, Wrong};
 use crate::log::{Entry, Sort};
-use crate::queue::What;
 use crate::random::mix;
 use pasc_vm::frame::Frame;
+
+/// How long faults that are ahead are waited for once all operations are answered, and between two looks.
+const MOST_IDLE: u64 = 5_000_000;
+const LOOK_AGAIN: u64 = 20_000;
+
+/// How near a run is to its end.
+#[derive(Default)]
+pub(super) struct Ending {
+    /// Whether the final reads have begun.
+    asks_finals: bool,
+    /// Since when all operations are answered.
+    idle: Option<u64>,
+    /// Since when all answers are there, those to the last reads too.
+    answered: Option<u64>,
+}
 
 impl World<'_> {
     /// A client's time has come.
@@ -29,7 +44,7 @@ impl World<'_> {
         // Liveness during a fault shows only under load.
         let needs_load =
             self.well.is_none() && self.cluster.config.checks.shortest_deadline().is_some();
-        if needs_load && !self.asks_finals && self.schedule.operations[index] > 0 {
+        if needs_load && !self.ending.asks_finals && self.schedule.operations[index] > 0 {
             client.keep_going();
         }
         client.answers = self.outcome.operations;
@@ -41,7 +56,7 @@ impl World<'_> {
             let token = client.token;
             self.queue.push(
                 due,
-                What::Client {
+                Event::Client {
                     client: index as u16,
                     token,
                 },
@@ -54,7 +69,7 @@ impl World<'_> {
             self.at(self.hosts.len() + index, Sort::Asked, text);
         }
         self.send_of_client(index);
-        self.look_for_end();
+        self.end_if_done();
         Ok(())
     }
 
@@ -108,12 +123,12 @@ impl World<'_> {
             .map_or(0, |of| self.clients[index].thinks(of));
         let client = &mut self.clients[index];
         client.token += 1;
-        let what = What::Client {
+        let event = Event::Client {
             client: index as u16,
             token: client.token,
         };
-        self.queue.push(self.time + thinks, what);
-        self.happen()
+        self.queue.push(self.time + thinks, event);
+        self.start_due_faults()
     }
 
     pub(super) fn send_of_client(&mut self, index: usize) {
@@ -124,7 +139,7 @@ impl World<'_> {
     }
 
     /// Whether everybody is done.
-    pub(crate) fn look_for_end(&mut self) {
+    pub(super) fn end_if_done(&mut self) {
         if self.clients.is_empty()
             || !self.clients.iter().all(Client::is_done)
             || self.well.is_none()
@@ -132,20 +147,20 @@ impl World<'_> {
             return;
         }
         // Faults that are still ahead happen first, if something comes for their processes.
-        let ahead = !self.postponed.is_empty() || self.hosts.iter().any(|host| host.hit.is_some());
-        let since = *self.idle.get_or_insert(self.time);
-        if ahead && !self.asks_finals && self.time < since + MOST_IDLE {
-            self.queue.push(self.time + LOOK_AGAIN, What::Planned);
+        let ahead = self.faults.has_postponed() || self.hosts.iter().any(|host| host.hit.is_some());
+        let since = *self.ending.idle.get_or_insert(self.time);
+        if ahead && !self.ending.asks_finals && self.time < since + MOST_IDLE {
+            self.queue.push(self.time + LOOK_AGAIN, Event::Planned);
             self.aim_again();
             return;
         }
         let keys = self.cluster.keys_to_read();
-        if keys > 0 && !self.asks_finals {
-            self.asks_finals = true;
+        if keys > 0 && !self.ending.asks_finals {
+            self.ending.asks_finals = true;
             self.clients[0].read_all(keys);
             let token = self.clients[0].token;
             self.queue
-                .push(self.time, What::Client { client: 0, token });
+                .push(self.time, Event::Client { client: 0, token });
         } else if self.has_settled() {
             self.over = self.settings.until.is_none();
         }
@@ -158,23 +173,23 @@ impl World<'_> {
             .agree
             .iter()
             .any(|agree| agree.when == When::End);
-        let answered = *self.answered.get_or_insert(self.time);
+        let answered = *self.ending.answered.get_or_insert(self.time);
         let since = answered.max(self.well.unwrap_or(self.time));
         let ends = since + self.cluster.config.checks.settle.0;
         if is_looked_at && self.time < ends {
-            self.queue.push(ends, What::Planned);
+            self.queue.push(ends, Event::Planned);
             return false;
         }
         true
     }
 
     /// Whether the run ended at a given time, before its clients were answered and all had settled.
-    pub(crate) fn is_cut(&self) -> bool {
-        let ends = self.answered.max(self.well);
+    pub(super) fn is_cut(&self) -> bool {
+        let ends = self.ending.answered.max(self.well);
         let ends = ends.map(|ends| ends + self.cluster.config.checks.settle.0);
         let has_settled = self.clients.iter().all(Client::is_done)
             && self.well.is_some()
-            && self.answered.is_some()
+            && self.ending.answered.is_some()
             && ends <= Some(self.time);
         self.settings.until.is_some() && !self.clients.is_empty() && !has_settled
     }

@@ -7,17 +7,16 @@
 //! What a process does with a message is computed by the machine, once for each state of it; states of
 //! the whole are numbers of these.
 
-mod order;
 mod search;
-pub(crate) mod stale;
+mod stale;
 mod symmetric;
 mod variables;
 
 use crate::cluster::Cluster;
+use crate::cluster::template::whole_frame;
 use crate::log::Log;
-use crate::machine::{End, recover};
-use crate::strike::frames;
-use crate::template::whole_frame;
+use crate::process::fault::frames;
+use crate::process::machine::{End, recover};
 use pasc_host::machine::Machine;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input};
@@ -278,7 +277,10 @@ impl Network {
         }
         let agrees = |(index, (message, path)): (
             usize,
-            &(crate::template::Received, crate::template::Path),
+            &(
+                crate::cluster::template::Received,
+                crate::cluster::template::Path,
+            ),
         )| {
             let types = &self.cluster.kinds[message.kind].program.types;
             if message.fingerprint != frame.fingerprint {

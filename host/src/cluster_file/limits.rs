@@ -1,16 +1,17 @@
 //! Limits for the numbers of a cluster file: what sizes memory or bounds a loop has a greatest value, and what
 //! would make a run check nothing is refused.
 
-use crate::cluster::MAX_ENDPOINTS;
-use crate::config::Config;
-use crate::span::Range;
+use super::Config;
+use super::Range;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+/// The most processes and clients of a cluster.
+pub const MAX_ENDPOINTS: usize = 1000;
 /// The most planned faults of a kind; each is kept from the start of a run.
 const MOST_FAULTS: u64 = 100_000;
 /// The most operations of a run; the history keeps each until the end.
-pub(crate) const MOST_OPERATIONS: u64 = 1_000_000;
+pub const MOST_OPERATIONS: u64 = 1_000_000;
 /// The most keys; each is read at the end.
 const MOST_KEYS: u64 = 100_000;
 /// The most steps of a check; each takes some 50 bytes.

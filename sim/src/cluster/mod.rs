@@ -3,25 +3,22 @@
 //! In: the file's content and a program for each kind. Out: a [`Cluster`] in which every name was
 //! found, or a sentence that says which was not.
 
-mod names;
+pub(crate) mod label;
+mod resolve;
+pub(crate) mod template;
 
-use crate::config::{Clients, Config, Durability, Kind, ModeName, When};
-use crate::model::stale::StaleOf;
-use crate::template::{Path, Received, Template};
-use crate::world::Stream;
-use pasc_host::control::Control;
+pub use pasc_host::cluster_file::{MAX_ENDPOINTS, parse};
 pub use pasc_host::members::Member;
-use pasc_host::members::{self, Members, check_address};
-use pasc_traces::near::did_you_mean;
-use pasc_vm::program::{HandlerId, HandlerKind};
+
+use crate::config::{Clients, Config, Durability, Meaning, ModeName, When};
+use pasc_host::control::Control;
+use pasc_vm::program::HandlerId;
 use pasc_vm::types::{Type, TypeId};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 use pasc_vm_probed as probed;
 use std::collections::BTreeMap;
-
-/// The most processes and clients of a cluster.
-pub const MAX_ENDPOINTS: usize = 1000;
+use template::{Path, Received, Template};
 
 /// A kind of process with its program.
 pub struct KindOf {
@@ -65,12 +62,45 @@ impl KindOf {
     }
 }
 
+/// The fingerprints of the messages that a program gets from a connection.
+#[derive(Clone, Copy)]
+pub(crate) struct Stream {
+    pub(crate) received: u64,
+    pub(crate) closed: Option<u64>,
+}
+
+impl Stream {
+    /// Returns `None` if the program takes no bytes from clients.
+    fn of(program: &Program) -> Option<Stream> {
+        let find = |name: &str, wanted: &[Type]| {
+            let types = &program.types;
+            let record = program.message_record(template::message(program, name)?)?;
+            let fields = types
+                .fields(record)
+                .iter()
+                .filter_map(|field| types.get(field.ty));
+            fields.eq(wanted).then(|| types.fingerprint(record))
+        };
+        Some(Stream {
+            received: find("Received", &[Type::Bytes])?,
+            closed: find("Closed", &[]),
+        })
+    }
+}
+
 /// A message of clients, and what it means.
 pub(crate) struct OperationOf {
     /// What it means, how often, and the message as it is written.
     pub(crate) written: crate::config::Operation,
     /// The message.
     pub(crate) template: Template,
+}
+
+impl OperationOf {
+    /// How often it is drawn. One that is asked only once never is.
+    pub(crate) fn weight(&self) -> u64 {
+        self.written.after.map_or(self.written.weight.into(), |_| 0)
+    }
 }
 
 /// Clients, with what their messages are.
@@ -131,6 +161,20 @@ pub(crate) struct SessionsOf {
     pub(crate) within: u64,
 }
 
+/// A rule of `model.stale`, with its names resolved.
+#[derive(Clone, Debug)]
+pub(crate) struct StaleOf {
+    /// The kind of the receiver.
+    pub(crate) kind: usize,
+    pub(crate) message: Received,
+    /// The field.
+    pub(crate) field: Path,
+    /// The variable's place.
+    pub(crate) place: usize,
+    /// For people.
+    pub(crate) text: String,
+}
+
 /// A message that is there at first.
 pub(crate) struct InputOf {
     /// From whom.
@@ -177,150 +221,7 @@ pub struct Cluster {
     pub directory: BTreeMap<String, usize>,
 }
 
-/// What the table of a cluster's file says. The error is a sentence.
-pub fn parse(table: toml::Table) -> Result<Config, String> {
-    table
-        .try_into()
-        .map_err(|error: toml::de::Error| error.to_string().trim_end().replace('\n', " "))
-}
-
 impl Cluster {
-    /// Takes the programs of the kinds, in their order. The error is a sentence.
-    pub fn new(config: Config, programs: Vec<Program>) -> Result<Cluster, String> {
-        let mut cluster = Cluster {
-            kinds: Vec::new(),
-            members: Vec::new(),
-            nodes: Vec::new(),
-            served: 0,
-            at_risk: Vec::new(),
-            clients: None,
-            leader: None,
-            sessions: None,
-            agree: Vec::new(),
-            agree_messages: Vec::new(),
-            stale: Vec::new(),
-            eager: Vec::new(),
-            named: None,
-            messages: Vec::new(),
-            inputs: Vec::new(),
-            directory: BTreeMap::new(),
-            config: config.clone(),
-        };
-        config.check()?;
-        if config.process.len() != programs.len() {
-            return Err("each [[process]] has a program".to_owned());
-        }
-        for (kind, program) in config.process.iter().zip(programs) {
-            cluster.add_kind(kind, program)?;
-        }
-        cluster.add_members()?;
-        cluster.served = cluster.nodes.len();
-        cluster.add_clients()?;
-        cluster.find_names()?;
-        Ok(cluster)
-    }
-
-    fn add_kind(&mut self, kind: &Kind, program: Program) -> Result<(), String> {
-        Verified::new(&program).map_err(|fault| format!("{}: {fault}", kind.program))?;
-        let bytes = postcard::to_stdvec(&program).map_err(|error| error.to_string())?;
-        let probed = postcard::from_bytes(&bytes).map_err(|error| error.to_string())?;
-        let handlers = program.handlers.iter().enumerate();
-        let invariants = handlers
-            .filter(|(_, handler)| handler.kind == HandlerKind::Invariant)
-            .map(|(index, handler)| (HandlerId(index as u32), handler.name.clone()));
-        let faults = &self.config.faults;
-        let named = |names: &[String]| names.contains(&kind.name);
-        self.kinds.push(KindOf {
-            name: kind.name.clone(),
-            probed,
-            mode: kind.mode,
-            durability: kind.durability,
-            snapshot_every: kind.snapshot_every.max(1),
-            anew: kind.anew,
-            takes: kind.takes.0,
-            asc: kind.asc && faults.asc_in.as_deref().is_none_or(named),
-            corrupt: named(&faults.corrupt_in),
-            starts: pasc_traces::jsonl::starts(&program),
-            invariants: invariants.collect(),
-            control: Control::of(&program),
-            follows_wall: pasc_host::clock::follows_wall(&program),
-            stream: Stream::of(&program),
-            program,
-        });
-        Ok(())
-    }
-
-    fn add_members(&mut self) -> Result<(), String> {
-        let programs: Vec<&Program> = self.kinds.iter().map(|kind| &kind.program).collect();
-        let members = Members::new(&self.config.process, &programs)?;
-        (self.members, self.nodes) = (members.all, members.nodes);
-        for place in 0..self.members.len() {
-            let address = self.members[place].address.clone();
-            self.list(&address, place)?;
-        }
-        Ok(())
-    }
-
-    /// The number of a node; a name that is new gets the next one.
-    fn node(&mut self, name: &str) -> usize {
-        match self.nodes.iter().position(|node| node == name) {
-            Some(index) => index,
-            None => {
-                self.nodes.push(name.to_owned());
-                self.nodes.len() - 1
-            }
-        }
-    }
-
-    fn list(&mut self, address: &str, place: usize) -> Result<(), String> {
-        check_address(address)?;
-        if place >= MAX_ENDPOINTS {
-            return Err(format!(
-                "a cluster has at most {MAX_ENDPOINTS} processes and clients"
-            ));
-        }
-        match self.directory.insert(address.to_owned(), place) {
-            None => Ok(()),
-            Some(_) => Err(format!(
-                "two processes or clients have the address `{address}`"
-            )),
-        }
-    }
-
-    /// The addresses of `KIND`.
-    fn addresses(&self, name: &str) -> Result<Vec<String>, String> {
-        members::addresses(&self.config.process, name, 0)
-    }
-
-    /// A list of addresses as a file gives it: those of processes, by index.
-    fn processes(&self, of: &[String]) -> Result<Vec<usize>, String> {
-        let mut found = Vec::new();
-        for text in of {
-            let addresses: Vec<String> = match text.strip_prefix('@') {
-                Some(name) => self.addresses(name)?,
-                None => vec![text.clone()],
-            };
-            for address in addresses {
-                let index = self
-                    .directory
-                    .get(&address)
-                    .filter(|index| **index < self.members.len());
-                let members = || self.members.iter().map(|member| member.address.as_str());
-                found.push(*index.ok_or_else(|| {
-                    let hint = did_you_mean(&address, members());
-                    format!("no process has the address `{address}`{hint}")
-                })?);
-            }
-        }
-        Ok(found)
-    }
-
-    fn kind(&self, name: &str) -> Result<usize, String> {
-        let mut kinds = self.kinds.iter();
-        let found = kinds.position(|kind| kind.name == name);
-        found.ok_or_else(|| members::no_kind(&self.config.process, name))
-    }
-
     /// The entries of a map that must agree: key, and the text of what is compared.
     pub(crate) fn agreeing<'v>(
         &self,
@@ -339,6 +240,22 @@ impl Cluster {
             .iter()
             .map(|(key, value)| (key, text(value)))
             .collect()
+    }
+
+    /// Whether there are clients.
+    pub fn has_clients(&self) -> bool {
+        self.clients.is_some()
+    }
+
+    /// How many keys are read at the end: all, unless no client can read.
+    pub(crate) fn keys_to_read(&self) -> u32 {
+        let reads = |of: &&ClientsOf| {
+            let mut operations = of.operations.iter();
+            operations.any(|operation| operation.written.kind == Meaning::Read)
+        };
+        let clients = self.clients.as_ref().filter(reads);
+        let clients = clients.filter(|_| self.config.checks.final_reads);
+        clients.map_or(0, |of| of.written.keys)
     }
 
     /// The kind of a process.

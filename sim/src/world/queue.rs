@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 
 /// What comes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum What {
+pub(super) enum Event {
     /// A message reaches an endpoint.
     Deliver {
         /// From whom.
@@ -78,53 +78,53 @@ pub(crate) enum What {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Event {
+struct Queued {
     time: u64,
     number: u64,
-    what: What,
+    event: Event,
 }
 
-impl Ord for Event {
-    fn cmp(&self, other: &Event) -> Ordering {
+impl Ord for Queued {
+    fn cmp(&self, other: &Queued) -> Ordering {
         (other.time, other.number).cmp(&(self.time, self.number))
     }
 }
 
-impl PartialOrd for Event {
-    fn partial_cmp(&self, other: &Event) -> Option<Ordering> {
+impl PartialOrd for Queued {
+    fn partial_cmp(&self, other: &Queued) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
 /// What is to come.
 #[derive(Default)]
-pub(crate) struct Queue {
-    heap: BinaryHeap<Event>,
+pub(super) struct Queue {
+    heap: BinaryHeap<Queued>,
     number: u64,
 }
 
 impl Queue {
     /// Plans something.
     #[inline]
-    pub(crate) fn push(&mut self, time: u64, what: What) {
+    pub(super) fn push(&mut self, time: u64, event: Event) {
         self.number += 1;
-        self.heap.push(Event {
+        self.heap.push(Queued {
             time,
             number: self.number,
-            what,
+            event,
         });
     }
 
     /// What comes next, and when.
     #[inline]
-    pub(crate) fn pop(&mut self) -> Option<(u64, What)> {
-        self.heap.pop().map(|event| (event.time, event.what))
+    pub(super) fn pop(&mut self) -> Option<(u64, Event)> {
+        self.heap.pop().map(|event| (event.time, event.event))
     }
 }
 
 /// Frames on their way, in memory that is used again.
 #[derive(Default)]
-pub(crate) struct Frames {
+pub(super) struct Frames {
     frames: Vec<Vec<u8>>,
     free: Vec<u32>,
 }
@@ -132,7 +132,7 @@ pub(crate) struct Frames {
 impl Frames {
     /// Keeps a frame.
     #[inline]
-    pub(crate) fn keep(&mut self, bytes: &[u8]) -> u32 {
+    pub(super) fn keep(&mut self, bytes: &[u8]) -> u32 {
         let index = self.free.pop().unwrap_or_else(|| {
             self.frames.push(Vec::new());
             (self.frames.len() - 1) as u32
@@ -145,13 +145,13 @@ impl Frames {
 
     /// Takes a frame out; [`Frames::give_back`] gets its memory.
     #[inline]
-    pub(crate) fn take(&mut self, index: u32) -> Vec<u8> {
+    pub(super) fn take(&mut self, index: u32) -> Vec<u8> {
         std::mem::take(&mut self.frames[index as usize])
     }
 
     /// The memory of a frame that was taken out.
     #[inline]
-    pub(crate) fn give_back(&mut self, index: u32, frame: Vec<u8>) {
+    pub(super) fn give_back(&mut self, index: u32, frame: Vec<u8>) {
         self.frames[index as usize] = frame;
         self.free.push(index);
     }
@@ -159,16 +159,16 @@ impl Frames {
 
 #[cfg(test)]
 mod tests {
-    use super::{Queue, What};
+    use super::{Event, Queue};
 
     #[test]
     fn equal_times_keep_their_order() {
         let mut queue = Queue::default();
         for (time, cut) in [(5, 1), (3, 2), (5, 3), (3, 4)] {
-            queue.push(time, What::Mend { cut });
+            queue.push(time, Event::Mend { cut });
         }
-        let order: Vec<(u64, What)> = std::iter::from_fn(|| queue.pop()).collect();
-        let cut = |cut| What::Mend { cut };
+        let order: Vec<(u64, Event)> = std::iter::from_fn(|| queue.pop()).collect();
+        let cut = |cut| Event::Mend { cut };
         assert_eq!(order, [(3, cut(2)), (3, cut(4)), (5, cut(1)), (5, cut(3))]);
     }
 }

@@ -1,6 +1,5 @@
 //! Messages with places for values, and places of values in messages.
 
-use crate::cluster::Cluster;
 use pasc_host::values::{coerce, to_json};
 use pasc_traces::json;
 use pasc_traces::near::did_you_mean;
@@ -164,7 +163,10 @@ impl Received {
     }
 
     /// The message that stands for this number in frames.
-    pub(crate) fn of(cluster: &Cluster, fingerprint: u64) -> Option<Received> {
+    pub(crate) fn of<'p>(
+        programs: impl Iterator<Item = &'p Program>,
+        fingerprint: u64,
+    ) -> Option<Received> {
         let of_kind = |(kind, program): (usize, &Program)| {
             let id = program.find_fingerprint(fingerprint)?;
             let record = program.messages[id.0 as usize].record;
@@ -174,7 +176,6 @@ impl Received {
                 record,
             })
         };
-        let programs = cluster.kinds.iter().map(|kind| &kind.program);
         programs.enumerate().find_map(of_kind)
     }
 

@@ -1,8 +1,8 @@
 //! Why a history is not linearizable: the few operations that show it, and a picture of them.
 
+use super::history::Done;
+use super::linear::{Verdict, judge_within};
 use crate::config::Meaning;
-use crate::history::Done;
-use crate::linear::{Verdict, judge_within};
 use std::fmt::Write;
 
 /// The operations that are enough to see that a history is not linearizable: up to the first answer that no

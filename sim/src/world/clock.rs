@@ -6,20 +6,20 @@ use crate::schedule::Clock;
 use pasc_host::clock::{Anchor, Reading, resume};
 
 /// The clocks of one node. All methods take virtual time.
-pub(crate) struct NodeClock {
+pub(super) struct NodeClock {
     hardware: Clock,
     /// How far the wall clock is ahead of the hardware clock.
-    pub(crate) wall_error: i64,
+    pub(super) wall_error: i64,
     /// How far elapsed time is ahead of the hardware clock.
     shift: i64,
     /// How often the machine has rebooted.
-    pub(crate) boot: u32,
+    pub(super) boot: u32,
     /// What the node has saved on its disk.
-    pub(crate) anchor: Option<Anchor>,
+    pub(super) anchor: Option<Anchor>,
 }
 
 impl NodeClock {
-    pub(crate) fn new(hardware: Clock) -> NodeClock {
+    pub(super) fn new(hardware: Clock) -> NodeClock {
         let mut clock = NodeClock {
             hardware,
             wall_error: 0,
@@ -32,23 +32,23 @@ impl NodeClock {
     }
 
     /// The elapsed time.
-    pub(crate) fn now(&self, time: u64) -> u64 {
+    pub(super) fn now(&self, time: u64) -> u64 {
         self.shifted(time, self.shift)
     }
 
     /// The virtual time at which elapsed time reaches a deadline.
-    pub(crate) fn time_of(&self, deadline: u64) -> u64 {
+    pub(super) fn time_of(&self, deadline: u64) -> u64 {
         let shown = deadline.saturating_add_signed(-self.shift);
         self.hardware.time_of(shown.min(pasc_traces::MAX_TIME))
     }
 
     /// How far wall time is ahead of elapsed time.
-    pub(crate) fn offset(&self, time: u64) -> i64 {
+    pub(super) fn offset(&self, time: u64) -> i64 {
         self.shifted(time, self.wall_error).cast_signed() - self.now(time).cast_signed()
     }
 
     /// Continues after a restart. `saved` is the latest time that a process remembers.
-    pub(crate) fn resume(&mut self, time: u64, saved: u64, follows_wall: bool) {
+    pub(super) fn resume(&mut self, time: u64, saved: u64, follows_wall: bool) {
         let now = resume(
             self.anchor.as_ref(),
             &self.reading(time),
@@ -61,7 +61,7 @@ impl NodeClock {
     }
 
     /// Saves a new anchor.
-    pub(crate) fn save(&mut self, time: u64) {
+    pub(super) fn save(&mut self, time: u64) {
         self.anchor = Some(Anchor {
             now: self.now(time),
             reading: self.reading(time),

@@ -3,7 +3,7 @@
 //! In: the words of its state, the input, a number that decides. Out: what the fault came to, and the
 //! machine that it happened to. The same message is handled without the fault first, for comparison.
 
-use crate::machine::Slow;
+use super::machine::Probed;
 use crate::random::Random;
 use pasc_inject::fault_name;
 use pasc_vm::frame;
@@ -19,7 +19,7 @@ const MOST_DRAWS: u32 = 16;
 
 /// What became of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Came {
+pub(crate) enum Effect {
     /// Nobody can tell.
     Masked,
     /// The machine stopped: it noticed.
@@ -34,26 +34,26 @@ pub(crate) enum Came {
     Silent,
 }
 
-impl Came {
+impl Effect {
     /// Its name in reports.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Came::Masked => "masked",
-            Came::Trapped => "trapped",
-            Came::Latent => "latent",
-            Came::Omitted => "omitted",
-            Came::Crashed => "crashed",
-            Came::Silent => "silent",
+            Effect::Masked => "masked",
+            Effect::Trapped => "trapped",
+            Effect::Latent => "latent",
+            Effect::Omitted => "omitted",
+            Effect::Crashed => "crashed",
+            Effect::Silent => "silent",
         }
     }
 }
 
 /// A fault that happened.
-pub(crate) struct Struck {
+pub(crate) struct Injected {
     /// What it was.
     pub(crate) fault: String,
     /// What became of it.
-    pub(crate) came: Came,
+    pub(crate) effect: Effect,
     /// How the message ended; nothing after a panic or a hang.
     pub(crate) judged: Option<Judged>,
 }
@@ -62,11 +62,11 @@ pub(crate) struct Struck {
 /// never handled anything.
 pub(crate) struct Pair {
     /// What the others are at the start of a run.
-    pub(crate) pristine: Slow,
+    pub(crate) pristine: Probed,
     /// With.
-    pub(crate) subject: Slow,
+    pub(crate) subject: Probed,
     /// Without.
-    pub(crate) golden: Slow,
+    pub(crate) golden: Probed,
 }
 
 thread_local! {
@@ -97,7 +97,7 @@ pub(crate) fn quietly<T>(with: impl FnOnce() -> T) -> Option<T> {
 
 /// Handles an input under a plan. Nothing if the machine panicked or hung; else how it ended, and
 /// whether a fault found no place.
-fn under(machine: &mut Slow, plan: Plan, input: &Input) -> (Option<Judged>, bool) {
+fn under(machine: &mut Probed, plan: Plan, input: &Input) -> (Option<Judged>, bool) {
     session::inject(plan);
     let judged = quietly(|| machine.handle(input));
     let (hung, missed) = session::injected();
@@ -105,7 +105,7 @@ fn under(machine: &mut Slow, plan: Plan, input: &Input) -> (Option<Judged>, bool
 }
 
 /// Handles an input without a new fault; what a fault before left may still hang or crash it.
-pub(crate) fn go_on(machine: &mut Slow, input: &Input) -> Option<Judged> {
+pub(crate) fn handle_after_fault(machine: &mut Probed, input: &Input) -> Option<Judged> {
     let plan = Plan {
         step: u64::MAX,
         budget: 50_000_000,
@@ -122,7 +122,7 @@ impl Pair {
     }
 
     /// Lets one fault happen while an input is handled by the process with these copies.
-    pub(crate) fn strike(&mut self, copies: &[Vec<u64>], input: &Input, seed: u64) -> Struck {
+    pub(crate) fn inject(&mut self, copies: &[Vec<u64>], input: &Input, seed: u64) -> Injected {
         let mut random = Random::new(seed, 0x5712_1c3e);
         self.golden.load(copies);
         let before_constants = self.golden.phases();
@@ -147,12 +147,12 @@ impl Pair {
             }
             let fault = session::drawn().map_or_else(String::new, fault_name);
             let same = || self.subject.is_same(&self.golden);
-            let came = match (&judged, &right) {
-                (None, _) => Came::Crashed,
-                (Some(Judged::Trap(_)), _) => Came::Trapped,
+            let effect = match (&judged, &right) {
+                (None, _) => Effect::Crashed,
+                (Some(Judged::Trap(_)), _) => Effect::Trapped,
                 (judged, right) if judged == right => match same() {
-                    true => Came::Masked,
-                    false => Came::Latent,
+                    true => Effect::Masked,
+                    false => Effect::Latent,
                 },
                 (Some(Judged::Done { outputs, record }), right) => {
                     let (expected, expected_record) = match right {
@@ -162,21 +162,21 @@ impl Pair {
                     let wrong = wrong_frames(outputs, expected)
                         || is_intact(record) && record != expected_record;
                     match wrong {
-                        true => Came::Silent,
-                        false => Came::Omitted,
+                        true => Effect::Silent,
+                        false => Effect::Omitted,
                     }
                 }
-                _ => Came::Omitted,
+                _ => Effect::Omitted,
             };
-            return Struck {
+            return Injected {
                 fault,
-                came,
+                effect,
                 judged,
             };
         }
-        Struck {
+        Injected {
             fault: "none".to_owned(),
-            came: Came::Masked,
+            effect: Effect::Masked,
             judged: right,
         }
     }

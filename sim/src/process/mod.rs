@@ -1,10 +1,14 @@
-//! One process and what its host keeps for it: timers, disk, lives.
+//! One simulated process with its timers and disk. It runs on the shipped machine, except around an injected fault.
+
+pub(crate) mod disk;
+pub(crate) mod fault;
+pub(crate) mod machine;
 
 use crate::cluster::{Cluster, KindOf, Member};
 use crate::config::Durability;
-use crate::disk::Disk;
-use crate::machine::{End, Slow, of_copies, recover};
-use crate::strike::{Came, Pair, Struck, frames, go_on, is_intact, quietly};
+use disk::Disk;
+use fault::{Effect, Injected, Pair, frames, handle_after_fault, is_intact, quietly};
+use machine::{End, Probed, of_copies, recover};
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
 use pasc_vm::process::{Batch, Input, Options};
@@ -13,7 +17,7 @@ use pasc_vm_probed as probed;
 use pasc_vm_probed::probe::Judged;
 
 /// After so many messages nothing of a fault can be left but words of the state.
-const SLOW_MESSAGES: u32 = 8;
+const PROBED_MESSAGES: u32 = 8;
 
 /// The word of the state that counts outputs.
 const SENT: usize = 7;
@@ -26,13 +30,13 @@ enum Body {
     /// Nothing: the process is down.
     Down,
     /// The machine that ships.
-    Fast(Machine),
-    /// The machine of the campaigns, for so many messages more.
-    Slow(u32),
+    Shipped(Machine),
+    /// The probed machine, for so many messages more.
+    Probed(u32),
 }
 
 /// A process with its host.
-pub(crate) struct Host<'c> {
+pub(crate) struct Process<'c> {
     kind: &'c KindOf,
     program: Verified<'c>,
     options: Options,
@@ -65,7 +69,7 @@ pub(crate) struct Host<'c> {
     sent: u64,
 }
 
-impl<'c> Host<'c> {
+impl<'c> Process<'c> {
     /// A process that is down and has never been up. Machines for faults may be handed on from an
     /// earlier run.
     pub(crate) fn new(
@@ -74,7 +78,7 @@ impl<'c> Host<'c> {
         program: Verified<'c>,
         seed: u64,
         pair: Option<Pair>,
-    ) -> Host<'c> {
+    ) -> Process<'c> {
         // All chance in a run comes from its seed.
         let mut options = member.options.clone();
         options.hash_key = [crate::random::mix(seed ^ 1), crate::random::mix(seed ^ 2)];
@@ -83,7 +87,7 @@ impl<'c> Host<'c> {
             Some(_) => LEAST_WORDS,
             None => 0,
         };
-        Host {
+        Process {
             kind: &cluster.kinds[member.kind],
             program,
             options: options.sealed(),
@@ -123,12 +127,12 @@ impl<'c> Host<'c> {
     /// Starts the process without memory. The error is a sentence.
     pub(crate) fn begin(&mut self) -> Result<(), String> {
         let started = Machine::start_verified(self.kind.mode, self.program, &self.options);
-        let mut fast = started.map_err(|error| error.to_string())?;
+        let mut shipped = started.map_err(|error| error.to_string())?;
         if self.kind.durability != Durability::None {
-            let snapshot = fast.snapshot().map_err(|error| error.to_string())?;
+            let snapshot = shipped.snapshot().map_err(|error| error.to_string())?;
             self.disk = Disk::new(&self.options.own_address, &snapshot)?;
         }
-        self.body = Body::Fast(fast);
+        self.body = Body::Shipped(shipped);
         self.ordinal = 0;
         Ok(())
     }
@@ -147,23 +151,23 @@ impl<'c> Host<'c> {
             return self.begin();
         }
         let (snapshot, records) = self.disk.recover()?;
-        let fast = recover(
+        let shipped = recover(
             self.kind.mode,
             self.program,
             &self.options,
             &snapshot,
             &records,
         );
-        let mut fast = fast.map_err(|error| error.to_string())?;
-        self.ordinal = fast.last_input().0;
-        self.body = Body::Fast(fast);
+        let mut shipped = shipped.map_err(|error| error.to_string())?;
+        self.ordinal = shipped.last_input().0;
+        self.body = Body::Shipped(shipped);
         Ok(())
     }
 
     /// Whether the program has something to do before all else and has not done it.
     pub(crate) fn must_start(&mut self) -> bool {
         match &mut self.body {
-            Body::Fast(fast) if self.kind.starts => !fast.has_started(),
+            Body::Shipped(shipped) if self.kind.starts => !shipped.has_started(),
             _ => false,
         }
     }
@@ -171,7 +175,7 @@ impl<'c> Host<'c> {
     /// The orders of all timers that are set.
     pub(crate) fn armed_timers(&mut self) -> Vec<u8> {
         match &mut self.body {
-            Body::Fast(fast) => fast.armed_timers().unwrap_or_default(),
+            Body::Shipped(shipped) => shipped.armed_timers().unwrap_or_default(),
             _ => Vec::new(),
         }
     }
@@ -189,7 +193,7 @@ impl<'c> Host<'c> {
     /// The time of the last input that it remembers.
     pub(crate) fn last_time(&mut self) -> u64 {
         match &mut self.body {
-            Body::Fast(fast) => fast.last_input().1,
+            Body::Shipped(shipped) => shipped.last_input().1,
             _ => 0,
         }
     }
@@ -230,7 +234,7 @@ impl<'c> Host<'c> {
     /// The words that the state uses.
     pub(crate) fn words(&mut self) -> u64 {
         match &mut self.body {
-            Body::Fast(fast) => fast.copies()[0].get(TOP).copied().unwrap_or(0),
+            Body::Shipped(shipped) => shipped.copies()[0].get(TOP).copied().unwrap_or(0),
             _ => 0,
         }
     }
@@ -242,48 +246,48 @@ impl<'c> Host<'c> {
         frame: &[u8],
         local: u64,
         given: &mut Batch,
-    ) -> (End, Option<Struck>) {
+    ) -> (End, Option<Injected>) {
         given.clear();
         self.ordinal += 1;
         self.handled += 1;
         let input = Input::new(self.ordinal, local, frame);
         if let Some(seed) = self.hit.take() {
-            return self.strike(&input, seed, given);
+            return self.inject(&input, seed, given);
         }
         match &mut self.body {
-            Body::Fast(fast) if self.wary => {
-                let end = quietly(|| fast.handle(input, given).into());
+            Body::Shipped(shipped) if self.wary => {
+                let end = quietly(|| shipped.handle(input, given).into());
                 (end.unwrap_or_else(crashed), None)
             }
-            Body::Fast(fast) => (fast.handle(input, given).into(), None),
-            Body::Slow(_) => (self.slowly(&input, given), None),
+            Body::Shipped(shipped) => (shipped.handle(input, given).into(), None),
+            Body::Probed(_) => (self.handle_probed(&input, given), None),
             Body::Down => (End::Stopped("it is down".to_owned()), None),
         }
     }
 
     /// A message after one with a fault.
-    fn slowly(&mut self, input: &Input, given: &mut Batch) -> End {
+    fn handle_probed(&mut self, input: &Input, given: &mut Batch) -> End {
         let Some(pair) = &mut self.pair else {
             return End::Stopped("it is down".to_owned());
         };
-        let judged = go_on(&mut pair.subject, input);
+        let judged = handle_after_fault(&mut pair.subject, input);
         let end = self.take(judged, given);
-        if let Body::Slow(left) = &mut self.body {
+        if let Body::Probed(left) = &mut self.body {
             *left = left.saturating_sub(1);
             if *left == 0 {
-                self.quicken();
+                self.return_to_shipped();
             }
         }
         end
     }
 
-    /// Goes back to the fast machine, which gets the state's words.
-    fn quicken(&mut self) {
+    /// Goes back to the shipped machine, which gets the state's words.
+    fn return_to_shipped(&mut self) {
         let Some(pair) = &self.pair else { return };
         let copies = pair.subject.copies();
         match of_copies(self.kind.mode, self.program, &self.options, &copies) {
-            Some(fast) => self.body = Body::Fast(fast),
-            None => self.body = Body::Slow(SLOW_MESSAGES),
+            Some(shipped) => self.body = Body::Shipped(shipped),
+            None => self.body = Body::Probed(PROBED_MESSAGES),
         }
     }
 
@@ -325,13 +329,13 @@ impl<'c> Host<'c> {
     }
 
     /// A message with a fault.
-    fn strike(&mut self, input: &Input, seed: u64, given: &mut Batch) -> (End, Option<Struck>) {
+    fn inject(&mut self, input: &Input, seed: u64, given: &mut Batch) -> (End, Option<Injected>) {
         let copies = match (&mut self.body, &self.pair) {
-            (Body::Fast(fast), _) => {
-                self.epoch = fast.epoch();
-                fast.copies()
+            (Body::Shipped(shipped), _) => {
+                self.epoch = shipped.epoch();
+                shipped.copies()
             }
-            (Body::Slow(_), Some(pair)) => pair.subject.copies(),
+            (Body::Probed(_), Some(pair)) => pair.subject.copies(),
             _ => return (End::Stopped("it is down".to_owned()), None),
         };
         if !self.make_pair(copies.first().map_or(0, Vec::len) as u64) {
@@ -341,22 +345,22 @@ impl<'c> Host<'c> {
             return (End::Stopped("no machine for faults".to_owned()), None);
         };
         self.sent = sent_by(&copies);
-        let mut struck = pair.strike(&copies, input, seed);
-        if struck.came == Came::Masked
-            && let Body::Fast(fast) = &mut self.body
+        let mut injected = pair.inject(&copies, input, seed);
+        if injected.effect == Effect::Masked
+            && let Body::Shipped(shipped) = &mut self.body
         {
-            let end = quietly(|| fast.handle(*input, given).into());
-            return (end.unwrap_or_else(crashed), Some(struck));
+            let end = quietly(|| shipped.handle(*input, given).into());
+            return (end.unwrap_or_else(crashed), Some(injected));
         }
         self.wary = true;
-        self.body = Body::Slow(SLOW_MESSAGES);
-        if struck.came == Came::Crashed {
+        self.body = Body::Probed(PROBED_MESSAGES);
+        if injected.effect == Effect::Crashed {
             // A panic may have left anything behind.
             self.pair = None;
             self.pair_words = 0;
         }
-        let end = self.take(struck.judged.take(), given);
-        (end, Some(struck))
+        let end = self.take(injected.judged.take(), given);
+        (end, Some(injected))
     }
 
     /// Makes machines for states of so many words, if those at hand are for smaller ones.
@@ -366,11 +370,11 @@ impl<'c> Host<'c> {
         }
         let room = (4 * words).max(LEAST_WORDS);
         let old = match self.body {
-            Body::Slow(_) => self.pair.take().map(|pair| pair.subject.copies()),
+            Body::Probed(_) => self.pair.take().map(|pair| pair.subject.copies()),
             _ => None,
         };
         let options = probed_options(&self.options, room);
-        let start = || Slow::start(self.kind.mode, &self.kind.probed, options.as_ref()?);
+        let start = || Probed::start(self.kind.mode, &self.kind.probed, options.as_ref()?);
         let (Some(mut subject), Some(golden), Some(pristine)) = (start(), start(), start()) else {
             return false;
         };
@@ -389,8 +393,8 @@ impl<'c> Host<'c> {
     /// Flips a bit of a word that the state uses, in every copy. Which.
     pub(crate) fn corrupt(&mut self, random: &mut crate::random::Random) -> Option<(usize, u32)> {
         let words = match (&mut self.body, &self.pair) {
-            (Body::Fast(fast), _) => fast.copies(),
-            (Body::Slow(_), Some(pair)) => pair.subject.copies(),
+            (Body::Shipped(shipped), _) => shipped.copies(),
+            (Body::Probed(_), Some(pair)) => pair.subject.copies(),
             _ => return None,
         };
         // Words that hold something: the variables and the memory in use.
@@ -401,7 +405,7 @@ impl<'c> Host<'c> {
             .collect();
         let (word, bit) = (*random.pick(&used)?, random.below(64) as u32);
         match (&mut self.body, &mut self.pair) {
-            (Body::Fast(fast), _) => (0..2).for_each(|copy| fast.flip(copy, word, bit)),
+            (Body::Shipped(shipped), _) => (0..2).for_each(|copy| shipped.flip(copy, word, bit)),
             (_, Some(pair)) => pair.subject.corrupt(word, bit),
             _ => {}
         }
@@ -416,8 +420,8 @@ impl<'c> Host<'c> {
             return Ok(());
         }
         let snapshot = match (&mut self.body, &mut self.pair) {
-            (Body::Fast(fast), _) => fast.snapshot().ok(),
-            (Body::Slow(_), Some(pair)) => pair.subject.snapshot(),
+            (Body::Shipped(shipped), _) => shipped.snapshot().ok(),
+            (Body::Probed(_), Some(pair)) => pair.subject.snapshot(),
             _ => return Ok(()),
         };
         let snapshot = snapshot.ok_or("its copies differ")?;
@@ -427,11 +431,15 @@ impl<'c> Host<'c> {
 
     /// The name of the first invariant that does not hold; an error if the process stopped over it.
     pub(crate) fn violated(&mut self) -> Result<Option<&'c str>, String> {
-        let Body::Fast(fast) = &mut self.body else {
+        let Body::Shipped(shipped) = &mut self.body else {
             return Ok(None);
         };
         for (handler, name) in &self.kind.invariants {
-            let holds = quietly(|| fast.holds(*handler).map_err(|failure| failure.to_string()));
+            let holds = quietly(|| {
+                shipped
+                    .holds(*handler)
+                    .map_err(|failure| failure.to_string())
+            });
             if !holds.unwrap_or_else(|| Err("it crashed".to_owned()))? {
                 return Ok(Some(name));
             }
@@ -442,7 +450,7 @@ impl<'c> Host<'c> {
     /// The state, if it runs and can be read.
     pub(crate) fn state(&mut self) -> Option<pasc_vm::Value> {
         match &mut self.body {
-            Body::Fast(fast) => quietly(|| fast.state().ok()).flatten(),
+            Body::Shipped(shipped) => quietly(|| shipped.state().ok()).flatten(),
             _ => None,
         }
     }
@@ -461,7 +469,7 @@ fn crashed() -> End {
 /// Words of state that machines for faults allow at least.
 const LEAST_WORDS: u64 = 1 << 16;
 
-/// Options as the machine of the campaigns takes them, with limits that a fault cannot stretch.
+/// Options as the probed machine takes them, with limits that a fault cannot stretch.
 fn probed_options(options: &Options, state_words: u64) -> Option<probed::process::Options> {
     let mut own = probed::process::Options::reproducible(&options.own_address);
     for (name, value) in &options.params {

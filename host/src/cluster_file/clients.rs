@@ -1,6 +1,7 @@
 //! Clients as the file of a cluster describes them.
 
-use crate::span::{Range, Span};
+use super::Range;
+use crate::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use toml::Value as Toml;

@@ -8,10 +8,9 @@ mod outages;
 pub use outages::{Outage, Restart};
 
 use crate::cluster::Cluster;
-use crate::config::{Cut, Durability};
-use crate::numbers::MOST_OPERATIONS;
+use crate::config::{Cut, Draw, Durability, MOST_OPERATIONS, Range};
 use crate::random::Random;
-use crate::span::{Range, Span};
+use pasc_host::Span;
 use serde::{Deserialize, Serialize};
 
 /// The clock of a node against virtual time.
@@ -459,7 +458,7 @@ mod tests {
             ppm: 999_000_000,
         };
         assert!(fastest.can_be());
-        assert_eq!(fastest.shows(crate::span::Span::LIMIT - 1), u64::MAX / 2);
+        assert_eq!(fastest.shows(pasc_host::Span::LIMIT - 1), u64::MAX / 2);
     }
 
     #[test]

@@ -4,8 +4,8 @@
 //! and not in time, so that a run gets the same verdict on every machine. A step takes the same time and
 //! memory however long the history and the value are.
 
+use super::history::Done;
 use crate::config::Meaning;
-use crate::history::Done;
 use crate::random::mix;
 use std::collections::HashSet;
 

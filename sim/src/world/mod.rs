@@ -3,31 +3,34 @@
 //! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
 //! the time of day.
 
-mod asking;
+mod checks;
+mod clients;
+mod clock;
 mod events;
+mod faults;
 mod group;
 mod liveness;
+mod net;
 mod node;
 mod outage;
-mod restart;
+mod queue;
 mod sending;
 mod stream;
 
-pub(crate) use stream::Stream;
-
+use crate::check::history::{Outcome, Violation, Wrong};
 use crate::client::Client;
 use crate::cluster::Cluster;
-use crate::history::{Outcome, Violation, Wrong};
-use crate::host::Host;
+use crate::config::Draw;
 use crate::log::{Entry, Log, Sort};
-use crate::net::Net;
-use crate::queue::{Frames, Queue, What};
+use crate::process::Process;
+use crate::process::fault::Pair;
 use crate::random::{Random, mix};
 use crate::recording::Recording;
 use crate::schedule::Schedule;
-use crate::strike::Pair;
+use net::Net;
 use pasc_vm::process::Batch;
 use pasc_vm::verify::Verified;
+use queue::{Event, Frames, Queue};
 use std::collections::{BTreeMap, HashMap};
 
 /// Messages of a run, before it is undecided: a part that is always allowed, and so many an operation.
@@ -79,82 +82,66 @@ impl<'c> Worker<'c> {
         schedule.check_nodes(self.cluster.nodes.len())?;
         let progress = self.progress;
         let mut world = World::new(self, schedule, settings);
-        let ended = world.go(progress);
+        let ended = world.run(progress);
         let hosts = std::mem::take(&mut world.hosts);
         let (outcome, log) = (std::mem::take(&mut world.outcome), world.log.take());
-        self.pairs = hosts.into_iter().map(Host::into_pair).collect();
+        self.pairs = hosts.into_iter().map(Process::into_pair).collect();
         ended.map(|()| (outcome, log))
     }
 }
-
-/// How long faults that are ahead are waited for once all operations are answered, and between two looks.
-const MOST_IDLE: u64 = 5_000_000;
-const LOOK_AGAIN: u64 = 20_000;
 
 /// How many messages may be handled within so many microseconds: a process that a fault left going round
 /// would hold up virtual time for ever.
 const MOST_A_WHILE: u64 = 20_000;
 const WHILE: u64 = 1_000;
 
-/// Why a message cannot come.
-pub(crate) const NO_SUCH: &str = "nobody has this address";
-
 /// A run.
-pub(crate) struct World<'c> {
-    pub(crate) cluster: &'c Cluster,
-    pub(crate) schedule: &'c Schedule,
-    pub(crate) settings: Settings,
-    pub(crate) hosts: Vec<Host<'c>>,
+struct World<'c> {
+    cluster: &'c Cluster,
+    schedule: &'c Schedule,
+    settings: Settings,
+    hosts: Vec<Process<'c>>,
     clients: Vec<Client>,
-    pub(crate) net: Net,
-    pub(crate) queue: Queue,
+    net: Net,
+    queue: Queue,
     frames: Frames,
     directory: HashMap<&'c [u8], u16>,
     /// The node of each endpoint.
     homes: Vec<u16>,
-    pub(crate) nodes: Vec<node::Node>,
+    nodes: Vec<node::Node>,
     /// Whether the processes of a node share a log and stop together.
-    pub(crate) has_whole_nodes: bool,
+    has_whole_nodes: bool,
     /// Outages that have begun and not ended, by their index in the schedule.
-    pub(crate) outages: BTreeMap<usize, outage::Active>,
+    outages: BTreeMap<usize, outage::Active>,
     /// When a crash, partition or outage last began or ended.
-    pub(crate) changed: u64,
+    changed: u64,
     liveness: liveness::Liveness,
     /// For each process and client, the bytes that have arrived but are not handed over yet.
     unread: BTreeMap<(u16, u16), Vec<u8>>,
     splits: Random,
     /// Until when the processor of each node is busy.
     busy: Vec<u64>,
-    pub(crate) time: u64,
-    pub(crate) chance: Random,
-    pub(crate) outcome: Outcome,
+    time: u64,
+    chance: Random,
+    outcome: Outcome,
     /// Everything that happened so far.
     events: u64,
-    pub(crate) log: Option<Log>,
+    log: Option<Log>,
     /// Numbers of messages, where a log wants them: by frame.
     ids: Vec<u32>,
     next_id: u32,
     given: Batch,
     syncs: Random,
     /// Leader and term.
-    pub(crate) leader: Option<(usize, Option<i64>)>,
-    /// The next of the planned happenings.
-    pub(crate) next: usize,
-    /// Happenings that had to wait.
-    pub(crate) postponed: Vec<usize>,
-    /// Partitions: the links that each cuts.
-    pub(crate) cuts: Vec<Vec<(usize, usize)>>,
-    pub(crate) active_cuts: u32,
-    pub(crate) down: u32,
+    leader: Option<(usize, Option<i64>)>,
+    faults: faults::Faults,
+    /// How many processes are down.
+    down: u32,
     /// Since when nothing is wrong any more, and nothing is to come.
-    pub(crate) well: Option<u64>,
-    asks_finals: bool,
-    /// Since when all operations are answered.
-    idle: Option<u64>,
-    /// Since when all answers are there, those to the last reads too.
-    answered: Option<u64>,
+    well: Option<u64>,
+    ending: clients::Ending,
     /// Messages sent, by their place among the cluster's messages.
-    pub(crate) sent: Vec<u64>,
+    sent: Vec<u64>,
     /// Messages that agree: what the first one said, and who sent it.
     said: HashMap<(usize, String), (Vec<u8>, usize)>,
     /// Whether the run is over.
@@ -173,7 +160,7 @@ impl<'c> World<'c> {
         for (index, member) in cluster.members.iter().enumerate() {
             let pair = worker.pairs[index].take();
             let own = mix(seed ^ mix(index as u64 + 1));
-            hosts.push(Host::new(
+            hosts.push(Process::new(
                 cluster,
                 member,
                 worker.programs[member.kind],
@@ -223,15 +210,10 @@ impl<'c> World<'c> {
             given: Batch::default(),
             syncs: Random::new(seed, 0x78),
             leader: None,
-            next: 0,
-            postponed: Vec::new(),
-            cuts: Vec::new(),
-            active_cuts: 0,
+            faults: faults::Faults::default(),
             down: 0,
             well: None,
-            asks_finals: false,
-            idle: None,
-            answered: None,
+            ending: clients::Ending::default(),
             sent: vec![0; cluster.messages.len()],
             said: HashMap::new(),
             over: false,
@@ -243,7 +225,7 @@ impl<'c> World<'c> {
     }
 
     /// Runs to the end. The error is a sentence: the cluster's file asks for what cannot be.
-    fn go(&mut self, progress: &dyn Fn(u64)) -> Result<(), String> {
+    fn run(&mut self, progress: &dyn Fn(u64)) -> Result<(), String> {
         for member in 0..self.hosts.len() {
             self.hosts[member]
                 .begin()
@@ -265,19 +247,19 @@ impl<'c> World<'c> {
                 .as_ref()
                 .map_or(0, |of| self.clients[client].thinks(of));
             let client = client as u16;
-            self.queue.push(thinks, What::Client { client, token: 0 });
+            self.queue.push(thinks, Event::Client { client, token: 0 });
         }
         for planned in &self.schedule.planned {
-            self.queue.push(planned.latest, What::Planned);
+            self.queue.push(planned.latest, Event::Planned);
         }
         let within = self.cluster.config.faults.within.0;
-        self.queue.push(within, What::Planned);
+        self.queue.push(within, Event::Planned);
         let most = MOST_MESSAGES.0 + MOST_MESSAGES.1 * u64::from(self.schedule.total());
-        self.happen()?;
+        self.start_due_faults()?;
         let mut since = (self.time, self.work());
         let mut told = 0;
         while !self.over {
-            let Some((time, what)) = self.queue.pop() else {
+            let Some((time, event)) = self.queue.pop() else {
                 break;
             };
             if self.settings.until.is_some_and(|until| time > until) {
@@ -293,7 +275,7 @@ impl<'c> World<'c> {
                     self.outcome.messages - std::mem::replace(&mut told, self.outcome.messages),
                 );
             }
-            self.step(what)?;
+            self.step(event)?;
             self.check_liveness();
             if self.work() - since.1 > MOST_A_WHILE {
                 self.outcome.undecided = Some(format!(
@@ -319,19 +301,19 @@ impl<'c> World<'c> {
     }
 
     /// When a process will have handled a message that arrives now. The processes of a node take turns.
-    pub(crate) fn handled_at(&mut self, member: usize) -> u64 {
+    fn handled_at(&mut self, member: usize) -> u64 {
         let busy = &mut self.busy[usize::from(self.homes[member])];
-        *busy = self.time.max(*busy) + self.cluster.kinds[self.cluster.members[member].kind].takes;
+        *busy = self.time.max(*busy) + self.cluster.kind_of(member).takes;
         *busy
     }
 
     /// How long the disk takes for a record.
-    pub(crate) fn sync_takes(&mut self) -> u64 {
+    fn sync_takes(&mut self) -> u64 {
         self.cluster.config.disk.sync.draw(&mut self.syncs)
     }
 
     /// A check failed: the run ends.
-    pub(crate) fn violate(&mut self, wrong: Wrong, text: String) {
+    fn violate(&mut self, wrong: Wrong, text: String) {
         if self.log.is_some() {
             let line = text.lines().next().unwrap_or_default();
             let text = format!("{}: {line}", wrong.title());
@@ -349,24 +331,19 @@ impl<'c> World<'c> {
     }
 
     /// Counts something that happened.
-    pub(crate) fn count(&mut self, what: &'static str) {
+    fn count(&mut self, what: &'static str) {
         *self.outcome.faults.entry(what).or_default() += 1;
     }
 
-    /// Whether the run came to its end.
-    pub(crate) fn is_over(&self) -> bool {
-        self.over
-    }
-
     /// Writes an entry, if somebody wants it.
-    pub(crate) fn note(&mut self, entry: Entry) {
+    fn note(&mut self, entry: Entry) {
         if let Some(log) = &mut self.log {
             log.add(self.time, entry);
         }
     }
 
     /// Writes that something happened at an endpoint.
-    pub(crate) fn at(&mut self, who: usize, sort: Sort, text: String) {
+    fn at(&mut self, who: usize, sort: Sort, text: String) {
         self.note(Entry::At {
             who: who as u16,
             sort,
@@ -382,7 +359,7 @@ impl<'c> World<'c> {
     fn sent(&mut self, from: usize, to: u16, bytes: &[u8]) -> u32 {
         self.next_id += 1;
         let id = self.next_id;
-        let label = crate::label::message(self.cluster, bytes);
+        let label = crate::cluster::label::message(self.cluster, bytes);
         self.note(Entry::Sent {
             id,
             from: from as u16,
@@ -390,10 +367,5 @@ impl<'c> World<'c> {
             label,
         });
         id
-    }
-
-    /// What the last message gave, and where the next one's goes.
-    pub(crate) fn given(&mut self) -> &mut Batch {
-        &mut self.given
     }
 }

@@ -6,11 +6,11 @@ use crate::schedule::Schedule;
 
 /// When copies of a message come; none if it is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Fate {
+pub(super) struct Fate {
     /// When it comes.
-    pub(crate) first: Option<u64>,
+    pub(super) first: Option<u64>,
     /// When it comes again.
-    pub(crate) again: Option<u64>,
+    pub(super) again: Option<u64>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -24,7 +24,7 @@ struct Link {
 }
 
 /// The links between all nodes.
-pub(crate) struct Net {
+pub(super) struct Net {
     nodes: usize,
     links: Vec<Link>,
     delay: [u64; 2],
@@ -37,7 +37,7 @@ pub(crate) struct Net {
 
 impl Net {
     /// All links, whole.
-    pub(crate) fn new(nodes: usize, network: &Network, schedule: &Schedule) -> Net {
+    pub(super) fn new(nodes: usize, network: &Network, schedule: &Schedule) -> Net {
         let [least, most] = network.delay.ends();
         Net {
             nodes,
@@ -51,17 +51,17 @@ impl Net {
     }
 
     /// Whether nothing is lost, doubled or overtaken.
-    pub(crate) fn is_calm(&self) -> bool {
+    pub(super) fn is_calm(&self) -> bool {
         self.rates == [0.0; 3]
     }
 
     /// From now on nothing is lost, doubled or overtaken.
-    pub(crate) fn calm(&mut self) {
+    pub(super) fn calm(&mut self) {
         self.rates = [0.0; 3];
     }
 
     /// Cuts a link, or mends what cut it once.
-    pub(crate) fn cut(&mut self, from: usize, to: usize, cuts: bool) {
+    pub(super) fn cut(&mut self, from: usize, to: usize, cuts: bool) {
         if from == to {
             return;
         }
@@ -74,13 +74,13 @@ impl Net {
     }
 
     /// Whether a message gets through now.
-    pub(crate) fn is_cut(&self, from: usize, to: usize) -> bool {
+    pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         self.links[from * self.nodes + to].cuts > 0
     }
 
     /// What becomes of a message that leaves at a time.
     #[inline]
-    pub(crate) fn send(&mut self, from: usize, to: usize, leaves: u64) -> Fate {
+    pub(super) fn send(&mut self, from: usize, to: usize, leaves: u64) -> Fate {
         let index = from * self.nodes + to;
         let link = &mut self.links[index];
         link.sent += 1;

@@ -1,16 +1,158 @@
-//! Clients, and the names in a cluster file: each is found, or reported.
+//! Builds a [`Cluster`]: every name in the cluster file is resolved, or reported.
 
-use super::{AgreeOf, ClientsOf, Cluster, InputOf, KindOf, LeaderOf, OperationOf, SessionsOf};
-use crate::client::weight_of;
-use crate::config::{Meaning, Sessions, Suspect};
-use crate::model::stale::StaleOf;
-use crate::template::{self, Path, Received, Template};
-use pasc_host::members::numbered;
+use super::template::{self, Path, Received, Template};
+use super::{
+    AgreeOf, ClientsOf, Cluster, InputOf, KindOf, LeaderOf, MAX_ENDPOINTS, OperationOf, SessionsOf,
+    StaleOf, Stream,
+};
+use crate::config::{Config, Kind, Sessions, Suspect};
+use pasc_host::control::Control;
+use pasc_host::members::{self, Members, check_address, numbered};
 use pasc_traces::near::did_you_mean;
+use pasc_vm::Program;
+use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::types::Type;
+use pasc_vm::verify::Verified;
+use std::collections::BTreeMap;
 
 impl Cluster {
-    pub(super) fn add_clients(&mut self) -> Result<(), String> {
+    /// Takes the programs of the kinds, in their order. The error is a sentence.
+    pub fn new(config: Config, programs: Vec<Program>) -> Result<Cluster, String> {
+        let mut cluster = Cluster {
+            kinds: Vec::new(),
+            members: Vec::new(),
+            nodes: Vec::new(),
+            served: 0,
+            at_risk: Vec::new(),
+            clients: None,
+            leader: None,
+            sessions: None,
+            agree: Vec::new(),
+            agree_messages: Vec::new(),
+            stale: Vec::new(),
+            eager: Vec::new(),
+            named: None,
+            messages: Vec::new(),
+            inputs: Vec::new(),
+            directory: BTreeMap::new(),
+            config: config.clone(),
+        };
+        config.check()?;
+        if config.process.len() != programs.len() {
+            return Err("each [[process]] has a program".to_owned());
+        }
+        for (kind, program) in config.process.iter().zip(programs) {
+            cluster.add_kind(kind, program)?;
+        }
+        cluster.add_members()?;
+        cluster.served = cluster.nodes.len();
+        cluster.add_clients()?;
+        cluster.find_names()?;
+        Ok(cluster)
+    }
+
+    fn add_kind(&mut self, kind: &Kind, program: Program) -> Result<(), String> {
+        Verified::new(&program).map_err(|fault| format!("{}: {fault}", kind.program))?;
+        let bytes = postcard::to_stdvec(&program).map_err(|error| error.to_string())?;
+        let probed = postcard::from_bytes(&bytes).map_err(|error| error.to_string())?;
+        let handlers = program.handlers.iter().enumerate();
+        let invariants = handlers
+            .filter(|(_, handler)| handler.kind == HandlerKind::Invariant)
+            .map(|(index, handler)| (HandlerId(index as u32), handler.name.clone()));
+        let faults = &self.config.faults;
+        let named = |names: &[String]| names.contains(&kind.name);
+        self.kinds.push(KindOf {
+            name: kind.name.clone(),
+            probed,
+            mode: kind.mode,
+            durability: kind.durability,
+            snapshot_every: kind.snapshot_every.max(1),
+            anew: kind.anew,
+            takes: kind.takes.0,
+            asc: kind.asc && faults.asc_in.as_deref().is_none_or(named),
+            corrupt: named(&faults.corrupt_in),
+            starts: pasc_traces::jsonl::starts(&program),
+            invariants: invariants.collect(),
+            control: Control::of(&program),
+            follows_wall: pasc_host::clock::follows_wall(&program),
+            stream: Stream::of(&program),
+            program,
+        });
+        Ok(())
+    }
+
+    fn add_members(&mut self) -> Result<(), String> {
+        let programs: Vec<&Program> = self.kinds.iter().map(|kind| &kind.program).collect();
+        let members = Members::new(&self.config.process, &programs)?;
+        (self.members, self.nodes) = (members.all, members.nodes);
+        for place in 0..self.members.len() {
+            let address = self.members[place].address.clone();
+            self.list(&address, place)?;
+        }
+        Ok(())
+    }
+
+    /// The number of a node; a name that is new gets the next one.
+    fn node(&mut self, name: &str) -> usize {
+        match self.nodes.iter().position(|node| node == name) {
+            Some(index) => index,
+            None => {
+                self.nodes.push(name.to_owned());
+                self.nodes.len() - 1
+            }
+        }
+    }
+
+    fn list(&mut self, address: &str, place: usize) -> Result<(), String> {
+        check_address(address)?;
+        if place >= MAX_ENDPOINTS {
+            return Err(format!(
+                "a cluster has at most {MAX_ENDPOINTS} processes and clients"
+            ));
+        }
+        match self.directory.insert(address.to_owned(), place) {
+            None => Ok(()),
+            Some(_) => Err(format!(
+                "two processes or clients have the address `{address}`"
+            )),
+        }
+    }
+
+    /// The addresses of `KIND`.
+    fn addresses(&self, name: &str) -> Result<Vec<String>, String> {
+        members::addresses(&self.config.process, name, 0)
+    }
+
+    /// A list of addresses as a file gives it: those of processes, by index.
+    fn processes(&self, of: &[String]) -> Result<Vec<usize>, String> {
+        let mut found = Vec::new();
+        for text in of {
+            let addresses: Vec<String> = match text.strip_prefix('@') {
+                Some(name) => self.addresses(name)?,
+                None => vec![text.clone()],
+            };
+            for address in addresses {
+                let index = self
+                    .directory
+                    .get(&address)
+                    .filter(|index| **index < self.members.len());
+                let members = || self.members.iter().map(|member| member.address.as_str());
+                found.push(*index.ok_or_else(|| {
+                    let hint = did_you_mean(&address, members());
+                    format!("no process has the address `{address}`{hint}")
+                })?);
+            }
+        }
+        Ok(found)
+    }
+
+    fn kind(&self, name: &str) -> Result<usize, String> {
+        let mut kinds = self.kinds.iter();
+        let found = kinds.position(|kind| kind.name == name);
+        found.ok_or_else(|| members::no_kind(&self.config.process, name))
+    }
+
+    fn add_clients(&mut self) -> Result<(), String> {
         let Some(written) = self.config.clients.clone() else {
             return Ok(());
         };
@@ -63,7 +205,7 @@ impl Cluster {
             Some(suspect) => Some(self.suspect(suspect)?),
             None => None,
         };
-        let weights: u64 = operations.iter().map(weight_of).sum();
+        let weights: u64 = operations.iter().map(OperationOf::weight).sum();
         if weights == 0 && written.operations > 0 {
             let why =
                 "one [[clients.operation]] needs a `weight` above 0 and no `after`, to be drawn";
@@ -172,7 +314,7 @@ impl Cluster {
         })
     }
 
-    pub(super) fn find_names(&mut self) -> Result<(), String> {
+    fn find_names(&mut self) -> Result<(), String> {
         if let Some(written) = &self.config.checks.sessions {
             self.sessions = Some(self.find_sessions(written)?);
         }
@@ -302,21 +444,5 @@ impl Cluster {
             }
         }
         Ok(())
-    }
-
-    /// Whether there are clients.
-    pub fn has_clients(&self) -> bool {
-        self.clients.is_some()
-    }
-
-    /// How many keys are read at the end: all, unless no client can read.
-    pub(crate) fn keys_to_read(&self) -> u32 {
-        let reads = |of: &&ClientsOf| {
-            let mut operations = of.operations.iter();
-            operations.any(|operation| operation.written.kind == Meaning::Read)
-        };
-        let clients = self.clients.as_ref().filter(reads);
-        let clients = clients.filter(|_| self.config.checks.final_reads);
-        clients.map_or(0, |of| of.written.keys)
     }
 }

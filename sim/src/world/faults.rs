@@ -1,0 +1,294 @@
+//! Starts the faults of the schedule when they are due: crashes, partitions, failing disks and flipped bits.
+
+use super::World;
+use super::queue::Event;
+use crate::log::{Entry, Sort};
+use crate::random::Random;
+use crate::schedule::{Aim, Happening, Shape};
+
+/// How many partitions may be at a time.
+const MOST_CUTS: u32 = 2;
+
+/// How far the schedule has come.
+#[derive(Default)]
+pub(super) struct Faults {
+    /// The index of the next planned fault.
+    next: usize,
+    /// Faults that had to wait.
+    postponed: Vec<usize>,
+    /// The links that each partition cuts.
+    cuts: Vec<Vec<(usize, usize)>>,
+    active_cuts: u32,
+}
+
+impl Faults {
+    pub(super) fn has_postponed(&self) -> bool {
+        !self.postponed.is_empty()
+    }
+}
+
+impl World<'_> {
+    /// Starts the faults that are due or had to wait, and notices when all have ended.
+    pub(super) fn start_due_faults(&mut self) -> Result<(), String> {
+        for index in std::mem::take(&mut self.faults.postponed) {
+            self.try_fault(index);
+        }
+        while let Some(planned) = self.schedule.planned.get(self.faults.next)
+            && (self.outcome.operations >= u64::from(planned.after) || self.time >= planned.latest)
+        {
+            self.faults.next += 1;
+            self.try_fault(self.faults.next - 1);
+        }
+        // A fault that finds no process without one ahead is none that anybody has to recover from.
+        let planned = &self.schedule.planned;
+        let is_asc = |index: &usize| matches!(planned[*index].what, Happening::Asc { .. });
+        let settled = self.faults.next == planned.len()
+            && self.faults.postponed.iter().all(is_asc)
+            && self.is_network_done();
+        if settled && self.down == 0 && self.faults.active_cuts == 0 && self.outages.is_empty() {
+            if self.well.is_none() {
+                self.well = Some(self.time);
+                self.net.calm();
+            }
+            self.end_if_done();
+        } else {
+            self.well = None;
+        }
+        Ok(())
+    }
+
+    /// Whether the network has misbehaved as long as other faults may begin: until nine tenths of the
+    /// operations are answered, or `faults.within` has passed.
+    fn is_network_done(&self) -> bool {
+        let total = u64::from(self.schedule.total());
+        let is_answered = total > 0 && 10 * self.outcome.operations >= 9 * total;
+        self.net.is_calm() || is_answered || self.time >= self.cluster.config.faults.within.0
+    }
+
+    fn try_fault(&mut self, index: usize) {
+        let done = match &self.schedule.planned[index].what {
+            Happening::Crash { aim, down } => self.crash(*aim, *down),
+            Happening::Cut { shape, lasts } => self.cut(shape, *lasts),
+            Happening::Asc { process, draw } => self.aim_fault(*process, *draw),
+            Happening::Corrupt { process, draw } => self.corrupt(*process, *draw),
+            Happening::Disk { process, syncs } => self.fail_disk(*process, *syncs),
+            Happening::Outage { aim, kind, lasts } => {
+                self.begin_outage(index, self.node_of(*aim), *kind, *lasts)
+            }
+            Happening::ClockStep {
+                aim,
+                error,
+                restart,
+            } => self.step_clock(self.node_of(*aim), *error, *restart),
+        };
+        if done {
+            self.outcome.happened.insert(index, self.time);
+        } else {
+            self.faults.postponed.push(index);
+        }
+    }
+
+    fn node_of(&self, aim: Aim) -> usize {
+        match aim {
+            Aim::Node(node) => node,
+            Aim::Leader(node) => match self.leader {
+                Some((leader, _)) => {
+                    let leads = self.cluster.members[leader].node;
+                    if self.cluster.at_risk.contains(&leads) {
+                        leads
+                    } else {
+                        node
+                    }
+                }
+                None => node,
+            },
+        }
+    }
+
+    pub(super) fn is_down(&self, node: usize) -> bool {
+        let members = self.cluster.members.iter().zip(&self.hosts);
+        members
+            .clone()
+            .any(|(member, host)| member.node == node && !host.is_up())
+    }
+
+    /// Whether a node is down, or has an outage that counts as being down.
+    pub(super) fn is_out(&self, node: usize) -> bool {
+        self.nodes[node].is_impaired || self.is_down(node)
+    }
+
+    /// Whether `faults.at_most_down` allows this node to fail now.
+    pub(super) fn can_spare(&self, node: usize) -> bool {
+        let most = self.cluster.config.faults.at_most_down;
+        let servers = if self.has_whole_nodes {
+            self.cluster.at_risk.len()
+        } else {
+            self.cluster.served
+        };
+        let most = most
+            .map_or(servers.saturating_sub(1) / 2, |most| most as usize)
+            .max(1);
+        let out = (0..self.cluster.served).filter(|node| self.is_out(*node));
+        out.count() < most && !self.is_out(node)
+    }
+
+    fn crash(&mut self, aim: Aim, down: u64) -> bool {
+        let node = self.node_of(aim);
+        if !self.can_spare(node) {
+            return false;
+        }
+        self.count("crashes");
+        if self.has_whole_nodes {
+            self.nodes[node].clock.boot += 1;
+            self.halt(node, "its node crashes", down);
+            return true;
+        }
+        for member in 0..self.hosts.len() {
+            if self.cluster.members[member].node == node {
+                self.at(member, Sort::Down, "its node crashes".to_owned());
+                self.take_down(member);
+                let life = self.hosts[member].life;
+                let member = member as u16;
+                self.queue
+                    .push(self.time + down, Event::Restart { member, life });
+            }
+        }
+        true
+    }
+
+    fn cut(&mut self, shape: &Shape, lasts: u64) -> bool {
+        if self.faults.active_cuts >= MOST_CUTS {
+            return false;
+        }
+        let nodes = self.cluster.nodes.len();
+        let all = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
+        let name = |node: usize| self.cluster.nodes.get(node).cloned().unwrap_or_default();
+        let (links, text): (Vec<(usize, usize)>, String) = match shape {
+            Shape::Isolate(aim) => {
+                let node = self.node_of(*aim);
+                (
+                    all.filter(|(from, to)| *from == node || *to == node)
+                        .collect(),
+                    format!("cuts off {}", name(node)),
+                )
+            }
+            Shape::Mute(aim) => {
+                let node = self.node_of(*aim);
+                (
+                    all.filter(|(from, _)| *from == node).collect(),
+                    format!("drops event {} sends", name(node)),
+                )
+            }
+            Shape::Deafen(aim) => {
+                let node = self.node_of(*aim);
+                (
+                    all.filter(|(_, to)| *to == node).collect(),
+                    format!("drops what is sent to {}", name(node)),
+                )
+            }
+            Shape::Split(side) => {
+                let parted = |(from, to): &(usize, usize)| side.contains(from) != side.contains(to);
+                let names: Vec<String> = side.iter().map(|node| name(*node)).collect();
+                (
+                    all.filter(parted).collect(),
+                    format!("separates {} from the others", names.join(", ")),
+                )
+            }
+            Shape::Link(one, other) => {
+                let ends = [(*one, *other), (*other, *one)];
+                (
+                    all.filter(|link| ends.contains(link)).collect(),
+                    format!("cuts the link between {} and {}", name(*one), name(*other)),
+                )
+            }
+        };
+        links
+            .iter()
+            .for_each(|(from, to)| self.net.cut(*from, *to, true));
+        self.count("partitions");
+        self.faults.active_cuts += 1;
+        self.changed = self.time;
+        self.well = None;
+        let cut = self.faults.cuts.len() as u32;
+        self.faults.cuts.push(links);
+        self.queue.push(self.time + lasts, Event::Mend { cut });
+        let text = format!("{} {text}", cut + 1);
+        self.note(Entry::All {
+            sort: Sort::Cut,
+            text,
+        });
+        true
+    }
+
+    /// A partition ends.
+    pub(super) fn mend(&mut self, cut: usize) -> Result<(), String> {
+        for (from, to) in std::mem::take(&mut self.faults.cuts[cut]) {
+            self.net.cut(from, to, false);
+        }
+        self.faults.active_cuts -= 1;
+        self.changed = self.time;
+        let text = format!("{} ends", cut + 1);
+        self.note(Entry::All {
+            sort: Sort::Cut,
+            text,
+        });
+        self.start_due_faults()
+    }
+
+    /// A fault is to happen at the next message of a process, or of one after it that has none ahead.
+    fn aim_fault(&mut self, process: usize, draw: u64) -> bool {
+        let all = self.hosts.len();
+        for offset in 0..all {
+            let member = (process + offset) % all;
+            let able = self.cluster.kind_of(member).asc;
+            let host = &mut self.hosts[member];
+            if able && host.is_up() && host.hit.is_none() {
+                host.hit = Some(draw);
+                return true;
+            }
+        }
+        // All of them have one ahead, or are down.
+        false
+    }
+
+    /// Faults that are ahead of a process that nothing comes for go on to the next one.
+    pub(super) fn aim_again(&mut self) {
+        let waiting = self.hosts.iter_mut().enumerate();
+        let waiting: Vec<_> = waiting
+            .filter_map(|(member, host)| Some((member, host.hit.take()?)))
+            .collect();
+        for (member, draw) in waiting {
+            if !self.aim_fault(member + 1, draw) {
+                self.hosts[member].hit = Some(draw);
+            }
+        }
+    }
+
+    fn fail_disk(&mut self, member: usize, syncs: bool) -> bool {
+        let Some(host) = self.hosts.get_mut(member).filter(|host| host.is_up()) else {
+            return false;
+        };
+        host.disk.fail(syncs);
+        self.count("disk");
+        let what = if syncs { "sync" } else { "write" };
+        self.at(member, Sort::Fault, format!("the next {what} fails"));
+        true
+    }
+
+    fn corrupt(&mut self, member: usize, draw: u64) -> bool {
+        let mut random = Random::new(draw, 0xc0);
+        if !self.hosts.get(member).is_some_and(|host| host.is_up()) {
+            return false;
+        }
+        self.count("corrupt");
+        if let Some((word, bit)) = self.hosts[member].corrupt(&mut random) {
+            self.outcome.corrupted = Some(self.cluster.address(member).to_owned());
+            self.at(
+                member,
+                Sort::Fault,
+                format!("word {word} of the state, bit {bit}"),
+            );
+        }
+        true
+    }
+}
