@@ -1,112 +1,181 @@
-//! The `pasc` command: the only place that reads files and prints.
+//! The `pasc` command: arguments in, text out. The crates that it calls do the work.
 
-mod build;
-mod builtin;
-mod check;
 mod cli;
-mod cluster;
-mod diagnostics;
-mod disasm;
-mod exit;
-mod explain;
-mod fmt;
-mod folders;
+#[cfg(feature = "demo")]
+mod demo;
+#[cfg(feature = "inject")]
 mod inject;
-mod input;
-mod invariants;
-mod listing;
 mod load;
 mod manual;
-mod mode;
-mod new;
 mod node;
-mod output;
-mod params;
-mod profile;
-mod progress;
-mod report;
 mod run;
+#[cfg(feature = "sim")]
 mod sim;
-mod sources;
-mod streams;
-mod test;
-mod trace;
-mod unfinished;
-mod unloaded;
-mod upgrade;
+mod source;
 
-use clap::Parser;
-use cli::{Cli, Command, TraceCommand};
-use exit::{Code, Failed};
+use clap::builder::styling::Styles;
+use clap::error::{ContextKind, ContextValue};
+use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::{output, report};
 use pasc_testing::listing::Extension;
 use std::process::ExitCode;
 
+/// The commands that a build can leave out, with their Cargo features.
+const OPTIONAL: [(&str, &str); 5] = [
+    ("demo", "demo"),
+    ("inject", "inject"),
+    ("model", "sim"),
+    ("profile", "inject"),
+    ("sim", "sim"),
+];
+
+/// Write servers that stop instead of silently corrupting data
+#[derive(Parser)]
+#[command(name = "pasc", version, styles = Styles::plain(), after_help = cli::EXIT_CODES)]
+#[command(arg_required_else_help = true, subcommand_required = true)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+    /// When to use colours in errors, warnings and summaries
+    #[arg(long, value_enum, default_value_t = Colour::Auto, global = true, value_name = "WHEN")]
+    #[arg(display_order = 1000)]
+    color: Colour,
+}
+
+/// When messages for people have colours.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Colour {
+    /// On a terminal, unless NO_COLOR is set or TERM is `dumb`
+    Auto,
+    /// Always
+    Always,
+    /// Never
+    Never,
+}
+
+/// In the order in which a newcomer needs them.
+#[derive(Subcommand)]
+enum Command {
+    /// Show in your terminal what a flipped bit does to servers with and without protection
+    #[cfg(feature = "demo")]
+    Demo(demo::DemoArgs),
+    /// Run a built-in server for ZooKeeper or Redis clients
+    Serve(node::serve::ServeArgs),
+    /// Create a project with a program, tests and a trace
+    New(source::new::NewArgs),
+    /// Check programs for errors
+    Check(source::check::CheckArgs),
+    /// Run the tests in your programs
+    Test(run::test::TestArgs),
+    /// Run a program on recorded messages, and print the messages that it sends
+    Run(run::replay::RunArgs),
+    /// Explain an error or warning code, such as E0102
+    Explain(source::explain::ExplainArgs),
+    /// Format source files
+    Fmt(source::fmt::FmtArgs),
+    /// Compile a program into a file that `pasc` can run without the source code
+    Build(source::build::BuildArgs),
+    /// Inject faults, such as bit flips, while a program runs, and count their effects
+    #[cfg(feature = "inject")]
+    Inject(Box<cli::inject::InjectArgs>),
+    /// Simulate a cluster with crashes, partitions, lost messages and bit flips, and report what breaks
+    #[cfg(feature = "sim")]
+    Sim(sim::SimArgs),
+    /// Test a small cluster with every order in which messages can arrive
+    #[cfg(feature = "sim")]
+    Model(sim::model::ModelArgs),
+    /// Run one node of a cluster as a real server, with sockets and a log on disk
+    Node(node::NodeArgs),
+    /// Run all nodes of a cluster on this machine
+    Up(node::up::UpArgs),
+    /// Send a message to a running process and print the answer
+    Send(node::send::SendArgs),
+    /// Show the current status of a running cluster and exit
+    Status(node::status::StatusArgs),
+    /// Measure how fast a running cluster answers, and check that the answers are correct
+    Bench(node::bench::BenchArgs),
+    /// Show the status of a running cluster, updated every second
+    Watch(node::status::WatchArgs),
+    /// Show which handlers and source lines take the most time
+    #[cfg(feature = "inject")]
+    Profile(run::profile::ProfileArgs),
+    /// Generate, convert, check, compare and shrink traces
+    #[command(subcommand)]
+    Trace(run::trace::TraceCommand),
+    /// Report programs whose compiled code no longer matches their saved listing
+    Listing(source::listing::ListingArgs),
+    /// The earlier name of `pasc listing`; it names new listings NAME.pasc.snap
+    #[command(hide = true)]
+    Snapshot(source::listing::ListingArgs),
+    /// List the compiled instructions of a program
+    Disasm(source::disasm::DisasmArgs),
+    /// Print a completion script for your shell
+    Completions(manual::CompletionsArgs),
+    /// Print the manual page of `pasc`, or write the manual pages of all commands to a directory
+    Man(manual::ManArgs),
+}
+
 fn main() -> ExitCode {
     // The process under test of `pasc inject --level native` is this same executable.
+    #[cfg(feature = "inject")]
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject_native::PROCESS.as_ref()) {
         return pasc_inject_native::serve();
     }
     let ended = match Cli::try_parse() {
-        Ok(cli) => {
-            report::choose_colours(cli.color);
-            run(&cli.command)
+        Ok(Cli { command, color }) => {
+            report::choose_colours((color != Colour::Auto).then_some(color == Colour::Always));
+            dispatch(&command)
         }
-        Err(error) if error.use_stderr() => {
-            report::say(error.to_string().trim_end());
-            Ok(Code::Usage)
-        }
-        Err(help) => print(&help.to_string()),
+        Err(error) if error.use_stderr() => refuse(&error),
+        Err(help) => output::print(help.to_string()).map(|()| Code::Done),
     };
-    let code = ended.unwrap_or_else(|failed| {
-        report::say(format!("error: {}", failed.text));
-        failed.code
-    });
-    code.into()
+    ended.unwrap_or_else(|failed| failed.report()).into()
 }
 
-fn run(command: &Command) -> Result<Code, Failed> {
+/// Reports wrong arguments.
+fn refuse(error: &clap::Error) -> Result<Code, Failed> {
+    if let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand)
+        && let Some((_, feature)) = OPTIONAL.iter().find(|(command, _)| command == name)
+        && Cli::command().find_subcommand(name).is_none()
+    {
+        return Err(cli::left_out(name, feature));
+    }
+    report::say(error.to_string().trim_end());
+    Ok(Code::Usage)
+}
+
+fn dispatch(command: &Command) -> Result<Code, Failed> {
     match command {
-        Command::Run(args) => run::run(args),
-        Command::Check(args) => check::check(args),
-        Command::Explain(args) => explain::explain(args),
-        Command::Build(args) => build::build(args),
-        Command::Disasm(args) => disasm::disasm(&args.file),
-        Command::Test(args) => test::test(args),
-        Command::Inject(args) => inject::inject(args),
-        Command::Sim(args) => sim::sim(args),
-        Command::Model(args) => sim::model::model(args),
-        Command::Profile(args) => profile::profile(args),
-        Command::Fmt(args) => fmt::fmt(args),
-        Command::New(args) => new::new(args),
+        #[cfg(feature = "demo")]
+        Command::Demo(args) => demo::demo(args),
         Command::Serve(args) => node::serve::serve(args),
+        Command::New(args) => source::new::new(args),
+        Command::Check(args) => source::check::check(args),
+        Command::Test(args) => run::test::test(args),
+        Command::Run(args) => run::replay::run(args),
+        Command::Explain(args) => source::explain::explain(args),
+        Command::Fmt(args) => source::fmt::fmt(args),
+        Command::Build(args) => source::build::build(args),
+        #[cfg(feature = "inject")]
+        Command::Inject(args) => inject::inject(args),
+        #[cfg(feature = "sim")]
+        Command::Sim(args) => sim::sim(args),
+        #[cfg(feature = "sim")]
+        Command::Model(args) => sim::model::model(args),
         Command::Node(args) => node::node(args),
         Command::Up(args) => node::up::up(args),
         Command::Send(args) => node::send::send(args),
-        Command::Demo(args) => node::demo::demo(args),
-        Command::Bench(args) => node::bench::bench(args),
         Command::Status(args) => node::status::status(args),
+        Command::Bench(args) => node::bench::bench(args),
         Command::Watch(args) => node::status::watch(args),
-        Command::Listing(args) => listing::listing(args, Extension::Listing),
-        Command::Snapshot(args) => listing::listing(args, Extension::Snap),
-        Command::Completions(args) => manual::completions(args),
-        Command::Man(args) => manual::man(args),
-        Command::Trace(command) => trace(command),
+        #[cfg(feature = "inject")]
+        Command::Profile(args) => run::profile::profile(args),
+        Command::Trace(command) => run::trace::trace(command),
+        Command::Listing(args) => source::listing::listing(args, Extension::Listing),
+        Command::Snapshot(args) => source::listing::listing(args, Extension::Snap),
+        Command::Disasm(args) => source::disasm::disasm(args),
+        Command::Completions(args) => manual::completions(args, Cli::command()),
+        Command::Man(args) => manual::man(args, Cli::command()),
     }
-}
-
-fn trace(command: &TraceCommand) -> Result<Code, Failed> {
-    match command {
-        TraceCommand::Convert(args) => trace::convert::convert(args),
-        TraceCommand::Verify(args) => trace::verify::verify(args),
-        TraceCommand::Generate(args) => trace::generate::generate(args),
-        TraceCommand::Compare(args) => trace::compare::compare(args),
-        TraceCommand::Shrink(args) => trace::shrink::shrink(args),
-    }
-}
-
-fn print(text: &str) -> Result<Code, Failed> {
-    let mut out = output::Standard::new();
-    out.write(text.as_bytes())?;
-    out.flush()?;
-    Ok(Code::Done)
 }

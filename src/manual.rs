@@ -1,27 +1,42 @@
 //! `pasc completions` and `pasc man`: what the command line says about itself, for shells and `man`.
 
-use crate::cli::{Cli, CompletionsArgs, ManArgs, exit_codes};
-use crate::exit::{Code, Failed};
-use crate::output::{Standard, whole_file};
-use crate::report::{count, say};
-use clap::{Command, CommandFactory};
+use crate::cli::exit_codes;
+use clap::{Args, Command};
 use clap_mangen::Man;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::{print, whole_file};
+use pasc_console::report::{count, say};
 use std::io;
+use std::path::PathBuf;
+
+#[derive(Args)]
+pub(crate) struct CompletionsArgs {
+    /// Shell to generate completions for
+    #[arg(value_enum)]
+    shell: clap_complete::Shell,
+}
+
+#[derive(Args)]
+pub(crate) struct ManArgs {
+    /// Write one page per command to this directory, instead of printing the page of `pasc`
+    #[arg(value_name = "DIRECTORY")]
+    folder: Option<PathBuf>,
+}
 
 /// Writes the completions of a shell.
-pub(crate) fn completions(args: &CompletionsArgs) -> Result<Code, Failed> {
+pub(crate) fn completions(args: &CompletionsArgs, mut command: Command) -> Result<Code, Failed> {
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut Cli::command(), "pasc", &mut script);
-    print(&script)
+    clap_complete::generate(args.shell, &mut command, "pasc", &mut script);
+    print(script).map(|()| Code::Done)
 }
 
 /// Writes manual pages.
-pub(crate) fn man(args: &ManArgs) -> Result<Code, Failed> {
-    let mut command = Cli::command().disable_help_subcommand(true);
+pub(crate) fn man(args: &ManArgs, command: Command) -> Result<Code, Failed> {
+    let mut command = command.disable_help_subcommand(true);
     command.build();
     let Some(folder) = &args.folder else {
         let (_, page) = page(command).map_err(|error| Failed::write("the manual page", &error))?;
-        return print(&page);
+        return print(page).map(|()| Code::Done);
     };
     let unwritten = |error| Failed::write(folder.display(), &error);
     std::fs::create_dir_all(folder).map_err(unwritten)?;
@@ -61,11 +76,4 @@ fn page(command: Command) -> io::Result<(String, Vec<u8>)> {
         text.extend(format!(".TP\n\\fB{code}\\fR\n{meaning}\n").into_bytes());
     }
     Ok((name, text))
-}
-
-fn print(bytes: &[u8]) -> Result<Code, Failed> {
-    let mut out = Standard::new();
-    out.write(bytes)?;
-    out.flush()?;
-    Ok(Code::Done)
 }

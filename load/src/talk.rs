@@ -1,6 +1,6 @@
 //! One client that waits for each answer.
 
-use super::{Client, Load};
+use crate::client::{Client, Load};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};

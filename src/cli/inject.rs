@@ -1,8 +1,9 @@
 //! The arguments of `pasc inject`.
 
-use super::{PROGRAM, assignment};
-use crate::mode::{self, ModeName};
+use super::{PROGRAM, assignment, mode};
+use clap::builder::TypedValueParser;
 use clap::{Args, ValueEnum};
+use pasc_inject::ModeName;
 use pasc_load::Load;
 use std::path::PathBuf;
 
@@ -70,7 +71,7 @@ pub(crate) struct InjectArgs {
     #[arg(long, value_name = "FILE", required_unless_present = "load")]
     pub(crate) trace: Option<PathBuf>,
     /// Whether to detect corruption; repeat the option to compare modes
-    #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
+    #[arg(long, value_parser = mode::parser().map(campaign_mode), default_value = mode::DEFAULT)]
     pub(crate) mode: Vec<ModeName>,
     /// Inject this many random faults [default: every possible fault; with --level native or --load: 1000]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MOST_SAMPLES))]
@@ -153,4 +154,12 @@ pub(crate) struct InjectArgs {
     /// Turn off one check of the virtual machine; with `--replay`, repeat this option to turn off several
     #[arg(long, value_name = "CHECK", help_heading = CHECKS)]
     pub(crate) without: Vec<String>,
+}
+
+fn campaign_mode(mode: mode::ModeName) -> ModeName {
+    match mode {
+        mode::ModeName::Plain => ModeName::Plain,
+        mode::ModeName::Lockstep => ModeName::Lockstep,
+        mode::ModeName::Sequential => ModeName::Sequential,
+    }
 }

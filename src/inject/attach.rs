@@ -1,10 +1,10 @@
 //! `pasc inject --attach`: flips bits in a running server while a client that knows every right answer talks to it.
 
 use super::table::aligned;
-use crate::cli::InjectArgs;
-use crate::exit::{Code, Failed};
-use crate::progress::Shared;
-use crate::report::say;
+use crate::cli::inject::InjectArgs;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::progress::Shared;
+use pasc_console::report::say;
 use pasc_inject_native::attach::{flip_memory, flip_register};
 use pasc_load::{Client, Expiry, Load, Reply, Talk};
 use pasc_traces::random::Random;

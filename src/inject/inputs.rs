@@ -1,9 +1,9 @@
 //! The inputs of a campaign: what a run of the trace gives to the process, timers and start included.
 
-use crate::exit::Failed;
-use crate::run::{ended, not_started};
+use pasc_console::exit::Failed;
 use pasc_host::trace::{Host, Origin, start_before};
 use pasc_inject::WorkloadInput;
+use pasc_run::process::{ended, not_started};
 use pasc_traces::{Reader, Record, Whose};
 use pasc_vm::Program;
 use pasc_vm::process::{Lockstep, Options};

@@ -13,13 +13,13 @@ mod native;
 mod refuse;
 mod table;
 
-use crate::cli::{Happening, InjectArgs, Level};
-use crate::exit::{Code, Failed};
+use crate::cli::inject::{Happening, InjectArgs, Level};
+use crate::cli::process;
 use crate::load;
-use crate::output;
-use crate::params;
-use crate::progress::Shared;
-use crate::report::{count_grouped, quoted, say};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output;
+use pasc_console::progress::Shared;
+use pasc_console::report::{count_grouped, quoted, say};
 use pasc_inject::{CampaignError, Check, PRESETS, Report, Settings, Workload, grouped};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::process::Options;
@@ -38,8 +38,8 @@ pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
     let program = load::program(file)?;
     let own = load::own_address(args.own.as_deref(), file)?;
     let options = Options {
-        params: params::params(&program, &args.param)?,
-        limits: params::limits(&args.limit)?,
+        params: process::params(&program, &args.param)?,
+        limits: process::limits(&args.limit)?,
         ..Options::reproducible(&own)
     }
     .sealed();

@@ -1,9 +1,9 @@
 //! `pasc inject --mutate`: removes one check after the other and searches for a fault that then goes unnoticed.
 
 use super::tell;
-use crate::exit::Failed;
-use crate::progress::Shared;
-use crate::report::say;
+use pasc_console::exit::Failed;
+use pasc_console::progress::Shared;
+use pasc_console::report::say;
 use pasc_inject::{Check, ModeName, Mutation, Settings, Workload, grouped};
 
 /// Searches for a fault that goes unnoticed without each check, in each mode. Prints the table and returns its

@@ -2,12 +2,12 @@
 
 use super::table::aligned;
 use super::{command, write_json};
-use crate::cli::InjectArgs;
-use crate::exit::{Code, Failed};
+use crate::cli::inject::InjectArgs;
 use crate::load;
-use crate::output;
-use crate::progress::Shared;
-use crate::report::{count_grouped, say};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output;
+use pasc_console::progress::Shared;
+use pasc_console::report::{count_grouped, say};
 use pasc_inject::{Outcome, Workload, WorkloadInput, grouped};
 use pasc_inject_native::{
     INTERPRETER, NativeError, Only, Part, Progress, Report, Settings, Target,

@@ -3,8 +3,8 @@
 
 use super::is_recovery;
 use super::native::{FULL, TARGETED};
-use crate::cli::{InjectArgs, Level};
-use crate::exit::Failed;
+use crate::cli::inject::{InjectArgs, Level};
+use pasc_console::exit::Failed;
 
 /// What is done, as far as it decides which options mean something.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,8 +1,8 @@
 //! Reports of campaigns as a table for a terminal.
 
 use super::replay_command;
-use crate::cli::InjectArgs;
-use crate::exit::Code;
+use crate::cli::inject::InjectArgs;
+use pasc_console::exit::Code;
 use pasc_inject::{Outcome, Report, grouped};
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,6 @@
 //! The log of a node on stderr: one line per event, with its level and time.
 
 use clap::ValueEnum;
-use pasc_node::Level;
 use serde_json::json;
 use std::io::Write;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -41,14 +40,6 @@ pub(super) fn start(form: LogForm, node: String) {
         }
     });
     builder.init();
-}
-
-pub(super) fn report(level: Level, text: &str) {
-    match level {
-        Level::Info => log::info!("{text}"),
-        Level::Warning => log::warn!("{text}"),
-        Level::Error => log::error!("{text}"),
-    }
 }
 
 /// Keeps text from clients and peers from starting a new line or controlling the terminal.

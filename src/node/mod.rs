@@ -1,28 +1,22 @@
-//! `pasc node`: runs the processes of one node of a cluster on real sockets and disks.
-//!
-//! After corruption was detected, nothing in memory can be trusted, so the command replaces itself by a new one, which
-//! recovers the processes from disk.
+//! The commands for real servers. This file has `pasc node`, which runs one node of a cluster.
 
 pub(crate) mod bench;
-mod crowd;
-pub(crate) mod demo;
 mod logging;
-mod plan;
-#[cfg_attr(not(unix), path = "restart/elsewhere.rs")]
-mod restart;
 pub(crate) mod send;
 pub(crate) mod serve;
 pub(crate) mod status;
 pub(crate) mod up;
 
-use crate::exit::{Code, Failed};
+use crate::cli::process::run_command;
+use crate::load::cluster;
 use clap::Args;
 use logging::LogForm;
-use pasc_node::{Ended, Node};
-use plan::Plan;
-use std::io::{ErrorKind, Read};
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::PathBuf;
+use pasc_cluster::{Plan, check_is_local, restart, supervise};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::quoted;
+use pasc_node::{Resident, trace_file};
+use std::io::Read;
+use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -60,7 +54,7 @@ pub(crate) struct NodeArgs {
 
 /// Runs a node until it is stopped.
 pub(crate) fn node(args: &NodeArgs) -> Result<Code, Failed> {
-    let plan = restart::prepare(|| Plan::read(&args.cluster, &args.set))?;
+    let plan = restart::prepare(|| cluster::plan(&args.cluster, &args.set))?;
     let index = plan.choose(args.name.as_deref())?;
     logging::start(args.log, plan.members.nodes[index].clone());
     if args.until_stdin_closes {
@@ -76,48 +70,27 @@ pub(crate) fn node(args: &NodeArgs) -> Result<Code, Failed> {
     }))
 }
 
-fn run(plan: Plan, index: usize, args: &NodeArgs) -> Result<Code, Failed> {
+fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
     let restarts = restart::back_off()?;
-    let (setup, mut extras) = plan::setup(plan, index, args)?;
+    let residents = plan.residents(node);
+    if let Some(directory) = &args.record {
+        for ((_, kind), resident) in plan.on(node).zip(&residents) {
+            log_replay_command(&kind.program, resident, directory);
+        }
+    }
+    let (mut setup, mut extras) = plan.setup(node, residents, args.metrics.as_deref())?;
+    if !args.insecure {
+        let ports = setup.ports.iter().map(|port| port.listen);
+        ports.chain([setup.listen]).try_for_each(check_is_local)?;
+    }
+    setup.record = args.record.clone();
     extras.restarts = restarts;
-    let directory = setup.directory.clone();
-    let is_new = !directory.exists();
-    let mut node = match Node::start_with(setup, extras) {
-        Err(error) if error.is_corruption() => {
-            log::error!("corruption detected: {error}");
-            restart::after_trap(false)
-        }
-        started => started.map_err(failed)?,
-    };
-    if is_new && directory.exists() {
-        log::info!("found no saved state; created {}", directory.display());
-    }
-    restart::watch(&node);
-    // A bit that flips in the node's own memory may make it panic, so a panic is taken for corruption.
-    let ended = catch_unwind(AssertUnwindSafe(|| node.run()));
-    let ended = ended.unwrap_or_else(|_| Ok(Ended::Corrupted("the node panicked".to_owned())));
-    match ended.map_err(failed)? {
-        Ended::Stopped => {
-            log::info!("stopped");
-            Ok(Code::Done)
-        }
-        Ended::Corrupted(why) => {
-            log::error!("corruption detected: {why}");
-            restart::after_trap(node.was_useful())
-        }
-    }
+    supervise(setup, extras)
 }
 
-fn failed(failed: pasc_node::Failed) -> Failed {
-    let code = match failed {
-        pasc_node::Failed::Setup(_) => Code::Usage,
-        _ => Code::Io,
-    };
-    let advice = match &failed {
-        pasc_node::Failed::Network(_, error) if error.kind() == ErrorKind::AddrInUse => {
-            ". Stop the other server, or choose other ports (for `pasc serve`, with `--port`)"
-        }
-        _ => "",
-    };
-    Failed::new(code, format!("{failed}{advice}"))
+fn log_replay_command(file: &str, Resident { origin, .. }: &Resident, directory: &Path) {
+    let trace = trace_file(directory, &origin.options.own_address);
+    let trace = quoted(&trace.display().to_string());
+    let command = run_command(file, &origin.program, &origin.options);
+    log::info!("to repeat it:  {command} --trace {trace}");
 }

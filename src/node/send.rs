@@ -1,17 +1,16 @@
 //! `pasc send`: sends a message to a process of a running cluster and prints what it answers.
 
-use super::plan::Plan;
-use crate::exit::{Code, Failed};
-use crate::load::{self, Loaded};
-use crate::output::Standard;
+use crate::load::{self, Loaded, cluster};
 use clap::Args;
+use pasc_cluster::remote::{from_json, read_frame};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::Standard;
+use pasc_host::Span;
 use pasc_lang::StepKind;
-use pasc_sim::Span;
 use pasc_traces::{Whose, jsonl};
-use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::{Options, Plain, Process};
-use std::io::{ErrorKind, Read, Write};
+use std::io::{ErrorKind, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -25,28 +24,28 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SendArgs {
     /// The cluster file
-    pub(crate) cluster: PathBuf,
+    cluster: PathBuf,
     /// Address of the process that receives the message
-    pub(crate) to: String,
+    to: String,
     /// The message, in the syntax of the pasc language or as JSON; see the examples below
-    pub(crate) message: String,
+    message: String,
     /// Address of the sender
     #[arg(long, value_name = "ADDRESS", default_value = "pasc-send")]
-    pub(crate) from: String,
+    from: String,
     /// Number of answers to wait for
     #[arg(long, value_name = "N", default_value_t = 1)]
-    pub(crate) answers: u32,
+    answers: u32,
     /// How long to wait for the answers
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = Span::parse)]
-    pub(crate) wait: Span,
+    wait: Span,
     /// Override a setting of the cluster file, such as `nodes.port=9000`
     #[arg(long, value_name = "KEY=VALUE")]
-    pub(crate) set: Vec<String>,
+    set: Vec<String>,
 }
 
 /// Sends the message.
 pub(crate) fn send(args: &SendArgs) -> Result<Code, Failed> {
-    let plan = Plan::read(&args.cluster, &args.set)?;
+    let plan = cluster::plan(&args.cluster, &args.set)?;
     let members = &plan.members.all;
     let Some(member) = members.iter().find(|member| member.address == args.to) else {
         let addresses = members.iter().map(|member| member.address.as_str());
@@ -64,7 +63,7 @@ pub(crate) fn send(args: &SendArgs) -> Result<Code, Failed> {
     let address = plan.address(member.node)?;
     let unreachable = |error: std::io::Error| {
         let node = &plan.members.nodes[member.node];
-        Failed::new(Code::Io, format!("{node} at {address}: {error}"))
+        Failed::io(format!("{node} at {address}: {error}"))
     };
     let mut stream = TcpStream::connect(address).map_err(unreachable)?;
     stream.write_all(&frame).map_err(unreachable)?;
@@ -90,49 +89,6 @@ pub(crate) fn send(args: &SendArgs) -> Result<Code, Failed> {
         out.flush()?;
     }
     Ok(Code::Done)
-}
-
-/// The next frame, if it comes in time.
-pub(super) fn read_frame(stream: &mut TcpStream, until: Instant) -> std::io::Result<Vec<u8>> {
-    let mut frame = vec![0; 8];
-    let mut filled = 0;
-    while filled < frame.len() {
-        let left = until.saturating_duration_since(Instant::now());
-        stream.set_read_timeout(Some(left.max(Duration::from_millis(1))))?;
-        match stream.read(&mut frame[filled..])? {
-            0 => return Err(std::io::Error::other("the node closed the connection")),
-            count => filled += count,
-        }
-        if filled == 8 {
-            let length = frame::length(&frame).filter(|length| *length <= 1 << 30);
-            let length = length.ok_or_else(|| std::io::Error::other("the answer is no message"))?;
-            frame.resize(length, 0);
-        }
-    }
-    Ok(frame)
-}
-
-/// The frame of a message that is written as JSON.
-pub(super) fn from_json(
-    program: &Program,
-    [from, to]: [&str; 2],
-    message: &str,
-) -> Result<Vec<u8>, Failed> {
-    let wrong = |error: String| Failed::usage(format!("the message: {error}"));
-    let json: serde_json::Value =
-        serde_json::from_str(message).map_err(|error| wrong(error.to_string()))?;
-    let serde_json::Value::Object(mut line) = json else {
-        return Err(wrong(
-            "expected an object with `type` and `body`".to_owned(),
-        ));
-    };
-    line.insert("from".to_owned(), from.into());
-    let line = serde_json::Value::Object(line).to_string();
-    let mut codec = jsonl::Codec::new(Whose { program, own: to });
-    match codec.read(line.as_bytes()).map_err(wrong)? {
-        Some(record) => Ok(record.frame),
-        None => Err(wrong("it is empty".to_owned())),
-    }
 }
 
 /// Lets the program itself make the message: in a test that sends it.

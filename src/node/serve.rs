@@ -6,8 +6,8 @@
 use super::logging::LogForm;
 use super::up::UpArgs;
 use super::{NodeArgs, node, up};
-use crate::exit::{Code, Failed};
 use clap::{Args, ValueEnum, value_parser};
+use pasc_console::exit::{Code, Failed};
 use pasc_host::config::check_socket;
 use pasc_host::log::MARK;
 use std::fs::{self, File, TryLockError};
@@ -188,10 +188,11 @@ impl ServeArgs {
         let (name, count) = (self.name(), self.count());
         let (port, node_port) = self.ports()?;
         let addresses = self.addresses(node_port)?;
-        let mut listen = SocketAddr::new(self.bind, port).to_string();
-        if !self.insecure && !self.bind.is_loopback() {
-            return Err(super::plan::not_local(&listen));
+        let listen = SocketAddr::new(self.bind, port);
+        if !self.insecure {
+            pasc_cluster::check_is_local(listen)?;
         }
+        let mut listen = listen.to_string();
         let role = match self.id {
             _ if count == 1 => "a single node".to_owned(),
             Some(id) => format!("member {id} of {count}"),
@@ -259,7 +260,7 @@ fn save(data: &Path, text: &str, own_nodes: &[String]) -> Result<(), Failed> {
     };
     let before = match fs::exists(cluster) {
         Ok(false) => String::new(),
-        _ => crate::input::read_text(cluster, crate::cluster::MOST_BYTES, "a cluster file")?,
+        _ => crate::load::cluster::read_text(cluster)?,
     };
     if before == text {
         return Ok(());

@@ -1,68 +1,64 @@
 //! `pasc status` and `pasc watch`: what the nodes of a cluster tell of themselves.
 
 use super::logging::escaped;
-use super::plan::Plan;
-use crate::exit::{Code, Failed};
-use crate::output::Standard;
+use crate::load::cluster;
 use clap::Args;
-use pasc_sim::Span;
+use pasc_cluster::{Plan, remote};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::{Standard, print};
+use pasc_host::Span;
 use serde_json::{Map, Value as Json, json};
 use std::collections::HashMap;
 use std::fmt::Write as _;
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// How long a node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
 /// Goes to the top left corner of a terminal and clears it.
 const CLEAR: &str = "\x1b[H\x1b[2J";
 
 #[derive(Args)]
 pub(crate) struct StatusArgs {
     /// The cluster file
-    pub(crate) cluster: PathBuf,
+    cluster: PathBuf,
     /// Print all details that the nodes report, as a JSON array
     #[arg(long)]
-    pub(crate) json: bool,
+    json: bool,
     /// Override a setting of the cluster file, such as `nodes.port=9000`
     #[arg(long, value_name = "KEY=VALUE")]
-    pub(crate) set: Vec<String>,
+    set: Vec<String>,
 }
 
 #[derive(Args)]
 pub(crate) struct WatchArgs {
     /// The cluster file
-    pub(crate) cluster: PathBuf,
+    cluster: PathBuf,
     /// Time between two updates
     #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = Span::parse)]
-    pub(crate) every: Span,
+    every: Span,
     /// Stop after this many updates
     #[arg(long, value_name = "N")]
-    pub(crate) count: Option<u64>,
+    count: Option<u64>,
     /// Override a setting of the cluster file, such as `nodes.port=9000`
     #[arg(long, value_name = "KEY=VALUE")]
-    pub(crate) set: Vec<String>,
+    set: Vec<String>,
 }
 
 /// Shows all nodes once. Exits 1 if one does not answer.
 pub(crate) fn status(args: &StatusArgs) -> Result<Code, Failed> {
-    let plan = Plan::read(&args.cluster, &args.set)?;
+    let plan = cluster::plan(&args.cluster, &args.set)?;
     let nodes = Nodes::ask(&plan)?;
-    let mut out = Standard::new();
-    match args.json {
-        true => out.write(format!("{:#}\n", nodes.json()).as_bytes())?,
-        false => out.write(nodes.table(None).as_bytes())?,
-    }
-    out.flush()?;
+    print(match args.json {
+        true => format!("{:#}\n", nodes.json()),
+        false => nodes.table(None),
+    })?;
     let all_answer = nodes.answers.iter().all(|(_, answer)| answer.is_ok());
     Ok(if all_answer { Code::Done } else { Code::Found })
 }
 
 /// Shows all nodes again and again, with rates.
 pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
-    let plan = Plan::read(&args.cluster, &args.set)?;
+    let plan = cluster::plan(&args.cluster, &args.set)?;
     let mut out = Standard::new();
     let mut before: Option<Nodes> = None;
     let mut looks = 0;
@@ -94,8 +90,7 @@ impl Nodes {
             let address = plan
                 .address(index)
                 .map_err(|failed| io::Error::other(failed.text));
-            let answer = address.and_then(|address| get(address, "/status"));
-            let answer = answer.and_then(|text| Ok(serde_json::from_str(&text)?));
+            let answer = address.and_then(remote::status);
             answers.push((name.clone(), answer.map_err(|error| error.to_string())));
         }
         Ok(Nodes {
@@ -208,21 +203,4 @@ fn aligned<const N: usize>(rows: &[[String; N]]) -> String {
         text.push('\n');
     }
     text
-}
-
-/// Asks a node over HTTP.
-pub(super) fn get(address: SocketAddr, path: &str) -> io::Result<String> {
-    let mut stream = TcpStream::connect_timeout(&address, PATIENCE)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\n\r\n")?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response)?;
-    let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
-    match head.split(' ').nth(1) {
-        Some("200") => Ok(body.to_owned()),
-        _ => Err(io::Error::other(format!(
-            "unexpected answer `{}`",
-            head.lines().next().unwrap_or("")
-        ))),
-    }
 }

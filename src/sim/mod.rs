@@ -6,12 +6,12 @@ pub(crate) mod model;
 mod one;
 mod report;
 
-use crate::cluster::{self, in_file};
-use crate::exit::{Code, Failed};
-use crate::output;
-use crate::progress::Shared;
-use crate::report::{count_grouped, quoted, say};
+use crate::load::cluster;
 use clap::Args;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::whole_file;
+use pasc_console::progress::Shared;
+use pasc_console::report::{count_grouped, quoted, say};
 use pasc_sim::campaign::Seeds;
 use pasc_sim::{Report, Schedule, Settings, Span};
 use std::path::{Path, PathBuf};
@@ -88,7 +88,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     let Some(path) = &args.cluster else {
         return Err(Failed::usage("name a cluster file"));
     };
-    let cluster = cluster::read(path, &args.set)?;
+    let cluster = cluster::simulated(path, &args.set)?;
     if !cluster.has_clients() && args.until.is_none() {
         let why = "a cluster without [clients] runs on for ever; say how long with `--for 10s`";
         return Err(Failed::usage(why));
@@ -121,11 +121,11 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
             });
         },
     };
-    let report = pasc_sim::run(&cluster, &seeds).map_err(|error| in_file(path, error))?;
+    let report = pasc_sim::run(&cluster, &seeds).map_err(|error| Failed::in_file(path, error))?;
     drop(told);
     say(report::text(&report, since.elapsed()));
     if let Some(path) = &args.json {
-        write(path, &report::json(&report))?;
+        whole_file(path, report::json(&report).as_bytes())?;
     }
     let shrunk = match (&args.shrink, report.violations.first()) {
         (Some(folder), Some(found)) => {
@@ -170,14 +170,4 @@ fn code(report: &Report) -> Code {
 
 fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
-}
-
-/// Writes to a file, or to stdout.
-fn write(path: &Path, text: &str) -> Result<(), Failed> {
-    if path == Path::new("-") {
-        let mut out = output::Standard::new();
-        out.write(text.as_bytes())?;
-        return out.flush();
-    }
-    output::whole_file(path, text.as_bytes())
 }

@@ -2,12 +2,14 @@
 //!
 //! Exits 1 if a check fails, and 6 if there are more states than the cluster file allows.
 
+use super::one;
 use super::report::Verdict;
-use super::{one, write};
-use crate::exit::{Code, Failed};
-use crate::progress::Shared;
-use crate::report::{count_grouped, quoted, say};
+use crate::load::cluster;
 use clap::Args;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::whole_file;
+use pasc_console::progress::Shared;
+use pasc_console::report::{count_grouped, quoted, say};
 use pasc_sim::model::Network;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -33,7 +35,7 @@ pub(crate) struct ModelArgs {
 
 /// Searches.
 pub(crate) fn model(args: &ModelArgs) -> Result<Code, Failed> {
-    let cluster = Arc::new(crate::cluster::read(&args.cluster, &args.set)?);
+    let cluster = Arc::new(cluster::simulated(&args.cluster, &args.set)?);
     let since = Instant::now();
     let shown = Shared::new();
     let progress = move |states: u64| {
@@ -67,7 +69,7 @@ pub(crate) fn model(args: &ModelArgs) -> Result<Code, Failed> {
             "exhausted": searched.exhausted,
             "violation": searched.violation.as_ref().map(|(text, _)| text),
         });
-        write(path, &format!("{json:#}\n"))?;
+        whole_file(path, format!("{json:#}\n").as_bytes())?;
     }
     say(format!(
         "  {} of the cluster, from {} of its processes and {}, in {:.1} s",

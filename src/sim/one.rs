@@ -1,20 +1,21 @@
 //! One run: written as a log, as charts or as the trace of a process; made smaller; repeated from a file.
 
+use super::SimArgs;
 use super::report::{self, Verdict};
-use super::{SimArgs, write};
-use crate::cluster::in_file;
-use crate::exit::{Code, Failed};
-use crate::input::read_text;
-use crate::progress::Shared;
-use crate::report::{quoted, say};
-use crate::run::alone;
-use crate::sources::check_ending;
+use crate::cli::process::run_command;
+use crate::load::cluster;
+use crate::load::sources::check_ending;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::whole_file;
+use pasc_console::progress::Shared;
+use pasc_console::report::{quoted, say};
 use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::log::Log;
 use pasc_sim::recording::Recording;
 use pasc_sim::replay::{NOTHING, Replay};
 use pasc_sim::{Chart, Cluster, Outcome, Schedule, Settings, Shrink, Worker, chart, shrink};
 use pasc_traces::Whose;
+use pasc_traces::bounded::read_text;
 use pasc_traces::jsonl::{self, Codec};
 use std::path::{Path, PathBuf};
 
@@ -58,7 +59,7 @@ pub(super) fn show(
     let (outcome, log) = run(cluster, schedule, settings)?;
     if let Some(path) = &args.log {
         let name = |endpoint: u16| cluster.address(endpoint as usize).to_owned();
-        write(path, &log.text(&name))?;
+        whole_file(path, log.text(&name).as_bytes())?;
     }
     for path in &args.chart {
         draw(cluster, &outcome, &log, path)?;
@@ -86,14 +87,14 @@ fn record(
     };
     let mut codec = Codec::new(whose);
     let inputs = recording.inputs.iter().map(|input| codec.write(input));
-    write(Path::new(path), &inputs.collect::<String>())?;
+    whole_file(Path::new(path), inputs.collect::<String>().as_bytes())?;
     let file = &cluster.config.process[kind].program;
-    let mut command =
-        alone(file, whose.program, &recording.options) + &format!(" --trace {}", quoted(path));
+    let mut command = run_command(file, whose.program, &recording.options)
+        + &format!(" --trace {}", quoted(path));
     if let Some(path) = &args.record_outputs {
         let outputs = recording.outputs.iter();
         let lines = outputs.map(|(_, bytes)| jsonl::output_line(whose, bytes, false));
-        write(path, &lines.collect::<String>())?;
+        whole_file(path, lines.collect::<String>().as_bytes())?;
         command += &format!(" --expect {}", quoted(&path.display().to_string()));
     }
     say(format!("to run {address} alone:  {command}"));
@@ -130,7 +131,7 @@ pub(super) fn draw_log(
         true => chart::html(&drawn, title, wrong),
         false => format!("{}{wrong}", chart::text(&drawn)),
     };
-    write(path, &text)
+    whole_file(path, text.as_bytes())
 }
 
 fn wrong(outcome: &Outcome) -> String {
@@ -175,7 +176,7 @@ pub(super) fn shrink(
     );
     let text = replay.text(&about).map_err(Failed::usage)?;
     let named = |end: &str| folder.join(format!("seed-{seed}.{end}"));
-    write(&named("toml"), &text)?;
+    whole_file(&named("toml"), text.as_bytes())?;
     draw(cluster, &outcome, &log, &named("txt"))?;
     draw(cluster, &outcome, &log, &named("html"))?;
     Ok(Some(format!(
@@ -207,17 +208,18 @@ fn from_folder(folder: &Path, path: &Path) -> Result<String, Failed> {
 
 /// Repeats the run in a file, and compares its end with what the file expects.
 pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
-    let text = read_text(path, MAX_REPLAY_BYTES, "a replay file")?;
-    let replay = Replay::parse(&text).map_err(|error| in_file(path, error))?;
+    let text = read_text(path, MAX_REPLAY_BYTES, "a replay file");
+    let text = text.map_err(|error| Failed::read(path.display(), &error))?;
+    let replay = Replay::parse(&text).map_err(|error| Failed::in_file(path, error))?;
     let folder = path.parent().unwrap_or(Path::new(""));
     let cluster = folder.join(&replay.cluster);
     check_ending(&cluster, &["toml"])?;
-    let cluster = crate::cluster::read(&cluster, &replay.set)?;
+    let cluster = cluster::simulated(&cluster, &replay.set)?;
     let fits = replay.schedule.clocks.len() == cluster.nodes.len()
         && replay.schedule.operations.len() == cluster.clients();
     if !fits {
         let why = "the cluster had another number of nodes or clients when this run was written";
-        return Err(in_file(path, why.to_owned()));
+        return Err(Failed::in_file(path, why.to_owned()));
     }
     let settings = Settings {
         until: replay.until.map(|until| until.0),

@@ -1,6 +1,6 @@
 //! The results of `pasc sim`: for people, and as JSON.
 
-use crate::report::{coloured, count_grouped};
+use pasc_console::report::{count_grouped, painted};
 use pasc_sim::{Report, Violation, Wrong};
 use std::fmt::Write;
 use std::time::Duration;
@@ -21,10 +21,7 @@ impl Verdict {
             Verdict::Fail => ("FAIL", 31),
             Verdict::Undecided => ("UNDECIDED", 33),
         };
-        match coloured() {
-            true => format!("\x1b[{colour}m{word}\x1b[0m  {text}"),
-            false => format!("{word}  {text}"),
-        }
+        format!("{}  {text}", painted(word, colour))
     }
 }
 

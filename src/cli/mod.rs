@@ -1,0 +1,55 @@
+//! What the command lines of several subcommands share.
+
+#[cfg(feature = "inject")]
+pub(crate) mod inject;
+pub(crate) mod mode;
+pub(crate) mod process;
+
+use pasc_console::exit::Failed;
+
+/// A heading in the help.
+pub(crate) const PROGRAM: &str = "Program options";
+
+pub(crate) const EXIT_CODES: &str = "\
+Exit codes:
+  0  success
+  1  a problem was found, such as an error in a program, a failed test or a violated invariant
+  2  wrong arguments
+  3  runtime error in a handler
+  4  trap: corruption was detected
+  5  a file cannot be read or written, or is malformed
+  6  undecided: a limit was reached before the result was known
+
+To list the options of a command, run `pasc help COMMAND`.";
+
+/// The exit codes and what they mean, in words without signs that have a meaning in a manual page.
+pub(crate) fn exit_codes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let lines = EXIT_CODES
+        .lines()
+        .skip(1)
+        .take_while(|line| !line.is_empty());
+    lines.filter_map(|line| line.trim_start().split_once("  "))
+}
+
+/// Splits `name=value`.
+pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err("expected NAME=VALUE".to_owned()),
+    }
+}
+
+/// Splits `address=program`.
+pub(crate) fn placement(text: &str) -> Result<(String, String), String> {
+    match assignment(text) {
+        Ok((address, file)) if !file.is_empty() => Ok((address, file)),
+        _ => Err("expected ADDRESS=PROGRAM".to_owned()),
+    }
+}
+
+/// The error for a command whose Cargo feature is turned off.
+pub(crate) fn left_out(command: &str, feature: &str) -> Failed {
+    Failed::usage(format!(
+        "this build has no `pasc {command}`; build pasc with the Cargo feature `{feature}`"
+    ))
+}

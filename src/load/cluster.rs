@@ -1,0 +1,151 @@
+//! Reads a cluster file, the files that it extends, and its programs. Every command that takes one comes through here.
+
+use super::builtin::{self, is_builtin};
+use super::sources::check_ending;
+use super::{directory, program};
+use pasc_cluster::Plan;
+use pasc_console::exit::Failed;
+use pasc_console::report::say;
+use pasc_host::cluster_file::merge::{merge, set};
+use pasc_host::cluster_file::{self, Config};
+use pasc_host::members::Members;
+use pasc_traces::bounded;
+use pasc_vm::Program;
+use std::path::{Path, PathBuf};
+use toml::{Table, Value};
+
+/// How many files may extend each other.
+const MOST_FILES: u32 = 8;
+const MOST_BYTES: usize = 1 << 20;
+
+/// Reads a cluster for the simulator, with the values of `--set`.
+#[cfg(feature = "sim")]
+pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cluster, Failed> {
+    let (config, programs) = load(path, settings)?;
+    pasc_sim::Cluster::new(config, programs).map_err(|error| Failed::in_file(path, error))
+}
+
+/// Reads a cluster for real nodes. A mistake in the tables of the simulator must not keep a server from starting.
+pub(crate) fn plan(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
+    let (config, programs) = load(path, settings)?;
+    if let Err(error) = check_for_simulator(&config, &programs) {
+        let path = path.display();
+        say(format!(
+            "warning: {path}: {error} (`pasc sim` refuses this)"
+        ));
+    }
+    Plan::new(path, config, programs)
+}
+
+/// Checks all tables of a cluster file.
+pub(crate) fn check(path: &Path) -> Result<(), Failed> {
+    let (config, programs) = load(path, &[])?;
+    check_for_simulator(&config, &programs).map_err(|error| Failed::in_file(path, error))
+}
+
+fn check_for_simulator(_config: &Config, _programs: &[Program]) -> Result<(), String> {
+    #[cfg(feature = "sim")]
+    pasc_sim::Cluster::new(_config.clone(), _programs.to_vec())?;
+    Ok(())
+}
+
+/// The text of a cluster file on disk.
+pub(crate) fn read_text(path: &Path) -> Result<String, Failed> {
+    let text = bounded::read_text(path, MOST_BYTES, "a cluster file");
+    text.map_err(|error| Failed::read(path.display(), &error))
+}
+
+/// Reads and checks a cluster file, and compiles the program of each kind of process. `nodes.directory` is always set.
+pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Program>), Failed> {
+    let inside = path.join("cluster.toml");
+    if inside.is_file() {
+        let text = format!("this is a directory; did you mean {}?", inside.display());
+        return Err(Failed::file(path.display(), text));
+    }
+    let mut table = table(path, MOST_FILES)?;
+    if table.is_empty() {
+        let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
+        return Err(Failed::in_file(path, error));
+    }
+    for assignment in settings {
+        set(&mut table, assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
+    }
+    let invalid = |error: String| Failed::in_file(path, error);
+    let is_per_file = directory::take_per_file(&mut table).map_err(invalid)?;
+    let mut config = cluster_file::parse(table).map_err(invalid)?;
+    config.check().map_err(invalid)?;
+    let programs = config.process.iter().map(|kind| {
+        let program = Path::new(&kind.program);
+        if is_builtin(program) {
+            builtin::text(program)
+                .map_err(|error| invalid(format!("{}: {error}", kind.program)))?;
+        }
+        check_ending(program, &["pasc", "pascb"])?;
+        program::runnable(program)
+    });
+    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+    let members = Members::new(&config.process, &programs.iter().collect::<Vec<_>>());
+    let members = members.map_err(invalid)?;
+    let sockets = config.nodes.check(&members, &config.process, &config.port);
+    sockets.map_err(invalid)?;
+    if config.nodes.directory.is_none() {
+        let directory = directory::default(path, &config, &members, is_per_file);
+        config.nodes.directory = Some(directory.to_string_lossy().into_owned());
+    }
+    Ok((config, programs))
+}
+
+/// The table of a file, merged over those of the files that it extends.
+fn table(path: &Path, files: u32) -> Result<Table, Failed> {
+    let Some(files) = files.checked_sub(1) else {
+        return Err(Failed::in_file(
+            path,
+            format!("more than {MOST_FILES} files extend each other"),
+        ));
+    };
+    let text = match is_builtin(path) {
+        true if path.extension().is_none_or(|ending| ending != "toml") => {
+            let text = "not a cluster file, such as `builtin:zookeeper/cluster.toml`";
+            return Err(Failed::in_file(path, text));
+        }
+        true => builtin::text(path)
+            .map_err(|error| Failed::in_file(path, error))?
+            .to_owned(),
+        false => read_text(path)?,
+    };
+    let mut table: Table = toml::from_str(&text).map_err(|error| Failed::in_file(path, error))?;
+    let kinds = table.get_mut("process").and_then(Value::as_array_mut);
+    for kind in kinds.into_iter().flatten() {
+        if let Some(Value::String(program)) = kind.get_mut("program") {
+            *program = beside(path, program).to_string_lossy().into_owned();
+        }
+    }
+    let nodes = table.get_mut("nodes").and_then(Value::as_table_mut);
+    if let Some(Value::String(directory)) = nodes.and_then(|nodes| nodes.get_mut("directory")) {
+        *directory = beside(path, directory).to_string_lossy().into_owned();
+    }
+    match table.remove("extends") {
+        None => Ok(table),
+        Some(Value::String(base)) => {
+            let base_path = beside(path, &base);
+            check_ending(&base_path, &["toml"])?;
+            let mut base = self::table(&base_path, files)?;
+            if base_path.parent() != path.parent() {
+                // It is a rule for the files of one folder.
+                directory::take_per_file(&mut base)
+                    .map_err(|error| Failed::in_file(&base_path, error))?;
+            }
+            merge(&mut base, table);
+            Ok(base)
+        }
+        Some(_) => Err(Failed::in_file(path, "`extends` is the path of a file")),
+    }
+}
+
+/// Resolves a path that a cluster file contains.
+fn beside(file: &Path, path: &str) -> PathBuf {
+    match file.parent() {
+        Some(folder) if !is_builtin(path.as_ref()) => folder.join(path),
+        _ => path.into(),
+    }
+}

@@ -1,0 +1,162 @@
+//! Files to programs: source text is compiled, a built program is read; the first bytes tell which.
+
+use super::builtin;
+use super::sources;
+use super::unloaded::Unloaded;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::{coloured, say};
+use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, SourceFile};
+use pasc_traces::bounded::Bounded;
+use pasc_traces::text::{self, Style};
+use pasc_vm::Program;
+use pasc_vm::file::{MAGIC, MAX_FILE_BYTES};
+use std::io::ErrorKind;
+use std::path::Path;
+
+/// What a file holds.
+pub(crate) enum Loaded {
+    Source(SourceFile),
+    Built(Box<Program>),
+}
+
+/// The bytes of a source file, its text, and how it was saved.
+pub(crate) struct SavedSource {
+    pub(crate) bytes: Vec<u8>,
+    pub(crate) text: String,
+    pub(crate) style: Style,
+}
+
+/// Reads a file. A built program whose bytes are damaged is refused.
+pub(crate) fn load(path: &Path) -> Result<Loaded, Unloaded> {
+    let unreadable = |error| Unloaded::unreadable(path, &error);
+    if builtin::is_builtin(path) {
+        let source = builtin::program(path).map_err(std::io::Error::other);
+        return source.map(Loaded::Source).map_err(unreadable);
+    }
+    let name = path.display().to_string();
+    let mut file = Bounded::open(path).map_err(unreadable)?;
+    if file.starts_with(&MAGIC).map_err(unreadable)? {
+        let bytes = file.read(MAX_FILE_BYTES, "a built program");
+        return match pasc_vm::file::read(&bytes.map_err(unreadable)?) {
+            Ok(program) => Ok(Loaded::Built(Box::new(program))),
+            Err(error) => {
+                let problem = format!("{error}; run `pasc build` again");
+                Err(Unloaded::damaged(path, problem))
+            }
+        };
+    }
+    let text = read_source(path, file)?.text;
+    Ok(Loaded::Source(sources::program(name, path, text)))
+}
+
+/// Reads source text. `path` is for messages.
+pub(crate) fn read_source(path: &Path, file: Bounded) -> Result<SavedSource, Unloaded> {
+    let bytes = file.read(MAX_SOURCE_BYTES, "a source file");
+    let bytes = bytes.map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => Unloaded::too_long(path, error.to_string()),
+        _ => Unloaded::unreadable(path, &error),
+    })?;
+    match text::decode(&bytes) {
+        Ok((text, style)) => Ok(SavedSource { bytes, text, style }),
+        Err(why) => Err(Unloaded::not_text(path, why.line, why.problem)),
+    }
+}
+
+/// The program of a file; what is wrong with its source is reported.
+pub(crate) fn program(path: &Path) -> Result<Program, Failed> {
+    Ok(program_and_source(path)?.0)
+}
+
+/// The program of a file, to be run here: its runtime errors name the source as it was given, as
+/// diagnostics do. A program that goes elsewhere does not tell where it was made.
+pub(crate) fn runnable(path: &Path) -> Result<Program, Failed> {
+    let (mut program, source) = program_and_source(path)?;
+    if let Some(source) = source {
+        program.debug.source_name = source.name;
+    }
+    Ok(program)
+}
+
+fn program_and_source(path: &Path) -> Result<(Program, Option<SourceFile>), Failed> {
+    match load(path)? {
+        Loaded::Built(program) => {
+            intact(&program, path)?;
+            Ok((*program, None))
+        }
+        Loaded::Source(source) => match pasc_lang::compile(&source) {
+            Ok(compiled) => {
+                show(&compiled.warnings, &source);
+                intact(&compiled.program, path)?;
+                Ok((compiled.program, Some(source)))
+            }
+            Err(diagnostics) => Err(refused(&diagnostics, &source)),
+        },
+    }
+}
+
+/// Refuses a program that is not the one that both compilations gave.
+pub(crate) fn intact(program: &Program, path: &Path) -> Result<(), Failed> {
+    if program.is_intact() {
+        return Ok(());
+    }
+    let text = "corruption detected: two compilations of the program differ. Run the command again, also if \
+                the file was saved just now";
+    Err(Failed::new(
+        Code::Trap,
+        format!("{}: {text}", path.display()),
+    ))
+}
+
+/// Reports what the compiler found.
+pub(crate) fn show(diagnostics: &[Diagnostic], source: &SourceFile) {
+    let render = if coloured() {
+        pasc_lang::render_coloured
+    } else {
+        pasc_lang::render
+    };
+    for diagnostic in diagnostics {
+        say(render(diagnostic, source));
+    }
+}
+
+/// Reports what the compiler found in a source that it did not accept.
+pub(crate) fn refused(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
+    show(diagnostics, source);
+    failure(diagnostics, source)
+}
+
+/// The end of a command that found errors in a source, which were reported.
+pub(crate) fn failure(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
+    let errors: Vec<&Diagnostic> = diagnostics.iter().filter(|one| one.is_error()).collect();
+    let first = errors.first().map_or("E0020", |error| error.code.number);
+    Failed::new(
+        Code::Found,
+        format!(
+            "{}: {}; run `pasc explain {first}` for details",
+            source.name,
+            pasc_console::report::count(errors.len(), "error")
+        ),
+    )
+}
+
+/// The address of a process that has not been given one: the name of its program's file.
+pub(crate) fn own_address(given: Option<&str>, path: &Path) -> Result<String, Failed> {
+    let address = match given {
+        Some(given) => given.to_owned(),
+        None => match path.file_stem() {
+            Some(name) => name.to_string_lossy().into_owned(),
+            None => {
+                let problem = "this is a directory; name a program in it";
+                return Err(Failed::file(path.display(), problem));
+            }
+        },
+    };
+    if (1..=pasc_vm::frame::MAX_ADDRESS_BYTES).contains(&address.len()) {
+        return Ok(address);
+    }
+    Err(Failed::usage(format!(
+        "`{address}` cannot be an address: addresses have 1 to {} bytes; choose one with \
+         `--self ADDRESS`",
+        pasc_vm::frame::MAX_ADDRESS_BYTES
+    )))
+}

@@ -1,0 +1,54 @@
+//! `pasc profile`: instructions and time by handler, source line and opcode, as tables and a flame graph.
+
+use crate::cli::mode::{self, ModeName};
+use crate::cli::process::ProcessArgs;
+use crate::load;
+use clap::Args;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::{print, whole_file};
+use pasc_profile::{By, Profile};
+use std::path::PathBuf;
+
+#[derive(Args)]
+pub(crate) struct ProfileArgs {
+    /// Program to run: a source file, or a file that `pasc build` wrote
+    #[arg(value_name = "PROGRAM")]
+    file: PathBuf,
+    /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
+    #[arg(long, value_name = "FILE")]
+    trace: PathBuf,
+    /// Whether to detect corruption
+    #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
+    mode: ModeName,
+    /// Number of source lines and instructions to show
+    #[arg(long, default_value_t = 20, value_name = "COUNT")]
+    top: usize,
+    /// Write a flame graph to this SVG file
+    #[arg(long, value_name = "FILE")]
+    flame: Option<PathBuf>,
+    /// What the width of a bar in the flame graph represents
+    #[arg(long, value_enum, default_value_t = By::Time, value_name = "WHAT")]
+    by: By,
+    /// Write the complete profile as JSON
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    #[command(flatten)]
+    process: ProcessArgs,
+}
+
+/// Profiles a program that handles a trace.
+pub(crate) fn profile(args: &ProfileArgs) -> Result<Code, Failed> {
+    let program = load::program(&args.file)?;
+    let subject = args.process.subject(&args.file, program)?;
+    let profile = Profile::measure(&subject, &args.trace, args.mode)?;
+    print(profile.tables(args.top))?;
+    if let Some(path) = &args.json {
+        whole_file(path, profile.json().as_bytes())?;
+    }
+    if let Some(path) = &args.flame {
+        let drawn = profile.flame_graph(args.by);
+        let drawn = drawn.map_err(|error| Failed::write(path.display(), &error))?;
+        whole_file(path, &drawn)?;
+    }
+    Ok(Code::Done)
+}

@@ -1,0 +1,176 @@
+//! `pasc trace`: generates, converts, checks, compares and shrinks traces.
+
+use crate::cli::mode::{self, ModeName};
+use crate::cli::process::ProcessArgs;
+use crate::load;
+use clap::{Args, Subcommand};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::protect_program;
+use pasc_run::process::TimersBy;
+use pasc_run::trace::{Generator, Shrinker, compare, convert, verify};
+use pasc_traces::Whose;
+use std::path::{Path, PathBuf};
+
+#[derive(Subcommand)]
+pub(crate) enum TraceCommand {
+    /// Generate a trace of random messages for a program
+    Generate(GenerateArgs),
+    /// Check that a trace is intact and matches a program, without running the program
+    Verify(VerifyArgs),
+    /// Convert a trace from JSON Lines to the binary format, or back
+    Convert(ConvertArgs),
+    /// Show where two traces differ
+    Compare(CompareArgs),
+    /// Find a smaller trace that still causes the same failure
+    Shrink(ShrinkArgs),
+}
+
+#[derive(Args)]
+pub(crate) struct ConvertArgs {
+    /// Program that declares the messages in the trace
+    program: PathBuf,
+    /// Trace to read; `-` reads stdin
+    #[arg(value_name = "INPUT")]
+    input: PathBuf,
+    /// Trace to write; `-` writes to stdout
+    ///
+    /// The extension `.jsonl` selects JSON Lines, and `.frames` selects the binary format. With any other extension,
+    /// JSON Lines is converted to binary, and binary to JSON Lines.
+    #[arg(value_name = "OUTPUT")]
+    output: PathBuf,
+    /// Address of the process [default: the program's file name without its extension]
+    #[arg(long = "self", value_name = "ADDRESS")]
+    own: Option<String>,
+    /// Skip malformed records with a warning, instead of stopping
+    #[arg(long)]
+    skip_malformed: bool,
+}
+
+#[derive(Args)]
+pub(crate) struct VerifyArgs {
+    /// Program that declares the messages in the trace
+    program: PathBuf,
+    /// Trace to check; `-` reads stdin
+    trace: PathBuf,
+    /// Print each problem as a JSON object on stdout
+    #[arg(long)]
+    json: bool,
+    /// Address of the process [default: the program's file name without its extension]
+    #[arg(long = "self", value_name = "ADDRESS")]
+    own: Option<String>,
+}
+
+#[derive(Args)]
+pub(crate) struct GenerateArgs {
+    /// Program to generate messages for
+    program: PathBuf,
+    /// Trace to write; `-` writes to stdout
+    #[arg(value_name = "OUTPUT")]
+    output: PathBuf,
+    /// Number of messages
+    #[arg(long, default_value_t = 100, value_name = "COUNT")]
+    count: u64,
+    /// Generate only messages of this type; can be repeated
+    #[arg(long, value_name = "NAME")]
+    message: Vec<String>,
+    /// Address of a sender; can be repeated [default: p1, p2 and p3]
+    #[arg(long, value_name = "ADDRESS")]
+    from: Vec<String>,
+    /// Average time between two messages, in microseconds
+    #[arg(long, default_value_t = 1000, value_name = "MICROSECONDS")]
+    every: u64,
+    /// Random seed; the same seed gives the same trace
+    #[arg(long, default_value_t = 0, value_name = "NUMBER")]
+    seed: u64,
+    /// Address of the process [default: the program's file name without its extension]
+    #[arg(long = "self", value_name = "ADDRESS")]
+    own: Option<String>,
+}
+
+#[derive(Args)]
+pub(crate) struct CompareArgs {
+    /// Program that declares the messages in the traces
+    program: PathBuf,
+    /// Expected trace
+    expected: PathBuf,
+    /// Trace to compare with the expected one
+    #[arg(value_name = "ACTUAL")]
+    got: PathBuf,
+    /// Address of the process [default: the program's file name without its extension]
+    #[arg(long = "self", value_name = "ADDRESS")]
+    own: Option<String>,
+}
+
+#[derive(Args)]
+pub(crate) struct ShrinkArgs {
+    /// Program to run
+    program: PathBuf,
+    /// Trace that leads to a runtime error, a trap or a violated invariant
+    trace: PathBuf,
+    /// File for the smaller trace; `-` writes to stdout
+    #[arg(value_name = "OUTPUT")]
+    output: PathBuf,
+    /// Stop the search after running the program this many times
+    #[arg(long, default_value_t = 10_000, value_name = "COUNT")]
+    attempts: u64,
+    /// Whether to detect corruption
+    #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
+    mode: ModeName,
+    /// When to fire timers
+    #[arg(long, value_enum, default_value_t = TimersBy::Trace, value_name = "WHEN")]
+    timers: TimersBy,
+    #[command(flatten)]
+    process: ProcessArgs,
+}
+
+pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
+    match command {
+        TraceCommand::Generate(args) => {
+            protect_program(&args.program, &args.output)?;
+            let generator = Generator {
+                count: args.count,
+                messages: &args.message,
+                senders: &args.from,
+                every_us: args.every,
+                seed: args.seed,
+            };
+            with_program(&args.program, &args.own, |whose| {
+                generator.write(whose, &args.output)
+            })
+        }
+        TraceCommand::Verify(args) => with_program(&args.program, &args.own, |whose| {
+            verify(whose, &args.trace, args.json)
+        }),
+        TraceCommand::Convert(args) => {
+            protect_program(&args.program, &args.output)?;
+            with_program(&args.program, &args.own, |whose| {
+                convert(whose, &args.input, &args.output, args.skip_malformed)
+            })
+        }
+        TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {
+            compare(whose, &args.expected, &args.got)
+        }),
+        TraceCommand::Shrink(args) => {
+            protect_program(&args.program, &args.output)?;
+            let program = load::runnable(&args.program)?;
+            let shrinker = Shrinker {
+                subject: &args.process.subject(&args.program, program)?,
+                mode: args.mode,
+                timers: args.timers,
+                attempts: args.attempts,
+            };
+            shrinker.shrink(&args.trace, &args.output)
+        }
+    }
+}
+
+/// Loads the program that declares the messages of a trace, and runs a tool with it.
+fn with_program(
+    file: &Path,
+    own: &Option<String>,
+    tool: impl FnOnce(Whose) -> Result<Code, Failed>,
+) -> Result<Code, Failed> {
+    let program = &load::program(file)?;
+    let own = &load::own_address(own.as_deref(), file)?;
+    tool(Whose { program, own })
+}

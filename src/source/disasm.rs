@@ -1,0 +1,21 @@
+//! `pasc disasm`: the instructions of a program, with the source lines that they come from.
+
+use crate::load;
+use clap::Args;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::print;
+use std::path::PathBuf;
+
+#[derive(Args)]
+pub(crate) struct DisasmArgs {
+    /// Program to show: a source file, or a file that `pasc build` wrote
+    #[arg(value_name = "PROGRAM")]
+    file: PathBuf,
+}
+
+/// Writes the listing of a program on the standard output.
+pub(crate) fn disasm(args: &DisasmArgs) -> Result<Code, Failed> {
+    let program = load::program(&args.file)?;
+    print(pasc_vm::disassemble::disassemble(&program))?;
+    Ok(Code::Done)
+}

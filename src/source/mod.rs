@@ -1,0 +1,11 @@
+//! The commands that work on programs without running them.
+
+pub(crate) mod build;
+pub(crate) mod check;
+mod diagnostics;
+pub(crate) mod disasm;
+pub(crate) mod explain;
+pub(crate) mod fmt;
+pub(crate) mod listing;
+pub(crate) mod new;
+mod upgrade;

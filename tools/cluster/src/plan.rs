@@ -1,0 +1,249 @@
+//! From a cluster file to what one of its nodes needs.
+
+use pasc_console::exit::Failed;
+use pasc_host::cluster_file::Config;
+use pasc_host::compact::Origin;
+use pasc_host::config::{Durability, Kind, check_socket};
+use pasc_host::members::{Member, Members, numbered};
+use pasc_node::{Extras, Level, Peer, Port, Resident, Setup};
+use pasc_traces::near::did_you_mean;
+use pasc_vm::Program;
+use pasc_vm::process::Options;
+use std::hash::{BuildHasher, RandomState};
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// How long a node waits for its own name to resolve. In Kubernetes, the name appears some time after the pod starts.
+const RESOLVE_SECONDS: u32 = 60;
+
+/// A cluster file with its programs and processes.
+pub struct Plan {
+    path: PathBuf,
+    /// The content of the file.
+    pub config: Config,
+    /// The program of each kind of process.
+    pub programs: Vec<Program>,
+    /// The processes and their nodes.
+    pub members: Members,
+}
+
+impl Plan {
+    /// Takes the program of each kind of process. `path` is for messages.
+    pub fn new(path: &Path, config: Config, programs: Vec<Program>) -> Result<Plan, Failed> {
+        let all: Vec<&Program> = programs.iter().collect();
+        let members = Members::new(&config.process, &all);
+        let members = members.map_err(|error| Failed::in_file(path, error))?;
+        let path = path.to_owned();
+        Ok(Plan {
+            path,
+            config,
+            programs,
+            members,
+        })
+    }
+
+    /// Encodes the plan for a restart of the same binary.
+    pub fn to_bytes(&self) -> io::Result<Vec<u8>> {
+        let programs = self.programs.iter().map(pasc_vm::file::write);
+        let programs = programs
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(io::Error::other)?;
+        let config = toml::to_string(&self.config).map_err(io::Error::other)?;
+        let mut bytes = postcard::to_stdvec(&(self.path.as_os_str(), config, programs))
+            .map_err(io::Error::other)?;
+        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+        Ok(bytes)
+    }
+
+    /// Decodes a plan; `None` if it is damaged.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Plan> {
+        let (bytes, crc) = bytes.split_last_chunk()?;
+        if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
+            return None;
+        }
+        let (path, config, programs): (std::ffi::OsString, &str, Vec<&[u8]>) =
+            postcard::from_bytes(bytes).ok()?;
+        let programs = programs
+            .into_iter()
+            .map(|bytes| pasc_vm::file::read(bytes).ok());
+        Plan::new(
+            path.as_ref(),
+            toml::from_str(config).ok()?,
+            programs.collect::<Option<_>>()?,
+        )
+        .ok()
+    }
+
+    /// The index of the node with this name, or of the only node.
+    pub fn choose(&self, name: Option<&str>) -> Result<usize, Failed> {
+        let nodes = &self.members.nodes;
+        match (name, nodes.as_slice()) {
+            (Some(name), _) => nodes.iter().position(|node| node == name).ok_or_else(|| {
+                let hint = did_you_mean(name, nodes.iter().map(String::as_str));
+                let all = nodes.join(", ");
+                self.error(format!("there is no node `{name}` among {all}{hint}"))
+            }),
+            (None, [_]) => Ok(0),
+            (None, _) => {
+                let text = format!("choose a node with `--name`: {}", nodes.join(", "));
+                Err(Failed::usage(text))
+            }
+        }
+    }
+
+    /// A mistake in the cluster file.
+    pub fn error(&self, text: impl Into<String>) -> Failed {
+        Failed::in_file(&self.path, text.into())
+    }
+
+    /// Where a node listens.
+    pub fn address(&self, node: usize) -> Result<SocketAddr, Failed> {
+        self.look_up(node).map_err(|error| self.error(error))
+    }
+
+    /// The same, but the error does not name the cluster file.
+    pub fn look_up(&self, node: usize) -> Result<SocketAddr, String> {
+        resolve(&self.config.nodes.place(node, &self.members.nodes[node])?)
+    }
+
+    /// The same as `host:port`, without resolving it.
+    pub fn place(&self, node: usize) -> Result<String, Failed> {
+        let place = self.config.nodes.place(node, &self.members.nodes[node]);
+        place.map_err(|error| self.error(error))
+    }
+
+    /// Resolves an address to listen on.
+    fn resolve_own(&self, address: &str) -> Result<SocketAddr, Failed> {
+        check_socket(address).map_err(Failed::usage)?;
+        let attempt = || resolve(address).map_err(|error| self.error(error));
+        for second in 0..RESOLVE_SECONDS {
+            match attempt() {
+                Ok(found) => return Ok(found),
+                Err(failed) if second == 0 => {
+                    log::warn!("{}; trying for {RESOLVE_SECONDS} s", failed.text)
+                }
+                Err(_) => {}
+            }
+            std::thread::sleep(Duration::from_secs(1));
+        }
+        attempt()
+    }
+
+    /// The processes of a node, each with its kind.
+    pub fn on(&self, node: usize) -> impl Iterator<Item = (&Member, &Kind)> {
+        let members = self.members.all.iter().filter(move |it| it.node == node);
+        members.map(|member| (member, &self.config.process[member.kind]))
+    }
+
+    /// The directory with the files of all nodes.
+    pub fn directory(&self) -> PathBuf {
+        let directory = self.config.nodes.directory.as_deref().unwrap_or_default();
+        Path::new(directory).components().collect()
+    }
+
+    fn ports(&self, node: usize) -> Result<Vec<Port>, Failed> {
+        let mut ports = Vec::new();
+        for port in &self.config.port {
+            for (process, (member, kind)) in self.on(node).enumerate() {
+                if kind.name == port.process {
+                    let listen = self.resolve_own(&numbered(&port.listen, member.number))?;
+                    ports.push(Port { listen, process });
+                }
+            }
+        }
+        Ok(ports)
+    }
+
+    /// The processes of a node, each with a new hash key and random seed.
+    pub fn residents(&self, node: usize) -> Vec<Resident> {
+        let resident = |(member, kind): (&Member, &Kind)| {
+            let options = Options {
+                hash_key: secret(),
+                // Traces hold no greater numbers.
+                random_seed: secret()[0] >> 1,
+                ..member.options.clone()
+            };
+            Resident {
+                origin: Origin {
+                    program: self.programs[member.kind].clone(),
+                    mode: kind.mode,
+                    options: options.sealed(),
+                },
+                durability: kind.durability,
+                anew: kind.anew,
+            }
+        };
+        self.on(node).map(resident).collect()
+    }
+
+    /// Everything that a node needs to start. `metrics` is an extra address for its metrics.
+    pub fn setup(
+        self,
+        node: usize,
+        residents: Vec<Resident>,
+        metrics: Option<&str>,
+    ) -> Result<(Setup, Extras), Failed> {
+        let nodes = &self.members.nodes;
+        let mut extras = Extras::default();
+        extras.cluster = self.config.name.clone();
+        extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
+        let mut peers = Vec::new();
+        for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
+            let place = self.place(other)?;
+            let listen = place.parse().unwrap_or_else(|_| {
+                extras.hosts.insert(name.clone(), place);
+                SocketAddr::from(([0; 4], 0))
+            });
+            let mut kinds = self.on(other).map(|(_, kind)| kind);
+            if kinds.all(|kind| kind.durability == Durability::None) {
+                extras.diskless.push(name.clone());
+            }
+            let processes = self.on(other).map(|(member, _)| member.address.clone());
+            peers.push(Peer {
+                name: name.clone(),
+                listen,
+                processes: processes.collect(),
+            });
+        }
+        let setup = Setup {
+            name: nodes[node].clone(),
+            listen: self.resolve_own(&self.place(node)?)?,
+            directory: self.directory().join(&nodes[node]),
+            residents,
+            ports: self.ports(node)?,
+            peers,
+            record: None,
+            report: Box::new(|level, text| match level {
+                Level::Info => log::info!("{text}"),
+                Level::Warning => log::warn!("{text}"),
+                Level::Error => log::error!("{text}"),
+            }),
+        };
+        Ok((setup, extras))
+    }
+}
+
+fn resolve(address: &str) -> Result<SocketAddr, String> {
+    match address.to_socket_addrs() {
+        Ok(mut found) => found.next().ok_or(format!("`{address}` is no address")),
+        Err(error) => Err(format!("cannot resolve `{address}`: {error}")),
+    }
+}
+
+/// Numbers that nobody else knows. The standard library seeds its hashers from the system's source of them.
+fn secret() -> [u64; 2] {
+    [0, 1].map(|half| RandomState::new().hash_one(half))
+}
+
+/// Refuses to listen on an address that other machines can reach.
+pub fn check_is_local(address: SocketAddr) -> Result<(), Failed> {
+    if address.ip().is_loopback() {
+        return Ok(());
+    }
+    Err(Failed::usage(format!(
+        "{address} can be reached from other machines, but connections are neither encrypted nor \
+         authenticated; allow it with `--insecure`"
+    )))
+}

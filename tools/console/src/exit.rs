@@ -1,0 +1,106 @@
+//! How a command ends: the exit codes, and the failure that carries one.
+
+use crate::report::say;
+use pasc_traces::{Problem, Unusable, reason};
+use std::fmt::Display;
+use std::io;
+use std::path::Path;
+
+/// How a command ended. When several codes apply, the greatest wins.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[repr(u8)]
+pub enum Code {
+    /// Success.
+    Done = 0,
+    /// A problem was found: an error in a program, a failed test, a violated invariant.
+    Found = 1,
+    /// Wrong arguments.
+    Usage = 2,
+    /// A runtime error in a handler.
+    Runtime = 3,
+    /// Corruption was detected.
+    Trap = 4,
+    /// A file cannot be read or written, or is malformed.
+    Io = 5,
+    /// A limit was reached before the result was known.
+    Undecided = 6,
+}
+
+impl From<Code> for std::process::ExitCode {
+    fn from(code: Code) -> std::process::ExitCode {
+        std::process::ExitCode::from(code as u8)
+    }
+}
+
+/// Why a command ended early.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Failed {
+    /// The exit code.
+    pub code: Code,
+    /// The message, without the prefix `error: `.
+    pub text: String,
+}
+
+impl Failed {
+    /// A failure with any code.
+    pub fn new(code: Code, text: impl Into<String>) -> Failed {
+        let text = text.into();
+        Failed { code, text }
+    }
+
+    /// Prints the failure and returns its code.
+    pub fn report(&self) -> Code {
+        say(format!("error: {}", self.text));
+        self.code
+    }
+
+    /// A failure of a socket, a process or the terminal.
+    pub fn io(problem: impl Display) -> Failed {
+        Failed::new(Code::Io, problem.to_string())
+    }
+
+    /// Wrong arguments.
+    pub fn usage(text: impl Into<String>) -> Failed {
+        Failed::new(Code::Usage, text)
+    }
+
+    /// A mistake in a file of settings, such as a cluster file.
+    pub fn in_file(path: &Path, problem: impl Display) -> Failed {
+        Failed::usage(format!("{}: {problem}", path.display()))
+    }
+
+    /// A file that cannot be used as it is.
+    pub fn file(name: impl Display, problem: impl Display) -> Failed {
+        Failed::new(Code::Io, format!("{name}: {problem}"))
+    }
+
+    /// A file that could not be read.
+    pub fn read(name: impl Display, error: &io::Error) -> Failed {
+        Unusable::read(name, error).into()
+    }
+
+    /// A file that could not be written.
+    pub fn write(name: impl Display, error: &io::Error) -> Failed {
+        if error.kind() == io::ErrorKind::InvalidData {
+            // What was written is not what was given.
+            return Failed::new(Code::Trap, format!("{name}: {error}"));
+        }
+        Failed::file(name, format_args!("cannot be written: {}", reason(error)))
+    }
+}
+
+impl From<Unusable> for Failed {
+    fn from(unusable: Unusable) -> Failed {
+        Failed::new(Code::Io, unusable.to_string())
+    }
+}
+
+impl From<Problem> for Failed {
+    fn from(problem: Problem) -> Failed {
+        match problem {
+            Problem::Malformed(text) => Failed::new(Code::Io, text),
+            Problem::Broken(unusable) => unusable.into(),
+            Problem::Corrupted(text) => Failed::new(Code::Trap, text),
+        }
+    }
+}

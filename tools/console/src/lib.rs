@@ -1,0 +1,10 @@
+//! What every command of `pasc` shares: exit codes, messages on stderr, and results on stdout or in files.
+//!
+//! Only results go to stdout. A failed write is an error, and a file is either complete or absent.
+
+pub mod exit;
+pub mod output;
+pub mod progress;
+pub mod report;
+mod streams;
+pub mod unfinished;

@@ -1,0 +1,85 @@
+//! Messages for people, on stderr.
+//!
+//! Nobody may be listening there, so a failed write does not fail the command.
+
+use std::fmt::Display;
+use std::io::{IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+static COLOURED: AtomicBool = AtomicBool::new(false);
+/// Whether a progress line is on the terminal now.
+static SHOWS_PROGRESS: AtomicBool = AtomicBool::new(false);
+
+/// Turns colours on or off. With `None`, the terminal and the environment decide.
+pub fn choose_colours(wanted: Option<bool>) {
+    let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
+    let coloured = wanted.unwrap_or(is_terminal() && !is_refused && !is_dumb);
+    COLOURED.store(coloured, Ordering::Relaxed);
+}
+
+/// A word in one of the terminal's colours, if messages have colours.
+pub fn painted(word: &str, ansi_colour: u8) -> String {
+    match coloured() {
+        true => format!("\x1b[{ansi_colour}m{word}\x1b[0m"),
+        false => word.to_owned(),
+    }
+}
+
+/// Whether messages have colours.
+pub fn coloured() -> bool {
+    COLOURED.load(Ordering::Relaxed)
+}
+
+/// Whether people watch while messages are written.
+pub fn is_terminal() -> bool {
+    std::io::stderr().is_terminal()
+}
+
+/// One line, or several, on the standard error.
+pub fn say(text: impl Display) {
+    clear_progress();
+    let _ = writeln!(std::io::stderr().lock(), "{text}");
+}
+
+/// Replaces the progress line.
+pub(crate) fn show_progress(line: &str) {
+    let _ = write!(std::io::stderr().lock(), "\r\x1b[K{line}");
+    SHOWS_PROGRESS.store(true, Ordering::Relaxed);
+}
+
+/// Removes the progress line, if there is one.
+pub fn clear_progress() {
+    if SHOWS_PROGRESS.swap(false, Ordering::Relaxed) {
+        let _ = write!(std::io::stderr().lock(), "\r\x1b[K");
+    }
+}
+
+/// A number with the noun that it counts: `1 error`, `2 errors`.
+pub fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// The same with the digits of large numbers in groups: `1 fault`, `12,345 faults`.
+pub fn count_grouped(number: u64, noun: &str) -> String {
+    let digits = grouped(number);
+    format!("{digits} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// A number with commas between groups of three digits.
+pub fn grouped(number: u64) -> String {
+    match number {
+        ..1000 => number.to_string(),
+        _ => format!("{},{:03}", grouped(number / 1000), number % 1000),
+    }
+}
+
+/// Quotes an argument for a shell.
+pub fn quoted(argument: &str) -> String {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
+    if !argument.is_empty() && argument.chars().all(plain) {
+        argument.to_owned()
+    } else {
+        format!("'{}'", argument.replace('\'', "'\\''"))
+    }
+}

@@ -1,0 +1,63 @@
+//! Instructions and time by handler, source line and opcode, as tables and as a flame graph.
+//!
+//! Instructions are counted on the probed machine, which stops before each one and executes the same instructions
+//! as the shipped machine. Time is measured for each message on the shipped machine, and divided within the message
+//! by how much each step writes and touches. The parts add up to exactly the whole.
+
+mod count;
+mod flame;
+mod shares;
+mod table;
+mod time;
+
+pub use flame::By;
+
+use pasc_console::exit::Failed;
+use pasc_host::config::ModeName;
+use pasc_run::in_mode;
+use pasc_run::process::Subject;
+use pasc_vm::Program;
+use std::path::Path;
+
+/// The profile of a program on one trace.
+pub struct Profile<'p> {
+    program: &'p Program,
+    shares: shares::Shares,
+    inputs: usize,
+}
+
+impl<'p> Profile<'p> {
+    /// Runs the trace several times.
+    pub fn measure(subject: &'p Subject, trace: &Path, mode: ModeName) -> Result<Self, Failed> {
+        let (program, options) = (&subject.program, &subject.options);
+        let inputs = subject.inputs(trace)?;
+        if inputs.is_empty() {
+            let problem = "the trace has no inputs to profile";
+            return Err(Failed::file(trace.display(), problem));
+        }
+        let times = in_mode!(mode, pasc_vm::M => time::measure::<M>(program, options, &inputs))?;
+        let mut adding = shares::Adding::new(program);
+        let add = &mut |index: usize, steps: &[count::Step]| adding.add(steps, times[index]);
+        in_mode!(mode, pasc_vm_probed::M => count::count::<M>(program, options, &inputs, add))?;
+        Ok(Profile {
+            program,
+            shares: adding.finish(),
+            inputs: inputs.len(),
+        })
+    }
+
+    /// Tables for people, with the `top` lines, opcodes and phases.
+    pub fn tables(&self, top: usize) -> String {
+        table::tables(self.program, &self.shares, self.inputs, top)
+    }
+
+    /// All rows as one JSON object.
+    pub fn json(&self) -> String {
+        table::json(self.program, &self.shares, self.inputs)
+    }
+
+    /// A flame graph as SVG.
+    pub fn flame_graph(&self, by: By) -> std::io::Result<Vec<u8>> {
+        flame::draw(self.program, &self.shares, by)
+    }
+}

@@ -1,0 +1,8 @@
+//! Runs programs without a network: on a trace, in their own tests, or again and again to shrink a failing trace.
+//!
+//! The mode is a value here, and only `process.rs` is compiled once for each mode.
+
+pub mod process;
+pub mod run;
+pub mod test;
+pub mod trace;

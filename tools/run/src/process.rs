@@ -1,0 +1,233 @@
+//! One process that is fed with records, in any mode, and the exit codes of its failures.
+
+use clap::ValueEnum;
+use pasc_console::exit::{Code, Failed};
+use pasc_host::config::ModeName;
+use pasc_host::timers::Timers;
+use pasc_host::trace::{Host, Origin, Outcome, start_before};
+use pasc_traces::{Reader, Record, Whose, jsonl};
+use pasc_vm::process::{Failure, Location, Mode, Options, StartError, Statistics};
+use pasc_vm::program::{HandlerId, HandlerKind};
+use pasc_vm::{Program, Value};
+use std::path::Path;
+
+/// The most messages and timers that may follow from one line of a trace or one step of a test. A timer can set
+/// itself again forever.
+pub(crate) const MAX_CONSEQUENCES: u64 = 100_000;
+
+/// When timers fire.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum TimersBy {
+    /// Fire a timer only where the trace contains a line for it
+    Trace,
+    /// Fire each timer at its deadline, according to the timestamps in the trace
+    Auto,
+}
+
+/// Evaluates an expression with `$M` as the mode's type in `pasc_vm` or `pasc_vm_probed`.
+#[macro_export]
+macro_rules! in_mode {
+    ($mode:expr, $machine:ident::$M:ident => $run:expr) => {
+        match $mode {
+            pasc_host::config::ModeName::Plain => {
+                type $M = $machine::process::Plain;
+                $run
+            }
+            pasc_host::config::ModeName::Lockstep => {
+                type $M = $machine::process::Lockstep;
+                $run
+            }
+            pasc_host::config::ModeName::Sequential => {
+                type $M = $machine::process::Sequential;
+                $run
+            }
+        }
+    };
+}
+
+/// A program with the options of its process.
+pub struct Subject {
+    /// What messages call the program.
+    pub name: String,
+    /// The program.
+    pub program: Program,
+    /// Its address, parameters and limits.
+    pub options: Options,
+}
+
+impl Subject {
+    /// The program and its address, which give meaning to a trace.
+    pub fn whose(&self) -> Whose<'_> {
+        let (program, own) = (&self.program, &self.options.own_address);
+        Whose { program, own }
+    }
+
+    pub(crate) fn start(&self, mode: ModeName) -> Result<Box<dyn Process<'_> + '_>, Failed> {
+        start(mode, self.whose(), &self.options).map_err(|error| not_started(&self.name, &error))
+    }
+
+    /// Runs a trace once, and returns exactly what the process was given: its start, and timers with their orders.
+    /// Inputs that fail or are refused are among them.
+    pub fn inputs(&self, trace: &Path) -> Result<Vec<Record>, Failed> {
+        let mut trace = Reader::open(trace, self.whose())?.kept_in_memory();
+        let started = start(ModeName::Lockstep, self.whose(), &self.options);
+        let mut process = started.map_err(|error| not_started(&self.program.name, &error))?;
+        let mut must_start = jsonl::starts(&self.program);
+        let mut inputs = Vec::new();
+        loop {
+            let record = trace.read()?;
+            let is_last = record.is_none();
+            let starts =
+                record.as_ref().is_none_or(Record::is_intact) && std::mem::take(&mut must_start);
+            let start = starts.then(|| start_before(record.as_ref())).flatten();
+            for record in start.into_iter().chain(record) {
+                let record = process.fired(record);
+                let handled = process.handle(&record);
+                handled.map_err(|failure| ended(&trace.place(), &failure))?;
+                inputs.push(record);
+            }
+            if is_last {
+                return Ok(inputs);
+            }
+        }
+    }
+}
+
+/// Starts a process with empty state.
+pub(crate) fn start<'p>(
+    mode: ModeName,
+    whose: Whose<'p>,
+    options: &'p Options,
+) -> Result<Box<dyn Process<'p> + 'p>, StartError> {
+    Ok(in_mode!(mode, pasc_vm::M => Box::new(Host::<M>::start(Origin { whose, options })?)))
+}
+
+/// What a process has done so far.
+pub(crate) struct Counts<'a> {
+    pub(crate) inputs: Statistics,
+    /// How often each handler ran.
+    pub(crate) ran: &'a [u64],
+    /// Messages and timer orders, as the state counts them.
+    pub(crate) outputs: u64,
+    pub(crate) timer_orders: u64,
+    pub(crate) commits: u64,
+    pub(crate) state_words: usize,
+}
+
+/// A [`Host`] whose mode is chosen at run time.
+pub(crate) trait Process<'p> {
+    fn whose(&self) -> Whose<'p>;
+    fn timers(&mut self) -> &mut Timers;
+    fn fired(&self, record: Record) -> Record;
+    fn numbered(&mut self, record: &Record) -> Record;
+    fn handle(&mut self, record: &Record) -> Result<Outcome, Failure>;
+    /// Runs a handler that changes nothing, and returns its result and its outputs.
+    fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure>;
+    fn state(&mut self) -> Result<Value, Failure>;
+    fn flip(&mut self, location: Location, bit: u32) -> bool;
+    fn counts(&mut self) -> Counts<'_>;
+}
+
+impl<'p, M: Mode> Process<'p> for Host<'p, M> {
+    fn whose(&self) -> Whose<'p> {
+        self.whose
+    }
+
+    fn timers(&mut self) -> &mut Timers {
+        &mut self.timers
+    }
+
+    fn fired(&self, record: Record) -> Record {
+        Host::fired(self, record)
+    }
+
+    fn numbered(&mut self, record: &Record) -> Record {
+        Host::numbered(self, record)
+    }
+
+    fn handle(&mut self, record: &Record) -> Result<Outcome, Failure> {
+        Host::handle(self, record)
+    }
+
+    fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure> {
+        let (result, outputs) = self.process.probe(handler)?;
+        Ok((result, outputs.bytes().to_vec()))
+    }
+
+    fn state(&mut self) -> Result<Value, Failure> {
+        self.process.state()
+    }
+
+    fn flip(&mut self, location: Location, bit: u32) -> bool {
+        self.process.flip(location, bit)
+    }
+
+    fn counts(&mut self) -> Counts<'_> {
+        Counts {
+            inputs: self.process.statistics(),
+            ran: &self.ran,
+            outputs: self.process.sent(),
+            timer_orders: self.orders,
+            commits: self.process.epoch(),
+            state_words: self.process.copies().first().map_or(0, |copy| copy.len()),
+        }
+    }
+}
+
+impl<'p> dyn Process<'p> + 'p {
+    /// The name of the first invariant that does not hold.
+    pub(crate) fn violated_invariant(&mut self) -> Result<Option<&'p str>, Failure> {
+        for (index, handler) in (0..).zip(&self.whose().program.handlers) {
+            if handler.kind == HandlerKind::Invariant && self.probe(HandlerId(index))?.0 != Some(1)
+            {
+                return Ok(Some(&handler.name));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Describes the first invariant that does not hold, with the values of the state.
+    pub(crate) fn violation(&mut self) -> Result<Option<String>, Failure> {
+        let Some(name) = self.violated_invariant()? else {
+            return Ok(None);
+        };
+        let state = self.state_lines()?;
+        Ok(Some(format!(
+            "the invariant \"{name}\" does not hold\n{state}"
+        )))
+    }
+
+    /// The variables of the state, one per line.
+    pub(crate) fn state_lines(&mut self) -> Result<String, Failure> {
+        let Value::Record(values) = self.state()? else {
+            return Ok(String::new());
+        };
+        let program = self.whose().program;
+        let fields = program.types.fields(program.state_record);
+        let lines = fields.iter().zip(values).map(|(field, value)| {
+            let value = value.display(&program.types, field.ty);
+            format!("   | {} = {value}", field.name)
+        });
+        Ok(lines.collect::<Vec<_>>().join("\n"))
+    }
+}
+
+/// A failure that ends the run.
+pub fn ended(place: &str, failure: &Failure) -> Failed {
+    let code = match failure {
+        Failure::Error(_) => Code::Runtime,
+        Failure::Trap(_) | Failure::Stopped => Code::Trap,
+    };
+    Failed::new(code, format!("{place}: {failure}"))
+}
+
+/// Why a process did not start, with the code that this has.
+pub fn not_started(name: &str, error: &StartError) -> Failed {
+    let code = match error {
+        StartError::Program(_) => Code::Io,
+        StartError::Address | StartError::Param(_) => Code::Usage,
+        StartError::Init(Failure::Error(_)) => Code::Runtime,
+        StartError::Init(_) => Code::Trap,
+    };
+    Failed::new(code, format!("{name}: {error}"))
+}

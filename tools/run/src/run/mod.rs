@@ -1,0 +1,33 @@
+//! Gives a trace to one process or several, and writes what they send.
+//!
+//! A runtime error or a refused input is reported and the run goes on; a trap stops its process. A program with
+//! `on start` is started first, unless the trace does it. Timer orders are not outputs: they wait until the trace,
+//! or the time, fires their timer.
+
+mod flip;
+mod settings;
+mod sink;
+mod stats;
+mod world;
+
+pub use flip::find_process;
+pub use settings::{OutputForm, Settings, StateForm, StatsForm};
+
+use crate::process::Subject;
+use pasc_console::exit::{Code, Failed};
+use pasc_traces::{Reader, Whose};
+use std::path::Path;
+
+/// Runs the processes to the end of the trace, and reports everything that goes wrong on the way.
+pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Code, Failed> {
+    let all: Vec<Whose> = subjects.iter().map(Subject::whose).collect();
+    let mut trace = Reader::open_for(trace, all.clone())?;
+    let flips = flip::Flips::read(settings.flips, &all, settings.mode)?;
+    let processes = subjects.iter().map(|subject| subject.start(settings.mode));
+    let processes = processes.collect::<Result<_, _>>()?;
+    let sink = sink::Sink::open(settings, all)?;
+    let mut world = world::World::new(settings, processes, flips, sink);
+    let ended = world.feed(&mut trace);
+    let ended = ended.and_then(|()| world.check_counts(&trace));
+    Ok(world.finish(ended))
+}

@@ -1,0 +1,57 @@
+//! How to run a trace, and what to show.
+
+use crate::process::TimersBy;
+use clap::ValueEnum;
+use pasc_host::config::ModeName;
+use std::path::Path;
+
+/// The options of `pasc run` that apply to all processes.
+pub struct Settings<'a> {
+    /// The mode of the processes.
+    pub mode: ModeName,
+    /// When timers fire.
+    pub timers: TimersBy,
+    /// The number of inputs after which the run stops.
+    pub until: Option<u64>,
+    /// Whether malformed lines are only a warning.
+    pub skips_malformed: bool,
+    /// Whether invariants are checked after every input.
+    pub checks_invariants: bool,
+    /// Bits to flip, each as `INPUT:PLACE:BIT`.
+    pub flips: &'a [String],
+    /// The format of the outputs.
+    pub output: OutputForm,
+    /// A file to compare the outputs with, instead of printing them.
+    pub expect: Option<&'a Path>,
+    /// Which states to print.
+    pub state: Option<StateForm>,
+    /// How to print the counts.
+    pub stats: Option<StatsForm>,
+}
+
+/// The form of the outputs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum OutputForm {
+    /// One JSON object per line
+    Jsonl,
+    /// The binary frames that are sent over the network
+    Frames,
+}
+
+/// Which states are written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum StateForm {
+    /// The whole state at the end of the run
+    Final,
+    /// The whole state at the start, then every variable that changes
+    Changes,
+}
+
+/// How counts are written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum StatsForm {
+    /// A table on stderr
+    Text,
+    /// A JSON object on stdout, without the running time
+    Json,
+}

@@ -1,0 +1,122 @@
+//! States and counts as they are written: JSON lines among the results, or a table for people.
+
+use crate::process::{Counts, Process};
+use pasc_console::report::count;
+use pasc_traces::{Whose, json};
+use pasc_vm::Value;
+use pasc_vm::program::{HandlerKind, Program};
+use serde_json::{Map, json};
+use std::fmt::Write;
+
+/// The line with the whole state of a process; `several` says whether it names the process.
+pub(super) fn state(whose: Whose, state: &Value, several: bool) -> String {
+    let program = whose.program;
+    let mut line = start(whose, several);
+    line.push_str("\"state\": ");
+    json::write(&program.types, program.state_record, state, &mut line);
+    line + "}\n"
+}
+
+/// The line with the variables that are not as before.
+pub(super) fn changes(
+    whose: Whose,
+    input: u64,
+    before: Option<&Value>,
+    state: &Value,
+    several: bool,
+) -> String {
+    let types = &whose.program.types;
+    let mut line = start(whose, several);
+    // Writing to a String cannot fail.
+    let _ = write!(line, "\"input\": {input}, \"changes\": {{");
+    let (Value::Record(values), fields) = (state, types.fields(whose.program.state_record)) else {
+        return line + "}}\n";
+    };
+    let old = |index: usize| match before {
+        Some(Value::Record(values)) => values.get(index),
+        _ => None,
+    };
+    let mut first = true;
+    for (index, (field, value)) in fields.iter().zip(values).enumerate() {
+        if old(index) != Some(value) {
+            line.push_str(if first { "" } else { ", " });
+            json::quote(&field.name, &mut line);
+            line.push_str(": ");
+            json::write(types, field.ty, value, &mut line);
+            first = false;
+        }
+    }
+    line + "}}\n"
+}
+
+fn start(whose: Whose, several: bool) -> String {
+    let mut line = "{".to_owned();
+    if several {
+        line.push_str("\"process\": ");
+        json::quote(whose.own, &mut line);
+        line.push_str(", ");
+    }
+    line
+}
+
+/// What each handler did and how large the states are, for people.
+pub(super) fn table(processes: &mut [Box<dyn Process + '_>], inputs: u64, seconds: f64) -> String {
+    let rate = inputs as f64 / seconds.max(1e-9);
+    let counted = count(inputs as usize, "input");
+    let mut text = format!("{counted} in {seconds:.3} s, {rate:.0} per second");
+    for process in processes {
+        let (whose, counts) = (process.whose(), process.counts());
+        let _ = write!(text, "\n{}", whose.own);
+        let totals = totals(&counts).map(|(name, number)| (name.to_owned(), number));
+        for (name, number) in handlers(whose.program, &counts).chain(totals) {
+            let _ = write!(text, "\n  {name:<30} {number:>12}");
+        }
+    }
+    text
+}
+
+/// The same as a line of JSON.
+pub(super) fn object(processes: &mut [Box<dyn Process + '_>], inputs: u64) -> String {
+    let mut objects = Vec::new();
+    for process in processes {
+        let (whose, counts) = (process.whose(), process.counts());
+        let mut by_title = Map::new();
+        for (title, ran) in handlers(whose.program, &counts) {
+            // Several handlers of one message count together.
+            let sum = by_title.entry(title).or_insert(0.into());
+            *sum = (sum.as_u64().unwrap_or(0) + ran).into();
+        }
+        let mut object = json!({"process": whose.own, "handlers": by_title});
+        for (name, number) in totals(&counts) {
+            object[name.replace(' ', "_")] = number.into();
+        }
+        objects.push(object);
+    }
+    let stats = json!({"stats": {"inputs": inputs, "processes": objects}});
+    format!("{stats}\n")
+}
+
+/// The titles of the handlers that ran, and how often they did.
+fn handlers(program: &Program, counts: &Counts) -> impl Iterator<Item = (String, u64)> {
+    let all = program.handlers.iter().zip(counts.ran);
+    all.filter(|(_, ran)| **ran > 0).map(|(handler, ran)| {
+        let title = match handler.kind {
+            HandlerKind::Timer(_) => format!("on timer {}", handler.name),
+            HandlerKind::Start => "on start".to_owned(),
+            HandlerKind::Upgrade => "on upgrade".to_owned(),
+            _ => format!("on {}", handler.name),
+        };
+        (title, *ran)
+    })
+}
+
+fn totals(counts: &Counts) -> [(&'static str, u64); 6] {
+    [
+        ("sent", counts.inputs.sent),
+        ("unhandled", counts.inputs.unhandled),
+        ("refused", counts.inputs.refused),
+        ("failed", counts.inputs.failed),
+        ("commits", counts.commits),
+        ("words of state", counts.state_words as u64),
+    ]
+}

@@ -1,0 +1,88 @@
+//! Runs a test of a program in several modes.
+//!
+//! The machine computes whatever a test computes, in probes that the compiler added. Outputs wait in a queue until
+//! a step expects them. Invariants are checked after the start and after each message.
+
+mod expect;
+mod runner;
+
+pub use runner::FailedTest;
+
+use pasc_console::exit::Code;
+use pasc_host::config::ModeName;
+use pasc_lang::TestCase;
+use pasc_vm::Program;
+use pasc_vm::process::Mode;
+use runner::Runner;
+
+/// Runs a test in each mode. Returns the name of the mode that stands for all in a report, and the failure, if any.
+pub fn run(
+    program: &Program,
+    test: &TestCase,
+    own: &str,
+    modes: &[ModeName],
+) -> (&'static str, Option<FailedTest>) {
+    let run = |mode: &ModeName| (mode.label(), Runner::run(program, test, own, *mode).err());
+    let results: Vec<_> = modes.iter().map(run).collect();
+    let mode = crate::in_mode!(reported_mode(modes, &results), pasc_vm::M => M::NAME);
+    (mode, common_failure(results))
+}
+
+/// The mode that stands for all in a report: one in which the test failed, if any, and the default mode if possible.
+fn reported_mode(modes: &[ModeName], results: &[(&str, Option<FailedTest>)]) -> ModeName {
+    let ranked = modes.iter().zip(results);
+    let best =
+        ranked.min_by_key(|(mode, (_, failed))| (failed.is_none(), **mode != ModeName::Lockstep));
+    best.map_or(ModeName::Lockstep, |(mode, _)| *mode)
+}
+
+/// The failure of a test that ran in several modes; nothing if it passed in all. Modes that disagree are named.
+fn common_failure(results: Vec<(&str, Option<FailedTest>)>) -> Option<FailedTest> {
+    let mut first = results.iter().find_map(|(_, failed)| failed.clone())?;
+    let failures = results.iter().map(|(_, failed)| failed);
+    if failures
+        .clone()
+        .any(|failed| failed.as_ref() != Some(&first))
+    {
+        let outcomes = results.iter().map(|(mode, failed)| match failed {
+            None => format!("{mode} passes"),
+            Some(failed) => format!("{mode} fails at line {}", failed.line),
+        });
+        let outcomes = outcomes.collect::<Vec<_>>().join(", ");
+        first.text += &format!("\n   = the modes disagree, which is a bug in pasc: {outcomes}");
+    }
+    let codes = failures.flatten().map(|failed| failed.code);
+    first.code = codes.fold(first.code, Code::max);
+    Some(first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Code, FailedTest, common_failure};
+
+    fn failure(line: u32, code: Code) -> Option<FailedTest> {
+        let text = "expected nothing".to_owned();
+        Some(FailedTest { code, line, text })
+    }
+
+    #[test]
+    fn modes_are_named_only_if_they_disagree() {
+        let found = failure(3, Code::Found);
+        let same = vec![("plain", found.clone()), ("hardened", found.clone())];
+        assert_eq!(common_failure(same), found);
+        assert_eq!(
+            common_failure(vec![("plain", None), ("hardened", None)]),
+            None
+        );
+        let results = vec![
+            ("plain", None),
+            ("hardened", found),
+            ("sequential", failure(4, Code::Trap)),
+        ];
+        let failed = common_failure(results);
+        let outcomes = "plain passes, hardened fails at line 3, sequential fails at line 4";
+        assert!(failed.is_some_and(|failed| {
+            failed.text.ends_with(outcomes) && (failed.line, failed.code) == (3, Code::Trap)
+        }));
+    }
+}

@@ -1,0 +1,249 @@
+//! One test on one process.
+
+use super::expect;
+use crate::process::{self, MAX_CONSEQUENCES, Process, not_started};
+use pasc_console::exit::Code;
+use pasc_host::config::ModeName;
+use pasc_host::trace::Outcome;
+use pasc_lang::{Expected, StepKind, TestCase};
+use pasc_traces::{Record, Whose};
+use pasc_vm::Program;
+use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::process::{Failure, Options};
+use pasc_vm::program::HandlerId;
+use pasc_vm::timer::start_input;
+use std::collections::{BTreeMap, VecDeque};
+
+/// The most outputs that are shown after one that was not expected.
+const MAX_WAITING_SHOWN: usize = 5;
+
+/// Why a test failed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FailedTest {
+    /// The exit code.
+    pub code: Code,
+    /// The line of the step.
+    pub line: u32,
+    /// What happened, in one line or several.
+    pub text: String,
+}
+
+/// A process in a test.
+pub(super) struct Runner<'a> {
+    program: &'a Program,
+    own: &'a str,
+    process: Box<dyn Process<'a> + 'a>,
+    /// Frames that no step has expected yet.
+    waiting: VecDeque<Vec<u8>>,
+    /// The last ordinal.
+    ordinal: u64,
+    /// Microseconds since the test began.
+    time: u64,
+    /// The last number of each sender.
+    numbers: BTreeMap<&'a str, u64>,
+}
+
+/// The outcome of a step: a text says why it failed.
+type Stepped = Result<(), (Code, String)>;
+
+impl<'a> Runner<'a> {
+    /// Runs a test to its end or its first failure.
+    pub(super) fn run(
+        program: &Program,
+        test: &TestCase,
+        own: &str,
+        mode: ModeName,
+    ) -> Result<(), FailedTest> {
+        let own = test.own.as_deref().unwrap_or(own);
+        let fail = |line| move |(code, text)| FailedTest { code, line, text };
+        let options = Options {
+            params: test.params.clone(),
+            ..Options::reproducible(own)
+        }
+        .sealed();
+        let process = process::start(mode, Whose { program, own }, &options).map_err(|error| {
+            let failed = not_started("the process does not start", &error);
+            fail(test.line)((failed.code, failed.text))
+        })?;
+        let mut runner = Runner {
+            program,
+            own,
+            process,
+            waiting: VecDeque::new(),
+            ordinal: 0,
+            time: 0,
+            numbers: BTreeMap::new(),
+        };
+        runner.check_invariants().map_err(fail(test.line))?;
+        for step in &test.steps {
+            runner.step(&step.kind).map_err(fail(step.line))?;
+        }
+        Ok(())
+    }
+
+    fn step(&mut self, step: &'a StepKind) -> Stepped {
+        match step {
+            StepKind::Start => self.handle(&start_input()),
+            StepKind::Advance { micros } => self.advance(*micros),
+            StepKind::Send { probe, from } => self.send(*probe, from),
+            StepKind::ExpectUnordered(expected) => self.expect_unordered(expected),
+            StepKind::Expect(expected) => {
+                let wanted = self.wanted(expected)?;
+                let got = self.waiting.pop_front();
+                let compared = expect::compare(self.program, &wanted, got.as_deref());
+                compared.map_err(|text| (Code::Found, text + &self.still_waiting(&wanted)))
+            }
+            StepKind::ExpectNothing => match self.waiting.pop_front() {
+                None => Ok(()),
+                Some(frame) => {
+                    let got = expect::describe(self.program, &frame);
+                    Err((Code::Found, format!("expected nothing\n     got {got}")))
+                }
+            },
+            StepKind::Assert { probe, text } => {
+                if self.probe(*probe)?.0 == Some(1) {
+                    return Ok(());
+                }
+                let state = self.process.state_lines().map_err(broken)?;
+                Err((Code::Found, format!("`{text}` does not hold\n{state}")))
+            }
+        }
+    }
+
+    fn wanted(&mut self, expected: &'a Expected) -> Result<expect::Wanted<'a>, (Code, String)> {
+        let frame = match expected.probe {
+            Some(probe) => Some(self.probe(probe)?.1),
+            None => None,
+        };
+        Ok(expect::Wanted {
+            message: expected.message,
+            frame,
+            fields: &expected.fields,
+            to: expected.to.as_deref(),
+        })
+    }
+
+    /// The next outputs are these, each once, in any order.
+    fn expect_unordered(&mut self, expected: &'a [Expected]) -> Stepped {
+        let wanted = expected.iter().map(|expected| self.wanted(expected));
+        let wanted: Vec<expect::Wanted> = wanted.collect::<Result<_, _>>()?;
+        let count = wanted.len().min(self.waiting.len());
+        let outputs: Vec<Vec<u8>> = self.waiting.drain(..count).collect();
+        let fits = |wanted: &expect::Wanted| {
+            let outputs = outputs.iter();
+            let fits = outputs.map(|got| expect::compare(self.program, wanted, Some(got)).is_ok());
+            fits.collect()
+        };
+        let fits: Vec<Vec<bool>> = wanted.iter().map(fits).collect();
+        let Err(missing) = expect::pair_up(&fits) else {
+            return Ok(());
+        };
+        let missing = expect::shown(self.program, &wanted[missing]);
+        let mut text = format!("expected {missing}\n     got none that matches");
+        for output in &outputs {
+            text += &format!("\n   = got {}", expect::describe(self.program, output));
+        }
+        Err((Code::Found, text))
+    }
+
+    /// The outputs after the one that was not expected; the one that was may be among them.
+    fn still_waiting(&self, wanted: &expect::Wanted) -> String {
+        let mut text = String::new();
+        for (index, output) in self.waiting.iter().enumerate() {
+            if index == MAX_WAITING_SHOWN {
+                text += &format!("\n   = and {} more", self.waiting.len() - index);
+                break;
+            }
+            let shown = expect::describe(self.program, output);
+            let met = expect::compare(self.program, wanted, Some(output)).is_ok();
+            let note = if met {
+                ", which is what was expected"
+            } else {
+                ""
+            };
+            text += &format!("\n   = then {shown}{note}");
+        }
+        text
+    }
+
+    /// The result and the output of a probe.
+    fn probe(&mut self, probe: HandlerId) -> Result<(Option<u64>, Vec<u8>), (Code, String)> {
+        self.process.probe(probe).map_err(broken)
+    }
+
+    fn send(&mut self, probe: HandlerId, from: &'a str) -> Stepped {
+        let (_, bytes) = self.probe(probe)?;
+        // The probe sent it to the process itself; only the sender has to be put right.
+        let unsent = |problem: &str| {
+            (
+                Code::Found,
+                format!("the message cannot be sent: {problem}"),
+            )
+        };
+        let sent = Frame::parse(&bytes).map_err(|refusal| unsent(refusal.text()))?;
+        let number = self.numbers.entry(from).or_default();
+        *number += 1;
+        let header = Header {
+            fingerprint: sent.fingerprint,
+            incarnation: 0,
+            number: *number,
+            sender: from.as_bytes(),
+            destination: self.own.as_bytes(),
+        };
+        let frame = frame::build(&header, sent.body).map_err(|problem| unsent(&problem))?;
+        self.handle(&frame)
+    }
+
+    /// Lets time pass; what becomes due on the way fires at its deadline.
+    fn advance(&mut self, micros: u64) -> Stepped {
+        let too_far = || (Code::Found, "the time is too large".to_owned());
+        let end = self.time.checked_add(micros).ok_or_else(too_far)?;
+        let mut fired = 0;
+        while let Some((deadline, order)) = self.process.timers().due(end) {
+            fired += 1;
+            if fired > MAX_CONSEQUENCES {
+                let text = format!(
+                    "{MAX_CONSEQUENCES} timers have fired and more are due; does a timer set itself \
+                     again with too short a delay?"
+                );
+                return Err((Code::Found, text));
+            }
+            let order = order.to_vec();
+            self.process.timers().fired(&order);
+            self.time = self.time.max(deadline);
+            self.handle(&order)?;
+        }
+        self.time = end;
+        Ok(())
+    }
+
+    /// Hands an input over, keeps the outputs and looks at the invariants.
+    fn handle(&mut self, bytes: &[u8]) -> Stepped {
+        self.ordinal += 1;
+        let record = Record::new(self.ordinal, self.time, bytes.to_vec());
+        match self.process.handle(&record).map_err(broken)? {
+            Outcome::Done(sent) => self.waiting.extend(sent),
+            Outcome::Unhandled => {}
+            Outcome::Refused(refusal) => {
+                let text = format!("the input was refused: {} {refusal}", refusal.code());
+                return Err((Code::Found, text));
+            }
+            Outcome::Failed(error) => return Err(broken(Failure::Error(error))),
+        }
+        self.check_invariants()
+    }
+
+    fn check_invariants(&mut self) -> Stepped {
+        let violated = self.process.violation().map_err(broken)?;
+        violated.map_or(Ok(()), |text| Err((Code::Found, text)))
+    }
+}
+
+/// A handler or probe that did not come to its end. A runtime error fails the test; a trap is more.
+fn broken(failure: Failure) -> (Code, String) {
+    let code = match failure {
+        Failure::Error(_) => Code::Found,
+        Failure::Trap(_) | Failure::Stopped => Code::Trap,
+    };
+    (code, failure.to_string())
+}
