@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// The stack of a worker: a fault can make the machine of the campaigns recurse as deep as it allows.
+/// The stack of a worker: a fault can make the probed machine recurse as deep as it allows.
 const STACK_BYTES: usize = 1 << 28;
 
 /// The most violations that a report tells in full.
@@ -155,22 +155,10 @@ impl Latencies {
         (8 + place as u64 % 8) << (place / 8).saturating_sub(3)
     }
 
-    fn take(&mut self, history: &[crate::check::history::Done]) {
-        for done in history {
-            if let Some(answered) = done.answered {
-                let place = Latencies::place(answered - done.asked);
-                self.counts.resize(self.counts.len().max(place + 1), 0);
-                self.counts[place] += 1;
-            }
-        }
-    }
-
-    fn add(&mut self, other: &Latencies) {
-        self.counts
-            .resize(self.counts.len().max(other.counts.len()), 0);
-        for (count, more) in self.counts.iter_mut().zip(&other.counts) {
-            *count += more;
-        }
+    fn add(&mut self, micros: u64) {
+        let place = Latencies::place(micros);
+        self.counts.resize(self.counts.len().max(place + 1), 0);
+        self.counts[place] += 1;
     }
 
     /// The time that so many of a hundred do not exceed.
@@ -203,8 +191,8 @@ pub struct Seeds<'s> {
     pub progress: &'s (dyn Fn(u64, u64) + Sync),
 }
 
-/// How a run ended.
-type Ended = Result<(Outcome, Latencies), String>;
+/// How a run ended, with the latencies of its operations in place of their history.
+type Ended = Result<(Outcome, Vec<u64>), String>;
 
 /// Results so far. Runs are added in the order of their seeds, whichever ended first.
 #[derive(Default)]
@@ -227,7 +215,7 @@ impl Total {
             self.next += 1;
             match ended {
                 Ok((outcome, latencies)) => {
-                    self.latencies.add(&latencies);
+                    latencies.into_iter().for_each(|it| self.latencies.add(it));
                     self.report.take(&outcome);
                     if stops && !outcome.violations.is_empty() {
                         self.next = u64::MAX;
@@ -262,11 +250,10 @@ pub fn run(cluster: &Cluster, seeds: &Seeds) -> Result<Report, String> {
             }
             let schedule = Schedule::draw(cluster, seeds.first.wrapping_add(index));
             let ended = worker.run(&schedule, seeds.settings);
-            let ended = ended.map(|(outcome, _)| {
-                let mut latencies = Latencies::default();
-                latencies.take(&outcome.history);
-                let history = Vec::new();
-                (Outcome { history, ..outcome }, latencies)
+            let ended = ended.map(|(mut outcome, _)| {
+                let history = std::mem::take(&mut outcome.history).into_iter();
+                let latencies = history.filter_map(|done| Some(done.answered? - done.asked));
+                (outcome, latencies.collect())
             });
             let fails = ended.as_ref().map_or(true, |(outcome, _)| {
                 seeds.stops && !outcome.violations.is_empty()

@@ -31,19 +31,6 @@ struct Open {
     votes: Vec<Vote>,
 }
 
-/// What a client did with something that came.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Told {
-    /// It was of no use.
-    Nothing,
-    /// A vote, not yet enough.
-    Counted,
-    /// The operation is answered: its place in the history.
-    Answered(usize),
-    /// It asks somebody else at once.
-    Elsewhere,
-}
-
 /// A client.
 pub(crate) struct Client {
     index: usize,
@@ -289,97 +276,77 @@ impl Client {
         Ok(())
     }
 
-    /// Something came.
+    /// Takes a frame. If that completes the open operation, returns its place in the history.
     pub(crate) fn receive(
         &mut self,
         cluster: &Cluster,
         history: &mut [Done],
         frame: &Frame,
         now: u64,
-    ) -> Told {
-        let (Some(clients), Some(from)) = (&cluster.clients, cluster.directory.get(frame.sender))
-        else {
-            return Told::Nothing;
-        };
+    ) -> Option<usize> {
+        let clients = cluster.clients.as_ref()?;
+        let from = *cluster.directory.get(frame.sender)?;
         let (reply, seq, result, digest) = &clients.reply;
-        if frame.fingerprint == reply.fingerprint {
-            let types = &cluster.kinds[reply.kind].program.types;
-            let Some(value) = reply.decode(types, frame.body) else {
-                return Told::Nothing;
-            };
-            let at =
-                |path: &Option<Path>| path.as_ref().and_then(|path| reply.at(types, &value, path));
-            let vote = Vote {
-                from: *from,
-                digest: at(digest),
-                result: at(result),
-            };
-            let seq = match seq {
-                Some(_) => at(seq).and_then(|text| text.parse().ok()),
-                None => Some(self.seq),
-            };
-            return match seq {
-                Some(seq) if seq == self.seq && self.open.is_some() => {
-                    self.count(clients, history, vote, now)
-                }
-                Some(seq) => self.late(clients, seq, &vote),
-                None => Told::Nothing,
-            };
+        if frame.fingerprint != reply.fingerprint {
+            self.target = self.redirected(cluster, clients, frame)?;
+            // The request was built once before, so this cannot fail.
+            let _ = self.send(cluster, clients);
+            return None;
         }
-        if let Some((redirect, seq, to)) = &clients.redirect
-            && self.is_for(cluster, redirect, seq.as_ref(), frame)
-        {
-            let types = &cluster.kinds[redirect.kind].program.types;
-            let value = redirect.decode(types, frame.body);
-            let address = value.and_then(|value| redirect.at(types, &value, to));
-            let process = address.and_then(|address| cluster.directory.get(&address).copied());
-            let target = process.and_then(|process| {
-                clients.targets[self.index]
-                    .iter()
-                    .position(|target| *target == process)
-            });
-            return match target {
-                Some(target) if target != self.target % clients.targets[self.index].len() => {
-                    self.target = target;
-                    self.again(cluster, clients)
-                }
-                _ => Told::Nothing,
-            };
-        }
-        if let Some((busy, seq)) = &clients.busy
-            && self.is_for(cluster, busy, seq.as_ref(), frame)
-        {
-            self.target += 1;
-            return self.again(cluster, clients);
-        }
-        Told::Nothing
-    }
-
-    fn again(&mut self, cluster: &Cluster, clients: &ClientsOf) -> Told {
-        // It was sent before, so it can be built.
-        match self.send(cluster, clients) {
-            Ok(()) => Told::Elsewhere,
-            Err(_) => Told::Nothing,
-        }
-    }
-
-    /// Whether a message is about what the client waits for.
-    fn is_for(&self, cluster: &Cluster, of: &Received, seq: Option<&Path>, frame: &Frame) -> bool {
-        if frame.fingerprint != of.fingerprint || self.open.is_none() {
-            return false;
-        }
-        let types = &cluster.kinds[of.kind].program.types;
-        let Some(seq) = seq else { return true };
-        let value = of.decode(types, frame.body);
-        let said = value.and_then(|value| of.at(types, &value, seq));
-        said == Some(self.seq.to_string())
-    }
-
-    /// A vote for what the client waits for.
-    fn count(&mut self, clients: &ClientsOf, history: &mut [Done], vote: Vote, now: u64) -> Told {
-        let Some(open) = &mut self.open else {
-            return Told::Nothing;
+        let types = &cluster.kinds[reply.kind].program.types;
+        let value = reply.decode(types, frame.body)?;
+        let at = |path: &Option<Path>| reply.at(types, &value, path.as_ref()?);
+        let vote = Vote {
+            from,
+            digest: at(digest),
+            result: at(result),
         };
+        let seq = match seq {
+            Some(_) => at(seq)?.parse().ok()?,
+            None => self.seq,
+        };
+        if seq == self.seq && self.open.is_some() {
+            return self.count(clients, history, vote, now);
+        }
+        // A late reply can still differ from the accepted one.
+        let accepted = self.answered.iter().find(|(answered, _)| *answered == seq);
+        if clients.written.votes > 1 && accepted?.1 != vote.digest {
+            self.named.push(from);
+        }
+        None
+    }
+
+    /// The target to ask next, if the frame redirects or refuses the open operation.
+    fn redirected(&self, cluster: &Cluster, clients: &ClientsOf, frame: &Frame) -> Option<usize> {
+        self.open.as_ref()?;
+        let own = Some(self.seq.to_string());
+        let is_current = |message: &Received, seq: &Option<Path>| {
+            let is_own = |seq| cluster.field(message, seq, frame) == own;
+            frame.fingerprint == message.fingerprint && seq.as_ref().is_none_or(is_own)
+        };
+        if let Some((redirect, seq, to)) = &clients.redirect
+            && is_current(redirect, seq)
+        {
+            let process = cluster
+                .directory
+                .get(&cluster.field(redirect, to, frame)?)?;
+            let targets = &clients.targets[self.index];
+            let target = targets.iter().position(|target| target == process)?;
+            return (target != self.target % targets.len()).then_some(target);
+        }
+        let (busy, seq) = clients.busy.as_ref()?;
+        is_current(busy, seq).then_some(self.target + 1)
+    }
+
+    /// Counts a vote for the open operation, and completes it if enough votes agree.
+    fn count(
+        &mut self,
+        clients: &ClientsOf,
+        history: &mut [Done],
+        vote: Vote,
+        now: u64,
+    ) -> Option<usize> {
+        let open = self.open.as_mut()?;
         open.votes.retain(|other| other.from != vote.from);
         open.votes.push(vote);
         let newest = &open.votes[open.votes.len() - 1];
@@ -388,7 +355,7 @@ impl Client {
             .iter()
             .filter(|other| other.digest == newest.digest);
         if agree.count() < clients.written.votes.max(1) as usize {
-            return Told::Counted;
+            return None;
         }
         let (from, digest, result) = (newest.from, newest.digest.clone(), newest.result.clone());
         let differ = open.votes.iter().filter(|other| other.digest != digest);
@@ -418,30 +385,17 @@ impl Client {
             self.answered.pop_front();
         }
         self.open = None;
-        Told::Answered(place)
-    }
-
-    /// A reply to what was answered before: it can still differ.
-    fn late(&mut self, clients: &ClientsOf, seq: u64, vote: &Vote) -> Told {
-        if clients.written.votes > 1 {
-            let known = self.answered.iter().find(|(answered, _)| *answered == seq);
-            if known.is_some_and(|(_, digest)| *digest != vote.digest) {
-                self.named.push(vote.from);
-            }
-        }
-        Told::Nothing
+        Some(place)
     }
 
     /// The frames that tell about a process whose reply differed. The error is a sentence.
     pub(crate) fn suspects(&mut self, cluster: &Cluster, process: usize) -> Result<(), String> {
-        let Some((clients, (template, kind, to))) = cluster
-            .clients
-            .as_ref()
-            .and_then(|clients| clients.suspect.as_ref().map(|suspect| (clients, suspect)))
-        else {
+        let Some(clients) = &cluster.clients else {
             return Ok(());
         };
-        let Some(member) = cluster.members.get(process) else {
+        let (Some((template, kind, to)), Some(member)) =
+            (&clients.suspect, cluster.members.get(process))
+        else {
             return Ok(());
         };
         let values = |name: &str| match name {

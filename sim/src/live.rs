@@ -5,7 +5,7 @@
 
 use crate::check::history::Done;
 use crate::check::{judge_histories, lost_of_all};
-use crate::client::{Client, Told};
+use crate::client::Client;
 use crate::cluster::Cluster;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -112,10 +112,10 @@ impl<'c> Live<'c> {
     ) -> Option<u64> {
         let frame = pasc_vm::frame::Frame::parse(frame).ok()?;
         let client = &mut self.clients[index];
-        let told = client.receive(self.cluster, &mut self.history, &frame, now);
+        let answered = client.receive(self.cluster, &mut self.history, &frame, now);
         client.named.clear();
         self.send(index, sent);
-        let Told::Answered(_) = told else { return None };
+        answered?;
         self.clients[index].token += 1;
         self.free.push_back(index);
         Some(now.saturating_sub(self.planned[index]))

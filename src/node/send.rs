@@ -8,8 +8,7 @@ use pasc_console::output::Standard;
 use pasc_host::Span;
 use pasc_lang::StepKind;
 use pasc_traces::{Whose, jsonl};
-use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::process::{Options, Plain, Process};
+use pasc_vm::process::Options;
 use std::io::{ErrorKind, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
@@ -116,17 +115,6 @@ fn from_source(path: &Path, options: &Options, args: &SendArgs) -> Result<Vec<u8
     let StepKind::Send { probe, .. } = &step.kind else {
         return Err(no_message());
     };
-    let failed = |error: &dyn std::fmt::Display| Failed::usage(format!("the message: {error}"));
-    let process = Process::<Plain>::start(&compiled.program, options);
-    let mut process = process.map_err(|error| failed(&error))?;
-    let (_, made) = process.probe(*probe).map_err(|error| failed(&error))?;
-    let made = Frame::parse(made.bytes()).map_err(|refusal| failed(&refusal))?;
-    let header = Header {
-        fingerprint: made.fingerprint,
-        incarnation: 0,
-        number: 1,
-        sender: args.from.as_bytes(),
-        destination: args.to.as_bytes(),
-    };
-    frame::build(&header, made.body).map_err(|error| failed(&error))
+    let frame = pasc_run::test::message(&compiled.program, options, *probe, [&args.from, &args.to]);
+    frame.map_err(|error| Failed::usage(format!("the message: {error}")))
 }

@@ -25,10 +25,7 @@ pub(crate) fn message(cluster: &Cluster, bytes: &[u8]) -> String {
 
 fn of_program(program: &Program, frame: &Frame) -> Option<String> {
     let types = &program.types;
-    let known = |message: &&pasc_vm::program::MessageSchema| {
-        types.fingerprint(message.record) == frame.fingerprint
-    };
-    let record = program.messages.iter().find(known)?.record;
+    let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
     let value = wire::decode_value(types, record, frame.body)?;
     let mut text = types.name(record) + " ";
     json::write(types, record, &value, &mut text);

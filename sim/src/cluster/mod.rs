@@ -10,8 +10,9 @@ pub(crate) mod template;
 pub use pasc_host::cluster_file::{MAX_ENDPOINTS, parse};
 pub use pasc_host::members::Member;
 
-use crate::config::{Clients, Config, Durability, Meaning, ModeName, When};
+use crate::config::{Clients, Config, Durability, Meaning, ModeName, Operation, When};
 use pasc_host::control::Control;
+use pasc_vm::frame::Frame;
 use pasc_vm::program::HandlerId;
 use pasc_vm::types::{Type, TypeId};
 use pasc_vm::verify::Verified;
@@ -26,7 +27,7 @@ pub struct KindOf {
     pub name: String,
     /// The program.
     pub program: Program,
-    /// The same for the machine of the campaigns.
+    /// The same for the probed machine.
     pub probed: probed::Program,
     /// The mode.
     pub mode: ModeName,
@@ -88,11 +89,9 @@ impl Stream {
     }
 }
 
-/// A message of clients, and what it means.
+/// A `[[clients.operation]]`, with its message resolved.
 pub(crate) struct OperationOf {
-    /// What it means, how often, and the message as it is written.
-    pub(crate) written: crate::config::Operation,
-    /// The message.
+    pub(crate) written: Operation,
     pub(crate) template: Template,
 }
 
@@ -103,49 +102,40 @@ impl OperationOf {
     }
 }
 
-/// Clients, with what their messages are.
+/// `[clients]`, with its names resolved.
 pub(crate) struct ClientsOf {
-    /// As they are written.
     pub(crate) written: Clients,
-    /// Their addresses.
     pub(crate) addresses: Vec<String>,
-    /// Their nodes.
     pub(crate) nodes: Vec<usize>,
-    /// Whom each of them asks: processes.
+    /// The processes that each client asks.
     pub(crate) targets: Vec<Vec<usize>>,
-    /// The kind whose types requests have.
+    /// The kind of process whose program declares the requests.
     pub(crate) kind: usize,
-    /// What they ask.
     pub(crate) operations: Vec<OperationOf>,
-    /// The answer, where its number, result and digest stand.
+    /// The answer, and the paths of its sequence number, result and digest.
     pub(crate) reply: (Received, Option<Path>, Option<Path>, Option<Path>),
-    /// Who is to be asked instead.
+    /// A redirection, and the paths of its sequence number and address.
     pub(crate) redirect: Option<(Received, Option<Path>, Path)>,
-    /// Not now.
+    /// A refusal, and the path of its sequence number.
     pub(crate) busy: Option<(Received, Option<Path>)>,
-    /// What is sent about who differs.
+    /// The report about an outvoted process, the kind that declares it, and its receivers.
     pub(crate) suspect: Option<(Template, usize, Vec<String>)>,
 }
 
-/// Who leads.
+/// `[leader]`, with its names resolved.
 pub(crate) struct LeaderOf {
-    /// The message.
     pub(crate) message: Received,
-    /// The field that grows.
     pub(crate) term: Option<Path>,
 }
 
 /// A variable whose maps agree in all processes of a kind.
 pub(crate) struct AgreeOf {
-    /// The kind.
     pub(crate) kind: usize,
-    /// The variable's place.
+    /// The index of the variable.
     pub(crate) place: usize,
-    /// Its name.
     pub(crate) variable: String,
-    /// What of the values is compared.
+    /// The part of each value that is compared.
     pub(crate) part: Path,
-    /// When.
     pub(crate) when: When,
 }
 
@@ -167,19 +157,16 @@ pub(crate) struct StaleOf {
     /// The kind of the receiver.
     pub(crate) kind: usize,
     pub(crate) message: Received,
-    /// The field.
     pub(crate) field: Path,
-    /// The variable's place.
+    /// The index of the variable.
     pub(crate) place: usize,
     /// For people.
     pub(crate) text: String,
 }
 
-/// A message that is there at first.
+/// A message of `model.inputs`.
 pub(crate) struct InputOf {
-    /// From whom.
     pub(crate) from: String,
-    /// The frame.
     pub(crate) frame: Vec<u8>,
 }
 
@@ -197,13 +184,9 @@ pub struct Cluster {
     pub served: usize,
     /// The nodes that may crash or be cut off.
     pub at_risk: Vec<usize>,
-    /// Clients.
     pub(crate) clients: Option<ClientsOf>,
-    /// Who leads.
     pub(crate) leader: Option<LeaderOf>,
-    /// Sessions that must end.
     pub(crate) sessions: Option<SessionsOf>,
-    /// Maps that agree.
     pub(crate) agree: Vec<AgreeOf>,
     /// Messages that agree, by what.
     pub(crate) agree_messages: Vec<(Received, Path)>,
@@ -258,6 +241,15 @@ impl Cluster {
         clients.map_or(0, |of| of.written.keys)
     }
 
+    /// The text at a path in a frame, if the frame holds this message.
+    pub(crate) fn field(&self, message: &Received, path: &Path, frame: &Frame) -> Option<String> {
+        if frame.fingerprint != message.fingerprint {
+            return None;
+        }
+        let types = &self.kinds[message.kind].program.types;
+        message.at(types, &message.decode(types, frame.body)?, path)
+    }
+
     /// The kind of a process.
     pub(crate) fn kind_of(&self, member: usize) -> &KindOf {
         &self.kinds[self.members[member].kind]
@@ -265,7 +257,7 @@ impl Cluster {
 
     /// How many clients there are.
     pub fn clients(&self) -> usize {
-        self.endpoints() - self.members.len()
+        self.clients.as_ref().map_or(0, |of| of.addresses.len())
     }
 
     /// The address of a process or client.
@@ -293,11 +285,7 @@ impl Cluster {
 
     /// How many processes and clients there are.
     pub fn endpoints(&self) -> usize {
-        self.members.len()
-            + self
-                .clients
-                .as_ref()
-                .map_or(0, |clients| clients.addresses.len())
+        self.members.len() + self.clients()
     }
 
     /// The type and value of a variable in a state.

@@ -21,7 +21,6 @@ use pasc_host::machine::Machine;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input};
 use pasc_vm::program::HandlerKind;
-use pasc_vm::verify::Verified;
 use pasc_vm::{Value, timer};
 use std::collections::HashMap;
 use std::sync::atomic::AtomicU64;
@@ -182,26 +181,23 @@ impl Network {
         self.tables.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn program(&self, member: usize) -> Verified<'_> {
-        self.cluster.kinds[self.cluster.members[member].kind].verified()
-    }
-
     /// A process without memory, after its start.
     fn begin(&self, member: usize) -> Result<(u32, Vec<u32>), String> {
         let spec = &self.cluster.members[member];
         let kind = &self.cluster.kinds[spec.kind];
-        let started = Machine::start_verified(kind.mode, self.program(member), &spec.options);
-        let mut fast = started.map_err(|error| format!("{}: {error}", spec.address))?;
+        let started = Machine::start_verified(kind.mode, kind.verified(), &spec.options);
+        let mut machine = started.map_err(|error| format!("{}: {error}", spec.address))?;
         let mut given = Batch::default();
         if kind.starts {
-            let end = End::from(fast.handle(Input::new(1, 0, &timer::start_input()), &mut given));
+            let end =
+                End::from(machine.handle(Input::new(1, 0, &timer::start_input()), &mut given));
             if end != End::Done {
                 return Err(format!("{}: `on start` failed: {end:?}", spec.address));
             }
         }
         let mut tables = self.tables_mut();
         let sent = self.outputs(&mut tables, member, &given.frames);
-        let part = self.part(&mut tables, member, &mut fast, None);
+        let part = self.part(&mut tables, member, &mut machine, None);
         Ok((part, sent))
     }
 
@@ -210,12 +206,12 @@ impl Network {
         &self,
         tables: &mut Tables,
         member: usize,
-        fast: &mut Machine,
+        machine: &mut Machine,
         origin: Option<(u32, u32)>,
     ) -> u32 {
         let spec = &self.cluster.members[member];
         let kind = &self.cluster.kinds[spec.kind];
-        let state = fast.state().unwrap_or(Value::Bool(false));
+        let state = machine.state().unwrap_or(Value::Bool(false));
         let mut variables = self.variables(spec.kind, &state);
         let key = (member, key(&variables));
         if let Some(known) = tables.part_ids.get(&key) {
@@ -224,7 +220,7 @@ impl Network {
         let violated = kind
             .invariants
             .iter()
-            .find(|(handler, _)| fast.holds(*handler) != Ok(true));
+            .find(|(handler, _)| machine.holds(*handler) != Ok(true));
         if self.exchanges.is_empty() {
             variables = Vec::new();
         }
@@ -233,8 +229,8 @@ impl Network {
             origin,
             variables,
             images: Images::none(&self.exchanges),
-            ordinal: fast.last_input().0,
-            snapshot: fast.snapshot().unwrap_or_default(),
+            ordinal: machine.last_input().0,
+            snapshot: machine.snapshot().unwrap_or_default(),
             violated: violated.map(|(_, name)| {
                 let lines = crate::check::state_lines(&kind.program, &state);
                 format!(
@@ -275,22 +271,11 @@ impl Network {
         if let Some(known) = tables.message_ids.get(&key) {
             return Some(*known);
         }
-        let agrees = |(index, (message, path)): (
-            usize,
-            &(
-                crate::cluster::template::Received,
-                crate::cluster::template::Path,
-            ),
-        )| {
-            let types = &self.cluster.kinds[message.kind].program.types;
-            if message.fingerprint != frame.fingerprint {
-                return None;
-            }
-            let key = message.at(types, &message.decode(types, frame.body)?, path)?;
+        let mut rules = self.cluster.agree_messages.iter().enumerate();
+        let agree = rules.find_map(|(index, (message, path))| {
+            let key = self.cluster.field(message, path, &frame)?;
             Some((index, key, frame.body.to_vec()))
-        };
-        let agree_messages = self.cluster.agree_messages.iter().enumerate();
-        let agree = agree_messages.into_iter().find_map(agrees);
+        });
         let to = self.receiver(frame.destination, frame.fingerprint);
         if to.is_none() && agree.is_none() {
             return None;
@@ -380,16 +365,16 @@ impl Network {
         };
         let spec = &self.cluster.members[member];
         let kind = &self.cluster.kinds[spec.kind];
-        let program = self.program(member);
-        let mut fast = recover(kind.mode, program, &spec.options, &snapshot, &[]).ok()?;
+        let mut machine =
+            recover(kind.mode, kind.verified(), &spec.options, &snapshot, &[]).ok()?;
         let mut given = Batch::default();
         let input = Input::new(ordinal + 1, 0, &frame);
-        let end = End::from(fast.handle(input, &mut given));
+        let end = End::from(machine.handle(input, &mut given));
         let mut tables = self.tables_mut();
         let step = match end {
             End::Done => {
                 let sent = self.outputs(&mut tables, member, &given.frames);
-                let next = self.part(&mut tables, member, &mut fast, Some((part, id)));
+                let next = self.part(&mut tables, member, &mut machine, Some((part, id)));
                 (next, sent.into())
             }
             // The state is as before.

@@ -57,11 +57,8 @@ pub(crate) fn recover(
 
 /// A process of the probed machine.
 pub(crate) enum Probed {
-    /// One lane.
     Plain(Machine<probed::process::Plain>),
-    /// Two lanes, by basic block.
     Lockstep(Machine<probed::process::Lockstep>),
-    /// Two lanes, by handler.
     Sequential(Machine<probed::process::Sequential>),
 }
 

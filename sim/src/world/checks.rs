@@ -4,7 +4,6 @@ use super::World;
 use super::queue::Event;
 use crate::check::history::Wrong;
 use crate::check::{judge_histories, lost_of_all};
-use crate::cluster::template::{Path, Received};
 use crate::cluster::{AgreeOf, Cluster};
 use crate::config::When;
 use crate::log::Sort;
@@ -190,22 +189,13 @@ impl World<'_> {
         let Ok(frame) = Frame::parse(bytes) else {
             return;
         };
-        let at = |message: &Received, path: &Path| {
-            let types = &cluster.kinds[message.kind].program.types;
-            let value = message.decode(types, frame.body)?;
-            message.at(types, &value, path)
-        };
         if let Some((message, path)) = &cluster.named
-            && message.fingerprint == frame.fingerprint
-            && let Some(process) = at(message, path)
+            && let Some(process) = cluster.field(message, path, &frame)
         {
             *self.outcome.suspects.entry(process).or_default() += 1;
         }
         for (index, (message, path)) in cluster.agree_messages.iter().enumerate() {
-            let Some(key) = (message.fingerprint == frame.fingerprint)
-                .then(|| at(message, path))
-                .flatten()
-            else {
+            let Some(key) = cluster.field(message, path, &frame) else {
                 continue;
             };
             if self.hosts.get(from).is_some_and(|host| host.spoilt) {
@@ -232,7 +222,7 @@ impl World<'_> {
         }
     }
 
-    /// Whether a message tells who leads.
+    /// Notes a new leader, if the message shows one.
     #[inline]
     pub(super) fn watch_leader(&mut self, from: usize, bytes: &[u8]) {
         if let Some(leader) = &self.cluster.leader
@@ -240,29 +230,19 @@ impl World<'_> {
             && from < self.hosts.len()
             && self.leader.is_none_or(|(known, _)| known != from)
         {
-            self.leads(from, bytes);
-        }
-    }
-
-    fn leads(&mut self, from: usize, bytes: &[u8]) {
-        let Some(leader) = &self.cluster.leader else {
-            return;
-        };
-        let types = &self.cluster.kinds[leader.message.kind].program.types;
-        let value = Frame::parse(bytes)
-            .ok()
-            .and_then(|frame| leader.message.decode(types, frame.body));
-        let term = value.zip(leader.term.as_ref());
-        let term =
-            term.and_then(|(value, path)| leader.message.at(types, &value, path)?.parse().ok());
-        if let Some((_, known)) = self.leader {
-            if leader.term.is_some() && term <= known {
-                return;
+            let frame = Frame::parse(bytes).ok().zip(leader.term.as_ref());
+            let term =
+                frame.and_then(|(frame, path)| self.cluster.field(&leader.message, path, &frame));
+            let term = term.and_then(|term| term.parse().ok());
+            if let Some((_, known)) = self.leader {
+                if leader.term.is_some() && term <= known {
+                    return;
+                }
+                self.outcome.leader_changes += 1;
             }
-            self.outcome.leader_changes += 1;
+            self.leader = Some((from, term));
+            self.at(from, Sort::Leader, String::new());
         }
-        self.leader = Some((from, term));
-        self.at(from, Sort::Leader, String::new());
     }
 }
 

@@ -3,7 +3,7 @@
 use super::World;
 use super::queue::Event;
 use crate::check::history::{Done, Wrong};
-use crate::client::{Client, Told};
+use crate::client::Client;
 use crate::config::When;
 use crate::log::{Entry, Sort};
 use crate::random::mix;
@@ -25,6 +25,30 @@ pub(super) struct Ending {
 }
 
 impl World<'_> {
+    /// Schedules the first operation of each client.
+    pub(super) fn start_clients(&mut self) {
+        if let (Some(first), Some(of)) = (self.clients.first_mut(), &self.cluster.clients) {
+            first.ask_once(of);
+        }
+        for index in 0..self.clients.len() {
+            let (thinks, client) = (self.thinks(index), index as u16);
+            self.queue.push(thinks, Event::Client { client, token: 0 });
+        }
+    }
+
+    fn thinks(&mut self, index: usize) -> u64 {
+        let clients = self.cluster.clients.as_ref();
+        clients.map_or(0, |of| self.clients[index].thinks(of))
+    }
+
+    /// Schedules a client's next step, and cancels the one before.
+    fn wake_after(&mut self, index: usize, delay: u64) {
+        self.clients[index].token += 1;
+        let (client, token) = (index as u16, self.clients[index].token);
+        self.queue
+            .push(self.time + delay, Event::Client { client, token });
+    }
+
     /// A client's time has come.
     pub(super) fn wake(&mut self, index: usize, token: u32) -> Result<(), String> {
         let Some(of) = &self.cluster.clients else {
@@ -51,16 +75,8 @@ impl World<'_> {
         let asked = self.outcome.history.len();
         let waits = client.wake(self.cluster, &mut self.outcome.history, self.time)?;
         if waits {
-            client.token += 1;
-            let due = self.time + client.patience(of);
-            let token = client.token;
-            self.queue.push(
-                due,
-                Event::Client {
-                    client: index as u16,
-                    token,
-                },
-            );
+            let patience = client.patience(of);
+            self.wake_after(index, patience);
         }
         if self.log.is_some()
             && let Some(done) = self.outcome.history.get(asked)
@@ -82,7 +98,7 @@ impl World<'_> {
         };
         self.outcome.digest =
             mix(self.outcome.digest ^ self.time ^ u64::from(to) << 48 ^ u64::from(frame.crc));
-        let told =
+        let answered =
             self.clients[index].receive(self.cluster, &mut self.outcome.history, &frame, self.time);
         if self.log.is_some() {
             self.note(Entry::Came { id, to });
@@ -102,7 +118,7 @@ impl World<'_> {
             }
             self.clients[index].suspects(self.cluster, process)?;
         }
-        if let Told::Answered(place) = told {
+        if let Some(place) = answered {
             self.answered(index, place)?;
         }
         self.send_of_client(index);
@@ -116,18 +132,8 @@ impl World<'_> {
             let text = format!("{} -> {}", done.text(), done.told());
             self.at(self.hosts.len() + index, Sort::Answered, text);
         }
-        let thinks = self
-            .cluster
-            .clients
-            .as_ref()
-            .map_or(0, |of| self.clients[index].thinks(of));
-        let client = &mut self.clients[index];
-        client.token += 1;
-        let event = Event::Client {
-            client: index as u16,
-            token: client.token,
-        };
-        self.queue.push(self.time + thinks, event);
+        let thinks = self.thinks(index);
+        self.wake_after(index, thinks);
         self.start_due_faults()
     }
 

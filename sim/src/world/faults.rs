@@ -89,27 +89,19 @@ impl World<'_> {
     }
 
     fn node_of(&self, aim: Aim) -> usize {
-        match aim {
-            Aim::Node(node) => node,
-            Aim::Leader(node) => match self.leader {
-                Some((leader, _)) => {
-                    let leads = self.cluster.members[leader].node;
-                    if self.cluster.at_risk.contains(&leads) {
-                        leads
-                    } else {
-                        node
-                    }
-                }
-                None => node,
-            },
+        match (aim, self.leader) {
+            (Aim::Leader(_), Some((leader, _)))
+                if self.cluster.at_risk.contains(&self.cluster.node_of(leader)) =>
+            {
+                self.cluster.node_of(leader)
+            }
+            (Aim::Node(node) | Aim::Leader(node), _) => node,
         }
     }
 
     pub(super) fn is_down(&self, node: usize) -> bool {
-        let members = self.cluster.members.iter().zip(&self.hosts);
-        members
-            .clone()
-            .any(|(member, host)| member.node == node && !host.is_up())
+        self.members_of(node)
+            .any(|member| !self.hosts[member].is_up())
     }
 
     /// Whether a node is down, or has an outage that counts as being down.
@@ -143,15 +135,9 @@ impl World<'_> {
             self.halt(node, "its node crashes", down);
             return true;
         }
-        for member in 0..self.hosts.len() {
-            if self.cluster.members[member].node == node {
-                self.at(member, Sort::Down, "its node crashes".to_owned());
-                self.take_down(member);
-                let life = self.hosts[member].life;
-                let member = member as u16;
-                self.queue
-                    .push(self.time + down, Event::Restart { member, life });
-            }
+        for member in self.members_of(node) {
+            self.take_down(member, "its node crashes");
+            self.restart_after(member, down);
         }
         true
     }
@@ -163,48 +149,33 @@ impl World<'_> {
         let nodes = self.cluster.nodes.len();
         let all = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
         let name = |node: usize| self.cluster.nodes.get(node).cloned().unwrap_or_default();
-        let (links, text): (Vec<(usize, usize)>, String) = match shape {
-            Shape::Isolate(aim) => {
-                let node = self.node_of(*aim);
-                (
-                    all.filter(|(from, to)| *from == node || *to == node)
-                        .collect(),
-                    format!("cuts off {}", name(node)),
-                )
-            }
-            Shape::Mute(aim) => {
-                let node = self.node_of(*aim);
-                (
-                    all.filter(|(from, _)| *from == node).collect(),
-                    format!("drops event {} sends", name(node)),
-                )
-            }
-            Shape::Deafen(aim) => {
-                let node = self.node_of(*aim);
-                (
-                    all.filter(|(_, to)| *to == node).collect(),
-                    format!("drops what is sent to {}", name(node)),
-                )
-            }
+        let node = match shape {
+            Shape::Isolate(aim) | Shape::Mute(aim) | Shape::Deafen(aim) => self.node_of(*aim),
+            Shape::Split(_) | Shape::Link(..) => 0,
+        };
+        let links = all.filter(|&(from, to)| match shape {
+            Shape::Isolate(_) => from == node || to == node,
+            Shape::Mute(_) => from == node,
+            Shape::Deafen(_) => to == node,
+            Shape::Split(side) => side.contains(&from) != side.contains(&to),
+            Shape::Link(one, other) => [(*one, *other), (*other, *one)].contains(&(from, to)),
+        });
+        let links: Vec<_> = links.collect();
+        let text = match shape {
+            Shape::Isolate(_) => format!("cuts off {}", name(node)),
+            Shape::Mute(_) => format!("drops what {} sends", name(node)),
+            Shape::Deafen(_) => format!("drops what is sent to {}", name(node)),
             Shape::Split(side) => {
-                let parted = |(from, to): &(usize, usize)| side.contains(from) != side.contains(to);
                 let names: Vec<String> = side.iter().map(|node| name(*node)).collect();
-                (
-                    all.filter(parted).collect(),
-                    format!("separates {} from the others", names.join(", ")),
-                )
+                format!("separates {} from the others", names.join(", "))
             }
             Shape::Link(one, other) => {
-                let ends = [(*one, *other), (*other, *one)];
-                (
-                    all.filter(|link| ends.contains(link)).collect(),
-                    format!("cuts the link between {} and {}", name(*one), name(*other)),
-                )
+                format!("cuts the link between {} and {}", name(*one), name(*other))
             }
         };
-        links
-            .iter()
-            .for_each(|(from, to)| self.net.cut(*from, *to, true));
+        for (from, to) in &links {
+            self.net.cut(*from, *to, true);
+        }
         self.count("partitions");
         self.faults.active_cuts += 1;
         self.changed = self.time;

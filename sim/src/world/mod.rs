@@ -237,18 +237,7 @@ impl<'c> World<'c> {
         for member in 0..self.hosts.len() {
             self.start(member)?;
         }
-        for client in 0..self.clients.len() {
-            if let (0, Some(of)) = (client, &self.cluster.clients) {
-                self.clients[0].ask_once(of);
-            }
-            let thinks = self
-                .cluster
-                .clients
-                .as_ref()
-                .map_or(0, |of| self.clients[client].thinks(of));
-            let client = client as u16;
-            self.queue.push(thinks, Event::Client { client, token: 0 });
-        }
+        self.start_clients();
         for planned in &self.schedule.planned {
             self.queue.push(planned.latest, Event::Planned);
         }

@@ -54,8 +54,7 @@ impl<'c> World<'c> {
     pub(super) fn halt(&mut self, node: usize, why: &str, down: u64) {
         self.nodes[node].group.crash(&mut self.chance);
         for member in self.members_of(node) {
-            self.at(member, Sort::Down, why.to_owned());
-            self.take_down(member);
+            self.take_down(member, why);
         }
         self.nodes[node].life += 1;
         let (life, node) = (self.nodes[node].life, node as u16);
@@ -96,16 +95,19 @@ impl<'c> World<'c> {
             let why = format!("{}: {why}", self.cluster.address(member));
             return self.halt(self.cluster.members[member].node, &why, down);
         }
-        self.at(member, Sort::Down, why.to_owned());
-        self.take_down(member);
+        self.take_down(member, why);
         let after = self.cluster.config.faults.restart.draw(&mut self.chance);
-        let life = self.hosts[member].life;
-        let member = member as u16;
+        self.restart_after(member, after);
+    }
+
+    pub(super) fn restart_after(&mut self, member: usize, after: u64) {
+        let (member, life) = (member as u16, self.hosts[member].life);
         self.queue
             .push(self.time + after, Event::Restart { member, life });
     }
 
-    pub(super) fn take_down(&mut self, member: usize) {
+    pub(super) fn take_down(&mut self, member: usize, why: &str) {
+        self.at(member, Sort::Down, why.to_owned());
         self.changed = self.time;
         let batch = self.synced_batch(member);
         let host = &mut self.hosts[member];

@@ -1,66 +1,42 @@
-//! What is to come, by time; at one time in the order in which it was planned.
+//! The events of a run, in the order of their times. Events at the same time keep the order of their scheduling.
 
 use pasc_vm::timer::Setting;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-/// What comes.
+/// Something that is scheduled. `life` counts the restarts of a process or node, so that an event from before one is
+/// recognised. `frame` is an index into [`Frames`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Event {
-    /// A message reaches an endpoint.
+    /// A message arrives. It left its sender at the time `left`.
     Deliver {
-        /// From whom.
         from: u16,
-        /// To whom.
         to: u16,
-        /// The sender's life, and when in it the message left.
         life: u32,
-        /// When it left.
         left: u64,
-        /// The frame, a number in the store of frames.
         frame: u32,
     },
     /// A timer of a process is due.
     Timer {
-        /// Whose.
         member: u16,
-        /// Of which life.
         life: u32,
-        /// Which.
         due: Setting,
     },
     /// A process starts again.
-    Restart {
-        /// Which.
-        member: u16,
-        /// Its life so far.
-        life: u32,
-    },
-    /// A client goes on, or repeats its request.
-    Client {
-        /// Which.
-        client: u16,
-        /// What it waits for; it may have gone on since.
-        token: u32,
-    },
-    /// A message leaves whose content is compared with others: its record is synced.
+    Restart { member: u16, life: u32 },
+    /// A client asks or repeats its request, unless it has a newer token by now.
+    Client { client: u16, token: u32 },
+    /// A message that must agree with others leaves, because its record is synced.
     Left {
-        /// From which process.
         from: u16,
-        /// The sender's life, and when in it the message leaves.
         life: u32,
-        /// When it leaves.
         left: u64,
-        /// The frame, a number in the store of frames.
         frame: u32,
     },
-    /// The time has come for what was planned, whatever was answered.
+    /// A planned fault may be due.
     Planned,
-    /// A partition ends.
-    Mend {
-        /// Its number.
-        cut: u32,
-    },
+    /// The partition with this number ends.
+    Mend { cut: u32 },
     /// A halted node starts again.
     Boot { node: u16, life: u32 },
     /// A node's open batch may be due.
@@ -118,7 +94,7 @@ impl Queue {
     /// What comes next, and when.
     #[inline]
     pub(super) fn pop(&mut self) -> Option<(u64, Event)> {
-        self.heap.pop().map(|event| (event.time, event.event))
+        self.heap.pop().map(|next| (next.time, next.event))
     }
 }
 

@@ -7,7 +7,7 @@ use crate::cli::mode::{self, ModeName};
 use crate::load::{self, Loaded, folders};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{count, say};
+use pasc_console::report::say;
 use report::{Report, Tested};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -66,20 +66,7 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
             }
         }
     }
-    let (passed, failed) = report.counts();
-    if passed + failed == 0
-        && code == Code::Done
-        && let Some(filter) = &args.filter
-    {
-        let names = report.left_out().join(", ");
-        return Err(Failed::usage(format!(
-            "no test has `{filter}` in its name; there are {names}"
-        )));
-    }
-    report.finish()?;
-    let tests = count(passed, "test");
-    let broken = report.broken_files();
-    say(format!("{tests} passed, {failed} failed{broken}"));
+    report.finish(args.filter.as_deref())?;
     Ok(code)
 }
 

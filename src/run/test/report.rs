@@ -41,7 +41,6 @@ impl Report {
             junit: junit.map(|target| Junit {
                 target,
                 cases: String::new(),
-                broken: 0,
             }),
             passed: 0,
             failed: 0,
@@ -50,31 +49,10 @@ impl Report {
         })
     }
 
-    /// Tests that passed and that failed.
-    pub(super) fn counts(&self) -> (usize, usize) {
-        (self.passed, self.failed)
-    }
-
-    /// `, 1 file could not be tested`, or nothing if there is none.
-    pub(super) fn broken_files(&self) -> String {
-        match self.broken {
-            0 => String::new(),
-            broken => format!(", {} could not be tested", count(broken, "file")),
-        }
-    }
-
     pub(super) fn leave_out(&mut self, name: &str) {
         if !self.left_out.iter().any(|known| known == name) {
             self.left_out.push(name.to_owned());
         }
-    }
-
-    /// Names of tests that the filter left out, in quotes.
-    pub(super) fn left_out(&self) -> Vec<String> {
-        self.left_out
-            .iter()
-            .map(|name| format!("{name:?}"))
-            .collect()
     }
 
     pub(super) fn take(&mut self, tested: Tested) -> Result<(), Failed> {
@@ -100,14 +78,28 @@ impl Report {
         }
     }
 
-    pub(super) fn finish(&mut self) -> Result<(), Failed> {
-        if let Some(out) = &mut self.json {
+    /// Completes the reports and prints the totals. A filter that matched nothing is an error.
+    pub(super) fn finish(self, filter: Option<&str>) -> Result<(), Failed> {
+        let (passed, failed) = (self.passed, self.failed);
+        if let Some(filter) = filter.filter(|_| passed + failed + self.broken == 0) {
+            let names: Vec<_> = self.left_out.iter().map(|it| format!("{it:?}")).collect();
+            let names = names.join(", ");
+            let text = format!("no test has `{filter}` in its name; there are {names}");
+            return Err(Failed::usage(text));
+        }
+        if let Some(mut out) = self.json {
             out.flush()?;
         }
-        match self.junit.take() {
-            Some(junit) => junit.finish(self.passed + self.failed, self.failed),
-            None => Ok(()),
+        if let Some(junit) = self.junit {
+            junit.finish(passed + failed, failed, self.broken)?;
         }
+        let broken = match self.broken {
+            0 => String::new(),
+            broken => format!(", {} could not be tested", count(broken, "file")),
+        };
+        let tests = count(passed, "test");
+        say(format!("{tests} passed, {failed} failed{broken}"));
+        Ok(())
     }
 }
 
@@ -142,8 +134,6 @@ fn object(tested: &Tested) -> serde_json::Value {
 struct Junit {
     target: Target,
     cases: String,
-    /// Files whose tests could not be run.
-    broken: usize,
 }
 
 impl Junit {
@@ -174,7 +164,6 @@ impl Junit {
     }
 
     fn broken(&mut self, file: &str, text: &str) {
-        self.broken += 1;
         let _ = writeln!(
             self.cases,
             "    <testcase classname=\"{0}\" name=\"{0}\">\n      <error message=\"{1}\"/>\n    \
@@ -184,8 +173,8 @@ impl Junit {
         );
     }
 
-    fn finish(mut self, tests: usize, failed: usize) -> Result<(), Failed> {
-        let (tests, errors) = (tests + self.broken, self.broken);
+    fn finish(mut self, tests: usize, failed: usize, errors: usize) -> Result<(), Failed> {
+        let tests = tests + errors;
         let counts = format!("tests=\"{tests}\" failures=\"{failed}\" errors=\"{errors}\"");
         let text = format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  <testsuite \

@@ -93,12 +93,7 @@ pub(super) fn compare(
     let record = program
         .message_record(wanted.message)
         .unwrap_or(TypeId(u32::MAX));
-    let values = wanted.values(program);
-    let value_of = |values: &Option<Vec<Value>>, field: usize| {
-        values
-            .as_ref()
-            .and_then(|values| values.get(field).cloned())
-    };
+    let values = wanted.values(program).unwrap_or_default();
     let expected = shown(program, wanted);
     let Some(got) = got else {
         return Err(format!("expected {expected}\n     got nothing"));
@@ -111,14 +106,14 @@ pub(super) fn compare(
     let mut differences = Vec::new();
     for &index in wanted.fields {
         let found = (
-            value_of(&values, index),
+            values.get(index),
             found.get(index),
             types.fields(record).get(index),
         );
         match found {
             (Some(wanted), Some(found), Some(field)) => {
                 let place = field.name.clone();
-                differ(types, field.ty, (&wanted, found), place, &mut differences);
+                differ(types, field.ty, (wanted, found), place, &mut differences);
             }
             // A probe that did not send the field is a difference too.
             (_, _, field) => {

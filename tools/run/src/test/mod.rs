@@ -11,8 +11,10 @@ pub use runner::FailedTest;
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_lang::TestCase;
+use pasc_traces::Whose;
 use pasc_vm::Program;
-use pasc_vm::process::Mode;
+use pasc_vm::process::{Mode, Options};
+use pasc_vm::program::HandlerId;
 use runner::Runner;
 
 /// Runs a test in each mode. Returns the name of the mode that stands for all in a report, and the failure, if any.
@@ -26,6 +28,19 @@ pub fn run(
     let results: Vec<_> = modes.iter().map(run).collect();
     let mode = crate::in_mode!(reported_mode(modes, &results), pasc_vm::M => M::NAME);
     (mode, common_failure(results))
+}
+
+/// The frame of the message that a test's `send` step would send, from and to these addresses.
+pub fn message(
+    program: &Program,
+    options: &Options,
+    probe: HandlerId,
+    ends: [&str; 2],
+) -> Result<Vec<u8>, String> {
+    let own = &options.own_address;
+    let process = crate::process::start(ModeName::Plain, Whose { program, own }, options);
+    let made = process.map_err(|error| error.to_string())?.probe(probe);
+    runner::readdressed(&made.map_err(|error| error.to_string())?.1, ends, 1)
 }
 
 /// The mode that stands for all in a report: one in which the test failed, if any, and the default mode if possible.

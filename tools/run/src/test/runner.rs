@@ -173,24 +173,15 @@ impl<'a> Runner<'a> {
 
     fn send(&mut self, probe: HandlerId, from: &'a str) -> Stepped {
         let (_, bytes) = self.probe(probe)?;
-        // The probe sent it to the process itself; only the sender has to be put right.
-        let unsent = |problem: &str| {
+        let number = self.numbers.entry(from).or_default();
+        *number += 1;
+        let unsent = |problem| {
             (
                 Code::Found,
                 format!("the message cannot be sent: {problem}"),
             )
         };
-        let sent = Frame::parse(&bytes).map_err(|refusal| unsent(refusal.text()))?;
-        let number = self.numbers.entry(from).or_default();
-        *number += 1;
-        let header = Header {
-            fingerprint: sent.fingerprint,
-            incarnation: 0,
-            number: *number,
-            sender: from.as_bytes(),
-            destination: self.own.as_bytes(),
-        };
-        let frame = frame::build(&header, sent.body).map_err(|problem| unsent(&problem))?;
+        let frame = readdressed(&bytes, [from, self.own], *number).map_err(unsent)?;
         self.handle(&frame)
     }
 
@@ -246,4 +237,21 @@ fn broken(failure: Failure) -> (Code, String) {
         Failure::Trap(_) | Failure::Stopped => Code::Trap,
     };
     (code, failure.to_string())
+}
+
+/// The message that a probe sent to its own process, with another sender and receiver.
+pub(super) fn readdressed(
+    bytes: &[u8],
+    [from, to]: [&str; 2],
+    number: u64,
+) -> Result<Vec<u8>, String> {
+    let sent = Frame::parse(bytes).map_err(|refusal| refusal.text())?;
+    let header = Header {
+        fingerprint: sent.fingerprint,
+        incarnation: 0,
+        number,
+        sender: from.as_bytes(),
+        destination: to.as_bytes(),
+    };
+    frame::build(&header, sent.body)
 }

@@ -15,7 +15,7 @@ use pasc_host::config::ModeName;
 use pasc_host::trace::{Outcome, start_before};
 use pasc_traces::{Reader, Record, jsonl, shown};
 use pasc_vm::Value;
-use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::frame::Frame;
 use pasc_vm::process::Failure;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -291,14 +291,7 @@ fn renumbered(records: &[Record], first: u64) -> Vec<Record> {
         if let Ok(frame) = Frame::parse(&record.frame) {
             let number = numbers.entry(frame.sender.to_owned()).or_default();
             *number += 1;
-            let header = Header {
-                fingerprint: frame.fingerprint,
-                incarnation: frame.incarnation,
-                number: *number,
-                sender: frame.sender.as_bytes(),
-                destination: frame.destination.as_bytes(),
-            };
-            bytes = frame::build(&header, frame.body).unwrap_or(bytes);
+            bytes = smaller::rebuilt(&frame, *number, frame.body).unwrap_or(bytes);
         }
         Record::new(ordinal, record.time, bytes)
     };

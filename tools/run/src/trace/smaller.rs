@@ -50,16 +50,21 @@ impl<'a> Body<'a> {
         if wire::decode_value(types, self.ty, &body).as_ref() != Some(value) {
             return None;
         }
-        let header = Header {
-            fingerprint: frame.fingerprint,
-            incarnation: frame.incarnation,
-            number: frame.number,
-            sender: frame.sender.as_bytes(),
-            destination: frame.destination.as_bytes(),
-        };
-        let bytes = frame::build(&header, &body).ok()?;
+        let bytes = rebuilt(&frame, frame.number, &body)?;
         Some(Record::new(self.record.ordinal, self.record.time, bytes))
     }
+}
+
+/// The bytes of a frame with another number and body.
+pub(super) fn rebuilt(frame: &Frame, number: u64, body: &[u8]) -> Option<Vec<u8>> {
+    let header = Header {
+        fingerprint: frame.fingerprint,
+        incarnation: frame.incarnation,
+        number,
+        sender: frame.sender.as_bytes(),
+        destination: frame.destination.as_bytes(),
+    };
+    frame::build(&header, body).ok()
 }
 
 /// Visits values that are smaller, until the visitor has enough.
