@@ -1,7 +1,7 @@
 //! Many connections to nodes, for a tool that plays clients: it sends frames and gets the answers.
 
-use crate::client::read;
-use crate::guest::Guest;
+use crate::net::framing::{FrameReader, Outgoing};
+use crate::net::stream::try_io;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read};
@@ -17,7 +17,8 @@ const PATIENCE: Duration = Duration::from_millis(20);
 struct Connection {
     to: SocketAddr,
     stream: Option<TcpStream>,
-    guest: Guest,
+    reader: FrameReader,
+    outgoing: Outgoing,
     is_dirty: bool,
     /// No attempt to connect before that.
     retries: Instant,
@@ -49,7 +50,8 @@ impl Caller {
         self.connections.push(Connection {
             to,
             stream: None,
-            guest: Guest::default(),
+            reader: FrameReader::default(),
+            outgoing: Outgoing::default(),
             is_dirty: false,
             retries: Instant::now(),
         });
@@ -62,7 +64,7 @@ impl Caller {
             return;
         }
         let connection = &mut self.connections[index];
-        connection.guest.outgoing.push(frame);
+        connection.outgoing.push(frame);
         if !std::mem::replace(&mut connection.is_dirty, true) {
             self.dirty.push(index);
         }
@@ -84,7 +86,7 @@ impl Caller {
             .registry()
             .register(&mut stream, Token(index), both)?;
         connection.stream = Some(stream);
-        connection.guest = Guest::default();
+        (connection.reader, connection.outgoing) = Default::default();
         Ok(())
     }
 
@@ -116,23 +118,23 @@ impl Caller {
     }
 
     fn write(&mut self, index: usize) {
-        let Connection { stream, guest, .. } = &mut self.connections[index];
-        if let Some(socket) = stream
-            && guest.outgoing.write_to(socket).is_err()
+        let connection = &mut self.connections[index];
+        if let Some(socket) = &mut connection.stream
+            && connection.outgoing.write_to(socket).is_err()
         {
-            *stream = None;
+            connection.stream = None;
         }
     }
 
     fn read(&mut self, index: usize, hand: &mut impl FnMut(usize, &[u8])) {
-        let Connection { stream, guest, .. } = &mut self.connections[index];
+        let Connection { stream, reader, .. } = &mut self.connections[index];
         while let Some(socket) = stream {
-            let is_broken = match read(|| socket.read(&mut self.buffer)) {
+            let is_broken = match try_io(|| socket.read(&mut self.buffer)) {
                 None => return,
                 Some(Ok(count)) if count > 0 => {
                     let bytes = &self.buffer[..count];
-                    guest
-                        .take(bytes, LONGEST, |frame| hand(index, frame))
+                    reader
+                        .feed(bytes, LONGEST, |frame| hand(index, frame))
                         .is_err()
                 }
                 Some(_) => true,

@@ -86,6 +86,16 @@ impl Identity {
         ))
     }
 
+    /// Checks that a link has reached the node that it is meant for.
+    pub(crate) fn check_name(&self, wanted: &str) -> Result<(), String> {
+        match &self.node {
+            found if found == wanted => Ok(()),
+            found => Err(format!(
+                "a link to {wanted} has reached {found}. Check `nodes.listen` and `nodes.port` in the cluster files of both nodes"
+            )),
+        }
+    }
+
     /// A node may bring data without an identity only once, when it is upgraded. Later, that data could be anybody's.
     fn check_data(&self, other: &Identity) -> Result<(), String> {
         let is_replaced = self

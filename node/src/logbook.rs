@@ -1,8 +1,8 @@
-//! Limits how much the loop logs, so that a lasting problem cannot fill the disk.
+//! The log for the operator. It limits repeated lines, so that a lasting problem cannot fill the disk.
 
 use crate::setup::{Level, Report};
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The most frequent lines of one level per second.
@@ -11,19 +11,25 @@ const MOST_LINES: u32 = 20;
 const REMINDER: Duration = Duration::from_secs(60);
 const MOST_REMINDERS: usize = 100;
 
+/// A handle to the log. All clones share the limits.
+#[derive(Clone)]
 pub(crate) struct Logbook {
     report: Arc<Report>,
+    recent: Arc<Mutex<Recent>>,
+}
+
+#[derive(Default)]
+struct Recent {
     /// Frequent lines in this second, by level.
     lines: [u32; 3],
     reminded: HashMap<String, Instant>,
 }
 
 impl Logbook {
-    pub(crate) fn new(report: Arc<Report>) -> Logbook {
+    pub(crate) fn new(report: Report) -> Logbook {
         Logbook {
-            report,
-            lines: [0; 3],
-            reminded: HashMap::new(),
+            report: Arc::new(report),
+            recent: Arc::default(),
         }
     }
 
@@ -32,30 +38,35 @@ impl Logbook {
     }
 
     /// Logs something that may happen very often.
-    pub(crate) fn frequent(&mut self, level: Level, text: &str) {
-        self.lines[level as usize] += 1;
-        if self.lines[level as usize] <= MOST_LINES {
+    pub(crate) fn frequent(&self, level: Level, text: &str) {
+        let lines = &mut self.recent().lines[level as usize];
+        *lines += 1;
+        if *lines <= MOST_LINES {
             self.write(level, text);
         }
     }
 
     /// Logs a lasting problem, unless it was logged recently.
-    pub(crate) fn remind(&mut self, level: Level, text: String) {
-        if !self.reminded.contains_key(&text) && self.reminded.len() < MOST_REMINDERS {
-            self.write(level, &text);
-            self.reminded.insert(text, Instant::now());
+    pub(crate) fn remind(&self, level: Level, text: &str) {
+        let reminded = &mut self.recent().reminded;
+        if !reminded.contains_key(text) && reminded.len() < MOST_REMINDERS {
+            self.write(level, text);
+            reminded.insert(text.to_owned(), Instant::now());
         }
     }
 
     /// Starts the next second.
-    pub(crate) fn tick(&mut self) {
-        self.reminded.retain(|_, when| when.elapsed() < REMINDER);
-        let hidden = std::mem::take(&mut self.lines).map(|count| count.saturating_sub(MOST_LINES));
+    pub(crate) fn tick(&self) {
+        let Recent { lines, reminded } = &mut *self.recent();
+        reminded.retain(|_, when| when.elapsed() < REMINDER);
+        let hidden = std::mem::take(lines).map(|count| count.saturating_sub(MOST_LINES));
         if let hidden @ 1.. = hidden.iter().sum::<u32>() {
-            self.write(
-                Level::Warning,
-                &format!("{hidden} more log lines within a second were left out"),
-            );
+            let text = format!("{hidden} more log lines within a second were left out");
+            self.write(Level::Warning, &text);
         }
+    }
+
+    fn recent(&self) -> MutexGuard<'_, Recent> {
+        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,12 +1,8 @@
 //! What a node is made from, and what it tells while it runs.
 
-use pasc_host::compact::{Lost, Origin};
+use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
-use pasc_host::log::{MARK, Unusable};
-use pasc_vm::recovery::RecoverError;
 use std::collections::BTreeMap;
-use std::fmt;
-use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -111,65 +107,3 @@ pub enum Level {
 
 /// Takes what the node tells: how much it matters, and a line for people.
 pub type Report = Box<dyn Fn(Level, &str) + Send + Sync>;
-
-/// Why a node does not start, or cannot go on.
-#[derive(Debug)]
-pub enum Failed {
-    /// Its setup asks for what cannot be; a sentence.
-    Setup(String),
-    /// A port cannot be opened, or the network failed.
-    Network(String, io::Error),
-    /// The log cannot be written. What was acknowledged is safe.
-    Disk(io::Error),
-    /// Files from an earlier run cannot be used.
-    Lost(PathBuf, Lost),
-}
-
-impl fmt::Display for Failed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Failed::Setup(text) => f.write_str(text),
-            Failed::Network(what, error) => write!(f, "{what}: {error}"),
-            Failed::Disk(error) if error.kind() == io::ErrorKind::NotFound => f.write_str(
-                "the data directory was deleted or moved while the node was running. Put it back, or restore a backup",
-            ),
-            Failed::Lost(directory, Lost::Files(Unusable::Missing(name))) if name == MARK => write!(
-                f,
-                "{}: `{MARK}` is missing. Nothing was changed. If you are sure that no other file is missing, create an empty one",
-                directory.display()
-            ),
-            Failed::Disk(error) => write!(
-                f,
-                "the log cannot be written: {error}. Everything that was acknowledged is on disk; fix the cause and start the node again"
-            ),
-            Failed::Lost(directory, lost) if is_damage(lost) => write!(
-                f,
-                "{}: {lost}. Nothing was changed. Put back what is missing, or restore a backup. \
-                 If the other nodes have the data, you can also move the directory aside and start again",
-                directory.display()
-            ),
-            Failed::Lost(directory, lost) => write!(f, "{}: {lost}", directory.display()),
-        }
-    }
-}
-
-fn is_damage(lost: &Lost) -> bool {
-    use Unusable::{Cut, Damaged, Missing};
-    matches!(
-        lost,
-        Lost::Files(Damaged { .. } | Cut(_) | Missing(_)) | Lost::Process(_, RecoverError::Data(_))
-    )
-}
-
-impl Failed {
-    /// Whether memory was damaged, so that only a restart helps.
-    pub fn is_corruption(&self) -> bool {
-        match self {
-            Failed::Disk(error) => error.kind() == io::ErrorKind::InvalidData,
-            Failed::Lost(_, Lost::Files(unusable)) => matches!(unusable, Unusable::Memory(_)),
-            _ => false,
-        }
-    }
-}
-
-impl std::error::Error for Failed {}

@@ -1,0 +1,246 @@
+//! The checked path between a client's socket and its process.
+//!
+//! Outputs wait as the frames that the machine made. Right before their bytes go to the socket, the CRC, destination and
+//! number of each frame are checked, so that no fault in the node's memory reaches a client.
+
+use super::protocol::{Command, Protocol, is_end_marker};
+use crate::error::Halt;
+use crate::net::header;
+use crate::net::stream::send;
+use mio::net::TcpStream;
+use pasc_host::guard::checksum;
+use pasc_vm::process::Outputs;
+use std::collections::VecDeque;
+use std::hint::black_box;
+use std::io::{ErrorKind, IoSlice};
+use std::ptr;
+
+/// The most pieces that go to a socket at once.
+const PIECES: usize = 64;
+
+pub(super) struct Client {
+    process: usize,
+    /// Counts up over all runs of the node.
+    number: u64,
+    address: String,
+    protocol: Protocol,
+    /// The numbers of the outputs that still have to leave, so that none gets lost on the way.
+    expected: VecDeque<u64>,
+    /// The frames that may leave. The first may have been written in part.
+    frames: Vec<u8>,
+    /// Where the first of them begins.
+    at: usize,
+    /// How many bytes of its data have been written.
+    within: usize,
+    written_bytes: u64,
+    /// Covers the fields that decide which bytes go where.
+    checksum: u64,
+}
+
+/// Pieces that go to a socket together.
+struct Next<'f> {
+    pieces: [IoSlice<'f>; PIECES],
+    /// For each piece, the length of its frame and of all data in that frame.
+    lengths: [(usize, usize); PIECES],
+    count: usize,
+    /// Whether the connection ends after them.
+    is_last: bool,
+}
+
+impl Next<'_> {
+    /// Whether both are the same bytes at the same place.
+    fn is_same(&self, other: &Next) -> bool {
+        let mut pairs = self.pieces.iter().zip(&other.pieces);
+        self.count == other.count && pairs.all(|(one, two)| ptr::eq(&**one, &**two))
+    }
+}
+
+/// How far writing came.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Flow {
+    /// Everything was written.
+    Done,
+    /// The client has to read first.
+    Blocked,
+    /// The process closed the connection, or it is broken.
+    Over,
+    /// What was to be written is damaged.
+    Damaged,
+}
+
+impl Client {
+    pub(super) fn new(process: usize, number: u64, address: String, protocol: Protocol) -> Client {
+        let mut client = Client {
+            process,
+            number,
+            address,
+            protocol,
+            expected: VecDeque::new(),
+            frames: Vec::new(),
+            at: 0,
+            within: 0,
+            written_bytes: 0,
+            checksum: 0,
+        };
+        client.checksum = client.compute_checksum();
+        client
+    }
+
+    pub(super) fn process(&self) -> usize {
+        self.process
+    }
+
+    pub(super) fn number(&self) -> u64 {
+        self.number
+    }
+
+    pub(super) fn address(&self) -> &str {
+        &self.address
+    }
+
+    pub(super) fn protocol(&self) -> &Protocol {
+        &self.protocol
+    }
+
+    pub(super) fn written_bytes(&self) -> u64 {
+        self.written_bytes
+    }
+
+    fn compute_checksum(&self) -> u64 {
+        checksum(&(self.process, self.number, &self.address, self.protocol)) ^ self.within as u64
+    }
+
+    pub(super) fn is_intact(&self) -> bool {
+        self.checksum == self.compute_checksum()
+    }
+
+    /// Turns `count` bytes that were read into a frame. It does so twice, because a fault before the CRC is computed
+    /// would change what the client said.
+    pub(super) fn frame_request<'b>(
+        &self,
+        buffer: &'b mut [u8],
+        count: usize,
+        to: &str,
+    ) -> Result<&'b [u8], Halt> {
+        let (from, again) = (&self.address, black_box(count));
+        let first = self.protocol.received(buffer, count, from, to);
+        let crc = first.last_chunk::<4>().copied();
+        let frame = self.protocol.received(buffer, again, from, to);
+        if frame.last_chunk::<4>().copied() != crc {
+            let why = format!("a request of {from} was damaged in memory");
+            return Err(Halt::Corrupted(why));
+        }
+        Ok(frame)
+    }
+
+    pub(super) fn expect_output(&mut self, number: u64) {
+        self.expected.push_back(number);
+    }
+
+    /// Adds an output that may leave.
+    pub(super) fn push(&mut self, frame: &[u8]) {
+        self.frames.extend_from_slice(frame);
+    }
+
+    pub(super) fn discard_outputs(&mut self) {
+        (self.expected, self.frames, self.at) = Default::default();
+    }
+
+    /// The size of the frames that wait, headers included.
+    pub(super) fn unsent_bytes(&self) -> usize {
+        self.frames.len() - self.at
+    }
+
+    /// Writes as much as the socket takes.
+    pub(super) fn write_to(&mut self, socket: &mut TcpStream) -> Flow {
+        if !self.is_intact() {
+            return Flow::Damaged;
+        }
+        loop {
+            let Some(next) = self.next_pieces() else {
+                return Flow::Damaged;
+            };
+            if next.count == 0 {
+                if next.is_last {
+                    return Flow::Over;
+                }
+                if self.unsent_bytes() > 0 {
+                    // The length in a frame's header is wrong.
+                    return Flow::Damaged;
+                }
+                // An idle connection holds no buffer.
+                (self.frames, self.at) = (Vec::new(), 0);
+                if self.expected.is_empty() {
+                    self.expected = VecDeque::new();
+                }
+                return Flow::Done;
+            }
+            // A fault after the first check would reach the client, so check again right before writing.
+            let again = black_box(&*self).next_pieces();
+            if !again.is_some_and(|again| again.is_same(&next)) {
+                return Flow::Damaged;
+            }
+            let written = match next.pieces.iter().all(|piece| piece.is_empty()) {
+                true => Ok(0),
+                false => send(socket, &next.pieces[..next.count]),
+            };
+            let lengths = next.lengths;
+            match written {
+                Ok(written) => self.advance(written, &lengths[..next.count]),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Flow::Blocked,
+                Err(_) => return Flow::Over,
+            }
+        }
+    }
+
+    /// Returns the bytes to write next, or `None` if they are damaged.
+    fn next_pieces(&self) -> Option<Next<'_>> {
+        let mut next = Next {
+            pieces: [IoSlice::new(&[]); PIECES],
+            lengths: [(0, 0); PIECES],
+            count: 0,
+            is_last: false,
+        };
+        let mut within = self.within;
+        let mut expected = self.expected.iter();
+        for frame in Outputs::new(&self.frames[self.at..]).take(PIECES) {
+            if !is_end_marker(frame) && header::number(frame) != expected.next().copied() {
+                return None;
+            }
+            let data = match self.protocol.command(frame, &self.address)? {
+                Command::Write(data) => data,
+                Command::Other => &[],
+                Command::Close => {
+                    next.is_last = true;
+                    break;
+                }
+            };
+            next.pieces[next.count] = IoSlice::new(data.get(within..)?);
+            next.lengths[next.count] = (frame.len(), data.len());
+            next.count += 1;
+            within = 0;
+        }
+        Some(next)
+    }
+
+    /// Drops the bytes that have been written.
+    fn advance(&mut self, written: usize, lengths: &[(usize, usize)]) {
+        self.written_bytes += written as u64;
+        let mut left = self.within + written;
+        for (frame, data) in lengths {
+            if *data > left {
+                break;
+            }
+            left -= data;
+            self.at += frame;
+            self.expected.pop_front();
+        }
+        self.checksum ^= (self.within ^ left) as u64;
+        self.within = left;
+        if 2 * self.at > self.frames.len() {
+            self.frames.drain(..self.at);
+            self.at = 0;
+        }
+    }
+}

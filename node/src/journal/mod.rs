@@ -1,0 +1,216 @@
+//! The data directory, and the outputs that wait for it.
+//!
+//! Records gather in a batch while a thread writes and syncs the previous one. The journal holds each output back until
+//! the records before it are on disk. Methods that return bytes return the outputs that may leave now, in order.
+
+mod directory;
+mod files;
+mod notes;
+mod open;
+mod writer;
+
+pub use directory::delete_state;
+pub(crate) use files::create_file;
+pub use files::{create_directory, replace_file};
+pub(crate) use notes::{IDENTITY, Notes};
+pub(crate) use open::Opener;
+pub(crate) use writer::Snapshots;
+
+use crate::clock::Clock;
+use crate::error::{Failed, Halt};
+use open::OpenDisk;
+use pasc_host::batch::{Batch, Entry};
+use pasc_host::clock::Anchor;
+use pasc_host::commit::GroupCommit;
+use pasc_host::config::Durability;
+use prometheus::Histogram;
+use std::collections::BTreeSet;
+use std::mem::{replace, take};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use writer::{Job, Written};
+
+/// The node stops reading once this much waits for the disk.
+const MOST_PENDING_BYTES: usize = 64 << 20;
+/// A disk that takes longer for one batch counts as hung.
+const HUNG: Duration = Duration::from_secs(5);
+
+pub(crate) struct Journal {
+    /// `None` if no process keeps its state.
+    disk: Option<OpenDisk>,
+    group: GroupCommit<u8>,
+    batch: Batch,
+    /// An empty batch whose memory the next one reuses.
+    spare: Batch,
+    /// Whether to keep a copy of the files before the batch is written.
+    sets_aside: bool,
+    /// The connections that processes believe to be open: process and number.
+    connections: BTreeSet<(usize, u64)>,
+    sync_started: Instant,
+    syncs: u64,
+    repairs: u64,
+}
+
+impl Journal {
+    pub(crate) fn new(disk: Option<OpenDisk>, connections: &[(usize, u64)]) -> Journal {
+        Journal {
+            disk,
+            group: GroupCommit::default(),
+            batch: Batch::default(),
+            spare: Batch::default(),
+            sets_aside: false,
+            connections: connections.iter().copied().collect(),
+            sync_started: Instant::now(),
+            syncs: 0,
+            repairs: 0,
+        }
+    }
+
+    /// Adds the record of an input. Call this before [`Journal::hold`] for the outputs of that input.
+    #[must_use]
+    pub(crate) fn append(
+        &mut self,
+        process: usize,
+        record: &[u8],
+        durability: Durability,
+        now: u64,
+    ) -> Vec<u8> {
+        self.batch.push(process, Entry::Record(record));
+        self.group.add_record(record, durability, now)
+    }
+
+    /// Holds an output back until the records before it are on disk.
+    pub(crate) fn hold(&mut self, frame: &[u8]) {
+        self.group.outputs.extend_from_slice(frame);
+    }
+
+    /// Notes a connection, so that its process gets `Closed` even if the node crashes.
+    pub(crate) fn note_opened(&mut self, process: usize, number: u64) {
+        if self.connections.insert((process, number)) {
+            self.batch.push(process, Entry::Opened(number));
+        }
+    }
+
+    pub(crate) fn note_closed(&mut self, process: usize, number: u64) {
+        if self.connections.remove(&(process, number)) {
+            self.batch.push(process, Entry::Closed(number));
+        }
+    }
+
+    /// Keeps a copy of the files as they are before the current batch.
+    pub(crate) fn set_files_aside(&mut self) {
+        self.sets_aside = self.disk.is_some();
+    }
+
+    /// Makes the current batch due, even if no output waits for it.
+    pub(crate) fn force_sync(&mut self) {
+        if !self.batch.is_empty() {
+            self.group.force();
+        }
+    }
+
+    /// Starts to sync the batch if it is due and the disk is idle. If the files are damaged, snapshots replace them.
+    pub(crate) fn commit(
+        &mut self,
+        clock: &Clock,
+        take_snapshots: impl FnOnce() -> Result<Snapshots, Halt>,
+    ) -> Result<Vec<u8>, Halt> {
+        if self.is_syncing() {
+            return Ok(Vec::new());
+        }
+        if let Some(disk) = &self.disk {
+            let is_damaged = disk.writer.is_damaged();
+            let snapshots = is_damaged.then(take_snapshots).transpose()?;
+            if self.is_due(clock) || is_damaged {
+                disk.writer.commit(Job {
+                    batch: replace(&mut self.batch, take(&mut self.spare)),
+                    sets_aside: take(&mut self.sets_aside),
+                    snapshots,
+                });
+                self.group.start_sync();
+                self.sync_started = Instant::now();
+                self.repairs += u64::from(is_damaged);
+                return Ok(Vec::new());
+            }
+        }
+        Ok(take(&mut self.group.outputs))
+    }
+
+    /// Completes the running sync if the disk is done with it.
+    pub(crate) fn poll_sync(&mut self) -> Result<Vec<u8>, Failed> {
+        let written = self.busy_disk().and_then(|disk| disk.writer.written());
+        self.finish_sync(written)
+    }
+
+    /// Blocks until the running sync is complete.
+    pub(crate) fn wait_for_sync(&mut self) -> Result<Vec<u8>, Failed> {
+        let written = self.busy_disk().map(|disk| disk.writer.wait());
+        self.finish_sync(written)
+    }
+
+    fn busy_disk(&self) -> Option<&OpenDisk> {
+        self.disk.as_ref().filter(|_| self.is_syncing())
+    }
+
+    fn finish_sync(&mut self, written: Option<Written>) -> Result<Vec<u8>, Failed> {
+        let Some(written) = written else {
+            return Ok(Vec::new());
+        };
+        self.spare = written.map_err(Failed::Disk)?;
+        self.syncs += 1;
+        Ok(self.group.finish_sync())
+    }
+
+    pub(crate) fn is_syncing(&self) -> bool {
+        self.group.is_syncing()
+    }
+
+    fn is_due(&self, clock: &Clock) -> bool {
+        self.sets_aside || self.group.is_due(self.batch.length(), clock.now())
+    }
+
+    /// Whether a commit would start a sync or release outputs.
+    pub(crate) fn needs_commit(&self, clock: &Clock) -> bool {
+        !self.is_syncing() && (self.is_due(clock) || !self.group.outputs.is_empty())
+    }
+
+    /// When the batch becomes due by itself.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        self.group.deadline().filter(|_| !self.is_syncing())
+    }
+
+    /// Whether the disk must catch up before the node takes more inputs.
+    pub(crate) fn is_full(&self) -> bool {
+        self.is_syncing() && self.batch.length() + self.group.outputs.len() > MOST_PENDING_BYTES
+    }
+
+    pub(crate) fn save_anchor(&self, anchor: &Anchor) {
+        if let Some(disk) = &self.disk {
+            disk.notes.save(notes::CLOCK, anchor);
+        }
+    }
+
+    pub(crate) fn notes(&self) -> Option<Arc<Notes>> {
+        self.disk.as_ref().map(|disk| disk.notes.clone())
+    }
+
+    /// Tells the operator if the disk hangs.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let is_hung = self.is_syncing() && self.sync_started.elapsed() > HUNG;
+        let seconds = HUNG.as_secs();
+        is_hung.then(|| format!("a sync of the disk is taking more than {seconds} s"))
+    }
+
+    pub(crate) fn syncs(&self) -> u64 {
+        self.syncs
+    }
+
+    /// How often snapshots have replaced damaged files.
+    pub(crate) fn repairs(&self) -> u64 {
+        self.repairs
+    }
+
+    pub(crate) fn sync_latency(&self) -> Option<Histogram> {
+        self.disk.as_ref().map(|disk| disk.writer.latency())
+    }
+}

@@ -1,0 +1,312 @@
+//! Recovers the processes from the files of an earlier run, or starts new ones.
+//!
+//! Everything is read and checked before anything is written, so a directory that is refused stays as it was.
+
+use super::directory::{self, Lock};
+use super::files::{Files, create_directory};
+use super::notes::{self, CLOCK, IDENTITY, Notes};
+use super::writer::{Needs, Writer};
+use crate::clock::Clock;
+use crate::error::Failed;
+use crate::identity::{Holdings, Identity, random};
+use crate::logbook::Logbook;
+use crate::setup::{Level, Resident};
+use mio::Waker;
+use pasc_host::clock::{Anchor, follows_wall};
+use pasc_host::compact::{Lost, Origin, load, snapshot_name, write_snapshot};
+use pasc_host::config::Durability;
+use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
+use pasc_host::machine::Machine;
+use pasc_host::process::Hosted;
+use pasc_host::store::Store;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+/// What a node begins with.
+pub(crate) struct Opened {
+    /// The processes, in the order of the residents.
+    pub(crate) processes: Vec<Hosted>,
+    /// The log, if any process keeps something.
+    pub(crate) disk: Option<OpenDisk>,
+    /// Connections of which processes do not know yet that they are closed: process and number.
+    pub(crate) connections: Vec<(usize, u64)>,
+    pub(crate) identity: Identity,
+    pub(crate) clock: Clock,
+}
+
+/// The threads that write to a directory, and its lock.
+pub(crate) struct OpenDisk {
+    pub(super) writer: Writer,
+    pub(super) notes: Arc<Notes>,
+    _lock: Lock,
+}
+
+/// The node that is being opened.
+pub(crate) struct Opener<'o> {
+    pub(crate) cluster: &'o str,
+    pub(crate) node: &'o str,
+    pub(crate) directory: &'o Path,
+    pub(crate) residents: &'o mut [Resident],
+    pub(crate) waker: Arc<Waker>,
+    pub(crate) logbook: &'o Logbook,
+}
+
+impl Opener<'_> {
+    pub(crate) fn open(self) -> Result<Opened, Failed> {
+        if !self.residents.iter().any(is_kept) {
+            let processes = self
+                .residents
+                .iter()
+                .map(|resident| hosted(start(&resident.origin)?));
+            return Ok(Opened {
+                processes: processes.collect::<Result<_, _>>()?,
+                disk: None,
+                connections: Vec::new(),
+                identity: Identity::new(self.cluster, self.node, Holdings::NoDisk),
+                clock: self.clock(None, &[]),
+            });
+        }
+        match self.recover() {
+            Err(Failed::Lost(_, lost))
+                if lost.is_final() && self.residents.iter().all(Resident::may_forget) =>
+            {
+                let aside = directory::move_aside(self.directory).map_err(Failed::Disk)?;
+                let text = format!(
+                    "{lost}. The files are now in {}, and the processes start with empty state",
+                    aside.display()
+                );
+                self.logbook.write(Level::Warning, &text);
+                for resident in self.residents.iter_mut() {
+                    let options = &mut resident.origin.options;
+                    options.incarnation += 1;
+                    *options = options.clone().sealed();
+                }
+                self.recover()
+            }
+            opened => opened,
+        }
+    }
+
+    /// Brings the processes back from their files, or starts those that have none.
+    fn recover(&self) -> Result<Opened, Failed> {
+        let failed = |error| self.lost(Unusable::Io(".".to_owned(), error));
+        create_directory(self.directory).map_err(failed)?;
+        let mut lock = Lock::new(self.directory).map_err(failed)?;
+        let files = Files::new(self.directory);
+        let names = directory::own_files(self.directory).map_err(failed)?;
+        let is_new = names.is_empty() || directory::is_blank(self.directory);
+        if is_new {
+            directory::blank(self.directory).map_err(failed)?;
+        }
+        let saved = self.read_identity(&files)?;
+        let log = if is_new {
+            Log::new(random())
+        } else {
+            self.read_log(&files)?
+        };
+        let mut processes = self.load(&files, &log)?;
+
+        lock.claim(self.directory).map_err(failed)?;
+        for ((process, is_unsaved), resident) in processes.iter_mut().zip(&*self.residents) {
+            if *is_unsaved {
+                write_snapshot(&files, &resident.address(), process.machine())
+                    .map_err(|lost| self.lost(lost))?;
+            }
+        }
+        let processes: Vec<Hosted> = processes.into_iter().map(|(process, _)| process).collect();
+        let identity = saved
+            .map_or_else(|| self.create_identity(&files, is_new), Ok)
+            .map_err(failed)?;
+        // Without an anchor, time continues from the wall clock or from the last saved input.
+        let mut clock = self.clock(notes::read(&files, CLOCK).ok().flatten(), &processes);
+        let anchor = clock
+            .anchor()
+            .map_err(|damaged| Failed::Disk(damaged.into()))?;
+        notes::write(&files, CLOCK, &anchor).map_err(failed)?;
+        let store = self.continue_log(&files, &log)?;
+        match is_new {
+            true => directory::finish(self.directory).map_err(failed)?,
+            false => self.logbook.write(
+                Level::Info,
+                &format!("recovered from {}", self.directory.display()),
+            ),
+        }
+        let connections = store.connections();
+        let disk = Some(
+            self.start_threads(files, store, &log, lock)
+                .map_err(Failed::Disk)?,
+        );
+        Ok(Opened {
+            processes,
+            disk,
+            connections,
+            identity,
+            clock,
+        })
+    }
+
+    fn read_identity(&self, files: &Files) -> Result<Option<Identity>, Failed> {
+        let saved = notes::read::<Identity>(files, IDENTITY).map_err(|error| {
+            let text = format!(
+                "{error}. Restore it from a backup, or stop all nodes and rename this file on each"
+            );
+            self.lost(Unusable::Io(IDENTITY.to_owned(), io::Error::other(text)))
+        })?;
+        match &saved {
+            Some(Identity { cluster, node, .. })
+                if node != self.node
+                    || cluster != self.cluster
+                        && !cluster.is_empty()
+                        && !self.cluster.is_empty() =>
+            {
+                Err(Failed::Setup(format!(
+                    "{} belongs to node `{node}` of the cluster `{cluster}`, but this is node `{}` of `{}`. \
+                     Nothing was changed. Check `--name` and `nodes.directory`, and which disk is mounted there. \
+                     If you renamed the node or the cluster on purpose, stop all nodes and rename the file `{IDENTITY}` on each",
+                    self.directory.display(),
+                    self.node,
+                    self.cluster
+                )))
+            }
+            _ => Ok(saved),
+        }
+    }
+
+    fn create_identity(&self, files: &Files, is_new: bool) -> io::Result<Identity> {
+        let holdings = if is_new {
+            Holdings::EmptyDirectory
+        } else {
+            Holdings::Data
+        };
+        let identity = Identity::new(self.cluster, self.node, holdings);
+        notes::write(files, IDENTITY, &identity).map(|()| identity)
+    }
+
+    fn read_log(&self, files: &Files) -> Result<Log, Failed> {
+        let log = Log::read(files).map_err(|unusable| self.lost(unusable))?;
+        let Some(newest) = log.segments.last() else {
+            return Err(self.lost(Unusable::Missing("log-*".to_owned())));
+        };
+        // Without the mark, nothing would show that the newest file of the log is missing too.
+        if !self.directory.join(MARK).exists() {
+            return Err(self.lost(Unusable::Missing(MARK.to_owned())));
+        }
+        // A process that is left out would forget what it promised if it came back later.
+        let wanted = self.addresses();
+        for address in newest
+            .header
+            .processes
+            .iter()
+            .filter(|address| !wanted.contains(address))
+        {
+            let name = snapshot_name(address);
+            if self.directory.join(&name).exists() {
+                return Err(Failed::Setup(format!(
+                    "{} holds the state of `{address}`, which the cluster file does not keep on this node. \
+                     Nothing was changed. Check `--name` and `nodes.directory`. \
+                     If `{address}` will never come back, move `{name}` out of that directory",
+                    self.directory.display()
+                )));
+            }
+        }
+        Ok(log)
+    }
+
+    /// Returns each process, and whether it needs a new snapshot.
+    fn load(&self, files: &Files, log: &Log) -> Result<Vec<(Hosted, bool)>, Failed> {
+        let mut processes = Vec::new();
+        for resident in self.residents.iter() {
+            let (machine, is_unsaved) = match is_kept(resident) && log.knows(&resident.address()) {
+                true => load(files, log, &resident.origin).map_err(|lost| self.lost(lost))?,
+                false => (start(&resident.origin)?, is_kept(resident)),
+            };
+            processes.push((hosted(machine)?, is_unsaved));
+        }
+        // Log format 1 has no epochs. But if nothing was ever compacted, its first file must be there.
+        if let Some(oldest) = log.segments.first().map(|segment| &segment.header)
+            && oldest.version == 1
+            && oldest.file > 1
+            && !self.directory.join(SPARE).exists()
+            && processes
+                .iter()
+                .all(|(process, _)| process.last_input().0 == 0)
+        {
+            return Err(self.lost(Unusable::Missing(log::name(oldest.file - 1))));
+        }
+        Ok(processes)
+    }
+
+    fn clock(&self, anchor: Option<Anchor>, processes: &[Hosted]) -> Clock {
+        let saved = processes.iter().map(|process| process.last_input().1).max();
+        let mut programs = self
+            .residents
+            .iter()
+            .map(|resident| &resident.origin.program);
+        Clock::new(
+            anchor.as_ref(),
+            saved.unwrap_or(0),
+            programs.any(follows_wall),
+        )
+    }
+
+    fn continue_log(&self, files: &Files, log: &Log) -> Result<Store<Files>, Failed> {
+        let addresses = self.addresses();
+        let known = log
+            .connections()
+            .into_iter()
+            .filter_map(|(address, connection)| {
+                Some((addresses.iter().position(|own| own == address)?, connection))
+            });
+        let connections = known.collect();
+        Store::begin(files.clone(), log, addresses, connections)
+            .map_err(|unusable| self.lost(unusable))
+    }
+
+    fn start_threads(
+        &self,
+        files: Files,
+        store: Store<Files>,
+        log: &Log,
+        lock: Lock,
+    ) -> io::Result<OpenDisk> {
+        let kept = self.residents.iter().filter(|resident| is_kept(resident));
+        let needs = Needs {
+            files: files.clone(),
+            origins: kept.map(|resident| resident.origin.clone()).collect(),
+            waker: self.waker.clone(),
+            logbook: self.logbook.clone(),
+        };
+        Ok(OpenDisk {
+            writer: Writer::start(store, log, needs)?,
+            notes: Arc::new(Notes::start(files, self.logbook.clone())?),
+            _lock: lock,
+        })
+    }
+
+    /// The names of the processes in the log. Those that keep nothing have none.
+    fn addresses(&self) -> Vec<String> {
+        let name = |resident: &Resident| match is_kept(resident) {
+            true => resident.address(),
+            false => String::new(),
+        };
+        self.residents.iter().map(name).collect()
+    }
+
+    fn lost(&self, lost: impl Into<Lost>) -> Failed {
+        Failed::Lost(self.directory.to_owned(), lost.into())
+    }
+}
+
+fn is_kept(resident: &Resident) -> bool {
+    resident.durability != Durability::None
+}
+
+fn start(origin: &Origin) -> Result<Machine, Failed> {
+    let machine = Machine::start(origin.mode, &origin.program, &origin.options);
+    machine.map_err(|error| Failed::Setup(format!("{}: {error}", origin.options.own_address)))
+}
+
+fn hosted(machine: Machine) -> Result<Hosted, Failed> {
+    Hosted::new(machine).map_err(|failure| Failed::Setup(failure.to_string()))
+}

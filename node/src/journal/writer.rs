@@ -1,0 +1,257 @@
+//! A thread that writes the log, so that the node goes on while the disk is busy.
+
+use super::directory::copy_aside;
+use super::files::Files;
+use crate::logbook::Logbook;
+use crate::setup::Level;
+use mio::Waker;
+use pasc_host::batch::Batch;
+use pasc_host::compact::{Lost, Origin, compact, rewrite};
+use pasc_host::log::{Log, Unusable};
+use pasc_host::store::Store;
+use prometheus::{Histogram, HistogramOpts};
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::thread::{self, JoinHandle};
+
+/// The log is compacted once it exceeds both this size and a quarter of the snapshots. Compaction rewrites the snapshots,
+/// so large states would spend most of their time on it otherwise.
+const LOG_BYTES: u64 = 64 << 20;
+
+/// Each start begins a file. If there are more, they are made one snapshot.
+const MOST_FILES: u64 = 16;
+
+/// The buckets of the sync latency, in seconds.
+const BUCKETS: [f64; 12] = [
+    0.0003, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0,
+];
+
+/// The address and snapshot of each process that keeps its state.
+pub(crate) type Snapshots = Vec<(String, Vec<u8>)>;
+
+/// What the thread is asked for.
+pub(super) struct Job {
+    pub(super) batch: Batch,
+    /// Whether to keep a copy of the files as they are before this batch.
+    pub(super) sets_aside: bool,
+    /// If the files are damaged: the state after this batch.
+    pub(super) snapshots: Option<Snapshots>,
+}
+
+/// A batch that is on the disk, empty again; or why it is not.
+pub(super) type Written = io::Result<Batch>;
+
+/// The thread, as the node sees it.
+pub(super) struct Writer {
+    jobs: Sender<Job>,
+    written: Receiver<Written>,
+    shared: Arc<Shared>,
+}
+
+/// What the thread needs besides the log.
+pub(super) struct Needs {
+    pub(super) files: Files,
+    /// The processes that keep anything.
+    pub(super) origins: Vec<Origin>,
+    pub(super) waker: Arc<Waker>,
+    pub(super) logbook: Logbook,
+}
+
+struct Shared {
+    needs: Needs,
+    is_damaged: AtomicBool,
+    latency: Histogram,
+}
+
+impl Writer {
+    /// Starts the thread. `log` holds the files of earlier runs.
+    pub(super) fn start(store: Store<Files>, log: &Log, needs: Needs) -> io::Result<Writer> {
+        let (jobs, to_do) = channel();
+        let (done, written) = channel();
+        let latency = HistogramOpts::new(
+            "pasc_sync_duration_seconds",
+            "Time to write and sync a batch.",
+        );
+        let latency =
+            Histogram::with_opts(latency.buckets(BUCKETS.into())).map_err(io::Error::other)?;
+        let shared = Arc::new(Shared {
+            needs,
+            is_damaged: AtomicBool::new(false),
+            latency,
+        });
+        let worker = Worker {
+            oldest: store.file() - log.segments.len() as u64,
+            store,
+            shared: shared.clone(),
+            length: log.length(),
+            longest: LOG_BYTES,
+            compaction: None,
+        };
+        thread::Builder::new()
+            .name("log".to_owned())
+            .spawn(move || worker.run(&to_do, &done))?;
+        Ok(Writer {
+            jobs,
+            written,
+            shared,
+        })
+    }
+
+    /// Hands a batch over. There must be none under way.
+    pub(super) fn commit(&self, job: Job) {
+        // If the thread is gone, `written` says so.
+        let _ = self.jobs.send(job);
+    }
+
+    /// The batch that was handed over, if it is written by now.
+    pub(super) fn written(&self) -> Option<Written> {
+        match self.written.try_recv() {
+            Err(TryRecvError::Empty) => None,
+            written => Some(written.unwrap_or_else(|_| Err(panicked()))),
+        }
+    }
+
+    /// Waits for the batch that was handed over.
+    pub(super) fn wait(&self) -> Written {
+        self.written.recv().unwrap_or_else(|_| Err(panicked()))
+    }
+
+    /// Whether the files could not be recovered as they are, so that the next job must bring snapshots.
+    pub(super) fn is_damaged(&self) -> bool {
+        self.shared.is_damaged.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn latency(&self) -> Histogram {
+        self.shared.latency.clone()
+    }
+}
+
+/// Like a panic of the loop, this counts as corruption.
+fn panicked() -> io::Error {
+    io::Error::new(
+        ErrorKind::InvalidData,
+        "the thread that writes it has ended",
+    )
+}
+
+struct Worker {
+    store: Store<Files>,
+    shared: Arc<Shared>,
+    /// The first file, and the number of bytes, that no compaction has covered.
+    oldest: u64,
+    length: u64,
+    /// The length at which the next compaction starts.
+    longest: u64,
+    /// Returns the size of the snapshots.
+    compaction: Option<JoinHandle<u64>>,
+}
+
+impl Worker {
+    fn run(mut self, jobs: &Receiver<Job>, done: &Sender<Written>) {
+        if self.is_long() {
+            // If that fails, the log is only longer than it has to be.
+            let _ = self.start_compaction();
+        }
+        while let Ok(mut job) = jobs.recv() {
+            let written = self.write(&mut job);
+            job.batch.clear();
+            let failed = written.is_err();
+            if done.send(written.map(|()| job.batch)).is_err()
+                || self.shared.needs.waker.wake().is_err()
+                || failed
+            {
+                return;
+            }
+        }
+    }
+
+    fn write(&mut self, job: &mut Job) -> io::Result<()> {
+        let needs_quiet = job.sets_aside || job.snapshots.is_some();
+        if let Some(compaction) = self
+            .compaction
+            .take_if(|thread| needs_quiet || thread.is_finished())
+        {
+            self.longest = LOG_BYTES.max(compaction.join().map_err(|_| panicked())? / 4);
+        }
+        let Needs { files, logbook, .. } = &self.shared.needs;
+        if job.sets_aside {
+            let text = match copy_aside(files.path()) {
+                Ok(aside) => format!("the old files are kept in {}", aside.display()),
+                Err(error) => format!("cannot keep the old files: {error}"),
+            };
+            logbook.write(Level::Warning, &text);
+        }
+        self.shared
+            .latency
+            .observe_closure_duration(|| self.store.commit(&mut job.batch))?;
+        self.length += job.batch.length() as u64;
+        if let Some(snapshots) = &job.snapshots {
+            (self.oldest, self.length) = (self.store.rotate(self.store.connections())?, 0);
+            rewrite(files, snapshots, self.oldest).map_err(io::Error::other)?;
+            self.shared.is_damaged.store(false, Ordering::SeqCst);
+            logbook.write(
+                Level::Info,
+                "replaced the damaged files with snapshots from memory",
+            );
+        } else if self.store.is_deleted()? {
+            self.shared
+                .found_damage("the current file of the log was deleted");
+        } else if self.compaction.is_none() && self.is_long() {
+            self.store.rotate(self.store.connections())?;
+            self.start_compaction()?;
+        }
+        Ok(())
+    }
+
+    fn is_long(&self) -> bool {
+        self.length > self.longest || self.store.file().abs_diff(self.oldest) > MOST_FILES
+    }
+
+    /// Starts a thread that compacts the files before the current one.
+    fn start_compaction(&mut self) -> io::Result<()> {
+        (self.oldest, self.length) = (self.store.file(), 0);
+        let (shared, before) = (self.shared.clone(), self.oldest);
+        let thread = thread::Builder::new().name("snapshots".to_owned());
+        self.compaction = Some(thread.spawn(move || shared.compact(before))?);
+        Ok(())
+    }
+}
+
+impl Shared {
+    fn compact(&self, before: u64) -> u64 {
+        let size = compact(&self.needs.files, &self.needs.origins, before);
+        release_memory();
+        size.unwrap_or_else(|lost| {
+            let text = format!("the log cannot be shortened: {lost}");
+            let lacks_room = matches!(lost, Lost::Files(Unusable::Io(_, error))
+                if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::OutOfMemory));
+            match lacks_room {
+                true => self.needs.logbook.write(Level::Warning, &text),
+                false => self.found_damage(&text),
+            }
+            0
+        })
+    }
+
+    fn found_damage(&self, text: &str) {
+        self.is_damaged.store(true, Ordering::SeqCst);
+        self.needs.logbook.write(
+            Level::Error,
+            &format!("{text}. Writing new snapshots from memory; check the disk"),
+        );
+        // The loop also wakes up by itself every second.
+        let _ = self.needs.waker.wake();
+    }
+}
+
+/// Returns freed memory to the system. glibc would otherwise keep the buffers of a compaction for good.
+#[allow(unsafe_code, reason = "no safe interface exists")]
+fn release_memory() {
+    // SAFETY: `malloc_trim` is thread-safe, and touches only memory that is free.
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    unsafe {
+        nix::libc::malloc_trim(0);
+    }
+}

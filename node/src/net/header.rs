@@ -1,0 +1,34 @@
+//! Builds the node's own frames, and reads single fields of a frame without checking its CRC.
+
+use pasc_vm::frame::{self, HEADER_BYTES, Header};
+
+/// A frame that is no output of a process, and so has neither an incarnation nor a number.
+pub(crate) fn build_frame(fingerprint: u64, from: &str, to: &str, body: &[u8]) -> Vec<u8> {
+    let header = Header {
+        fingerprint,
+        incarnation: 0,
+        number: 0,
+        sender: from.as_bytes(),
+        destination: to.as_bytes(),
+    };
+    // Addresses were checked when they were made, and the body is short.
+    frame::build(&header, body).unwrap_or_default()
+}
+
+pub(crate) fn fingerprint(frame: &[u8]) -> Option<u64> {
+    Some(u64::from_le_bytes(*frame.get(8..)?.first_chunk()?))
+}
+
+/// The number of a frame among the outputs of its process.
+pub(crate) fn number(frame: &[u8]) -> Option<u64> {
+    Some(u64::from_le_bytes(*frame.get(24..)?.first_chunk()?))
+}
+
+pub(crate) fn sender(frame: &[u8]) -> Option<&[u8]> {
+    frame.get(HEADER_BYTES..HEADER_BYTES + usize::from(*frame.get(32)?))
+}
+
+pub(crate) fn destination(frame: &[u8]) -> Option<&[u8]> {
+    let (sender, length) = (usize::from(*frame.get(32)?), usize::from(*frame.get(33)?));
+    frame.get(HEADER_BYTES + sender..HEADER_BYTES + sender + length)
+}

@@ -1,0 +1,21 @@
+//! What clients and peers share: one poll, the queues of sockets to read and to write, and the routing table.
+
+pub(crate) mod framing;
+pub(crate) mod header;
+mod poller;
+mod routes;
+pub(crate) mod stream;
+
+pub(crate) use poller::{Poller, Socket, Source};
+pub(crate) use routes::{Route, Routes};
+
+/// The most that is read from a socket at once.
+pub(crate) const READ_BYTES: usize = 64 << 10;
+/// A connection is cut off once this much waits to be written to it.
+pub(crate) const MOST_UNSENT_BYTES: usize = 64 << 20;
+
+/// The loop lends this to a part whenever the part opens, queues or closes a connection.
+pub(crate) struct Network {
+    pub(crate) poller: Poller,
+    pub(crate) routes: Routes,
+}

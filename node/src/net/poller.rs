@@ -1,0 +1,196 @@
+//! Waits for events, and queues the sockets that need reading or writing.
+//!
+//! Events are edge-triggered, so a socket that may have more to read must be queued again. Clients and guests share the
+//! queues, so that neither can starve the other.
+
+use super::stream::keep_alive;
+use crate::logbook::Logbook;
+use crate::setup::Level;
+use mio::event::{self, Event};
+use mio::net::TcpStream;
+use mio::{Events, Interest, Poll, Token, Waker};
+use std::collections::VecDeque;
+use std::io;
+use std::mem::{replace, take};
+use std::sync::Arc;
+use std::time::Duration;
+
+const WAKER: Token = Token(usize::MAX);
+/// The time between two keepalive probes. A client that has vanished is closed after four times as long.
+const KEEPALIVE: Duration = Duration::from_secs(15);
+
+/// Which part owns a socket, and the socket's index there.
+#[derive(Clone, Copy)]
+pub(crate) enum Source {
+    Listener(usize),
+    Link(usize),
+    Client(usize),
+    Guest(usize),
+}
+
+impl Source {
+    /// The socket that an event is about. The waker has none.
+    pub(crate) fn of(event: &Event) -> Option<Source> {
+        let Token(token) = event.token();
+        let source = match token % 4 {
+            0 => Source::Listener(token / 4),
+            1 => Source::Link(token / 4),
+            2 => Source::Client(token / 4),
+            _ => Source::Guest(token / 4),
+        };
+        (event.token() != WAKER).then_some(source)
+    }
+
+    fn token(self) -> Token {
+        Token(match self {
+            Source::Listener(index) => 4 * index,
+            Source::Link(index) => 4 * index + 1,
+            Source::Client(index) => 4 * index + 2,
+            Source::Guest(index) => 4 * index + 3,
+        })
+    }
+}
+
+pub(crate) struct Poller {
+    poll: Poll,
+    waker: Arc<Waker>,
+    reads: VecDeque<Source>,
+    writes: Vec<Source>,
+}
+
+impl Poller {
+    pub(crate) fn new() -> io::Result<Poller> {
+        let poll = Poll::new()?;
+        Ok(Poller {
+            waker: Arc::new(Waker::new(poll.registry(), WAKER)?),
+            poll,
+            reads: VecDeque::new(),
+            writes: Vec::new(),
+        })
+    }
+
+    /// Lets other threads end a [`Poller::wait`].
+    pub(crate) fn waker(&self) -> Arc<Waker> {
+        self.waker.clone()
+    }
+
+    pub(crate) fn watch(&self, socket: &mut impl event::Source, source: Source) -> io::Result<()> {
+        let interest = match source {
+            Source::Listener(_) => Interest::READABLE,
+            _ => Interest::READABLE | Interest::WRITABLE,
+        };
+        let registry = self.poll.registry();
+        registry.register(socket, source.token(), interest)
+    }
+
+    pub(crate) fn wait(&mut self, events: &mut Events, timeout: Duration) -> io::Result<()> {
+        self.poll.poll(events, Some(timeout))
+    }
+
+    pub(crate) fn queued_reads(&self) -> usize {
+        self.reads.len()
+    }
+
+    pub(crate) fn next_read(&mut self) -> Option<Source> {
+        self.reads.pop_front()
+    }
+
+    pub(crate) fn take_writes(&mut self) -> Vec<Source> {
+        take(&mut self.writes)
+    }
+}
+
+/// A connection that the node has accepted. It is in each queue of the poller at most once.
+pub(crate) struct Socket {
+    stream: TcpStream,
+    source: Source,
+    is_read_queued: bool,
+    is_write_queued: bool,
+    /// Whether the other side has sent everything.
+    is_ending: bool,
+}
+
+impl Socket {
+    /// Starts to watch a connection, or logs why that is impossible.
+    pub(crate) fn new(
+        mut stream: TcpStream,
+        source: Source,
+        poller: &Poller,
+        log: &Logbook,
+    ) -> Option<Socket> {
+        // These fail only if the connection is already broken, which the first read shows.
+        let _ = stream.set_nodelay(true);
+        let _ = keep_alive(&stream, KEEPALIVE);
+        if let Err(error) = poller.watch(&mut stream, source) {
+            let text = format!("a connection cannot be watched: {error}");
+            log.frequent(Level::Warning, &text);
+            return None;
+        }
+        Some(Socket {
+            stream,
+            source,
+            is_read_queued: false,
+            is_write_queued: false,
+            is_ending: false,
+        })
+    }
+
+    pub(crate) fn stream(&mut self) -> &mut TcpStream {
+        &mut self.stream
+    }
+
+    pub(crate) fn is_ending(&self) -> bool {
+        self.is_ending
+    }
+
+    /// Remembers if an event says that the other side has sent everything.
+    pub(crate) fn note_end(&mut self, event: &Event) {
+        self.is_ending |= event.is_read_closed() || event.is_error();
+    }
+
+    /// Queues the read and the write that an event allows.
+    pub(crate) fn handle_event(&mut self, event: &Event, poller: &mut Poller) {
+        self.note_end(event);
+        if event.is_readable() || self.is_ending {
+            self.queue_read(poller);
+        }
+        if event.is_writable() {
+            self.queue_write(poller);
+        }
+    }
+
+    pub(crate) fn queue_read(&mut self, poller: &mut Poller) {
+        if !replace(&mut self.is_read_queued, true) {
+            poller.reads.push_back(self.source);
+        }
+    }
+
+    pub(crate) fn queue_write(&mut self, poller: &mut Poller) {
+        if !replace(&mut self.is_write_queued, true) {
+            poller.writes.push(self.source);
+        }
+    }
+
+    /// Must follow when [`Poller::next_read`] has returned this socket.
+    pub(crate) fn begin_read(&mut self) {
+        self.is_read_queued = false;
+    }
+
+    /// Queues another read if the last one filled its buffer, or if the end of the stream is still to be read.
+    pub(crate) fn finish_read(&mut self, filled_buffer: bool, poller: &mut Poller) {
+        if filled_buffer || self.is_ending {
+            self.queue_read(poller);
+        }
+    }
+
+    /// Must follow when [`Poller::take_writes`] has returned this socket.
+    pub(crate) fn begin_write(&mut self) {
+        self.is_write_queued = false;
+    }
+
+    /// Stops watching the connection. Dropping the result closes it, which ends the watch even after an error.
+    pub(crate) fn unwatch(mut self, poller: &Poller) -> Option<TcpStream> {
+        poller.poll.registry().deregister(&mut self.stream).ok()?;
+        Some(self.stream)
+    }
+}

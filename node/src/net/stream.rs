@@ -1,0 +1,101 @@
+//! System calls on non-blocking TCP streams.
+//!
+//! Much of a node's time passes in [`send`] and [`receive`], so faults often strike when one of them returns. The usual
+//! calls return the number of bytes in a register, where a flipped bit would go unnoticed. Linux also has calls that store
+//! the number in memory.
+
+use mio::net::TcpStream;
+use std::io::{self, ErrorKind};
+use std::time::Duration;
+
+#[cfg(target_os = "linux")]
+pub(crate) use counted::{give_up_after, receive, send};
+#[cfg(not(target_os = "linux"))]
+pub(crate) use plain::{give_up_after, receive, send};
+
+/// Repeats a call that was interrupted. Returns `None` if it would block.
+pub(crate) fn try_io<T>(mut call: impl FnMut() -> io::Result<T>) -> Option<io::Result<T>> {
+    loop {
+        return match call() {
+            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+            Err(error) if error.kind() == ErrorKind::WouldBlock => None,
+            result => Some(result),
+        };
+    }
+}
+
+/// Has the system probe a connection that is idle for this long, and close it after three probes without an answer.
+pub(crate) fn keep_alive(socket: &TcpStream, idle: Duration) -> io::Result<()> {
+    let probes = socket2::TcpKeepalive::new()
+        .with_time(idle)
+        .with_interval(idle)
+        .with_retries(3);
+    socket2::SockRef::from(socket).set_tcp_keepalive(&probes)
+}
+
+#[cfg(target_os = "linux")]
+mod counted {
+    use mio::net::TcpStream;
+    use nix::sys::socket::{
+        ControlMessage, MsgFlags, MultiHeaders, recvmmsg, sendmmsg, setsockopt, sockopt,
+    };
+    use std::io::{self, IoSlice, IoSliceMut};
+    use std::os::fd::AsRawFd;
+    use std::time::Duration;
+
+    /// Closes the connection if sent data stays unacknowledged for this long.
+    pub(crate) fn give_up_after(socket: &TcpStream, time: Duration) -> io::Result<()> {
+        let time = time.as_millis() as u32;
+        Ok(setsockopt(socket, sockopt::TcpUserTimeout, &time)?)
+    }
+
+    /// How many bytes were written.
+    pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<usize> {
+        let mut headers = MultiHeaders::<()>::preallocate(1, None);
+        let nothing: [ControlMessage; 0] = [];
+        let flags = MsgFlags::MSG_NOSIGNAL;
+        let sent = sendmmsg(
+            socket.as_raw_fd(),
+            &mut headers,
+            [&pieces],
+            [None],
+            nothing,
+            flags,
+        )?;
+        one(sent.map(|message| message.bytes))
+    }
+
+    /// How many bytes were read; 0 means that the client will send nothing more.
+    pub(crate) fn receive(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {
+        let mut headers = MultiHeaders::<()>::preallocate(1, None);
+        let mut into = [IoSliceMut::new(into)];
+        let flags = MsgFlags::empty();
+        let received = recvmmsg(socket.as_raw_fd(), &mut headers, [&mut into], flags, None)?;
+        one(received.map(|message| message.bytes))
+    }
+
+    fn one(mut counts: impl Iterator<Item = usize>) -> io::Result<usize> {
+        let damaged = || io::Error::other("the result of a system call was damaged");
+        counts.next().ok_or_else(damaged)
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+mod plain {
+    use mio::net::TcpStream;
+    use std::io::{self, IoSlice, Read, Write};
+    use std::time::Duration;
+
+    /// Does nothing: the system decides when to give up.
+    pub(crate) fn give_up_after(_: &TcpStream, _: Duration) -> io::Result<()> {
+        Ok(())
+    }
+
+    pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<usize> {
+        socket.write_vectored(pieces)
+    }
+
+    pub(crate) fn receive(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {
+        socket.read(into)
+    }
+}

@@ -1,0 +1,233 @@
+//! The connections to the node port. A guest is another node, a tool that sends frames, or an HTTP client that has not
+//! been recognised yet.
+
+use crate::logbook::Logbook;
+use crate::net::framing::{FrameReader, Outgoing};
+use crate::net::stream::try_io;
+use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source};
+use crate::setup::Level;
+use mio::event::Event;
+use mio::net::TcpStream;
+use pasc_vm::frame::MAGIC;
+use slab::Slab;
+use std::io::Read;
+use std::net::IpAddr;
+use std::time::Instant;
+
+/// Who is at the other end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// It connected at this time, and has not shown yet whether it speaks HTTP or frames.
+    Silent(Instant),
+    /// A tool, or a node of an earlier release.
+    Anonymous,
+    /// A node of this cluster, with the index of its inflow.
+    Peer(usize),
+    /// A node whose frames are ignored.
+    Refused,
+}
+
+/// The result of one read from a guest.
+pub(crate) struct Arrivals {
+    pub(crate) frames: Vec<Vec<u8>>,
+    /// Whether the bytes after these frames are no frame, or one that is too long.
+    pub(super) is_garbled: bool,
+    filled_buffer: bool,
+}
+
+struct Guest {
+    socket: Socket,
+    standing: Standing,
+    reader: FrameReader,
+    outgoing: Outgoing,
+    /// The addresses whose replies go to this connection.
+    addresses: Vec<Vec<u8>>,
+}
+
+pub(crate) struct Guests {
+    all: Slab<Guest>,
+    log: Logbook,
+}
+
+impl Guests {
+    pub(super) fn new(log: &Logbook) -> Guests {
+        Guests {
+            all: Slab::new(),
+            log: log.clone(),
+        }
+    }
+
+    pub(crate) fn accept(&mut self, stream: TcpStream, poller: &Poller) {
+        let source = Source::Guest(self.all.vacant_key());
+        if let Some(socket) = Socket::new(stream, source, poller, &self.log) {
+            self.all.insert(Guest {
+                socket,
+                standing: Standing::Silent(Instant::now()),
+                reader: FrameReader::default(),
+                outgoing: Outgoing::default(),
+                addresses: Vec::new(),
+            });
+        }
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    /// Returns the connection if it turns out to speak HTTP.
+    pub(crate) fn handle_event(
+        &mut self,
+        index: usize,
+        event: &Event,
+        poller: &mut Poller,
+    ) -> Option<TcpStream> {
+        let guest = self.all.get_mut(index)?;
+        if let Standing::Silent(_) = guest.standing {
+            guest.socket.note_end(event);
+            return self.detect_protocol(index, poller);
+        }
+        guest.socket.handle_event(event, poller);
+        None
+    }
+
+    /// Decides by the first bytes, once and for all, whether a guest speaks HTTP or frames.
+    fn detect_protocol(&mut self, index: usize, poller: &mut Poller) -> Option<TcpStream> {
+        let guest = &mut self.all[index];
+        let mut first = [0; MAGIC.len()];
+        match try_io(|| guest.socket.stream().peek(&mut first))? {
+            Ok(count) if first[0].is_ascii_uppercase() && first[..count] != MAGIC[..count] => {
+                return self.all.remove(index).socket.unwatch(poller);
+            }
+            // A lone `P` may still become `POST`.
+            Ok(1) if first[0] == MAGIC[0] && !guest.socket.is_ending() => {}
+            _ => {
+                guest.standing = Standing::Anonymous;
+                guest.socket.queue_read(poller);
+            }
+        }
+        None
+    }
+
+    pub(crate) fn oldest_silent(&self) -> Option<usize> {
+        let silent = self
+            .all
+            .iter()
+            .filter_map(|(index, guest)| match guest.standing {
+                Standing::Silent(since) => Some((since, index)),
+                _ => None,
+            });
+        silent.min().map(|(_, index)| index)
+    }
+
+    /// Closes a silent connection, unless its first bytes have just arrived. Returns it if they are HTTP.
+    pub(crate) fn evict(&mut self, index: usize, network: &mut Network) -> Option<TcpStream> {
+        let http = self.detect_protocol(index, &mut network.poller);
+        if let Some(Standing::Silent(_)) = self.standing(index) {
+            self.remove(index, network);
+        }
+        http
+    }
+
+    /// Reads once. [`Guests::finish_read`] must follow when the frames have been delivered.
+    pub(super) fn read(
+        &mut self,
+        index: usize,
+        buffer: &mut [u8],
+        longest: usize,
+        network: &mut Network,
+    ) -> Option<Arrivals> {
+        let guest = self.all.get_mut(index)?;
+        guest.socket.begin_read();
+        if let Standing::Silent(_) = guest.standing {
+            return None;
+        }
+        let read = try_io(|| guest.socket.stream().read(&mut buffer[..READ_BYTES]))?;
+        let Ok(count @ 1..) = read else {
+            self.remove(index, network);
+            return None;
+        };
+        let mut frames = Vec::new();
+        let keep = |frame: &[u8]| frames.push(frame.to_vec());
+        Some(Arrivals {
+            is_garbled: guest.reader.feed(&buffer[..count], longest, keep).is_err(),
+            frames,
+            filled_buffer: count == READ_BYTES,
+        })
+    }
+
+    pub(super) fn finish_read(&mut self, index: usize, read: &Arrivals, network: &mut Network) {
+        if read.is_garbled {
+            let text = "a connection was closed: it sent something that is no message, or too long";
+            self.log.frequent(Level::Warning, text);
+            self.remove(index, network);
+        } else if let Some(Guest { socket, .. }) = self.all.get_mut(index) {
+            socket.finish_read(read.filled_buffer, &mut network.poller);
+        }
+    }
+
+    /// Routes replies to an address to this guest. It can take the address from another guest, but never from a process
+    /// or a client.
+    pub(super) fn claim_address(&mut self, index: usize, address: &[u8], network: &mut Network) {
+        let is_free = match network.routes.get(address) {
+            None => true,
+            Some(Route::Guest(owner)) => owner != index && self.all.contains(owner),
+            Some(_) => false,
+        };
+        if is_free && let Some(guest) = self.all.get_mut(index) {
+            guest.addresses.push(address.to_vec());
+            network.routes.insert(address, Route::Guest(index));
+        }
+    }
+
+    pub(crate) fn send(&mut self, index: usize, frame: &[u8], poller: &mut Poller) {
+        if let Some(guest) = self.all.get_mut(index)
+            && !matches!(guest.standing, Standing::Silent(_))
+        {
+            guest.outgoing.push(frame);
+            guest.socket.queue_write(poller);
+        }
+    }
+
+    /// Writes as much as a guest's socket takes, and closes it if too much remains.
+    pub(crate) fn write(&mut self, index: usize, network: &mut Network) {
+        if let Some(guest) = self.all.get_mut(index) {
+            guest.socket.begin_write();
+            let written = guest.outgoing.write_to(guest.socket.stream());
+            if written.is_err() || guest.outgoing.unsent_bytes() > MOST_UNSENT_BYTES {
+                self.remove(index, network);
+            }
+        }
+    }
+
+    pub(crate) fn has_unsent(&self) -> bool {
+        let mut guests = self.all.iter();
+        guests.any(|(_, guest)| guest.outgoing.unsent_bytes() > 0)
+    }
+
+    pub(super) fn standing(&self, index: usize) -> Option<Standing> {
+        self.all.get(index).map(|guest| guest.standing)
+    }
+
+    pub(super) fn set_standing(&mut self, index: usize, standing: Standing) {
+        if let Some(guest) = self.all.get_mut(index) {
+            guest.standing = standing;
+        }
+    }
+
+    pub(super) fn ip(&mut self, index: usize) -> Option<IpAddr> {
+        let address = self.all.get_mut(index)?.socket.stream().peer_addr();
+        address.ok().map(|address| address.ip())
+    }
+
+    pub(super) fn remove(&mut self, index: usize, network: &mut Network) {
+        let Some(guest) = self.all.try_remove(index) else {
+            return;
+        };
+        guest.socket.unwatch(&network.poller);
+        for address in &guest.addresses {
+            if network.routes.get(address) == Some(Route::Guest(index)) {
+                network.routes.remove(address);
+            }
+        }
+    }
+}

@@ -1,0 +1,404 @@
+//! The connection over which this node sends frames to another one. It comes back when it breaks.
+//!
+//! Each attempt resolves the peer's name, connects and says `Hello`. Frames follow once the peer has answered. A peer that
+//! has never answered may run an earlier release, so it gets them at once.
+
+use super::backlog::Backlog;
+use super::membership::Membership;
+use super::signal::{LONGEST, Progress, Signal};
+use crate::identity::Identity;
+use crate::logbook::Logbook;
+use crate::net::framing::{Flow, FrameReader, Outgoing};
+use crate::net::stream::{give_up_after, keep_alive, try_io};
+use crate::net::{Poller, Source};
+use crate::setup::{Level, Peer, Resident};
+use mio::Waker;
+use mio::net::TcpStream;
+use pasc_host::guard::Damaged;
+use pasc_vm::peers::introduction;
+use serde::Serialize;
+use std::hash::{Hash, Hasher};
+use std::io::{self, Read};
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::time::{Duration, Instant};
+
+/// How long to wait before the next attempt to connect, at first and at most.
+const PATIENCE: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(1)];
+
+/// How long sent data may stay unacknowledged before the node reconnects. The system would resend lost packets less and
+/// less often, and notice late that a broken network works again.
+const SILENCE: Duration = Duration::from_secs(1);
+/// The same for a peer that has never answered. It may only be pausing, and a reconnect would lose frames.
+const LONG_SILENCE: Duration = Duration::from_secs(15);
+
+enum State {
+    /// The next attempt is due then.
+    Down(Instant),
+    Resolving(Receiver<io::Result<Vec<SocketAddr>>>),
+    Connecting(TcpStream),
+    Up(Connection),
+}
+
+struct Connection {
+    stream: TcpStream,
+    since: Instant,
+    answers: FrameReader,
+    /// Signals and introductions, which leave before the backlog.
+    preamble: Outgoing,
+    is_sending: bool,
+    is_welcome: bool,
+}
+
+pub(crate) struct Link {
+    peer: Peer,
+    /// The peer's host name and port, unless it has a fixed address.
+    host: Option<String>,
+    /// Where the peer was last found.
+    addresses: Vec<SocketAddr>,
+    /// Frames that tell the peer's processes which messages the processes here know.
+    introductions: Vec<u8>,
+    state: State,
+    patience: Duration,
+    attempt: u64,
+    backlog: Backlog,
+    /// Why the peer and this node refuse each other.
+    refusal: Option<String>,
+    /// Whether the log says that the connection is lost.
+    is_missed: bool,
+    log: Logbook,
+}
+
+/// A link as `/status` shows it.
+#[derive(Clone, Serialize)]
+pub(crate) struct LinkStatus {
+    pub(crate) node: String,
+    pub(crate) connected: bool,
+    pub(crate) waiting_bytes: u64,
+    pub(crate) lost: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) refused: Option<String>,
+}
+
+/// Covers the settings, which never change.
+impl Hash for Link {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (
+            &self.peer.name,
+            self.peer.listen,
+            &self.peer.processes,
+            &self.host,
+        )
+            .hash(hasher);
+        crc32fast::hash(&self.introductions).hash(hasher);
+    }
+}
+
+impl Link {
+    pub(crate) fn new(
+        peer: Peer,
+        host: Option<String>,
+        residents: &[Resident],
+        log: &Logbook,
+    ) -> Link {
+        Link {
+            introductions: introductions(residents, &peer),
+            peer,
+            host,
+            addresses: Vec::new(),
+            state: State::Down(Instant::now()),
+            patience: PATIENCE[0],
+            attempt: 0,
+            backlog: Backlog::new(),
+            refusal: None,
+            is_missed: false,
+            log: log.clone(),
+        }
+    }
+
+    pub(super) fn node(&self) -> &str {
+        &self.peer.name
+    }
+
+    /// The peer's address as the cluster file has it.
+    fn place(&self) -> String {
+        let fixed = || self.peer.listen.to_string();
+        self.host.clone().unwrap_or_else(fixed)
+    }
+
+    fn is_up(&self) -> bool {
+        self.refusal.is_none()
+            && matches!(&self.state, State::Up(connection) if connection.is_sending)
+    }
+
+    pub(super) fn status(&self) -> LinkStatus {
+        LinkStatus {
+            node: self.peer.name.clone(),
+            connected: self.is_up(),
+            waiting_bytes: self.backlog.unsent_bytes() as u64,
+            lost: self.backlog.lost(),
+            refused: self.refusal.clone(),
+        }
+    }
+
+    /// When to try to connect, if there is no connection.
+    pub(super) fn next_attempt(&self) -> Option<Instant> {
+        match self.state {
+            State::Down(when) => Some(when),
+            _ => None,
+        }
+    }
+
+    /// Brings the next attempt forward to this time, at the latest.
+    pub(super) fn hurry(&mut self, latest: Instant) {
+        if let State::Down(when) = &mut self.state {
+            *when = latest.min(*when);
+        }
+    }
+
+    /// Takes the next step towards a connection, if one is due.
+    pub(super) fn reconnect(&mut self, poller: &Poller, source: Source) {
+        let found = match (&self.state, &self.host) {
+            (State::Down(when), _) if *when > Instant::now() => return,
+            (State::Down(_), None) => Ok(vec![self.peer.listen]),
+            (State::Down(_), Some(host)) => {
+                self.state = State::Resolving(resolve(host.clone(), poller.waker()));
+                return;
+            }
+            (State::Resolving(answer), _) => match answer.try_recv() {
+                Err(TryRecvError::Empty) => return,
+                answer => answer.map_err(io::Error::other).flatten(),
+            },
+            _ => return,
+        };
+        match found {
+            Ok(addresses) => self.addresses = addresses,
+            // While the name service is down, the last addresses are the best guess.
+            Err(error) => {
+                let (name, place) = (self.node(), self.place());
+                let text =
+                    format!("cannot resolve {place}, the address of {name}; still trying: {error}");
+                self.log.remind(Level::Warning, &text);
+            }
+        }
+        match self.connect(poller, source) {
+            Ok(stream) => self.state = State::Connecting(stream),
+            Err(_) => self.fail(),
+        }
+    }
+
+    fn connect(&mut self, poller: &Poller, source: Source) -> io::Result<TcpStream> {
+        self.attempt += 1;
+        let turn = (self.attempt as usize).checked_rem(self.addresses.len());
+        let mut stream = TcpStream::connect(self.addresses[turn.ok_or(io::ErrorKind::NotFound)?])?;
+        give_up_after(&stream, SILENCE)?;
+        poller.watch(&mut stream, source)?;
+        Ok(stream)
+    }
+
+    /// Gives up the connection or the attempt.
+    fn fail(&mut self) {
+        if matches!(&self.state, State::Up(connection) if connection.since.elapsed() > PATIENCE[1])
+        {
+            self.patience = PATIENCE[0];
+        }
+        self.state = State::Down(Instant::now() + self.patience);
+        self.patience = (2 * self.patience).min(PATIENCE[1]);
+    }
+
+    /// Greets the peer if the connection is new, and appends its answers. Returns false if the connection has ended.
+    pub(super) fn handle_event(
+        &mut self,
+        membership: &Membership,
+        answers: &mut Vec<Signal>,
+    ) -> Result<bool, Damaged> {
+        let Ok(is_new) = self.finish_connecting() else {
+            return Ok(false);
+        };
+        if is_new && let State::Up(connection) = &mut self.state {
+            let hello = Signal::Hello(membership.hello(&self.peer.name, self.attempt)?);
+            connection.preamble.push(&hello.to_frame());
+            if !membership.identity()?.has_met(&self.peer.name) {
+                self.start_sending(false, None)?;
+            }
+        }
+        Ok(self.receive(answers).is_ok())
+    }
+
+    /// Acts on an answer of the peer. Returns the peer's identity if both nodes accept each other.
+    pub(super) fn handle_answer(
+        &mut self,
+        answer: Signal,
+        membership: &mut Membership,
+    ) -> Result<Option<Identity>, Damaged> {
+        let (other, welcome) = match answer {
+            Signal::Welcome { identity, progress } => (identity, Some(progress)),
+            Signal::Refused { identity } => (identity, None),
+            Signal::Received(below) => return self.backlog.acknowledge(below).map(|_| None),
+            Signal::Hello(_) | Signal::Resume(_) => return Ok(None),
+        };
+        let checked = membership.identity()?.check(&other);
+        self.refusal = checked.and(other.check_name(self.node())).err();
+        if let Some(why) = &self.refusal {
+            membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
+        } else if let Some(progress) = welcome {
+            self.start_sending(true, progress)?;
+            return Ok(Some(other));
+        }
+        self.fail();
+        Ok(None)
+    }
+
+    /// Gives up a connection that has broken, and logs that if it was in use.
+    pub(super) fn lose(&mut self) {
+        if self.is_up() {
+            self.is_missed = true;
+            let text = format!("lost the connection to {}", self.node());
+            self.log.write(Level::Warning, &text);
+        }
+        self.fail();
+    }
+
+    /// Logs if a lost connection is back.
+    pub(super) fn report_recovery(&mut self) {
+        if self.is_up() && std::mem::take(&mut self.is_missed) {
+            let text = format!("connected to {} again", self.node());
+            self.log.write(Level::Info, &text);
+        }
+    }
+
+    /// Returns true if the connection has just been made.
+    fn finish_connecting(&mut self) -> io::Result<bool> {
+        let State::Connecting(stream) = &self.state else {
+            return Ok(false);
+        };
+        if let Some(error) = stream.take_error()? {
+            return Err(error);
+        }
+        if stream.peer_addr().is_err() {
+            return Ok(false);
+        }
+        stream.set_nodelay(true)?;
+        keep_alive(stream, SILENCE)?;
+        let since = Instant::now();
+        if let State::Connecting(stream) = std::mem::replace(&mut self.state, State::Down(since)) {
+            self.state = State::Up(Connection {
+                stream,
+                since,
+                answers: FrameReader::default(),
+                preamble: Outgoing::default(),
+                is_sending: false,
+                is_welcome: false,
+            });
+        }
+        Ok(true)
+    }
+
+    /// Starts to send frames, with or without a `Welcome`.
+    fn start_sending(
+        &mut self,
+        is_welcome: bool,
+        progress: Option<Progress>,
+    ) -> Result<(), Damaged> {
+        let State::Up(connection) = &mut self.state else {
+            return Ok(());
+        };
+        connection.is_welcome = is_welcome;
+        // If the socket is broken, the next write says so.
+        let _ = give_up_after(
+            &connection.stream,
+            if is_welcome { SILENCE } else { LONG_SILENCE },
+        );
+        if !std::mem::replace(&mut connection.is_sending, true) {
+            let resume = Signal::Resume(self.backlog.resume(progress)?);
+            connection.preamble.push(&self.introductions);
+            connection.preamble.push(&resume.to_frame());
+        }
+        Ok(())
+    }
+
+    /// Appends the signals that have arrived. Fails if the connection has ended.
+    fn receive(&mut self, arrived: &mut Vec<Signal>) -> io::Result<()> {
+        let mut buffer = [0; 1024];
+        while let State::Up(Connection {
+            stream, answers, ..
+        }) = &mut self.state
+            && let Some(count) = try_io(|| stream.read(&mut buffer))
+        {
+            let bytes = &buffer[..count?];
+            let mut is_intact = !bytes.is_empty();
+            let fed = answers.feed(bytes, LONGEST, |frame| match Signal::parse(frame) {
+                Some(signal) => arrived.push(signal),
+                // Answers to a sender that the peer has no link to also come this way.
+                None => is_intact &= pasc_vm::frame::Frame::parse(frame).is_ok(),
+            });
+            if fed.is_err() || !is_intact {
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn send(&mut self, frame: &[u8]) {
+        self.backlog.push(frame);
+    }
+
+    /// Writes as much as the connection takes.
+    pub(super) fn write(&mut self) {
+        if let State::Up(connection) = &mut self.state {
+            let written = match connection.preamble.write_to(&mut connection.stream) {
+                Ok(Flow::Done) if connection.is_sending => {
+                    self.backlog.write_to(&mut connection.stream)
+                }
+                written => written,
+            };
+            if written.is_err() {
+                self.lose();
+            }
+        }
+    }
+
+    /// Does the work of each second.
+    pub(super) fn tick(&mut self) -> Result<(), Damaged> {
+        // A flipped bit must not postpone the next attempt for ever.
+        self.hurry(Instant::now() + PATIENCE[1]);
+        if let State::Up(Connection {
+            is_sending: true,
+            is_welcome: false,
+            since,
+            ..
+        }) = self.state
+            && since.elapsed() > SILENCE
+        {
+            // Earlier releases neither acknowledge nor refuse.
+            self.backlog.acknowledge(u64::MAX)?;
+            self.refusal = None;
+        }
+        self.backlog.audit()
+    }
+}
+
+/// The frames by which the processes of this node introduce themselves to those of a peer.
+fn introductions(residents: &[Resident], peer: &Peer) -> Vec<u8> {
+    let mut frames = Vec::new();
+    for resident in residents {
+        for to in &peer.processes {
+            // Without it, only messages that are the same in both versions get through.
+            let frame = introduction(&resident.origin.program, &resident.address(), to);
+            frames.extend(frame.unwrap_or_default());
+        }
+    }
+    frames
+}
+
+/// Looks a name up on a thread of its own, because that can take seconds.
+fn resolve(host: String, waker: Arc<Waker>) -> Receiver<io::Result<Vec<SocketAddr>>> {
+    let (sender, answer) = channel();
+    // If the thread cannot start, the channel closes, and the attempt fails.
+    let _ = std::thread::Builder::new().spawn(move || {
+        let _ = sender.send(host.to_socket_addrs().map(Iterator::collect));
+        let _ = waker.wake();
+    });
+    answer
+}

@@ -1,0 +1,108 @@
+//! This node's place in its cluster: the identity that it shows, and when that identity is settled.
+
+use super::signal::Hello;
+use crate::identity::{Identity, random};
+use crate::journal::{IDENTITY, Notes};
+use crate::logbook::Logbook;
+use crate::setup::Level;
+use pasc_host::guard::{Damaged, Guarded};
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// How long a majority of new nodes waits for the others, which may already have an identity.
+const FOUNDING: Duration = Duration::from_secs(2);
+
+pub(crate) struct Membership {
+    identity: Guarded<Identity>,
+    /// The nodes with a data directory.
+    voters: Vec<String>,
+    /// Random for each start of the node.
+    run: u64,
+    /// Since when a majority of the voters are founders.
+    majority_since: Option<Instant>,
+    refusals: u64,
+    notes: Option<Arc<Notes>>,
+    log: Logbook,
+}
+
+/// Covers the settings, which never change.
+impl Hash for Membership {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.voters, self.run).hash(hasher);
+    }
+}
+
+impl Membership {
+    pub(crate) fn new(
+        identity: Identity,
+        voters: Vec<String>,
+        notes: Option<Arc<Notes>>,
+        log: &Logbook,
+    ) -> Membership {
+        Membership {
+            identity: Guarded::new("the identity of the cluster", identity),
+            voters,
+            run: random(),
+            majority_since: None,
+            refusals: 0,
+            notes,
+            log: log.clone(),
+        }
+    }
+
+    pub(crate) fn identity(&self) -> Result<&Identity, Damaged> {
+        self.identity.get()
+    }
+
+    /// How many links were refused.
+    pub(crate) fn refusals(&self) -> u64 {
+        self.refusals
+    }
+
+    pub(super) fn hello(&self, to: &str, attempt: u64) -> Result<Hello, Damaged> {
+        Ok(Hello {
+            identity: self.identity()?.clone(),
+            to: to.to_owned(),
+            run: self.run,
+            attempt,
+        })
+    }
+
+    /// Logs and counts a refused link.
+    pub(super) fn note_refusal(&mut self, whom: &str, why: &str) {
+        let text = format!("refused {whom}: {why}");
+        self.log.remind(Level::Error, &text);
+        self.refusals += 1;
+    }
+
+    /// Learns from another node, and settles the identity when it is time. Saves any change, and returns whether there
+    /// was one.
+    pub(super) fn update(&mut self, other: Option<&Identity>) -> Result<bool, Damaged> {
+        let before = self.identity.get()?.clone();
+        self.identity.update(|identity| {
+            if let Some(other) = other {
+                identity.meet(other);
+            }
+            let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
+            if 2 * founders > voters {
+                let since = self.majority_since.get_or_insert_with(Instant::now);
+                if founders == voters || since.elapsed() >= FOUNDING {
+                    identity.settle();
+                }
+            }
+        })?;
+        let identity = self.identity.get()?;
+        if *identity == before {
+            return Ok(false);
+        }
+        if let Some(notes) = &self.notes {
+            notes.save(IDENTITY, identity);
+        }
+        if let Some(id) = identity.id().filter(|id| Some(*id) != before.id()) {
+            let text = format!("the cluster's identity is {id}");
+            self.log.write(Level::Info, &text);
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,318 @@
+//! The other nodes of the cluster, and the tools that connect to the node port.
+//!
+//! Each direction between two nodes has its own connection. The sender sees it as a [`Link`]. The receiver sees one of
+//! its [`Guests`], which gets an [`Inflow`] once its `Hello` has shown that it belongs to this cluster.
+
+mod backlog;
+mod guests;
+mod inflow;
+mod link;
+mod membership;
+mod signal;
+
+pub(crate) use guests::{Arrivals, Guests};
+pub(crate) use link::{Link, LinkStatus};
+pub(crate) use membership::Membership;
+
+use crate::identity::Identity;
+use crate::logbook::Logbook;
+use crate::net::{Network, Poller, Route, Source, header};
+use crate::setup::Resident;
+use guests::Standing;
+use inflow::Inflow;
+use pasc_host::control::HOST;
+use pasc_host::guard::{Damaged, Guarded};
+use pasc_vm::peers::INTRODUCTION;
+use signal::{Hello, Signal};
+use std::hash::{Hash, Hasher};
+use std::time::Instant;
+
+/// The most nodes whose links are remembered.
+const MOST_INFLOWS: usize = 4096;
+
+pub(crate) struct Peers {
+    membership: Membership,
+    links: Vec<Link>,
+    guests: Guests,
+    inflows: Vec<Guarded<Inflow>>,
+    /// The longest frame that a guest may send.
+    longest: usize,
+}
+
+/// Covers the settings, which never change.
+impl Hash for Peers {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.membership, &self.links, self.longest).hash(hasher);
+    }
+}
+
+impl Peers {
+    pub(crate) fn new(
+        membership: Membership,
+        links: Vec<Link>,
+        residents: &[Resident],
+        log: &Logbook,
+    ) -> Peers {
+        let limit = |resident: &Resident| resident.origin.options.limits.message_bytes as usize;
+        Peers {
+            membership,
+            links,
+            guests: Guests::new(log),
+            inflows: Vec::new(),
+            longest: residents
+                .iter()
+                .map(limit)
+                .fold(signal::LONGEST, usize::max),
+        }
+    }
+
+    pub(crate) fn membership(&self) -> &Membership {
+        &self.membership
+    }
+
+    pub(crate) fn guests(&mut self) -> &mut Guests {
+        &mut self.guests
+    }
+
+    /// Does the work of each second.
+    pub(crate) fn tick(&mut self, poller: &mut Poller) -> Result<(), Damaged> {
+        self.links.iter_mut().try_for_each(Link::tick)?;
+        self.acknowledge_all(poller)?;
+        self.update_identity(None, poller)
+    }
+
+    /// Learns from another node, and announces any change of the identity.
+    fn update_identity(
+        &mut self,
+        other: Option<&Identity>,
+        poller: &mut Poller,
+    ) -> Result<(), Damaged> {
+        if self.membership.update(other)? {
+            (0..self.inflows.len()).try_for_each(|inflow| self.welcome(inflow, poller))?;
+        }
+        Ok(())
+    }
+}
+
+/// The sending end.
+impl Peers {
+    /// The link to the node with this name.
+    pub(crate) fn find_link(&self, node: &[u8]) -> Option<usize> {
+        let mut links = self.links.iter();
+        links.position(|link| link.node().as_bytes() == node)
+    }
+
+    pub(crate) fn send(&mut self, link: usize, frame: &[u8]) {
+        self.links[link].send(frame);
+    }
+
+    pub(crate) fn write_links(&mut self) {
+        self.links.iter_mut().for_each(Link::write);
+    }
+
+    /// When the next link that is down tries to connect.
+    pub(crate) fn next_reconnect(&self) -> Option<Instant> {
+        self.links.iter().filter_map(Link::next_attempt).min()
+    }
+
+    pub(crate) fn reconnect(&mut self, poller: &Poller) {
+        for (index, link) in self.links.iter_mut().enumerate() {
+            link.reconnect(poller, Source::Link(index));
+        }
+    }
+
+    pub(crate) fn handle_link_event(
+        &mut self,
+        link: usize,
+        poller: &mut Poller,
+    ) -> Result<(), Damaged> {
+        let mut answers = Vec::new();
+        let is_alive = self.links[link].handle_event(&self.membership, &mut answers)?;
+        for answer in answers {
+            if let Some(other) = self.links[link].handle_answer(answer, &mut self.membership)? {
+                self.update_identity(Some(&other), poller)?;
+            }
+        }
+        match is_alive {
+            true => self.links[link].report_recovery(),
+            false => self.links[link].lose(),
+        }
+        Ok(())
+    }
+
+    pub(crate) fn link_statuses(&self) -> Vec<LinkStatus> {
+        self.links.iter().map(Link::status).collect()
+    }
+}
+
+/// The receiving end.
+impl Peers {
+    /// Reads once from a guest. Pass each frame to [`Peers::admit`], and then call [`Peers::finish_read`].
+    pub(crate) fn read(
+        &mut self,
+        guest: usize,
+        buffer: &mut [u8],
+        network: &mut Network,
+    ) -> Option<Arrivals> {
+        self.guests.read(guest, buffer, self.longest, network)
+    }
+
+    pub(crate) fn finish_read(
+        &mut self,
+        guest: usize,
+        read: &Arrivals,
+        network: &mut Network,
+    ) -> Result<(), Damaged> {
+        if read.is_garbled
+            && let Some(Standing::Peer(inflow)) = self.guests.standing(guest)
+        {
+            self.count(inflow, None, &mut network.poller)?;
+        }
+        self.guests.finish_read(guest, read, network);
+        Ok(())
+    }
+
+    /// Handles a frame of a guest if it is a signal, and otherwise returns whether to deliver it.
+    pub(crate) fn admit(
+        &mut self,
+        guest: usize,
+        frame: &[u8],
+        network: &mut Network,
+    ) -> Result<bool, Damaged> {
+        let sender = header::sender(frame).unwrap_or_default();
+        match self.guests.standing(guest) {
+            None | Some(Standing::Refused | Standing::Silent(_)) => return Ok(false),
+            _ if sender == HOST.as_bytes() => {
+                return self.handle_signal(guest, frame, network).map(|()| false);
+            }
+            Some(Standing::Peer(inflow)) => self.count(inflow, Some(frame), &mut network.poller)?,
+            // Tools send no `Hello`. Nor do nodes of earlier releases, whose links begin with an introduction.
+            Some(Standing::Anonymous) => {
+                if header::fingerprint(frame) == Some(INTRODUCTION)
+                    && let Some(Route::Link(link)) = network.routes.get(sender)
+                    && let name = self.links[link].node().to_owned()
+                    && self.membership.identity()?.has_met(&name)
+                {
+                    let why = format!(
+                        "it shows no cluster identity, but the real {name} has one. \
+                         Check its cluster file and address, and that it does not run an earlier release of pasc"
+                    );
+                    self.refuse(guest, &name, &why);
+                    return Ok(false);
+                }
+            }
+        }
+        self.guests.claim_address(guest, sender, network);
+        Ok(true)
+    }
+
+    fn handle_signal(
+        &mut self,
+        guest: usize,
+        frame: &[u8],
+        network: &mut Network,
+    ) -> Result<(), Damaged> {
+        match (Signal::parse(frame), self.guests.standing(guest)) {
+            (Some(Signal::Hello(hello)), Some(Standing::Anonymous)) => {
+                self.handle_hello(guest, &hello, network)?
+            }
+            (Some(Signal::Resume(next)), Some(Standing::Peer(inflow))) => {
+                self.inflows[inflow].update(|inflow| inflow.resume(next))?;
+            }
+            _ => self.guests.remove(guest, network),
+        }
+        Ok(())
+    }
+
+    fn handle_hello(
+        &mut self,
+        guest: usize,
+        hello: &Hello,
+        network: &mut Network,
+    ) -> Result<(), Damaged> {
+        let (identity, other) = (self.membership.identity()?.clone(), &hello.identity);
+        if let Err(why) = identity.check(other).and(identity.check_name(&hello.to)) {
+            self.refuse(guest, &other.node, &why);
+            let refused = Signal::Refused { identity }.to_frame();
+            self.guests.send(guest, &refused, &mut network.poller);
+            return Ok(());
+        }
+        let index = self.find_or_add_inflow(&other.node);
+        let old = self.inflows.get(index).map(Guarded::get).transpose()?;
+        let Some(new) = old.and_then(|old| old.succeed(hello, guest)) else {
+            self.guests.remove(guest, network);
+            return Ok(());
+        };
+        if let Some(old) = self.guest_of(index) {
+            self.guests.remove(old, network);
+        }
+        self.update_identity(Some(other), &mut network.poller)?;
+        self.inflows[index].update(|inflow| *inflow = new)?;
+        self.guests.set_standing(guest, Standing::Peer(index));
+        if let Some(link) = self.find_link(other.node.as_bytes()) {
+            self.links[link].hurry(Instant::now());
+        }
+        self.welcome(index, &mut network.poller)
+    }
+
+    /// Returns the index of a node's inflow, which is out of range if there are too many.
+    fn find_or_add_inflow(&mut self, node: &str) -> usize {
+        let mut inflows = self.inflows.iter();
+        let known = inflows.position(|inflow| inflow.unchecked().node() == node);
+        let index = known.unwrap_or(self.inflows.len());
+        if known.is_none() && index < MOST_INFLOWS {
+            let inflow = Guarded::new("the position of a link", Inflow::default());
+            self.inflows.push(inflow);
+        }
+        index
+    }
+
+    fn refuse(&mut self, guest: usize, name: &str, why: &str) {
+        let ip = self.guests.ip(guest);
+        let whom = ip.map_or_else(|| name.to_owned(), |ip| format!("{name} at {ip}"));
+        self.membership.note_refusal(&whom, why);
+        self.guests.set_standing(guest, Standing::Refused);
+    }
+
+    fn welcome(&mut self, inflow: usize, poller: &mut Poller) -> Result<(), Damaged> {
+        let identity = self.membership.identity()?.clone();
+        let progress = self.inflows[inflow].get()?.progress();
+        self.answer(inflow, &Signal::Welcome { identity, progress }, poller);
+        Ok(())
+    }
+
+    fn count(
+        &mut self,
+        inflow: usize,
+        frame: Option<&[u8]>,
+        poller: &mut Poller,
+    ) -> Result<(), Damaged> {
+        if self.inflows[inflow].update(|inflow| inflow.count(frame))? {
+            self.acknowledge(inflow, poller)?;
+        }
+        Ok(())
+    }
+
+    fn acknowledge(&mut self, inflow: usize, poller: &mut Poller) -> Result<(), Damaged> {
+        if let Some(next) = self.inflows[inflow].update(Inflow::acknowledge)? {
+            self.answer(inflow, &Signal::Received(next), poller);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn acknowledge_all(&mut self, poller: &mut Poller) -> Result<(), Damaged> {
+        (0..self.inflows.len()).try_for_each(|inflow| self.acknowledge(inflow, poller))
+    }
+
+    fn answer(&mut self, inflow: usize, signal: &Signal, poller: &mut Poller) {
+        if let Some(guest) = self.guest_of(inflow) {
+            self.guests.send(guest, &signal.to_frame(), poller);
+        }
+    }
+
+    /// The connection of an inflow, if it is still open.
+    fn guest_of(&self, inflow: usize) -> Option<usize> {
+        let guest = self.inflows[inflow].unchecked().guest();
+        (self.guests.standing(guest)? == Standing::Peer(inflow)).then_some(guest)
+    }
+}

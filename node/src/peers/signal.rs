@@ -1,0 +1,67 @@
+//! What two nodes tell each other about a link.
+//!
+//! A signal is a frame from and to `#node` with JSON as its body. Releases that know no signals drop such frames. The
+//! sender of a link numbers all other frames from 0, across reconnects.
+
+use crate::identity::Identity;
+use crate::net::header::build_frame;
+use pasc_host::control::HOST;
+use pasc_vm::frame::Frame;
+use serde::{Deserialize, Serialize};
+
+/// Takes the place of the fingerprint.
+const VERSION: u64 = 1;
+/// A node accepts frames of this length, however low the limits of its processes are.
+pub(super) const LONGEST: usize = 64 << 10;
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Signal {
+    /// Opens a connection.
+    Hello(Hello),
+    /// Answers `Hello`, and is repeated when the receiver's identity changes.
+    Welcome {
+        identity: Identity,
+        progress: Option<Progress>,
+    },
+    /// Answers `Hello`. The receiver ignores the rest of the connection.
+    Refused { identity: Identity },
+    /// Gives the number of the next frame.
+    Resume(u64),
+    /// Acknowledges all frames below this number.
+    Received(u64),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Hello {
+    pub(super) identity: Identity,
+    pub(super) to: String,
+    /// Random for each start of the sender.
+    pub(super) run: u64,
+    /// Counts the connections of that run.
+    pub(super) attempt: u64,
+}
+
+/// How far a receiver has come with one run of a sender.
+#[derive(Clone, Copy, Default, Hash, Debug, Serialize, Deserialize)]
+pub(super) struct Progress {
+    /// The number of the next frame.
+    pub(super) next: u64,
+    /// Whether the frame before it was dropped, for example because it was too long.
+    pub(super) skipped: bool,
+}
+
+impl Signal {
+    pub(super) fn to_frame(&self) -> Vec<u8> {
+        // Serialising texts and numbers cannot fail.
+        let body = serde_json::to_vec(self).unwrap_or_default();
+        build_frame(VERSION, HOST, HOST, &body)
+    }
+
+    pub(super) fn parse(frame: &[u8]) -> Option<Signal> {
+        let frame = Frame::parse(frame).ok()?;
+        serde_json::from_slice(frame.body)
+            .ok()
+            .filter(|_| frame.fingerprint == VERSION)
+    }
+}

@@ -1,0 +1,253 @@
+//! The processes of a node, and the inputs that are queued for them.
+
+mod recorder;
+
+pub use recorder::trace_file;
+
+use crate::clock::Clock;
+use crate::error::{Failed, Halt};
+use crate::journal::Snapshots;
+use crate::logbook::Logbook;
+use crate::net::header;
+use crate::setup::{Level, Resident};
+use pasc_host::config::Durability;
+use pasc_host::control::Control;
+use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::machine::End;
+use pasc_host::process::Hosted;
+use pasc_host::timers::Timers;
+use pasc_vm::Program;
+use pasc_vm::process::{Batch, Statistics};
+use pasc_vm::timer::start_input;
+use recorder::Recorder;
+use std::collections::VecDeque;
+use std::hash::{Hash, Hasher};
+use std::ops::Index;
+use std::path::Path;
+
+/// An input for a process of this node.
+pub(crate) struct Input {
+    pub(crate) process: usize,
+    pub(crate) frame: Vec<u8>,
+    /// If the frame is `Closed`, the number of the connection.
+    pub(crate) closes: Option<u64>,
+}
+
+pub(crate) struct Process {
+    hosted: Hosted,
+    address: String,
+    durability: Guarded<Durability>,
+    program: Program,
+    control: Control,
+    /// How many outputs it has produced, those of earlier runs included.
+    outputs: u64,
+}
+
+impl Process {
+    pub(crate) fn hosted(&self) -> &Hosted {
+        &self.hosted
+    }
+
+    pub(crate) fn address(&self) -> &str {
+        &self.address
+    }
+
+    pub(crate) fn durability(&self) -> Result<Durability, Damaged> {
+        self.durability.get().copied()
+    }
+
+    pub(crate) fn program(&self) -> &Program {
+        &self.program
+    }
+
+    pub(crate) fn control(&self) -> &Control {
+        &self.control
+    }
+}
+
+pub(crate) struct Processes {
+    all: Vec<Process>,
+    queue: VecDeque<Input>,
+    recorder: Option<Recorder>,
+    log: Logbook,
+}
+
+impl Index<usize> for Processes {
+    type Output = Process;
+
+    fn index(&self, process: usize) -> &Process {
+        &self.all[process]
+    }
+}
+
+/// Covers the settings, which never change.
+impl Hash for Processes {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.all.len().hash(hasher);
+        for process in &self.all {
+            (&process.address, process.control).hash(hasher);
+        }
+    }
+}
+
+impl Processes {
+    /// Takes over the processes of these residents, and queues the inputs that they get at a start.
+    pub(crate) fn new(
+        hosted: Vec<Hosted>,
+        residents: &[Resident],
+        recording: Option<&Path>,
+        clock: &Clock,
+        log: &Logbook,
+    ) -> Result<Processes, Failed> {
+        let recorder = recording.map(|directory| Recorder::new(directory, residents));
+        let recorder = recorder.transpose()?;
+        if recorder.is_some() && hosted.iter().any(|hosted| hosted.last_input() != (0, 0)) {
+            let text = "a recording begins with empty state, but this node has kept some; choose another `nodes.directory`";
+            return Err(Failed::Setup(text.to_owned()));
+        }
+        let mut processes = Processes {
+            all: Vec::new(),
+            queue: VecDeque::new(),
+            recorder,
+            log: log.clone(),
+        };
+        for (hosted, resident) in hosted.into_iter().zip(residents) {
+            let offset = clock.offset().map_err(|error| Failed::Disk(error.into()))?;
+            processes.add(hosted, resident, offset);
+        }
+        Ok(processes)
+    }
+
+    fn add(&mut self, mut hosted: Hosted, resident: &Resident, clock_offset: i64) {
+        let (address, program) = (resident.address(), resident.origin.program.clone());
+        let control = Control::of(&program);
+        if pasc_traces::jsonl::starts(&program) && !hosted.machine().has_started() {
+            self.enqueue(self.all.len(), start_input().to_vec(), None);
+        }
+        for frame in control.boot(&address, clock_offset) {
+            self.enqueue(self.all.len(), frame, None);
+        }
+        self.all.push(Process {
+            outputs: hosted.machine().sent(),
+            hosted,
+            address,
+            durability: Guarded::new("the durability of a process", resident.durability),
+            control,
+            program,
+        });
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Process> {
+        self.all.iter()
+    }
+
+    pub(crate) fn enqueue(&mut self, process: usize, frame: Vec<u8>, closes: Option<u64>) {
+        self.queue.push_back(Input {
+            process,
+            frame,
+            closes,
+        });
+    }
+
+    pub(crate) fn dequeue(&mut self) -> Option<Input> {
+        self.queue.pop_front()
+    }
+
+    pub(crate) fn has_queued(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
+    /// Runs a process on an input. Returns whether a handler completed; `results` then holds its record and outputs.
+    pub(crate) fn run(
+        &mut self,
+        process: usize,
+        input: &[u8],
+        clock: &Clock,
+        results: &mut Batch,
+    ) -> Result<bool, Halt> {
+        let Process {
+            hosted, address, ..
+        } = &mut self.all[process];
+        let end = hosted.handle(input, clock.now(), results);
+        if let Some(recorder) = &mut self.recorder {
+            let added = recorder.add(process, hosted.last_input(), input);
+            added.map_err(Failed::Disk)?;
+        }
+        let text = match end {
+            End::Done => {
+                clock.confirm(hosted.machine().last_input().1)?;
+                return Ok(true);
+            }
+            End::Unhandled => return Ok(false),
+            End::Refused(refusal) => format!("{address} refused an input: {refusal}"),
+            End::Failed(error) => format!("{address}: {error}"),
+            End::Stopped(why) => return Err(Halt::Corrupted(format!("{address}: {why}"))),
+        };
+        self.log.frequent(Level::Warning, &text);
+        Ok(false)
+    }
+
+    /// Counts an output and checks its number, so that none gets lost. Returns that number, or `None` for a timer
+    /// command, which needs no delivery.
+    pub(crate) fn count_output(
+        &mut self,
+        process: usize,
+        frame: &[u8],
+    ) -> Result<Option<u64>, Halt> {
+        let process = &mut self.all[process];
+        process.outputs += 1;
+        if Timers::is_order(frame) {
+            return Ok(None);
+        }
+        if header::number(frame) != Some(process.outputs) {
+            let why = format!("an output of {} got lost in memory", process.address);
+            return Err(Halt::Corrupted(why));
+        }
+        Ok(Some(process.outputs))
+    }
+
+    pub(crate) fn statistics(&mut self, process: usize) -> Statistics {
+        self.all[process].hosted.machine().statistics()
+    }
+
+    pub(crate) fn next_timer(&self) -> Option<u64> {
+        let timers = self.iter().map(|process| process.hosted.next_timer());
+        timers.flatten().min()
+    }
+
+    /// Removes a timer that is due, and returns the input that fires it.
+    pub(crate) fn take_due_timer(&mut self, process: usize, now: u64) -> Option<Vec<u8>> {
+        self.all[process].hosted.due(now)
+    }
+
+    /// Checks all timers, and returns how many there are.
+    pub(crate) fn audit_timers(&self) -> Result<usize, Damaged> {
+        let audit = |process: &Process| process.hosted.timers().audit();
+        self.iter().map(audit).sum()
+    }
+
+    /// Takes a snapshot of each process that keeps its state, and calls `progress` after each.
+    pub(crate) fn snapshots(&mut self, progress: impl Fn()) -> Result<Snapshots, Halt> {
+        let mut snapshots = Vec::new();
+        for process in &mut self.all {
+            if process.durability()? != Durability::None {
+                let address = process.address.clone();
+                let snapshot = process.hosted.machine().snapshot();
+                let snapshot =
+                    snapshot.map_err(|why| Halt::Corrupted(format!("{address}: {why}")))?;
+                snapshots.push((address, snapshot));
+                progress();
+            }
+        }
+        Ok(snapshots)
+    }
+
+    pub(crate) fn flush_recording(&mut self) -> Result<(), Failed> {
+        let flushed = self.recorder.as_mut().map_or(Ok(()), Recorder::flush);
+        flushed.map_err(Failed::Disk)
+    }
+}

@@ -1,0 +1,186 @@
+//! The status of a node as Prometheus metrics.
+
+use super::report::{ProcessStatus, Status};
+use pasc_vm::Value;
+use prometheus::TextEncoder;
+use prometheus::core::Collector;
+use prometheus::proto::{Counter, Gauge, LabelPair, Metric, MetricFamily, MetricType};
+use std::collections::BTreeMap;
+
+pub(super) fn render(status: &Status) -> prometheus::Result<String> {
+    let mut out = Families::default();
+    out.add_node(status);
+    for link in &status.links {
+        for (name, help, value) in [
+            (
+                "link_connected",
+                "Whether the link to a node is up.",
+                link.connected.into(),
+            ),
+            (
+                "link_waiting_bytes",
+                "Bytes not yet sent to a node.",
+                link.waiting_bytes,
+            ),
+            (
+                "link_lost_total",
+                "Messages to a node that were dropped or never acknowledged.",
+                link.lost,
+            ),
+        ] {
+            out.add(name, help, &[("node", &link.node)], value as f64);
+        }
+    }
+    for process in &status.processes {
+        out.add_process(process);
+        for (name, value) in &process.fields {
+            out.add_field(&process.address, name, value);
+        }
+    }
+    let latency = status.sync_latency.iter().flat_map(Collector::collect);
+    let families: Vec<_> = out.0.into_values().chain(latency).collect();
+    TextEncoder::new().encode_to_string(&families)
+}
+
+#[derive(Default)]
+struct Families(BTreeMap<String, MetricFamily>);
+
+impl Families {
+    fn add_node(&mut self, status: &Status) {
+        let restarts = status.restarts;
+        for (name, help, value) in [
+            ("ready", "Whether the node can serve.", status.ready.into()),
+            (
+                "uptime_seconds",
+                "Time since the last start or restart.",
+                status.uptime_seconds,
+            ),
+            ("clients", "Open client connections.", status.clients),
+            ("syncs_total", "Batches synced to disk.", status.syncs),
+            ("alarms_total", "Alarms raised by programs.", status.alarms),
+            (
+                "refused_links_total",
+                "Links refused for a wrong identity.",
+                status.refused_links,
+            ),
+            (
+                "refused_connections_total",
+                "Connections over the file limit.",
+                status.refused_connections,
+            ),
+        ] {
+            self.add(name, help, &[], value as f64);
+        }
+        self.add(
+            "clock_offset_seconds",
+            "Wall time minus elapsed time.",
+            &[],
+            status.clock_offset_seconds,
+        );
+        for (cause, count) in [
+            ("trap", restarts.trap),
+            ("hang", restarts.hang),
+            ("crash", restarts.crash),
+        ] {
+            self.add(
+                "restarts_total",
+                "Automatic restarts.",
+                &[("cause", cause)],
+                count as f64,
+            );
+        }
+        for (place, count) in [
+            ("memory", restarts.trap),
+            ("disk", status.disk_repairs),
+            ("replica", status.divergences),
+        ] {
+            self.add(
+                "corruptions_total",
+                "Detected corruption.",
+                &[("place", place)],
+                count as f64,
+            );
+        }
+    }
+
+    fn add_process(&mut self, process: &ProcessStatus) {
+        let own = ("process", process.address.as_str());
+        for (outcome, count) in [
+            ("handled", process.handled),
+            ("unhandled", process.unhandled),
+            ("refused", process.refused),
+            ("failed", process.failed),
+        ] {
+            self.add(
+                "inputs_total",
+                "Inputs of a process.",
+                &[own, ("outcome", outcome)],
+                count as f64,
+            );
+        }
+        self.add(
+            "outputs_total",
+            "Outputs of a process.",
+            &[own],
+            process.sent as f64,
+        );
+        self.add(
+            "runtime_errors_total",
+            "Handlers that failed.",
+            &[own],
+            process.failed as f64,
+        );
+    }
+
+    /// Adds a field of a reply to `Observe`, if it is a number or a map of numbers.
+    fn add_field(&mut self, process: &str, field: &str, value: &Value) {
+        let name = format!("program_{field}");
+        let help = format!("The field `{field}` of the reply to `Observe`.");
+        let own = ("process", process);
+        match value {
+            Value::Int(number) | Value::Duration(number) => {
+                self.add(&name, &help, &[own], *number as f64)
+            }
+            Value::Bool(is) => self.add(&name, &help, &[own], f64::from(*is)),
+            Value::Map(entries) => {
+                for (key, value) in entries {
+                    let key = match key {
+                        Value::Text(key) | Value::Address(key) => key.clone(),
+                        Value::Int(key) => key.to_string(),
+                        _ => continue,
+                    };
+                    if let Value::Int(number) = value {
+                        self.add(&name, &help, &[own, ("key", &key)], *number as f64);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds a sample: a counter if its name ends in `_total`, otherwise a gauge.
+    fn add(&mut self, name: &str, help: &str, labels: &[(&str, &str)], value: f64) {
+        let family = self.0.entry(name.to_owned()).or_default();
+        family.set_name(format!("pasc_{name}"));
+        family.set_help(help.to_owned());
+        let labels = labels.iter().map(|&(name, value)| {
+            let mut label = LabelPair::default();
+            label.set_name(name.to_owned());
+            label.set_value(value.to_owned());
+            label
+        });
+        let mut metric = Metric::from_label(labels.collect());
+        if name.ends_with("_total") {
+            let mut counter = Counter::default();
+            counter.set_value(value);
+            metric.set_counter(counter);
+            family.set_field_type(MetricType::COUNTER);
+        } else {
+            let mut gauge = Gauge::default();
+            gauge.set_value(value);
+            metric.set_gauge(gauge);
+            family.set_field_type(MetricType::GAUGE);
+        }
+        family.mut_metric().push(metric);
+    }
+}

@@ -1,0 +1,206 @@
+//! The HTTP server of a node: `/health`, `/ready`, `/metrics` and `/status`.
+//!
+//! Each request has a thread, which asks the loop for its status. If the loop is stuck, the request gets the last known
+//! status, marked as not ready.
+
+use super::metrics;
+use super::report::Status;
+use mio::Waker;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::Duration;
+
+const MOST_BYTES: usize = 16 << 10;
+const MOST_HEADERS: usize = 100;
+/// How long a client may stay silent.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long the loop may take to report.
+const STUCK: Duration = Duration::from_millis(1500);
+const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
+const TEXT: &str = "text/plain; charset=utf-8";
+
+pub(super) struct Web {
+    waker: Arc<Waker>,
+    is_wanted: AtomicBool,
+    latest: Mutex<Arc<Status>>,
+    published: Condvar,
+    connections: Mutex<Vec<Weak<TcpStream>>>,
+    /// Beyond this many connections, a new one replaces the oldest, so that idle ones cannot lock probes out.
+    most_connections: usize,
+    port: Mutex<Option<SocketAddr>>,
+}
+
+/// Status line, content type and body.
+type Response = (&'static str, &'static str, String);
+
+impl Web {
+    pub(super) fn new(first: Status, most_connections: usize, waker: Arc<Waker>) -> Arc<Web> {
+        Arc::new(Web {
+            waker,
+            is_wanted: AtomicBool::new(false),
+            latest: Mutex::new(Arc::new(first)),
+            published: Condvar::new(),
+            connections: Mutex::default(),
+            most_connections,
+            port: Mutex::default(),
+        })
+    }
+
+    /// Whether a request has asked for a new status since the last call.
+    pub(super) fn wants_status(&self) -> bool {
+        self.is_wanted.swap(false, Ordering::SeqCst)
+    }
+
+    pub(super) fn publish(&self, status: Status) {
+        *lock(&self.latest) = Arc::new(status);
+        self.published.notify_all();
+    }
+
+    /// Serves a port that speaks only HTTP, and returns its address.
+    pub(super) fn listen(self: &Arc<Web>, address: SocketAddr) -> io::Result<SocketAddr> {
+        let (listener, web) = (TcpListener::bind(address)?, Arc::downgrade(self));
+        let address = *lock(&self.port).insert(listener.local_addr()?);
+        thread::Builder::new()
+            .name("http".to_owned())
+            .spawn(move || {
+                for stream in listener.incoming() {
+                    match (stream, web.upgrade()) {
+                        (_, None) => return,
+                        (Ok(stream), Some(web)) => web.serve(stream),
+                        (Err(_), _) => thread::sleep(ACCEPT_AGAIN),
+                    }
+                }
+            })?;
+        Ok(address)
+    }
+
+    /// Answers one request in the background.
+    pub(super) fn serve(self: &Arc<Web>, stream: TcpStream) {
+        let mut connections = lock(&self.connections);
+        connections.retain(|connection| connection.strong_count() > 0);
+        if let Some(surplus) = connections.len().checked_sub(self.most_connections) {
+            // Replaced connections keep their descriptors until their threads end.
+            if surplus >= self.most_connections {
+                return;
+            }
+            for old in connections[..=surplus].iter().filter_map(Weak::upgrade) {
+                let _ = old.shutdown(Shutdown::Both);
+            }
+        }
+        let (web, stream) = (self.clone(), Arc::new(stream));
+        connections.push(Arc::downgrade(&stream));
+        // Any failure closes the connection, which is all that can be done about it.
+        let _ = thread::Builder::new().spawn(move || web.answer(&stream));
+    }
+
+    fn answer(&self, mut stream: &TcpStream) -> io::Result<()> {
+        stream.set_nonblocking(false)?;
+        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_write_timeout(Some(PATIENCE))?;
+        let (method, path) = read_request(stream)?.unwrap_or_default();
+        let (status, kind, body) = match method.as_str() {
+            "GET" | "HEAD" => self.get(path.split('?').next().unwrap_or_default())?,
+            "" => (
+                "400 Bad Request",
+                TEXT,
+                format!("expected an HTTP request of at most {MOST_BYTES} bytes\n"),
+            ),
+            _ => (
+                "405 Method Not Allowed",
+                TEXT,
+                "use GET or HEAD\n".to_owned(),
+            ),
+        };
+        let (length, body) = (body.len(), if method == "HEAD" { "" } else { &body });
+        let response = format!(
+            "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\n\
+             Allow: GET, HEAD\r\nConnection: close\r\n\r\n{body}"
+        );
+        stream.write_all(response.as_bytes())?;
+        // Closing a socket with unread bytes would discard the response.
+        stream.shutdown(Shutdown::Write)?;
+        io::copy(&mut stream.take(64 * MOST_BYTES as u64), &mut io::sink()).map(drop)
+    }
+
+    fn get(&self, path: &str) -> io::Result<Response> {
+        Ok(match path {
+            "/health" => ("200 OK", TEXT, "ok\n".to_owned()),
+            "/ready" => match self.status().problems.as_slice() {
+                [] => ("200 OK", TEXT, "ready\n".to_owned()),
+                problems => ("503 Service Unavailable", TEXT, problems.join("\n") + "\n"),
+            },
+            "/metrics" => {
+                let text = metrics::render(&self.status()).map_err(io::Error::other)?;
+                ("200 OK", prometheus::TEXT_FORMAT, text)
+            }
+            "/status" => (
+                "200 OK",
+                "application/json",
+                serde_json::to_string_pretty(&self.status())? + "\n",
+            ),
+            _ => (
+                "404 Not Found",
+                TEXT,
+                "try /health, /ready, /metrics or /status\n".to_owned(),
+            ),
+        })
+    }
+
+    fn status(&self) -> Status {
+        let latest = lock(&self.latest);
+        let before = latest.clone();
+        self.is_wanted.store(true, Ordering::SeqCst);
+        // The loop also wakes up by itself every second.
+        let _ = self.waker.wake();
+        let waited = self
+            .published
+            .wait_timeout_while(latest, STUCK, |latest| Arc::ptr_eq(latest, &before));
+        let latest = waited.unwrap_or_else(PoisonError::into_inner).0.clone();
+        let mut status = Status::clone(&latest);
+        if Arc::ptr_eq(&latest, &before) {
+            status.ready = false;
+            status.problems =
+                vec!["the node is still recovering, or stuck in a handler".to_owned()];
+        }
+        status
+    }
+}
+
+impl Drop for Web {
+    /// Wakes the thread that accepts connections, so that it ends.
+    fn drop(&mut self) {
+        if let Some(address) = *lock(&self.port) {
+            let _ = TcpStream::connect_timeout(&address, ACCEPT_AGAIN);
+        }
+    }
+}
+
+/// Returns the method and the path, or `None` if the request is malformed or too long.
+fn read_request(mut stream: &TcpStream) -> io::Result<Option<(String, String)>> {
+    let (mut bytes, mut length) = (vec![0; MOST_BYTES], 0);
+    while length < MOST_BYTES
+        && let count @ 1.. = stream.read(&mut bytes[length..])?
+    {
+        length += count;
+        let mut headers = [httparse::EMPTY_HEADER; MOST_HEADERS];
+        let mut request = httparse::Request::new(&mut headers);
+        match request.parse(&bytes[..length]) {
+            Ok(httparse::Status::Partial) => {}
+            Ok(_) => {
+                return Ok(request
+                    .method
+                    .map(str::to_owned)
+                    .zip(request.path.map(str::to_owned)));
+            }
+            Err(_) => break,
+        }
+    }
+    Ok(None)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
