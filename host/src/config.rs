@@ -1,8 +1,6 @@
 //! What a cluster file says of processes, nodes and ports. The simulator adds faults, clients and checks.
 
-use crate::Span;
-use crate::members::{Members, no_kind, numbered};
-use pasc_traces::near::did_you_mean;
+use crate::span::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use toml::Value as Toml;
@@ -39,24 +37,6 @@ impl Nodes {
                 Err(_) => Err(format!("`nodes.port` leaves no port for `{name}`")),
             },
         }
-    }
-
-    /// Checks the addresses of all nodes and ports, without resolving them. The error is a sentence.
-    pub fn check(&self, members: &Members, kinds: &[Kind], ports: &[Port]) -> Result<(), String> {
-        let nodes = &members.nodes;
-        if let Some(name) = self.listen.keys().find(|name| !nodes.contains(name)) {
-            let hint = did_you_mean(name, nodes.iter().map(String::as_str));
-            return Err(format!("`nodes.listen`: there is no node `{name}`{hint}"));
-        }
-        for (index, name) in nodes.iter().enumerate() {
-            self.place(index, name)?;
-        }
-        for Port { listen, process } in ports {
-            let kind = kinds.iter().find(|kind| kind.name == *process);
-            let kind = kind.ok_or_else(|| format!("[[port]]: {}", no_kind(kinds, process)))?;
-            (1..=kind.count).try_for_each(|number| check_socket(&numbered(listen, number)))?;
-        }
-        Ok(())
     }
 }
 

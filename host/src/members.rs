@@ -1,6 +1,6 @@
 //! The processes of a cluster file: their addresses, nodes and options.
 
-use crate::config::{Durability, Kind};
+use crate::config::{Durability, Kind, Nodes, Port, check_socket};
 use crate::values::{coerce, to_json};
 use pasc_traces::json;
 use pasc_traces::near::did_you_mean;
@@ -67,6 +67,26 @@ impl Members {
             self.nodes.push(name.to_owned());
             self.nodes.len() - 1
         })
+    }
+}
+
+impl Nodes {
+    /// Checks the addresses of all nodes and ports, without resolving them. The error is a sentence.
+    pub fn check(&self, members: &Members, kinds: &[Kind], ports: &[Port]) -> Result<(), String> {
+        let nodes = &members.nodes;
+        if let Some(name) = self.listen.keys().find(|name| !nodes.contains(name)) {
+            let hint = did_you_mean(name, nodes.iter().map(String::as_str));
+            return Err(format!("`nodes.listen`: there is no node `{name}`{hint}"));
+        }
+        for (index, name) in nodes.iter().enumerate() {
+            self.place(index, name)?;
+        }
+        for Port { listen, process } in ports {
+            let kind = kinds.iter().find(|kind| kind.name == *process);
+            let kind = kind.ok_or_else(|| format!("[[port]]: {}", no_kind(kinds, process)))?;
+            (1..=kind.count).try_for_each(|number| check_socket(&numbered(listen, number)))?;
+        }
+        Ok(())
     }
 }
 

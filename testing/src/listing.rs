@@ -5,7 +5,7 @@
 //! so that a change in one handler shows in that handler alone. `docs/listings.md` says what the text
 //! promises.
 
-use crate::{difference, snapshot};
+use crate::difference;
 use pasc_vm::Program;
 use pasc_vm::disassemble::disassemble;
 use std::collections::BTreeMap;
@@ -17,6 +17,8 @@ pub const FORMAT: u32 = 1;
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
+/// The same in the first release.
+const SNAP_DESCRIPTION: &str = "description: pasc snapshot, format ";
 
 /// The size of the largest listing file.
 const MAX_FILE_BYTES: usize = 16 << 20;
@@ -35,22 +37,25 @@ pub enum Extension {
     Snap,
 }
 
+impl Extension {
+    pub(crate) fn path_of(self, program: &Path) -> PathBuf {
+        program.with_added_extension(match self {
+            Extension::Listing => "listing",
+            Extension::Snap => "snap",
+        })
+    }
+}
+
 /// The listing of a program in a file.
 pub fn path_of(program: &Path) -> PathBuf {
-    program.with_added_extension("listing")
+    Extension::Listing.path_of(program)
 }
 
 /// The listing that a program has. If it has none, or both, the one with the preferred extension.
 pub fn find(program: &Path, preferred: Extension) -> PathBuf {
-    let (first, second) = match preferred {
-        Extension::Listing => (path_of(program), snapshot::path_of(program)),
-        Extension::Snap => (snapshot::path_of(program), path_of(program)),
-    };
-    if !first.exists() && second.exists() {
-        second
-    } else {
-        first
-    }
+    let paths = [preferred, Extension::Listing, Extension::Snap].map(|it| it.path_of(program));
+    let found = paths.iter().find(|path| path.exists());
+    found.unwrap_or(&paths[0]).clone()
 }
 
 /// Whether a file has the header of a listing, in any format.
@@ -62,7 +67,7 @@ pub fn is_listing(file: &str) -> bool {
 fn format_of(header: &str) -> Option<u32> {
     let format = header.lines().find_map(|line| {
         line.strip_prefix(DESCRIPTION)
-            .or_else(|| line.strip_prefix(snapshot::DESCRIPTION))
+            .or_else(|| line.strip_prefix(SNAP_DESCRIPTION))
     });
     format?.trim().parse().ok()
 }
@@ -96,8 +101,8 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
             "its format is {format}, and this version of pasc writes {FORMAT}"
         ));
     }
-    let kept = match header.contains(snapshot::DESCRIPTION) {
-        true => &snapshot::with_identity_of(now, kept),
+    let kept = match header.contains(SNAP_DESCRIPTION) {
+        true => &with_identity_of(now, kept),
         false => kept,
     };
     let (kept, now) = (kept.trim_end(), now.trim_end());
@@ -109,6 +114,15 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
         summary: summary(&sections(kept), &sections(now)),
         lines,
     }))
+}
+
+/// The old text with the identity of the new one. The first release hashed other tables, so its identities always differ.
+fn with_identity_of(new: &str, old: &str) -> String {
+    let identity = |text| str::lines(text).find(|line| line.starts_with("identity "));
+    match (identity(old), identity(new)) {
+        (Some(before), Some(now)) => old.replacen(before, now, 1),
+        _ => old.to_owned(),
+    }
 }
 
 /// The parts of a listing by their titles: the tables, then a part for each handler.

@@ -3,8 +3,8 @@
 //! A damaged record is handed on as it is, and the machine refuses it. Where a length is damaged the reader
 //! looks for the next record, and says what it skipped.
 
-use super::Record;
 use crate::ahead::Ahead;
+use crate::record::Record;
 use crate::unusable::Unusable;
 use pasc_vm::frame::{self, Frame};
 use pasc_vm::process::Input;

@@ -9,9 +9,9 @@
 //!
 //! A [`Codec`] writes a line only if it reads it back as the same record; so nothing is lost.
 
-use super::{Record, Whose};
 use crate::json;
 use crate::near::did_you_mean;
+use crate::record::{Record, Whose};
 use crate::text::Encoding;
 use crate::unusable::brief;
 use crate::window::MAX_JSON_BYTES;

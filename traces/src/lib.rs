@@ -12,13 +12,15 @@ pub mod near;
 mod objects;
 pub mod random;
 mod reader;
+mod record;
 mod summed;
 pub mod text;
 mod unusable;
 mod window;
 
 pub use objects::Objects;
-pub use reader::{Form, MAX_TIME, Problem, Reader, Record, Whose};
+pub use reader::{Form, Reader};
+pub use record::{MAX_TIME, Record, Whose};
 pub use summed::Output;
 pub use text::BYTE_ORDER_MARK;
-pub use unusable::{Unusable, brief, reason, shown};
+pub use unusable::{Problem, Unusable, brief, reason, shown};

@@ -7,110 +7,18 @@ use crate::bounded::too_large;
 use crate::frames::{self, Frames};
 use crate::jsonl;
 use crate::objects::Objects;
+use crate::record::{Record, Whose};
 use crate::summed::{Input as Checked, Summed};
-use crate::unusable::{Unusable, shown};
-use pasc_vm::Program;
+use crate::unusable::{Problem, Unusable, shown};
 use pasc_vm::frame::Frame;
-use pasc_vm::process::Input;
 use std::fs::File;
 use std::io::{ErrorKind, Read};
 use std::path::Path;
-
-/// The greatest time of an input in microseconds since the epoch: `now` is a duration of the language, which
-/// has a sign.
-pub const MAX_TIME: u64 = i64::MAX.cast_unsigned();
 
 /// The most bytes of a trace that is kept in memory.
 const MAX_KEPT_BYTES: usize = 1 << 28;
 /// What a record in memory takes besides its frame.
 const RECORD_BYTES: usize = 64;
-
-/// One input of a process.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Record {
-    /// The place among the inputs.
-    pub ordinal: u64,
-    /// Microseconds since the epoch.
-    pub time: u64,
-    /// The bytes of the frame, which may be damaged.
-    pub frame: Vec<u8>,
-    /// The CRC of the record, which may not match.
-    pub crc: u32,
-}
-
-impl Record {
-    /// A record whose CRC matches.
-    pub fn new(ordinal: u64, time: u64, frame: Vec<u8>) -> Record {
-        let mut record = Record {
-            ordinal,
-            time,
-            frame,
-            crc: 0,
-        };
-        record.crc = record.matching_crc();
-        record
-    }
-
-    /// The CRC that an intact record carries.
-    pub fn matching_crc(&self) -> u32 {
-        Input::new(self.ordinal, self.time, &self.frame).crc
-    }
-
-    /// Whether the record is as it was made. What a damaged one says of the time, and of which input it is,
-    /// may be anything: it is for the machine to refuse and for nothing else.
-    pub fn is_intact(&self) -> bool {
-        self.crc == self.matching_crc()
-    }
-
-    /// The record, unless it is intact and its time is none; the error is a sentence.
-    pub fn in_time(self) -> Result<Record, String> {
-        if self.time > MAX_TIME && self.is_intact() {
-            return Err(format!(
-                "the time {} is too large; the maximum is {MAX_TIME} microseconds",
-                self.time
-            ));
-        }
-        Ok(self)
-    }
-
-    /// The record in today's format: the first release wrote timers differently.
-    fn converted(self, program: &Program) -> Record {
-        match pasc_vm::legacy::firing(program, &self.frame) {
-            Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),
-            _ => self,
-        }
-    }
-
-    /// The record as the machine takes it; whether it is intact is for the machine to find out.
-    pub fn input(&self) -> Input<'_> {
-        Input {
-            ordinal: self.ordinal,
-            time: self.time,
-            frame: &self.frame,
-            crc: self.crc,
-        }
-    }
-}
-
-/// Whose trace it is.
-#[derive(Clone, Copy)]
-pub struct Whose<'p> {
-    /// What the process runs.
-    pub program: &'p Program,
-    /// The address of the process.
-    pub own: &'p str,
-}
-
-/// Why there is no next record.
-#[derive(Debug)]
-pub enum Problem {
-    /// This one is malformed; the next may be read.
-    Malformed(String),
-    /// Nothing further can be read.
-    Broken(Unusable),
-    /// A bit flipped while the trace was read.
-    Corrupted(String),
-}
 
 /// The two forms of a trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -320,14 +228,3 @@ impl<'p> Reader<'p> {
         self.processes.iter().position(is_for).unwrap_or(0)
     }
 }
-
-impl std::fmt::Display for Problem {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Problem::Malformed(text) | Problem::Corrupted(text) => f.write_str(text),
-            Problem::Broken(unusable) => unusable.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for Problem {}

@@ -60,3 +60,25 @@ pub fn reason(error: &io::Error) -> String {
         None => text,
     }
 }
+
+/// Why there is no next record.
+#[derive(Debug)]
+pub enum Problem {
+    /// This one is malformed; the next may be read.
+    Malformed(String),
+    /// Nothing further can be read.
+    Broken(Unusable),
+    /// A bit flipped while the trace was read.
+    Corrupted(String),
+}
+
+impl Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Problem::Malformed(text) | Problem::Corrupted(text) => f.write_str(text),
+            Problem::Broken(unusable) => unusable.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for Problem {}

@@ -21,142 +21,18 @@
 
 pub(crate) mod parse;
 mod read;
-mod variant;
+mod write;
 
 pub use parse::parse;
-pub use read::{read, read_with_defaults};
-
-use pasc_vm::Value;
-use pasc_vm::types::{Type, TypeId, TypeTable};
-use serde_json::Value as Json;
-use std::fmt::Write;
-
-/// Appends the JSON of a value of type `ty`.
-pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
-    match value {
-        // Writing to a String cannot fail.
-        Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
-        Value::List(items) | Value::Set(items) => {
-            let element = match types.get(ty) {
-                Some(Type::List { element } | Type::Set { element }) => *element,
-                _ => ty,
-            };
-            out.push('[');
-            for (index, item) in items.iter().enumerate() {
-                separate(index, out);
-                write(types, element, item, out);
-            }
-            out.push(']');
-        }
-        Value::Bool(bool) => drop(write!(out, "{bool}")),
-        Value::Text(text) | Value::Address(text) => quote(text, out),
-        Value::Bytes(bytes) => match str::from_utf8(bytes) {
-            Ok(text) => quote(text, out),
-            Err(_) => drop(write!(out, "{{\"hex\": \"{}\"}}", hex(bytes))),
-        },
-        Value::Map(entries) => write_map(types, ty, entries, out),
-        Value::Record(values) => {
-            out.push('{');
-            for (index, (field, value)) in types.fields(ty).iter().zip(values).enumerate() {
-                separate(index, out);
-                quote(&field.name, out);
-                out.push_str(": ");
-                write(types, field.ty, value, out);
-            }
-            out.push('}');
-        }
-        Value::Tuple(_) | Value::Option(_) | Value::Variant(..) => {
-            variant::write(types, ty, value, out);
-        }
-    }
-}
-
-fn write_map(types: &TypeTable, ty: TypeId, entries: &[(Value, Value)], out: &mut String) {
-    let (key_type, value_type) = match types.get(ty) {
-        Some(Type::Map { key, value }) => (*key, *value),
-        _ => (ty, ty),
-    };
-    let as_object = has_text_keys(types, key_type);
-    out.push(if as_object { '{' } else { '[' });
-    for (index, (key, value)) in entries.iter().enumerate() {
-        separate(index, out);
-        match key {
-            _ if !as_object => {
-                out.push('[');
-                write(types, key_type, key, out);
-                out.push_str(", ");
-            }
-            Value::Text(text) | Value::Address(text) => quote(text, out),
-            Value::Int(int) => quote(&int.to_string(), out),
-            Value::Bool(bool) => quote(&bool.to_string(), out),
-            _ => quote("", out),
-        }
-        out.push_str(if as_object { ": " } else { "" });
-        write(types, value_type, value, out);
-        out.push_str(if as_object { "" } else { "]" });
-    }
-    out.push(if as_object { '}' } else { ']' });
-}
-
-fn separate(index: usize, out: &mut String) {
-    out.push_str(if index == 0 { "" } else { ", " });
-}
-
-/// Whether maps with these keys are JSON objects.
-fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
-    matches!(
-        types.get(key),
-        Some(Type::Int | Type::Bool | Type::Text | Type::Address)
-    )
-}
-
-/// Appends a JSON string.
-pub fn quote(text: &str, out: &mut String) {
-    out.push_str(&Json::from(text).to_string());
-}
-
-/// Two digits for each byte.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes
-        .iter()
-        .fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-            let _ = write!(text, "{byte:02x}");
-            text
-        })
-}
-
-/// The bytes that hexadecimal digits, two for each, stand for.
-pub fn unhex(text: &str) -> Option<Vec<u8>> {
-    let digit = |byte: u8| (byte as char).to_digit(16).map(|digit| digit as u8);
-    let pairs = text.as_bytes().chunks(2);
-    pairs
-        .map(|pair| Some((digit(pair[0])? << 4) | digit(*pair.get(1)?)?))
-        .collect()
-}
-
-/// A JSON value as an error names it.
-pub fn describe(json: &Json) -> String {
-    match json {
-        Json::Null => "null".to_owned(),
-        Json::Bool(bool) => bool.to_string(),
-        Json::Number(number) => format!("the number {number}"),
-        Json::String(text) if text.chars().count() > 40 => {
-            format!(
-                "the string {:?}…",
-                text.chars().take(40).collect::<String>()
-            )
-        }
-        Json::String(text) => format!("the string {text:?}"),
-        Json::Array(_) => "an array".to_owned(),
-        Json::Object(_) => "an object".to_owned(),
-    }
-}
+pub use read::{describe, read, read_with_defaults, unhex};
+pub use write::{hex, quote, write};
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
     use super::*;
-    use pasc_vm::types::Field;
+    use pasc_vm::Value;
+    use pasc_vm::types::{Field, Type, TypeId, TypeTable, Variant};
 
     /// A table with a record `R { n: int, b: bytes }` and one type built on it or on the basic ones.
     fn table(build: impl Fn(TypeId, TypeId, TypeId) -> Type) -> (TypeTable, TypeId) {
@@ -295,6 +171,38 @@ mod tests {
         let expected = Value::Set(vec![Value::Int(1), Value::Int(2)]);
         assert_eq!(read(&set.0, set.1, &any_order, "v"), Ok(expected));
         assert_refused(&set, "[1, 1]", "the element 1 occurs twice");
+    }
+
+    #[test]
+    fn options_tuples_and_variants_read_back_as_they_were_written() {
+        let mut types = TypeTable::default();
+        let [int, _, text] =
+            [Type::Int, Type::Bool, Type::Text].map(|ty| types.intern(ty).unwrap());
+        let option = types.intern(Type::Option { value: int }).unwrap();
+        let nested = types.intern(Type::Option { value: option }).unwrap();
+        let pair = types
+            .intern(Type::Tuple {
+                elements: vec![int, text],
+            })
+            .unwrap();
+        let variant = |name: &str, fields: &[TypeId]| Variant {
+            name: name.to_owned(),
+            fields: fields.to_vec(),
+        };
+        let variants = vec![variant("Idle", &[]), variant("Busy", &[int, pair])];
+        let name = "Work".to_owned();
+        let work = types.intern(Type::Enum { name, variants }).unwrap();
+        let of = |ty| (types.clone(), ty);
+        let some = |value: Value| Value::Option(Some(value.into()));
+        assert_written(&of(option), &some(Value::Int(3)), "3");
+        assert_written(&of(option), &Value::Option(None), "null");
+        assert_written(&of(nested), &some(Value::Option(None)), "{\"some\": null}");
+        assert_written(&of(nested), &Value::Option(None), "null");
+        let tuple = Value::Tuple(vec![Value::Int(1), Value::Text("a".to_owned())]);
+        assert_written(&of(pair), &tuple, "[1, \"a\"]");
+        assert_written(&of(work), &Value::Variant(0, vec![]), "\"Idle\"");
+        let busy = Value::Variant(1, vec![Value::Int(2), tuple]);
+        assert_written(&of(work), &busy, "{\"Busy\": [2, [1, \"a\"]]}");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! JSON to values of the language, by type. An error names the place in the value, such as `body.votes[3]`.
 
-use super::{describe, has_text_keys, unhex, variant};
+use super::write::{has_text_keys, is_named};
 use crate::near::did_you_mean;
 use crate::unusable::brief;
 use pasc_vm::program::FieldDefault;
@@ -30,8 +30,8 @@ pub fn read_with_defaults(
 }
 
 /// What is the same for all parts of a value.
-pub(super) struct Context<'p> {
-    pub(super) types: &'p TypeTable,
+struct Context<'p> {
+    types: &'p TypeTable,
     defaults: &'p [FieldDefault],
     /// The memory of the defaults so far.
     default_bytes: Cell<usize>,
@@ -81,12 +81,7 @@ fn memory(value: &Value) -> usize {
     size_of::<Value>() + parts
 }
 
-pub(super) fn value(
-    context: &Context,
-    ty: TypeId,
-    json: &Json,
-    place: &str,
-) -> Result<Value, String> {
+fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
     let types = context.types;
     let wrong = || {
         format!(
@@ -167,7 +162,7 @@ pub(super) fn value(
             Ok(Value::Record(values.collect::<Result<_, _>>()?))
         }
         (Some(Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. }), _) => {
-            variant::read(context, ty, json, place).unwrap_or_else(|| Err(wrong()))
+            read_composite(context, ty, json, place).unwrap_or_else(|| Err(wrong()))
         }
         _ => Err(wrong()),
     }
@@ -243,5 +238,105 @@ fn key_from_text(types: &TypeTable, ty: TypeId, text: &str) -> Option<Value> {
             (int.to_string() == text).then_some(Value::Int(int))
         }
         _ => None,
+    }
+}
+
+/// The tuple, option or enum that `json` stands for; `None` if it has another shape.
+fn read_composite(
+    context: &Context,
+    ty: TypeId,
+    json: &Json,
+    place: &str,
+) -> Option<Result<Value, String>> {
+    let types = context.types;
+    match (types.get(ty)?, json) {
+        (Type::Tuple { elements }, Json::Array(items)) => {
+            let values = read_values(context, elements, items, place)?;
+            Some(values.map(Value::Tuple))
+        }
+        (Type::Option { .. }, Json::Null) => Some(Ok(Value::Option(None))),
+        (Type::Option { value: content }, _) => {
+            let json = match (is_named(types, *content), json) {
+                (false, json) => json,
+                (true, Json::Object(object)) if object.len() == 1 => object.get("some")?,
+                (true, _) => return None,
+            };
+            let value = self::value(context, *content, json, place);
+            Some(value.map(|value| Value::Option(Some(value.into()))))
+        }
+        (Type::Enum { .. }, Json::String(name)) => {
+            Some(read_variant(context, ty, name, &[], place))
+        }
+        (Type::Enum { .. }, Json::Object(object)) if object.len() == 1 => {
+            let (name, values) = object.iter().next()?;
+            Some(read_variant(context, ty, name, values.as_array()?, place))
+        }
+        _ => None,
+    }
+}
+
+fn read_variant(
+    context: &Context,
+    ty: TypeId,
+    name: &str,
+    values: &[Json],
+    place: &str,
+) -> Result<Value, String> {
+    let types = context.types;
+    let variants = types.variants(ty);
+    let Some(index) = variants.iter().position(|variant| variant.name == name) else {
+        let hint = did_you_mean(name, variants.iter().map(|variant| variant.name.as_str()));
+        let (of, name) = (types.name(ty), brief(name));
+        return Err(format!("{place}: {of} has no variant `{name}`{hint}"));
+    };
+    let fields = &variants[index].fields;
+    match read_values(context, fields, values, &format!("{place}.{name}")) {
+        Some(values) => Ok(Value::Variant(index as u32, values?)),
+        None => Err(format!(
+            "{place}: the variant `{name}` carries {} values, not {}",
+            fields.len(),
+            values.len()
+        )),
+    }
+}
+
+/// Values of these types, if there are as many.
+fn read_values(
+    context: &Context,
+    of: &[TypeId],
+    items: &[Json],
+    place: &str,
+) -> Option<Result<Vec<Value>, String>> {
+    let read = |(index, (ty, item)): (usize, (&TypeId, &Json))| {
+        value(context, *ty, item, &format!("{place}[{index}]"))
+    };
+    let pairs = of.iter().zip(items).enumerate();
+    (of.len() == items.len()).then(|| pairs.map(read).collect())
+}
+
+/// The bytes that hexadecimal digits, two for each, stand for.
+pub fn unhex(text: &str) -> Option<Vec<u8>> {
+    let digit = |byte: u8| (byte as char).to_digit(16).map(|digit| digit as u8);
+    let pairs = text.as_bytes().chunks(2);
+    pairs
+        .map(|pair| Some((digit(pair[0])? << 4) | digit(*pair.get(1)?)?))
+        .collect()
+}
+
+/// A JSON value as an error names it.
+pub fn describe(json: &Json) -> String {
+    match json {
+        Json::Null => "null".to_owned(),
+        Json::Bool(bool) => bool.to_string(),
+        Json::Number(number) => format!("the number {number}"),
+        Json::String(text) if text.chars().count() > 40 => {
+            format!(
+                "the string {:?}…",
+                text.chars().take(40).collect::<String>()
+            )
+        }
+        Json::String(text) => format!("the string {text:?}"),
+        Json::Array(_) => "an array".to_owned(),
+        Json::Object(_) => "an object".to_owned(),
     }
 }

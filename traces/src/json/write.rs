@@ -1,0 +1,135 @@
+//! Values of the language to JSON, by type.
+
+use pasc_vm::Value;
+use pasc_vm::types::{Type, TypeId, TypeTable};
+use serde_json::Value as Json;
+use std::fmt::Write;
+
+/// Appends the JSON of a value of type `ty`.
+pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
+    match value {
+        // Writing to a String cannot fail.
+        Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
+        Value::List(items) | Value::Set(items) => {
+            let element = match types.get(ty) {
+                Some(Type::List { element } | Type::Set { element }) => *element,
+                _ => ty,
+            };
+            write_array(types, items.iter().map(|item| (&element, item)), out);
+        }
+        Value::Bool(bool) => drop(write!(out, "{bool}")),
+        Value::Text(text) | Value::Address(text) => quote(text, out),
+        Value::Bytes(bytes) => match str::from_utf8(bytes) {
+            Ok(text) => quote(text, out),
+            Err(_) => drop(write!(out, "{{\"hex\": \"{}\"}}", hex(bytes))),
+        },
+        Value::Map(entries) => write_map(types, ty, entries, out),
+        Value::Record(values) => {
+            out.push('{');
+            for (index, (field, value)) in types.fields(ty).iter().zip(values).enumerate() {
+                separate(index, out);
+                quote(&field.name, out);
+                out.push_str(": ");
+                write(types, field.ty, value, out);
+            }
+            out.push('}');
+        }
+        Value::Tuple(values) => {
+            if let Some(Type::Tuple { elements }) = types.get(ty) {
+                write_array(types, elements.iter().zip(values), out);
+            }
+        }
+        Value::Option(None) => out.push_str("null"),
+        Value::Option(Some(value)) => {
+            if let Some(Type::Option { value: content }) = types.get(ty) {
+                let named = is_named(types, *content);
+                out.push_str(if named { "{\"some\": " } else { "" });
+                write(types, *content, value, out);
+                out.push_str(if named { "}" } else { "" });
+            }
+        }
+        Value::Variant(index, values) => match types.variants(ty).get(*index as usize) {
+            Some(variant) if values.is_empty() => quote(&variant.name, out),
+            Some(variant) => {
+                out.push('{');
+                quote(&variant.name, out);
+                out.push_str(": ");
+                write_array(types, variant.fields.iter().zip(values), out);
+                out.push('}');
+            }
+            None => {}
+        },
+    }
+}
+
+fn write_array<'v>(
+    types: &TypeTable,
+    items: impl Iterator<Item = (&'v TypeId, &'v Value)>,
+    out: &mut String,
+) {
+    out.push('[');
+    for (index, (ty, value)) in items.enumerate() {
+        separate(index, out);
+        write(types, *ty, value, out);
+    }
+    out.push(']');
+}
+
+fn write_map(types: &TypeTable, ty: TypeId, entries: &[(Value, Value)], out: &mut String) {
+    let (key_type, value_type) = match types.get(ty) {
+        Some(Type::Map { key, value }) => (*key, *value),
+        _ => (ty, ty),
+    };
+    let as_object = has_text_keys(types, key_type);
+    out.push(if as_object { '{' } else { '[' });
+    for (index, (key, value)) in entries.iter().enumerate() {
+        separate(index, out);
+        match key {
+            _ if !as_object => {
+                out.push('[');
+                write(types, key_type, key, out);
+                out.push_str(", ");
+            }
+            Value::Text(text) | Value::Address(text) => quote(text, out),
+            Value::Int(int) => quote(&int.to_string(), out),
+            Value::Bool(bool) => quote(&bool.to_string(), out),
+            _ => quote("", out),
+        }
+        out.push_str(if as_object { ": " } else { "" });
+        write(types, value_type, value, out);
+        out.push_str(if as_object { "" } else { "]" });
+    }
+    out.push(if as_object { '}' } else { ']' });
+}
+
+fn separate(index: usize, out: &mut String) {
+    out.push_str(if index == 0 { "" } else { ", " });
+}
+
+/// Whether an option that holds values of the type names them, so that `null` stays clear.
+pub(super) fn is_named(types: &TypeTable, content: TypeId) -> bool {
+    matches!(types.get(content), Some(Type::Option { .. }))
+}
+
+/// Whether maps with these keys are JSON objects.
+pub(super) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
+    matches!(
+        types.get(key),
+        Some(Type::Int | Type::Bool | Type::Text | Type::Address)
+    )
+}
+
+/// Appends a JSON string.
+pub fn quote(text: &str, out: &mut String) {
+    out.push_str(&Json::from(text).to_string());
+}
+
+/// Two digits for each byte.
+pub fn hex(bytes: &[u8]) -> String {
+    bytes
+        .iter()
+        .fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
+            let _ = write!(text, "{byte:02x}");
+            text
+        })
+}

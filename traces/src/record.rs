@@ -1,0 +1,84 @@
+//! One input of a process, in whichever form a trace holds it.
+
+use pasc_vm::Program;
+use pasc_vm::process::Input;
+
+/// The greatest time of an input in microseconds since the epoch: `now` is a duration of the language, which
+/// has a sign.
+pub const MAX_TIME: u64 = i64::MAX.cast_unsigned();
+
+/// One input of a process.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Record {
+    /// The place among the inputs.
+    pub ordinal: u64,
+    /// Microseconds since the epoch.
+    pub time: u64,
+    /// The bytes of the frame, which may be damaged.
+    pub frame: Vec<u8>,
+    /// The CRC of the record, which may not match.
+    pub crc: u32,
+}
+
+impl Record {
+    /// A record whose CRC matches.
+    pub fn new(ordinal: u64, time: u64, frame: Vec<u8>) -> Record {
+        let mut record = Record {
+            ordinal,
+            time,
+            frame,
+            crc: 0,
+        };
+        record.crc = record.matching_crc();
+        record
+    }
+
+    /// The CRC that an intact record carries.
+    pub fn matching_crc(&self) -> u32 {
+        Input::new(self.ordinal, self.time, &self.frame).crc
+    }
+
+    /// Whether the record is as it was made. What a damaged one says of the time, and of which input it is,
+    /// may be anything: it is for the machine to refuse and for nothing else.
+    pub fn is_intact(&self) -> bool {
+        self.crc == self.matching_crc()
+    }
+
+    /// The record, unless it is intact and its time is none; the error is a sentence.
+    pub fn in_time(self) -> Result<Record, String> {
+        if self.time > MAX_TIME && self.is_intact() {
+            return Err(format!(
+                "the time {} is too large; the maximum is {MAX_TIME} microseconds",
+                self.time
+            ));
+        }
+        Ok(self)
+    }
+
+    /// The record in today's format: the first release wrote timers differently.
+    pub(crate) fn converted(self, program: &Program) -> Record {
+        match pasc_vm::legacy::firing(program, &self.frame) {
+            Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),
+            _ => self,
+        }
+    }
+
+    /// The record as the machine takes it; whether it is intact is for the machine to find out.
+    pub fn input(&self) -> Input<'_> {
+        Input {
+            ordinal: self.ordinal,
+            time: self.time,
+            frame: &self.frame,
+            crc: self.crc,
+        }
+    }
+}
+
+/// Whose trace it is.
+#[derive(Clone, Copy)]
+pub struct Whose<'p> {
+    /// What the process runs.
+    pub program: &'p Program,
+    /// The address of the process.
+    pub own: &'p str,
+}
