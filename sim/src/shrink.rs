@@ -7,6 +7,7 @@ use crate::check::history::{Outcome, Wrong};
 use crate::cluster::Cluster;
 use crate::schedule::{Clock, Happening, Planned, Schedule};
 use crate::world::{Settings, Worker};
+use std::collections::BTreeMap;
 
 /// A search for a smaller schedule.
 pub struct Shrink<'c> {
@@ -155,71 +156,32 @@ fn timed(schedule: &Schedule, outcome: &Outcome) -> Schedule {
 
 /// What a schedule plans, by kind, in one line.
 pub fn summary(schedule: &Schedule) -> String {
-    let count = |of: fn(&Happening) -> bool| {
-        schedule
-            .planned
-            .iter()
-            .filter(|planned| of(&planned.what))
-            .count()
-    };
-    let counted = |number, [one, many]: [&str; 2]| {
-        let noun = if number == 1 { one } else { many };
-        format!("{number} {noun}")
-    };
-    let operations = ["operation", "operations"];
-    let mut parts = vec![counted(schedule.total() as usize, operations)];
-    let mut kinds = vec![
-        (
-            ["crash", "crashes"],
-            count(|what| matches!(what, Happening::Crash { .. })),
-        ),
-        (
-            ["partition", "partitions"],
-            count(|what| matches!(what, Happening::Cut { .. })),
-        ),
-        (
-            ["fault inside a process", "faults inside processes"],
-            count(|what| matches!(what, Happening::Asc { .. })),
-        ),
-        (
-            ["corrupted word", "corrupted words"],
-            count(|what| matches!(what, Happening::Corrupt { .. })),
-        ),
-        (
-            ["disk failure", "disk failures"],
-            count(|what| matches!(what, Happening::Disk { .. })),
-        ),
-        (
-            ["clock step", "clock steps"],
-            count(|what| matches!(what, Happening::ClockStep { .. })),
-        ),
-    ];
-    let mut outages = std::collections::BTreeMap::new();
+    // By their place in the line, then by their singular and plural.
+    let mut counts = BTreeMap::from([((0, ["operation", "operations"]), schedule.total())]);
     for planned in &schedule.planned {
-        if let Happening::Outage { kind, .. } = planned.what {
-            *outages.entry(kind.names().1).or_default() += 1;
-        }
+        let kind = match planned.what {
+            Happening::Crash { .. } => (1, ["crash", "crashes"]),
+            Happening::Cut { .. } => (2, ["partition", "partitions"]),
+            Happening::Asc { .. } => (3, ["fault inside a process", "faults inside processes"]),
+            Happening::Corrupt { .. } => (4, ["corrupted word", "corrupted words"]),
+            Happening::Disk { .. } => (5, ["disk failure", "disk failures"]),
+            Happening::ClockStep { .. } => (6, ["clock step", "clock steps"]),
+            Happening::Outage { kind, .. } => (7, kind.names().1),
+        };
+        *counts.entry(kind).or_default() += 1;
     }
-    kinds.extend(outages);
-    parts.extend(
-        kinds
-            .iter()
-            .filter(|(_, number)| *number > 0)
-            .map(|(nouns, number)| counted(*number, *nouns)),
-    );
+    let counts = counts.into_iter().map(|((_, [one, many]), number)| {
+        format!("{number} {}", if number == 1 { one } else { many })
+    });
     let rates = [
         ("lost messages", schedule.loss),
         ("repeated messages", schedule.duplicate),
         ("reordered messages", schedule.reorder),
         ("split client bytes", schedule.split),
     ];
-    parts.extend(
-        rates
-            .iter()
-            .filter(|(_, rate)| *rate > 0.0)
-            .map(|(name, _)| (*name).to_owned()),
-    );
-    parts.join(", ")
+    let rates = rates.into_iter().filter(|(_, rate)| *rate > 0.0);
+    let parts = counts.chain(rates.map(|(name, _)| name.to_owned()));
+    parts.collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

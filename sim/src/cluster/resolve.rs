@@ -118,32 +118,28 @@ impl Cluster {
         }
     }
 
-    /// The addresses of `KIND`.
-    fn addresses(&self, name: &str) -> Result<Vec<String>, String> {
-        members::addresses(&self.config.process, name, 0)
-    }
-
-    /// A list of addresses as a file gives it: those of processes, by index.
-    fn processes(&self, of: &[String]) -> Result<Vec<usize>, String> {
-        let mut found = Vec::new();
-        for text in of {
-            let addresses: Vec<String> = match text.strip_prefix('@') {
-                Some(name) => self.addresses(name)?,
-                None => vec![text.clone()],
-            };
-            for address in addresses {
-                let index = self
-                    .directory
-                    .get(&address)
-                    .filter(|index| **index < self.members.len());
-                let members = || self.members.iter().map(|member| member.address.as_str());
-                found.push(*index.ok_or_else(|| {
-                    let hint = did_you_mean(&address, members());
-                    format!("no process has the address `{address}`{hint}")
-                })?);
+    /// Replaces each `@KIND` in a list of addresses with the addresses of that kind.
+    fn expand(&self, list: &[String]) -> Result<Vec<String>, String> {
+        let mut addresses = Vec::new();
+        for text in list {
+            match text.strip_prefix('@') {
+                Some(kind) => addresses.extend(members::addresses(&self.config.process, kind, 0)?),
+                None => addresses.push(text.clone()),
             }
         }
-        Ok(found)
+        Ok(addresses)
+    }
+
+    /// The indices of the processes in a list of addresses.
+    fn processes(&self, list: &[String]) -> Result<Vec<usize>, String> {
+        let known = || self.members.iter().map(|member| member.address.as_str());
+        let find = |address: &String| {
+            known().position(|own| own == address).ok_or_else(|| {
+                let hint = did_you_mean(address, known());
+                format!("no process has the address `{address}`{hint}")
+            })
+        };
+        self.expand(list)?.iter().map(find).collect()
     }
 
     fn kind(&self, name: &str) -> Result<usize, String> {
@@ -253,14 +249,7 @@ impl Cluster {
         let kind =
             kind.ok_or_else(|| format!("the programs have no message `{}`", suspect.send))?;
         let template = Template::new(&self.kinds[kind].program, &suspect.send, &suspect.body)?;
-        let mut to = Vec::new();
-        for text in &suspect.to {
-            match text.strip_prefix('@') {
-                Some(name) => to.extend(self.addresses(name)?),
-                None => to.push(text.clone()),
-            }
-        }
-        Ok((template, kind, to))
+        Ok((template, kind, self.expand(&suspect.to)?))
     }
 
     fn received(&self, name: &str) -> Result<Received, String> {

@@ -102,9 +102,7 @@ impl Network {
         log.add(1_000 * steps.len() as u64, Entry::All { sort, text });
         log
     }
-}
 
-impl Network {
     /// A process's state after a step, and what it comes back with after a crash if its disk is late.
     pub(super) fn moved(
         &self,
@@ -113,7 +111,7 @@ impl Network {
         (part, before): (u32, u32),
         next: u32,
     ) -> (u32, u32) {
-        let kind = &self.cluster.kinds[self.cluster.members[member].kind];
+        let kind = self.cluster.kind_of(member);
         let late = kind.durability == Durability::Early;
         match (next == part, late && whole.crashes > 0) {
             (true, _) => (part, before),
@@ -141,7 +139,7 @@ impl Network {
             Step::Crash(member) => {
                 let member = member as usize;
                 let (part, before) = last.parts[member];
-                let kept = match self.cluster.kinds[self.cluster.members[member].kind].durability {
+                let kept = match self.cluster.kind_of(member).durability {
                     Durability::Synced => part,
                     Durability::Early => before,
                     Durability::None => self.begins[member],

@@ -338,10 +338,8 @@ impl<'c> Process<'c> {
             (Body::Probed(_), Some(pair)) => pair.subject.copies(),
             _ => return (End::Stopped("it is down".to_owned()), None),
         };
-        if !self.make_pair(copies.first().map_or(0, Vec::len) as u64) {
-            return (End::Stopped("no machine for faults".to_owned()), None);
-        }
-        let Some(pair) = &mut self.pair else {
+        let has_room = self.make_pair(copies.first().map_or(0, Vec::len) as u64);
+        let Some(pair) = self.pair.as_mut().filter(|_| has_room) else {
             return (End::Stopped("no machine for faults".to_owned()), None);
         };
         self.sent = sent_by(&copies);

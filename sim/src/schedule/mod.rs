@@ -376,8 +376,7 @@ fn faults(cluster: &Cluster, seed: u64) -> Vec<Planned> {
     }
     let able = |of: fn(&crate::cluster::KindOf) -> bool| -> Vec<usize> {
         let all = 0..cluster.members.len();
-        all.filter(|member| of(&cluster.kinds[cluster.members[*member].kind]))
-            .collect()
+        all.filter(|member| of(cluster.kind_of(*member))).collect()
     };
     let asc = able(|kind| kind.asc);
     for _ in 0..config.asc.draw(&mut random) {
