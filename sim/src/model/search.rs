@@ -51,8 +51,9 @@ impl Network {
     fn log(&self, steps: &[(Whole, Option<Step>)], text: &str) -> Log {
         let mut log = Log::default();
         let tables = self.tables();
-        let label =
-            |id: u32| crate::label::message(&self.cluster, &tables.messages[id as usize].frame);
+        let label = |id: u32| {
+            crate::cluster::label::message(&self.cluster, &tables.messages[id as usize].frame)
+        };
         let mut sent_before: Vec<u64> = Vec::new();
         for (index, (whole, step)) in steps.iter().enumerate() {
             let time = 1_000 * index as u64;
@@ -101,9 +102,7 @@ impl Network {
         log.add(1_000 * steps.len() as u64, Entry::All { sort, text });
         log
     }
-}
 
-impl Network {
     /// A process's state after a step, and what it comes back with after a crash if its disk is late.
     pub(super) fn moved(
         &self,
@@ -112,7 +111,7 @@ impl Network {
         (part, before): (u32, u32),
         next: u32,
     ) -> (u32, u32) {
-        let kind = &self.cluster.kinds[self.cluster.members[member].kind];
+        let kind = self.cluster.kind_of(member);
         let late = kind.durability == Durability::Early;
         match (next == part, late && whole.crashes > 0) {
             (true, _) => (part, before),
@@ -140,7 +139,7 @@ impl Network {
             Step::Crash(member) => {
                 let member = member as usize;
                 let (part, before) = last.parts[member];
-                let kept = match self.cluster.kinds[self.cluster.members[member].kind].durability {
+                let kept = match self.cluster.kind_of(member).durability {
                     Durability::Synced => part,
                     Durability::Early => before,
                     Durability::None => self.begins[member],

@@ -1,0 +1,360 @@
+//! One run: processes, clients, links, disks and clocks in virtual time.
+//!
+//! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
+//! the time of day.
+
+mod checks;
+mod clients;
+mod clock;
+mod events;
+mod faults;
+mod group;
+mod liveness;
+mod net;
+mod node;
+mod outage;
+mod queue;
+mod sending;
+mod stream;
+
+use crate::check::history::{Outcome, Violation, Wrong};
+use crate::client::Client;
+use crate::cluster::Cluster;
+use crate::config::Draw;
+use crate::log::{Entry, Log, Sort};
+use crate::process::Process;
+use crate::process::fault::Pair;
+use crate::random::{Random, mix};
+use crate::recording::Recording;
+use crate::schedule::Schedule;
+use net::Net;
+use pasc_vm::process::Batch;
+use pasc_vm::verify::Verified;
+use queue::{Event, Frames, Queue};
+use std::collections::{BTreeMap, HashMap};
+
+/// Messages of a run, before it is undecided: a part that is always allowed, and so many an operation.
+const MOST_MESSAGES: (u64, u64) = (5_000_000, 20_000);
+/// Everything else that happens counts too, at this rate: a client may ask a server that is down for ever.
+const EVENTS_A_MESSAGE: u64 = 4;
+
+/// How a run is to be made.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Settings {
+    /// Virtual microseconds; without it the run ends when the clients are done.
+    pub until: Option<u64>,
+    /// Whether everything is written down.
+    pub logs: bool,
+    /// A process whose inputs are written down, with all else.
+    pub records: Option<usize>,
+}
+
+/// What a worker keeps from run to run.
+pub struct Worker<'c> {
+    /// The cluster.
+    pub cluster: &'c Cluster,
+    /// Is called now and then during a run, with the number of messages handled since.
+    pub progress: &'c (dyn Fn(u64) + Sync),
+    programs: Vec<Verified<'c>>,
+    pairs: Vec<Option<Pair>>,
+}
+
+/// Events between two calls of [`Worker::progress`].
+const PROGRESS_EVERY: u64 = 4096;
+
+impl<'c> Worker<'c> {
+    /// A worker for a cluster.
+    pub fn new(cluster: &'c Cluster) -> Worker<'c> {
+        Worker {
+            cluster,
+            progress: &|_| (),
+            programs: cluster.kinds.iter().map(|kind| kind.verified()).collect(),
+            pairs: cluster.members.iter().map(|_| None).collect(),
+        }
+    }
+
+    /// Makes a run. The error is a sentence: the cluster's file asks for what cannot be.
+    pub fn run(
+        &mut self,
+        schedule: &Schedule,
+        settings: Settings,
+    ) -> Result<(Outcome, Option<Log>), String> {
+        schedule.check_nodes(self.cluster.nodes.len())?;
+        let progress = self.progress;
+        let mut world = World::new(self, schedule, settings);
+        let ended = world.run(progress);
+        let hosts = std::mem::take(&mut world.hosts);
+        let (outcome, log) = (std::mem::take(&mut world.outcome), world.log.take());
+        self.pairs = hosts.into_iter().map(Process::into_pair).collect();
+        ended.map(|()| (outcome, log))
+    }
+}
+
+/// How many messages may be handled within so many microseconds: a process that a fault left going round
+/// would hold up virtual time for ever.
+const MOST_A_WHILE: u64 = 20_000;
+const WHILE: u64 = 1_000;
+
+/// A run.
+struct World<'c> {
+    cluster: &'c Cluster,
+    schedule: &'c Schedule,
+    settings: Settings,
+    hosts: Vec<Process<'c>>,
+    clients: Vec<Client>,
+    net: Net,
+    queue: Queue,
+    frames: Frames,
+    directory: HashMap<&'c [u8], u16>,
+    /// The node of each endpoint.
+    homes: Vec<u16>,
+    nodes: Vec<node::Node>,
+    /// Whether the processes of a node share a log and stop together.
+    has_whole_nodes: bool,
+    /// Outages that have begun and not ended, by their index in the schedule.
+    outages: BTreeMap<usize, outage::Active>,
+    /// When a crash, partition or outage last began or ended.
+    changed: u64,
+    liveness: liveness::Liveness,
+    /// For each process and client, the bytes that have arrived but are not handed over yet.
+    unread: BTreeMap<(u16, u16), Vec<u8>>,
+    splits: Random,
+    /// Until when the processor of each node is busy.
+    busy: Vec<u64>,
+    time: u64,
+    chance: Random,
+    outcome: Outcome,
+    /// Everything that happened so far.
+    events: u64,
+    log: Option<Log>,
+    /// Numbers of messages, where a log wants them: by frame.
+    ids: Vec<u32>,
+    next_id: u32,
+    given: Batch,
+    syncs: Random,
+    /// Leader and term.
+    leader: Option<(usize, Option<i64>)>,
+    faults: faults::Faults,
+    /// How many processes are down.
+    down: u32,
+    /// Since when nothing is wrong any more, and nothing is to come.
+    well: Option<u64>,
+    ending: clients::Ending,
+    /// Messages sent, by their place among the cluster's messages.
+    sent: Vec<u64>,
+    /// Messages that agree: what the first one said, and who sent it.
+    said: HashMap<(usize, String), (Vec<u8>, usize)>,
+    /// Whether the run is over.
+    over: bool,
+}
+
+impl<'c> World<'c> {
+    fn new<'w: 'c>(
+        worker: &mut Worker<'w>,
+        schedule: &'c Schedule,
+        settings: Settings,
+    ) -> World<'c> {
+        let cluster = worker.cluster;
+        let seed = schedule.seed;
+        let mut hosts = Vec::new();
+        for (index, member) in cluster.members.iter().enumerate() {
+            let pair = worker.pairs[index].take();
+            let own = mix(seed ^ mix(index as u64 + 1));
+            hosts.push(Process::new(
+                cluster,
+                member,
+                worker.programs[member.kind],
+                own,
+                pair,
+            ));
+        }
+        let operations = schedule.operations.iter().enumerate();
+        World {
+            clients: operations
+                .map(|(index, left)| Client::new(index, *left, seed))
+                .collect(),
+            net: Net::new(cluster.nodes.len(), &cluster.config.network, schedule),
+            directory: cluster
+                .directory
+                .iter()
+                .map(|(name, index)| (name.as_bytes(), *index as u16))
+                .collect(),
+            nodes: schedule
+                .clocks
+                .iter()
+                .copied()
+                .map(node::Node::new)
+                .collect(),
+            has_whole_nodes: schedule.needs_whole_nodes(cluster),
+            outages: BTreeMap::new(),
+            changed: 0,
+            liveness: liveness::Liveness::default(),
+            unread: BTreeMap::new(),
+            splits: Random::new(seed, 0x79),
+            homes: (0..cluster.endpoints())
+                .map(|end| cluster.node_of(end) as u16)
+                .collect(),
+            busy: vec![0; cluster.nodes.len()],
+            queue: Queue::default(),
+            frames: Frames::default(),
+            time: 0,
+            chance: Random::new(seed, 0x77),
+            outcome: Outcome {
+                seed,
+                ..Outcome::default()
+            },
+            events: 0,
+            log: settings.logs.then(Log::default),
+            ids: Vec::new(),
+            next_id: 0,
+            given: Batch::default(),
+            syncs: Random::new(seed, 0x78),
+            leader: None,
+            faults: faults::Faults::default(),
+            down: 0,
+            well: None,
+            ending: clients::Ending::default(),
+            sent: vec![0; cluster.messages.len()],
+            said: HashMap::new(),
+            over: false,
+            cluster,
+            schedule,
+            settings,
+            hosts,
+        }
+    }
+
+    /// Runs to the end. The error is a sentence: the cluster's file asks for what cannot be.
+    fn run(&mut self, progress: &dyn Fn(u64)) -> Result<(), String> {
+        for member in 0..self.hosts.len() {
+            self.hosts[member]
+                .begin()
+                .map_err(|error| format!("{}: {error}", self.cluster.address(member)))?;
+        }
+        if let (Some(member), Some(log)) = (self.settings.records, &mut self.log) {
+            log.recording = Some(Recording::new(self.hosts[member].options().clone()));
+        }
+        for member in 0..self.hosts.len() {
+            self.start(member)?;
+        }
+        self.start_clients();
+        for planned in &self.schedule.planned {
+            self.queue.push(planned.latest, Event::Planned);
+        }
+        let within = self.cluster.config.faults.within.0;
+        self.queue.push(within, Event::Planned);
+        let most = MOST_MESSAGES.0 + MOST_MESSAGES.1 * u64::from(self.schedule.total());
+        self.start_due_faults()?;
+        let mut since = (self.time, self.work());
+        let mut told = 0;
+        while !self.over {
+            let Some((time, event)) = self.queue.pop() else {
+                break;
+            };
+            if self.settings.until.is_some_and(|until| time > until) {
+                break;
+            }
+            self.time = time;
+            if time.saturating_sub(since.0) >= WHILE {
+                since = (time, self.work());
+            }
+            self.events += 1;
+            if self.events.is_multiple_of(PROGRESS_EVERY) {
+                progress(
+                    self.outcome.messages - std::mem::replace(&mut told, self.outcome.messages),
+                );
+            }
+            self.step(event)?;
+            self.check_liveness();
+            if self.work() - since.1 > MOST_A_WHILE {
+                self.outcome.undecided = Some(format!(
+                    "more than {MOST_A_WHILE} messages within {} ms of virtual time: \
+                     some process or client sends without end",
+                    WHILE / 1000
+                ));
+                break;
+            }
+            if self.work() > most {
+                self.outcome.undecided =
+                    Some(format!("the run did not end within {most} messages"));
+                break;
+            }
+        }
+        self.finish();
+        Ok(())
+    }
+
+    /// How much was done so far, in messages.
+    fn work(&self) -> u64 {
+        self.outcome.messages.max(self.events / EVENTS_A_MESSAGE)
+    }
+
+    /// When a process will have handled a message that arrives now. The processes of a node take turns.
+    fn handled_at(&mut self, member: usize) -> u64 {
+        let busy = &mut self.busy[usize::from(self.homes[member])];
+        *busy = self.time.max(*busy) + self.cluster.kind_of(member).takes;
+        *busy
+    }
+
+    /// How long the disk takes for a record.
+    fn sync_takes(&mut self) -> u64 {
+        self.cluster.config.disk.sync.draw(&mut self.syncs)
+    }
+
+    /// A check failed: the run ends.
+    fn violate(&mut self, wrong: Wrong, text: String) {
+        if self.log.is_some() {
+            let line = text.lines().next().unwrap_or_default();
+            let text = format!("{}: {line}", wrong.title());
+            self.note(Entry::All {
+                sort: Sort::Wrong,
+                text,
+            });
+        }
+        self.outcome.violations.push(Violation {
+            wrong,
+            at: self.time,
+            text,
+        });
+        self.over = true;
+    }
+
+    /// Counts something that happened.
+    fn count(&mut self, what: &'static str) {
+        *self.outcome.faults.entry(what).or_default() += 1;
+    }
+
+    /// Writes an entry, if somebody wants it.
+    fn note(&mut self, entry: Entry) {
+        if let Some(log) = &mut self.log {
+            log.add(self.time, entry);
+        }
+    }
+
+    /// Writes that something happened at an endpoint.
+    fn at(&mut self, who: usize, sort: Sort, text: String) {
+        self.note(Entry::At {
+            who: who as u16,
+            sort,
+            text,
+        });
+    }
+
+    fn lose(&mut self, id: u32, why: &'static str) {
+        self.note(Entry::Lost { id, why });
+    }
+
+    /// The number of a message that leaves.
+    fn sent(&mut self, from: usize, to: u16, bytes: &[u8]) -> u32 {
+        self.next_id += 1;
+        let id = self.next_id;
+        let label = crate::cluster::label::message(self.cluster, bytes);
+        self.note(Entry::Sent {
+            id,
+            from: from as u16,
+            to,
+            label,
+        });
+        id
+    }
+}

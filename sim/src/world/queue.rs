@@ -1,0 +1,150 @@
+//! The events of a run, in the order of their times. Events at the same time keep the order of their scheduling.
+
+use pasc_vm::timer::Setting;
+use std::cmp::Ordering;
+use std::collections::BinaryHeap;
+
+/// Something that is scheduled. `life` counts the restarts of a process or node, so that an event from before one is
+/// recognised. `frame` is an index into [`Frames`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Event {
+    /// A message arrives. It left its sender at the time `left`.
+    Deliver {
+        from: u16,
+        to: u16,
+        life: u32,
+        left: u64,
+        frame: u32,
+    },
+    /// A timer of a process is due.
+    Timer {
+        member: u16,
+        life: u32,
+        due: Setting,
+    },
+    /// A process starts again.
+    Restart { member: u16, life: u32 },
+    /// A client asks or repeats its request, unless it has a newer token by now.
+    Client { client: u16, token: u32 },
+    /// A message that must agree with others leaves, because its record is synced.
+    Left {
+        from: u16,
+        life: u32,
+        left: u64,
+        frame: u32,
+    },
+    /// A planned fault may be due.
+    Planned,
+    /// The partition with this number ends.
+    Mend { cut: u32 },
+    /// A halted node starts again.
+    Boot { node: u16, life: u32 },
+    /// A node's open batch may be due.
+    Flush { node: u16 },
+    /// A node's sync finishes.
+    Synced { node: u16, life: u32 },
+    /// A running node notices that its wall clock has stepped.
+    WallClock { node: u16 },
+    /// More of a client's bytes arrive.
+    Piece { from: u16, to: u16 },
+    /// The outage with this index in the schedule restores its backup.
+    Restore { index: usize, down: u64 },
+    /// The outage with this index in the schedule ends.
+    Heal { index: usize },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Queued {
+    time: u64,
+    number: u64,
+    event: Event,
+}
+
+impl Ord for Queued {
+    fn cmp(&self, other: &Queued) -> Ordering {
+        (other.time, other.number).cmp(&(self.time, self.number))
+    }
+}
+
+impl PartialOrd for Queued {
+    fn partial_cmp(&self, other: &Queued) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+/// What is to come.
+#[derive(Default)]
+pub(super) struct Queue {
+    heap: BinaryHeap<Queued>,
+    number: u64,
+}
+
+impl Queue {
+    /// Plans something.
+    #[inline]
+    pub(super) fn push(&mut self, time: u64, event: Event) {
+        self.number += 1;
+        self.heap.push(Queued {
+            time,
+            number: self.number,
+            event,
+        });
+    }
+
+    /// What comes next, and when.
+    #[inline]
+    pub(super) fn pop(&mut self) -> Option<(u64, Event)> {
+        self.heap.pop().map(|next| (next.time, next.event))
+    }
+}
+
+/// Frames on their way, in memory that is used again.
+#[derive(Default)]
+pub(super) struct Frames {
+    frames: Vec<Vec<u8>>,
+    free: Vec<u32>,
+}
+
+impl Frames {
+    /// Keeps a frame.
+    #[inline]
+    pub(super) fn keep(&mut self, bytes: &[u8]) -> u32 {
+        let index = self.free.pop().unwrap_or_else(|| {
+            self.frames.push(Vec::new());
+            (self.frames.len() - 1) as u32
+        });
+        let frame = &mut self.frames[index as usize];
+        frame.clear();
+        frame.extend_from_slice(bytes);
+        index
+    }
+
+    /// Takes a frame out; [`Frames::give_back`] gets its memory.
+    #[inline]
+    pub(super) fn take(&mut self, index: u32) -> Vec<u8> {
+        std::mem::take(&mut self.frames[index as usize])
+    }
+
+    /// The memory of a frame that was taken out.
+    #[inline]
+    pub(super) fn give_back(&mut self, index: u32, frame: Vec<u8>) {
+        self.frames[index as usize] = frame;
+        self.free.push(index);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Event, Queue};
+
+    #[test]
+    fn equal_times_keep_their_order() {
+        let mut queue = Queue::default();
+        for (time, cut) in [(5, 1), (3, 2), (5, 3), (3, 4)] {
+            queue.push(time, Event::Mend { cut });
+        }
+        let order: Vec<(u64, Event)> = std::iter::from_fn(|| queue.pop()).collect();
+        let cut = |cut| Event::Mend { cut };
+        assert_eq!(order, [(3, cut(2)), (3, cut(4)), (5, cut(1)), (5, cut(3))]);
+    }
+}
