@@ -1,5 +1,8 @@
-//! Generates the parser from `src/grammar.lalrpop`.
+//! Generates the parser from `src/syntax/grammar.lalrpop`, and again only when that file changes.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    lalrpop::process_root()
+    lalrpop::Configuration::new()
+        .use_cargo_dir_conventions()
+        .emit_rerun_directives(true)
+        .process()
 }

@@ -4,53 +4,40 @@
 //! [`Diagnostic`]s. No input, no output, no clock, no randomness: the same text gives
 //! the same program, and any text gives an answer.
 //!
-//! | stage | file | what it guarantees |
-//! | --- | --- | --- |
-//! | tokens | `token.rs`, `lexer.rs`, `literals.rs` | newlines that end nothing are gone, brackets are balanced and nested in bounds |
-//! | tree | `grammar.lalrpop`, `builder.rs`, `parse.rs`, `recovery.rs`, `ast.rs` | everything that could be read, of bounded depth |
-//! | names | `resolve.rs`, `suggest.rs` | each name is declared once, no record contains itself |
-//! | types | `check/`, `typed.rs`, `constant.rs` | every expression has a type, every place can be changed, effects stand where they may |
-//! | code | `codegen/`, `registers.rs` | values never alias, registers are in bounds |
-//! | tests | `testing.rs` | whatever a test computes is computed by the machine |
-//! | layout | `format/` | same tokens and comments on the same lines; nothing means anything else |
-//! | habits | `mistakes/` | what is recognised from another language gets the hint that leads from there |
-//! | diagnostics | `diagnostic.rs`, `codes.rs`, `render.rs` | stable codes, each with a test that triggers it |
+//! Each folder is a stage, and imports only from those above it.
+//!
+//! | folder | what it does |
+//! | --- | --- |
+//! | `diagnostics/` | errors and warnings as data, their stable codes, their layout as text |
+//! | `syntax/` | source text to tokens, and tokens to a syntax tree of bounded depth |
+//! | `mistakes/` | adds hints for habits from other languages |
+//! | `format/` | formats source files without changing their tokens or comments |
+//! | `typed/` | the checked program, which the stages below build and read |
+//! | `resolve/` | loads the files of a program, and resolves the declared names and types |
+//! | `check/` | checks types and effects, and lowers the syntax tree to the checked program |
+//! | `optimise/` | shortens bytecode, keeping its effects and errors in order |
+//! | `codegen/` | generates bytecode in which values never alias |
 
-pub mod ast;
-mod builder;
 mod check;
 mod codegen;
-pub mod codes;
-mod constant;
-mod contextual;
-mod diagnostic;
-mod dump;
+mod diagnostics;
 mod format;
-mod lexer;
-mod literals;
 mod mistakes;
-mod modules;
-mod parse;
-mod recovery;
-mod registers;
-mod render;
+mod optimise;
 mod resolve;
 mod source;
-mod suggest;
-mod testing;
-mod token;
+mod syntax;
 mod typed;
 
-pub use diagnostic::{Diagnostic, Label, MAX_DIAGNOSTICS, Severity};
-pub use dump::{dump_tokens, dump_tree};
+pub use codegen::{CompiledTests, Expected, Step, StepKind, TestCase};
+pub use diagnostics::{
+    Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
+};
 pub use format::{Unformatted, format};
-pub use modules::{MAX_MODULES, used_files};
-pub use parse::{Parsed, parse};
-pub use registers::MAX_REGISTERS;
-pub use render::{MAX_LINE_WIDTH, render, render_coloured};
-pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS};
+pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{MAX_SOURCE_BYTES, Position, SourceFile, Span};
-pub use testing::{CompiledTests, Expected, Step, StepKind, TestCase};
+pub use syntax::{Parsed, ast, dump_tokens, dump_tree, parse};
+pub use typed::MAX_REGISTERS;
 
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
 
@@ -76,7 +63,7 @@ pub struct Compiled {
 pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
     let once = || -> Result<Compiled, Vec<Diagnostic>> {
         let (module, files, warnings) = checked(black_box(source))?;
-        let program = codegen::Generator::new(&module).finish(&files)?;
+        let program = codegen::generate(&module, &files)?;
         Ok(Compiled { program, warnings })
     };
     let mut compiled = once()?;
@@ -102,8 +89,7 @@ pub fn compile_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnosti
 
 fn with_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
     let (module, files, warnings) = checked(source)?;
-    let generator = codegen::Generator::new(&module);
-    testing::compile(&module, &files, generator, warnings)
+    codegen::generate_with_tests(&module, &files, warnings)
 }
 
 /// Gives a program the digest of what a second compilation made of the same source. A bit that flips while the
@@ -117,29 +103,13 @@ fn seal(program: &mut Program, again: Result<Program, Vec<Diagnostic>>, source: 
 }
 
 /// A checked program, its files, and warnings.
-type Checked = (typed::Module, modules::Files, Vec<Diagnostic>);
-
-/// The methods of the language that are written in it.
-const PRELUDE_TEXT: &str = include_str!("prelude.pasc");
+type Checked = (typed::Module, resolve::Files, Vec<Diagnostic>);
 
 /// The checked program with its warnings, or its errors and warnings.
 fn checked(source: &SourceFile) -> Result<Checked, Vec<Diagnostic>> {
-    let files = modules::load(source);
+    let files = resolve::load(source);
     let mut diagnostics = files.diagnostics.clone();
-    let prelude = parse(&SourceFile::new("prelude", PRELUDE_TEXT));
-    debug_assert_eq!(prelude.diagnostics, []);
-    let parts = files.parts.iter().map(|part| resolve::Module {
-        name: &part.module,
-        program: &part.program,
-        extends: part.extends,
-    });
-    let own = resolve::Module {
-        name: resolve::PRELUDE,
-        program: &prelude.program,
-        extends: false,
-    };
-    let modules: Vec<resolve::Module> = parts.chain([own]).collect();
-    let (module, mut found) = check::check(&modules);
+    let (module, mut found) = check::check(&files);
     if !diagnostics.is_empty() {
         // What could not be read may have declared or used the names in question.
         found.retain(|diagnostic| diagnostic.is_error() && !diagnostic.code.is_about_names());
@@ -147,7 +117,7 @@ fn checked(source: &SourceFile) -> Result<Checked, Vec<Diagnostic>> {
     diagnostics.extend(found);
     let mut diagnostics = files.shown(diagnostics);
     mistakes::explain(&mut diagnostics, source);
-    let diagnostics = diagnostic::settle(diagnostics);
+    let diagnostics = diagnostics::settle(diagnostics);
     match module {
         Some(module) if !diagnostics.iter().any(Diagnostic::is_error) => {
             Ok((module, files, diagnostics))

@@ -130,6 +130,18 @@ impl Span {
         }
     }
 
+    /// The span of the keyword with which this span begins.
+    pub(crate) fn keyword(self, keyword: &str) -> Span {
+        let end = self.start + keyword.len() as u32;
+        Span { end, ..self }
+    }
+
+    /// The span of the last byte, such as the closing brace of a block.
+    pub(crate) fn last_byte(self) -> Span {
+        let start = self.end.saturating_sub(1);
+        Span { start, ..self }
+    }
+
     /// The shortest span that holds both.
     pub fn to(self, other: Span) -> Span {
         Span {

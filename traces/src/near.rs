@@ -24,27 +24,11 @@ pub fn did_you_mean<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str
 /// How many characters must be inserted, removed, replaced or swapped with their neighbour; case
 /// does not count.
 fn distance(left: &str, right: &str) -> usize {
-    let fold = |text: &str| text.to_lowercase().chars().collect::<Vec<char>>();
-    let (left, right) = (fold(left), fold(right));
-    if left.len().max(right.len()) > MAX_NAME_CHARS {
+    let (left, right) = (left.to_lowercase(), right.to_lowercase());
+    if left.chars().count().max(right.chars().count()) > MAX_NAME_CHARS {
         return usize::MAX;
     }
-    let mut before: Vec<usize> = Vec::new();
-    let mut last: Vec<usize> = (0..=right.len()).collect();
-    for (i, &l) in left.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, &r) in right.iter().enumerate() {
-            let mut best = (last[j] + usize::from(l != r))
-                .min(last[j + 1] + 1)
-                .min(row[j] + 1);
-            if i > 0 && j > 0 && l == right[j - 1] && left[i - 1] == r {
-                best = best.min(before[j - 1] + 1);
-            }
-            row.push(best);
-        }
-        before = std::mem::replace(&mut last, row);
-    }
-    last[right.len()]
+    strsim::osa_distance(&left, &right)
 }
 
 #[cfg(test)]

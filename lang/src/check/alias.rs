@@ -5,24 +5,20 @@
 
 use pasc_vm::types::TypeId;
 
-use super::Checker;
-use super::place::Change;
-use crate::ast::{self, PatternKind};
-use crate::codes;
-use crate::diagnostic::Diagnostic;
 use crate::source::Span;
+use crate::syntax::ast::{self, PatternKind};
 use crate::typed::*;
 
 /// What a name is short for.
 #[derive(Clone, Debug)]
 pub(super) struct Alias {
-    root: Root,
-    path: Vec<Step>,
-    ty: TypeId,
+    pub(super) root: Root,
+    pub(super) path: Vec<Step>,
+    pub(super) ty: TypeId,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
+pub(super) enum Step {
     Field {
         record: TypeId,
         index: usize,
@@ -47,14 +43,14 @@ impl Alias {
 
     /// Its value.
     pub(super) fn value(&self, span: Span) -> Expr {
-        let mut value = Expr {
-            kind: match self.root {
+        let mut value = Expr::new(
+            match self.root {
                 Root::Local(local) => ExprKind::Local(local),
                 Root::State(state) => ExprKind::State(state),
             },
-            ty: self.root_ty(),
+            self.root_ty(),
             span,
-        };
+        );
         for (at, step) in self.path.iter().enumerate() {
             let ty = self.path.get(at + 1).map_or(self.ty, Step::inside);
             let base = value.into();
@@ -62,7 +58,7 @@ impl Alias {
                 Step::Field { index, .. } => ExprKind::Field(base, index),
                 Step::Index { key, .. } => ExprKind::Index(base, local(key, span).into()),
             };
-            value = Expr { kind, ty, span };
+            value = Expr::new(kind, ty, span);
         }
         value
     }
@@ -89,7 +85,7 @@ impl Alias {
     }
 
     /// Whether a change of the place could replace what this is a part of.
-    fn depends_on(&self, place: &Place) -> bool {
+    pub(super) fn depends_on(&self, place: &Place) -> bool {
         let mut steps = place.path.iter().zip(&self.path);
         let same = |(ours, theirs): (&PathStep, &Step)| match (ours, theirs) {
             (PathStep::Field { index, .. }, Step::Field { index: other, .. }) => index == other,
@@ -110,8 +106,7 @@ impl Step {
 }
 
 fn local((local, ty): (LocalId, TypeId), span: Span) -> Expr {
-    let kind = ExprKind::Local(local);
-    Expr { kind, ty, span }
+    Expr::local(local, ty, span)
 }
 
 /// Whether a pattern has a name through which the value can be changed.
@@ -123,129 +118,5 @@ pub(super) fn has_alias(pattern: &ast::Pattern) -> bool {
         | PatternKind::Variant(_, _, parts)
         | PatternKind::Tuple(parts) => parts.iter().any(has_alias),
         PatternKind::Record(_, fields) => fields.iter().any(|field| has_alias(&field.1)),
-    }
-}
-
-impl Checker<'_> {
-    /// What patterns look at, if they change parts of it. Keys on the way to it, and what is no variable, are computed
-    /// `before`.
-    pub(super) fn changeable_subject(
-        &mut self,
-        subject: &ast::Expr,
-        before: &mut Vec<(LocalId, Expr)>,
-    ) -> Option<Alias> {
-        if !is_variable(subject) {
-            let value = self.expr(subject, None)?;
-            let ty = value.ty;
-            let local = self.declare_hidden("subject", ty, subject.span)?;
-            self.scope.locals[local.0].changeable = true;
-            before.push((local, value));
-            return Some(Alias {
-                root: Root::Local(local),
-                path: Vec::new(),
-                ty,
-            });
-        }
-        let place = self.part_of_variable(subject, Change::Assignment)?;
-        match place.root {
-            Root::Local(local) => self.scope.locals[local.0].used = true,
-            Root::State(_) => self.scope.effects.reads = true,
-        }
-        let mut path = Vec::new();
-        for step in place.path {
-            path.push(match step {
-                PathStep::Field { record, index } => Step::Field { record, index },
-                PathStep::Index { container, key } => {
-                    let ty = key.ty;
-                    let local = self.declare_hidden("key", ty, key.span)?;
-                    before.push((local, key));
-                    let key = (local, ty);
-                    Step::Index { container, key }
-                }
-            });
-        }
-        let (root, ty) = (place.root, place.ty);
-        Some(Alias { root, path, ty })
-    }
-
-    /// Notes a change of a place: names of parts that it could replace end here.
-    pub(super) fn note_change(&mut self, place: &Place) {
-        for local in self.scope.visible.clone() {
-            let alias = self.scope.locals[local.0].alias.as_ref();
-            if alias.is_some_and(|alias| alias.depends_on(place)) {
-                self.end_alias(local, End::Changed(place.span));
-            }
-        }
-    }
-
-    /// Notes the last call: names of parts of the state end here if the function changes their variables.
-    pub(super) fn note_call(&mut self) {
-        let call = self.scope.calls.len() - 1;
-        for local in self.scope.visible.clone() {
-            let alias = self.scope.locals[local.0].alias.as_ref();
-            if alias.is_some_and(|alias| matches!(alias.root, Root::State(_))) {
-                self.end_alias(local, End::Called(call));
-            }
-        }
-    }
-
-    fn end_alias(&mut self, local: LocalId, end: End) {
-        self.scope.ended.push((local, end));
-        let known = &self.scope.locals[local.0];
-        let (loops, span) = (known.loops, known.span);
-        if self.scope.loops > loops {
-            // The loop may come to a use of it again.
-            self.use_alias(local, span);
-        }
-    }
-
-    /// A use of a name for a part, which must still be there.
-    pub(super) fn use_alias(&mut self, local: LocalId, span: Span) -> Option<Alias> {
-        let alias = self.scope.locals[local.0].alias.clone()?;
-        let ended = self.scope.ended.iter().filter(|(ended, _)| *ended == local);
-        let mut changed = None;
-        for (_, end) in ended {
-            match (*end, alias.root) {
-                (End::Changed(at), _) => changed = changed.or(Some(at)),
-                (End::Called(call), Root::State(state)) => {
-                    self.scope.calls[call].parts_used_later.push((state, span));
-                }
-                (End::Called(_), Root::Local(_)) => {}
-            }
-        }
-        let Some(changed) = changed else {
-            return Some(alias);
-        };
-        self.report(replaced(span, changed, "it is replaced here"));
-        None
-    }
-}
-
-/// Where a name for a part may end.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum End {
-    /// The place around it was changed there.
-    Changed(Span),
-    /// The call with this number among those of the body may change its variable.
-    Called(usize),
-}
-
-/// A part is used after something could have replaced it.
-pub(super) fn replaced(used: Span, at: Span, how: impl Into<String>) -> Diagnostic {
-    Diagnostic::new(
-        &codes::CHANGED_TWICE,
-        used,
-        "this value may no longer exist",
-    )
-    .label(at, how)
-    .hint("use it before it is replaced, or match the variable again")
-}
-
-/// Whether the expression is written like a variable or a part of one.
-fn is_variable(expr: &ast::Expr) -> bool {
-    match &expr.kind {
-        ast::ExprKind::Name(_) => true,
-        ast::ExprKind::Field(base, _) | ast::ExprKind::Index(base, _) => is_variable(base),
-        _ => false,
     }
 }

@@ -5,21 +5,12 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::Checker;
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::Checker;
+use super::scope::Outcome;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
-
-/// Where an attempt puts its value.
-pub(super) struct Outcome {
-    option: LocalId,
-    /// The type of the value, once that is known.
-    ty: Option<TypeId>,
-    /// It may fail with a value.
-    fails_with: bool,
-}
 
 impl Checker<'_> {
     /// Reports a `fail` that is neither inside an attempt nor the name of a variable.
@@ -37,7 +28,7 @@ impl Checker<'_> {
         self.scope.attempts.pop();
         let otherwise = match &attempt.otherwise {
             Some(block) => self.block(block)?,
-            None => statements(Vec::new()),
+            None => Block::new(Vec::new()),
         };
         Some(StatementKind::Attempt(Attempt {
             body: body?,
@@ -55,8 +46,7 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         let Some(otherwise) = &attempt.otherwise else {
             let message = "an `attempt` used as a value needs an `else`";
-            self.report(Diagnostic::new(&codes::NO_VALUE, span, message));
-            return None;
+            return self.reject(Diagnostic::new(&codes::NO_VALUE, span, message));
         };
         self.scope.values += 1;
         let value = self.scoped(|checker| checker.outcome(attempt, otherwise, hint, span));
@@ -102,35 +92,19 @@ impl Checker<'_> {
             }
         }
         let at = |index, ty| {
-            let kind = ExprKind::Local(option);
-            let whole = Expr {
-                kind,
-                ty: whole,
-                span,
-            };
-            let kind = ExprKind::Field(whole.into(), index);
-            Expr { kind, ty, span }
+            let whole = Expr::local(option, whole, span);
+            Expr::new(ExprKind::Field(whole.into(), index), ty, span)
         };
         let bool = self.names.basic.bool;
         if outcome.fails_with {
-            let kind = ExprKind::Not(at(0, bool).into());
-            let is_open = Expr {
-                kind,
-                ty: bool,
-                span,
-            };
+            let is_open = Expr::new(ExprKind::Not(at(0, bool).into()), bool, span);
             let kind = StatementKind::If {
                 arms: vec![Arm::new(is_open, otherwise)],
                 otherwise: None,
             };
-            otherwise = statements(vec![Statement { kind, span }]);
+            otherwise = Block::new(vec![Statement { kind, span }]);
         }
-        let (kind, ty_of_none) = (ExprKind::Empty, whole);
-        let none = Expr {
-            kind,
-            ty: ty_of_none,
-            span,
-        };
+        let none = Expr::new(ExprKind::Empty, whole, span);
         let attempt = Attempt {
             body,
             otherwise,
@@ -143,12 +117,8 @@ impl Checker<'_> {
             },
             StatementKind::Attempt(attempt),
         ];
-        let block = Block {
-            statements: kinds.map(|kind| Statement { kind, span }).into(),
-            value: Some(at(1, ty).into()),
-        };
-        let kind = ExprKind::Block(block.into());
-        Some(Expr { kind, ty, span })
+        let statements = kinds.map(|kind| Statement { kind, span });
+        Some(at(1, ty).after(statements.into(), span))
     }
 
     /// `fail`, which may give the attempt a value.
@@ -161,10 +131,7 @@ impl Checker<'_> {
         let known = self.scope.attempts.last();
         let known = known.map(|outcome| outcome.as_ref().map(|it| (it.option, it.ty)));
         let expected = known.flatten().and_then(|(_, ty)| ty);
-        let given = value.map(|value| match expected {
-            Some(ty) => self.expr_of(value, ty),
-            None => self.expr(value, None),
-        });
+        let given = value.map(|value| self.expr_expecting(value, expected));
         let Some(outcome) = known else {
             self.fail_outside(span);
             return None;
@@ -176,8 +143,7 @@ impl Checker<'_> {
         let Some((option, _)) = outcome else {
             let message = "this attempt has no value, so it cannot fail with one";
             let hint = "give it one: `let result = attempt { … } else { … }`";
-            self.report(Diagnostic::new(&codes::MISMATCH, given.span, message).hint(hint));
-            return None;
+            return self.reject(Diagnostic::new(&codes::MISMATCH, given.span, message).hint(hint));
         };
         if let Some(Some(outcome)) = self.scope.attempts.last_mut() {
             outcome.fails_with = true;
@@ -185,19 +151,9 @@ impl Checker<'_> {
         }
         let basic = self.names.basic;
         let whole = self.names.intern(Type::Option { value: given.ty }, span)?;
-        let kind = ExprKind::Bool(true);
-        let (ty, is_given) = (basic.bool, span);
+        let is_some = Expr::new(ExprKind::Bool(true), basic.bool, span);
         out.push(give(option, whole, 1, given));
-        out.push(give(
-            option,
-            whole,
-            0,
-            Expr {
-                kind,
-                ty,
-                span: is_given,
-            },
-        ));
+        out.push(give(option, whole, 0, is_some));
         Some(StatementKind::Undo)
     }
 
@@ -226,11 +182,4 @@ fn give(option: LocalId, whole: TypeId, index: usize, value: Expr) -> Statement 
     };
     let kind = StatementKind::Assign { place, value };
     Statement { kind, span }
-}
-
-fn statements(statements: Vec<Statement>) -> Block {
-    Block {
-        statements,
-        value: None,
-    }
 }

@@ -1,13 +1,11 @@
-//! Blocks, and `if` with a value.
+//! Blocks, with and without a value, and statements that control never reaches.
 
 use pasc_vm::types::TypeId;
 
-use super::matching::Asked;
-use super::{Checker, all};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::Checker;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -19,10 +17,7 @@ impl Checker<'_> {
             // Nothing that comes after the block comes after this.
             self.scope.ended.truncate(before);
         }
-        Some(Block {
-            statements: statements?,
-            value: None,
-        })
+        Some(Block::new(statements?))
     }
 
     /// A block whose last statement gives its value.
@@ -39,20 +34,16 @@ impl Checker<'_> {
             if leaves(block) {
                 // Nobody is there any more to whom a value could be given.
                 let statements = checker.statements(&block.statements)?;
-                return Some(Block {
-                    statements,
-                    value: None,
-                });
+                return Some(Block::new(statements));
             }
             let statements = checker.statements(before);
             if let Some(before) = before.last() {
                 checker.reached(before, last.span);
             }
             let value = match &last.kind {
-                ast::StatementKind::Expr(value) | ast::StatementKind::Value(value) => match hint {
-                    Some(ty) => checker.expr_of(value, ty),
-                    None => checker.expr(value, None),
-                },
+                ast::StatementKind::Expr(value) | ast::StatementKind::Value(value) => {
+                    checker.expr_expecting(value, hint)
+                }
                 ast::StatementKind::If(value) => checker.if_value(value, hint, last.span),
                 ast::StatementKind::Match(value) => checker.match_value(value, hint, last.span),
                 ast::StatementKind::Attempt(value) => checker.attempt_value(value, hint, last.span),
@@ -63,10 +54,7 @@ impl Checker<'_> {
                     None
                 }
             };
-            Some(Block {
-                statements: statements?,
-                value: Some(value?.into()),
-            })
+            Some(Block::with_value(statements?, value?))
         })
     }
 
@@ -78,49 +66,30 @@ impl Checker<'_> {
         );
     }
 
-    /// `if` with a value.
-    pub(super) fn if_value(
-        &mut self,
-        value: &ast::If,
-        mut hint: Option<TypeId>,
-        span: Span,
-    ) -> Option<Expr> {
-        self.scope.values += 1;
-        let mut arms = Vec::new();
-        let mut ended = Vec::new();
-        for (conditions, block) in &value.arms {
-            let asked = Asked::Value(hint);
-            let arm = self.way(&mut ended, |it| it.condition_arm(conditions, block, asked));
-            // All arms have the type of the first.
-            let ty = arm.as_ref().and_then(|arm| arm.block.value.as_ref());
-            hint = hint.or(ty.map(|value| value.ty));
-            arms.push(arm);
+    fn statements(&mut self, statements: &[ast::Statement]) -> Option<Vec<Statement>> {
+        let mut typed = Vec::new();
+        let mut complete = true;
+        for (index, statement) in statements.iter().enumerate() {
+            if index > 0 {
+                self.reached(&statements[index - 1], statement.span);
+            }
+            complete &= self.statement(statement, &mut typed).is_some();
         }
-        let otherwise = value
-            .otherwise
-            .as_ref()
-            .map(|block| self.way(&mut ended, |it| it.value_block(block, hint)));
-        self.scope.ended.extend(ended);
-        self.scope.values -= 1;
-        let Some(otherwise) = otherwise else {
-            let message = "an `if` used as a value needs an `else`";
-            self.report(Diagnostic::new(&codes::NO_VALUE, span, message));
-            return None;
+        complete.then_some(typed)
+    }
+
+    /// Warns of what stands after a statement that leaves.
+    fn reached(&mut self, before: &ast::Statement, span: Span) {
+        let after = match &before.kind {
+            ast::StatementKind::Return(_) => "the `return` before it",
+            ast::StatementKind::Break => "the `break` before it",
+            ast::StatementKind::Continue => "the `continue` before it",
+            ast::StatementKind::Fail(_) => "the `fail` before it",
+            _ if statement_leaves(before) => "the statement before it, which always leaves",
+            _ => return,
         };
-        let (arms, otherwise) = (all(arms)?, otherwise?);
-        let values = arms.iter().map(|arm| &arm.block).chain([&otherwise]);
-        let ty = values
-            .filter_map(|block| Some(block.value.as_ref()?.ty))
-            .next();
-        let Some(ty) = ty else {
-            self.no_value(span);
-            return None;
-        };
-        Some(Expr {
-            kind: ExprKind::If { arms, otherwise },
-            ty,
-            span,
-        })
+        let message = format!("this never runs because of {after}");
+        self.report(Diagnostic::new(&codes::UNREACHABLE, span, message));
     }
 }
 
@@ -129,7 +98,7 @@ pub(super) fn leaves(block: &ast::Block) -> bool {
     block.statements.last().is_some_and(statement_leaves)
 }
 
-pub(super) fn statement_leaves(statement: &ast::Statement) -> bool {
+fn statement_leaves(statement: &ast::Statement) -> bool {
     match &statement.kind {
         ast::StatementKind::Return(_)
         | ast::StatementKind::Fail(_)

@@ -3,15 +3,14 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::function::CallSite;
-use super::passed::is_function;
+use super::checker::Checker;
+use super::instances::is_function;
 use super::place::Change;
-use super::{Checker, Region};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::scope::Region;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 /// A call that was checked.
@@ -96,14 +95,13 @@ impl<'a> Checker<'a> {
     fn value_of(&mut self, called: Called, span: Span) -> Option<Expr> {
         let Some(ty) = called.result else {
             let message = "this function does not return a value";
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::NO_VALUE, span, message)
                     .hint("call it in a separate statement"),
             );
-            return None;
         };
         let kind = ExprKind::Call(called.function, called.arguments);
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     /// A method that is a function of the prelude.
@@ -152,11 +150,10 @@ impl<'a> Checker<'a> {
         }
         if declared.is_proc && self.scope.region == Region::Pure {
             let message = format!("a `fn` cannot call `{}`, which is a `proc`", name.text);
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::NOT_PURE, name.span, message)
                     .hint("make the calling function a `proc`"),
             );
-            return None;
         }
         let mut given: Vec<Option<Given>> = given.into_iter().map(Some).collect();
         let types = if declared.type_parameters.is_empty() {
@@ -202,15 +199,7 @@ impl<'a> Checker<'a> {
         for (root, _) in &changed {
             self.scope.unstable.push(*root);
         }
-        self.scope.calls.push(CallSite {
-            callee: function,
-            span,
-            region: self.scope.region,
-            caller: self.functions.current,
-            changed,
-            parts_used_later: Vec::new(),
-        });
-        self.note_call();
+        self.note_call(function, changed, span);
         complete.then_some(Called {
             function,
             arguments,
@@ -244,10 +233,7 @@ impl<'a> Checker<'a> {
         if value.ty == ty {
             return Some(value);
         }
-        let (expected, found) = (self.type_name(ty), self.type_name(value.ty));
-        let message = format!("expected `{expected}`, found `{found}`");
-        self.report(Diagnostic::new(&codes::MISMATCH, value.span, message));
-        None
+        self.reject(self.mismatch(ty, value.ty, value.span))
     }
 
     /// The types for which a generic function is called: those that its arguments, or else the
@@ -316,11 +302,10 @@ impl<'a> Checker<'a> {
             let Some(ty) = chosen else {
                 let parameter = &parameter.name.text;
                 let message = format!("cannot tell which type `{parameter}` is in this call");
-                self.report(
+                return self.reject(
                     Diagnostic::new(&codes::UNTYPED_BRACES, name.span, message)
                         .hint("store the result or an argument in a variable with a type, such as `let ids: list<int> = …`"),
                 );
-                return None;
             };
             let bound = |bound: &str| parameter.bounds.iter().any(|it| it.text == bound);
             let lacks = if bound("ord") && !self.types().is_ordered(ty) {
@@ -336,8 +321,7 @@ impl<'a> Checker<'a> {
                     "`{}` needs a type that can be {lacks}, and `{found}` cannot",
                     name.text
                 );
-                self.report(Diagnostic::new(&codes::BAD_KEY, name.span, message));
-                return None;
+                return self.reject(Diagnostic::new(&codes::BAD_KEY, name.span, message));
             }
             types.push(ty);
         }
@@ -388,19 +372,15 @@ impl<'a> Checker<'a> {
             Given::Value(_) => return None,
         };
         if place.ty != ty {
-            let (expected, found) = (self.type_name(ty), self.type_name(place.ty));
-            let message = format!("expected `{expected}`, found `{found}`");
-            self.report(Diagnostic::new(&codes::MISMATCH, place.span, message));
-            return None;
+            return self.reject(self.mismatch(ty, place.ty, place.span));
         }
         if let Some((_, first)) = changed.iter().find(|(root, _)| *root == place.root) {
             let message = "this call changes the same variable through two arguments";
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::CHANGED_TWICE, place.span, message)
                     .label(*first, "also passed here")
                     .hint("pass a copy of the variable as one of the two arguments"),
             );
-            return None;
         }
         if let Root::Local(local) = place.root {
             self.scope.locals[local.0].used = true;
@@ -428,6 +408,20 @@ impl<'a> Checker<'a> {
                 }
             }
         }
+    }
+
+    /// The arguments, if there are as many as asked for.
+    pub(super) fn arguments<'e, const N: usize>(
+        &mut self,
+        name: &ast::Name,
+        arguments: &'e [ast::Expr],
+    ) -> Option<[&'e ast::Expr; N]> {
+        let found = arguments.len();
+        let result = arguments.iter().collect::<Vec<_>>().try_into().ok();
+        if result.is_none() {
+            self.wrong_count(name, N, found, None);
+        }
+        result
     }
 }
 

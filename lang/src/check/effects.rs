@@ -1,12 +1,19 @@
 //! What functions may do, and whether they are called where that may be done.
 
-use super::alias::replaced;
-use super::{Checker, Region};
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::Checker;
+use super::place::replaced;
+use super::scope::Region;
+use crate::diagnostics::{Diagnostic, codes};
+use crate::source::Span;
 use crate::typed::*;
 
 impl Checker<'_> {
+    /// Notes that a message is sent.
+    pub(super) fn note_message(&mut self) {
+        self.scope.effects.sends = true;
+        self.scope.effects.messages = true;
+    }
+
     /// Notes that a timer is set or cancelled.
     pub(super) fn note_timer(&mut self, timer: pasc_vm::program::TimerId) {
         // The variables of timers follow those of the program.
@@ -43,18 +50,11 @@ impl Checker<'_> {
             let effects = &functions[call.callee.0].effects;
             let name = &functions[call.callee.0].name;
             let (span, region) = (call.span, call.region);
-            let place = match region {
-                Region::Guard => "a guard",
-                Region::Observer => "an invariant or test",
-                Region::Upgrade => "`on upgrade`",
-                _ => "an initial value",
-            };
+            let place = region.name();
             let looks = matches!(
                 region,
                 Region::Guard | Region::Observer | Region::Initial | Region::Constant
             );
-            let sees_time = !matches!(region, Region::Observer | Region::Initial);
-            let has_sender = matches!(region, Region::Handler | Region::Guard | Region::Procedure);
             let twice = call.changed.iter().find(
                 |(root, _)| matches!(root, Root::State(state) if effects.writes.contains(state)),
             );
@@ -66,11 +66,11 @@ impl Checker<'_> {
             } else if looks && (effects.acts || effects.sends) {
                 let message = format!("{place} cannot call `{name}`, which has side effects");
                 Diagnostic::new(&codes::NO_EFFECTS, span, message)
-            } else if effects.sender && !has_sender {
+            } else if effects.sender && !region.has_sender() {
                 let message =
                     format!("`{name}` uses `sender`, but no message is being handled here");
                 Diagnostic::new(&codes::NO_SENDER, span, message)
-            } else if effects.time && !sees_time {
+            } else if effects.time && !region.has_time() {
                 let message = format!("`{name}` uses `now`, which is not available here");
                 Diagnostic::new(&codes::NO_TIME, span, message)
             } else if effects.reads && region == Region::Initial {
@@ -89,5 +89,36 @@ impl Checker<'_> {
             good = false;
         }
         good
+    }
+
+    /// Whether the code may have effects; reports it at `span` if not.
+    pub(super) fn may_act(&mut self, span: Span, what: &str) -> bool {
+        let region = self.scope.region;
+        let sends = matches!(what, "send" | "broadcast");
+        let may = match region {
+            Region::Handler | Region::Alone | Region::Procedure => true,
+            Region::Upgrade => !sends,
+            _ => false,
+        };
+        if region == Region::Pure {
+            let message = format!("a `fn` cannot {what}");
+            self.report(
+                Diagnostic::new(&codes::NOT_PURE, span, message).hint("use `proc` instead of `fn`"),
+            );
+        } else if !may {
+            let message = format!("{} cannot {what}", region.name());
+            self.report(Diagnostic::new(&codes::NO_EFFECTS, span, message));
+        }
+        may
+    }
+
+    /// Whether a message is being handled; reports it at `span` if not.
+    pub(super) fn has_sender(&mut self, span: Span) -> bool {
+        let has = self.scope.region.has_sender();
+        if !has {
+            let message = "there is no sender here, because no message is being handled";
+            self.report(Diagnostic::new(&codes::NO_SENDER, span, message));
+        }
+        has
     }
 }

@@ -1,18 +1,16 @@
 //! Types of expressions. A type that the context asks for comes down as a hint,
 //! which gives `{}` and address literals their type.
 
+use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::native::Native;
-use pasc_vm::program::MessageId;
 use pasc_vm::types::{Type, TypeId};
 
-use super::{Checker, Region};
-use crate::ast;
-use crate::codes;
-use crate::constant::{Constant, MAX_USED_BYTES, literal_of};
-use crate::diagnostic::Diagnostic;
+use super::checker::Checker;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::mistakes::NO_FRACTIONS;
-use crate::resolve::{OWN_NAMES, qualified};
+use crate::resolve::qualified;
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -23,16 +21,28 @@ impl Checker<'_> {
         Some(typed)
     }
 
+    /// The expression, which must have this type if one is given.
+    pub(super) fn expr_expecting(&mut self, expr: &ast::Expr, ty: Option<TypeId>) -> Option<Expr> {
+        match ty {
+            Some(ty) => self.expr_of(expr, ty),
+            None => self.expr(expr, None),
+        }
+    }
+
+    /// Reports the errors in the parts of a construct that has an error itself.
+    pub(super) fn find_errors<'e>(&mut self, parts: impl IntoIterator<Item = &'e ast::Expr>) {
+        for part in parts {
+            self.expr(part, None);
+        }
+    }
+
     /// Reports a value of another type than the expected one.
     pub(super) fn same_type(&mut self, expected: TypeId, found: TypeId, span: Span) -> Option<()> {
         if expected == found {
             return Some(());
         }
-        let (wanted, given) = (self.type_name(expected), self.type_name(found));
-        let message = format!("expected `{wanted}`, found `{given}`");
         let hint = self.conversion(expected, found);
-        self.report(Diagnostic::new(&codes::MISMATCH, span, message).maybe_hint(hint));
-        None
+        self.reject(self.mismatch(expected, found, span).maybe_hint(hint))
     }
 
     /// How a value of one type becomes one of the type that is expected.
@@ -127,7 +137,7 @@ impl Checker<'_> {
                 if let Some(value) = self.user_value(expr, hint) {
                     return value;
                 }
-                return self.call(name, arguments, hint, span);
+                return self.builtin_call(name, arguments, hint, span);
             }
             ast::ExprKind::Method(base, name, arguments) => {
                 if let Some(value) = self.user_value(expr, hint) {
@@ -169,16 +179,15 @@ impl Checker<'_> {
             }
             ast::ExprKind::Lambda(..) => {
                 let message = "`x => …` works only in `sorted` and `find`";
-                self.report(
+                return self.reject(
                     Diagnostic::new(&codes::MISMATCH, span, message).hint(
                         "use a comprehension such as `[x * 2 for x in xs]`, or declare a `fn`",
                     ),
                 );
-                return None;
             }
             ast::ExprKind::Error => return None,
         };
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     /// A number without a minus sign before it.
@@ -195,218 +204,15 @@ impl Checker<'_> {
     /// A literal that stands for an address.
     pub(super) fn address(&mut self, text: &str, span: Span) -> Option<Expr> {
         let ty = self.names.basic.address;
-        if (1..=crate::MAX_ADDRESS_BYTES).contains(&text.len()) {
-            return Some(Expr {
-                kind: ExprKind::Blob(text.as_bytes().to_vec()),
+        if (1..=MAX_ADDRESS_BYTES).contains(&text.len()) {
+            return Some(Expr::new(
+                ExprKind::Blob(text.as_bytes().to_vec()),
                 ty,
                 span,
-            });
+            ));
         }
-        let message = format!(
-            "an address must have 1 to {} bytes",
-            crate::MAX_ADDRESS_BYTES
-        );
-        self.report(Diagnostic::new(&codes::BAD_ADDRESS, span, message));
-        None
-    }
-
-    fn name(&mut self, name: &str, span: Span) -> Option<Expr> {
-        let region = self.scope.region;
-        let address = self.names.basic.address;
-        if let Some(local) = self.scope.find(name) {
-            let known = &mut self.scope.locals[local.0];
-            known.used = true;
-            if known.alias.is_some() {
-                return Some(self.use_alias(local, span)?.value(span));
-            }
-            return Some(Expr {
-                kind: ExprKind::Local(local),
-                ty: known.ty?,
-                span,
-            });
-        }
-        let (kind, ty, what) = if let Some((index, row)) = self.state_named(name) {
-            (ExprKind::State(StateId(index)), row.ty, "a state variable")
-        } else if let Some((index, row)) = self.param_named(name) {
-            (ExprKind::Param(ParamId(index)), row.ty, "a parameter")
-        } else if let Some(index) = self.constant_named(name) {
-            return self.constant_value(index, span);
-        } else if name == "self" {
-            (
-                ExprKind::SelfAddress,
-                Some(address),
-                "the address of the process",
-            )
-        } else if name == "sender" {
-            (ExprKind::Sender, Some(address), "the sender of a message")
-        } else if name == "now" {
-            let ty = self.names.basic.duration;
-            (ExprKind::Now, Some(ty), "the current time")
-        } else {
-            return self.unknown_name(name, span);
-        };
-        if region == Region::Constant {
-            let message = format!("`{name}` is {what}, but a constant is needed here");
-            self.report(Diagnostic::new(&codes::NOT_CONSTANT, span, message));
-            return None;
-        }
-        if matches!(kind, ExprKind::State(_)) && region == Region::Initial {
-            let message = format!("the state variable `{name}` cannot be used here");
-            self.report(
-                Diagnostic::new(&codes::STATE_TOO_EARLY, span, message).hint(
-                    "initial values, and `let` in tests, can use only constants and parameters",
-                ),
-            );
-            return None;
-        }
-        if region == Region::Pure {
-            let message = format!("`{name}` is {what}, which a `fn` cannot use");
-            self.report(
-                Diagnostic::new(&codes::NOT_PURE, span, message)
-                    .hint("pass it as an argument, or use `proc` instead of `fn`"),
-            );
-            return None;
-        }
-        let effects = &mut self.scope.effects;
-        effects.reads |= matches!(kind, ExprKind::State(_));
-        effects.sender |= matches!(kind, ExprKind::Sender);
-        effects.time |= matches!(kind, ExprKind::Now);
-        if matches!(kind, ExprKind::Sender) && !self.has_sender(span) {
-            return None;
-        }
-        if matches!(kind, ExprKind::Now) && matches!(region, Region::Observer | Region::Initial) {
-            let message = "`now` is available only while a message or timer is handled";
-            self.report(
-                Diagnostic::new(&codes::NO_TIME, span, message)
-                    .hint("store the time in a state variable"),
-            );
-            return None;
-        }
-        Some(Expr {
-            kind,
-            ty: ty?,
-            span,
-        })
-    }
-
-    /// Whether a message is being handled; reports it at `span` if not.
-    pub(super) fn has_sender(&mut self, span: Span) -> bool {
-        let has = matches!(
-            self.scope.region,
-            Region::Handler | Region::Guard | Region::Procedure
-        );
-        if !has {
-            let message = "there is no sender here, because no message is being handled";
-            self.report(Diagnostic::new(&codes::NO_SENDER, span, message));
-        }
-        has
-    }
-
-    pub(super) fn unknown_name<T>(&mut self, name: &str, span: Span) -> Option<T> {
-        let hint = {
-            let locals = self.scope.visible.iter().rev();
-            let locals = locals.map(|local| self.scope.locals[local.0].name.as_str());
-            let globals = self
-                .names
-                .state
-                .keys()
-                .chain(self.names.params.keys())
-                .copied();
-            let constants = self.names.constants.keys().map(String::as_str);
-            let globals = globals.chain(constants);
-            self.names
-                .near(name, locals.chain(globals).chain(OWN_NAMES))
-        };
-        let member = format!("{name}.");
-        let functions = self.names.functions.keys();
-        let mut members = functions.chain(self.names.constants.keys());
-        let hint = match pasc_stdlib::module(name) {
-            _ if members.any(|key| key.starts_with(&member)) => Some(format!(
-                "`{name}` is a module; call its functions as `{name}.function(…)`"
-            )),
-            Some(_) => Some(format!("add `use std.{name}` at the top of the file")),
-            None => hint,
-        };
-        let module = &self.functions.module;
-        let is_function = self.names.function(module, name).is_some();
-        let hint = match is_function || self.passed(name).is_some() {
-            true => Some(format!("`{name}` is a function; call it: `{name}(…)`")),
-            false => hint,
-        };
-        let hint = hint.or_else(|| self.message_with(name));
-        if name == "_" {
-            let message = "`_` discards a value and cannot be read";
-            self.report(Diagnostic::new(&codes::RESERVED_NAME, span, message));
-        } else if name == "fail" && self.scope.attempts.is_empty() && !is_function {
-            self.fail_outside(span);
-        } else {
-            let message = format!("there is no variable `{name}`");
-            self.report(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).maybe_hint(hint));
-        }
-        None
-    }
-
-    /// The hint for a field that is read without its message.
-    fn message_with(&self, name: &str) -> Option<String> {
-        if !matches!(self.scope.region, Region::Handler | Region::Guard) {
-            return None;
-        }
-        let has_field = |record: TypeId| {
-            let mut fields = self.types().fields(record).iter();
-            fields.any(|field| field.name == name)
-        };
-        let mut messages = self.names.messages.iter();
-        let (message, _) = messages.find(|(_, row)| row.record.is_some_and(has_field))?;
-        Some(format!(
-            "`{name}` is a field of `{message}`; read it as `m.{name}` in `on {message}(m)`"
-        ))
-    }
-
-    /// The number of the constant with this name that the code sees.
-    pub(super) fn constant_named(&self, name: &str) -> Option<usize> {
-        let key = qualified(&self.functions.module, name);
-        self.names.constants.get_index_of(&key)
-    }
-
-    fn constant_value(&mut self, index: usize, span: Span) -> Option<Expr> {
-        self.functions.used_constants.insert(index);
-        let row = &self.names.constants[index];
-        let ty = row.ty?;
-        let (value, bytes) = match &row.value {
-            Constant::Known { value, bytes } => (value, *bytes),
-            Constant::Wrong => return None,
-            Constant::Later => {
-                let message = format!(
-                    "`{}` must be declared before it is used in a constant",
-                    row.declared.name.text
-                );
-                self.report(Diagnostic::new(&codes::NOT_CONSTANT, span, message));
-                return None;
-            }
-        };
-        let (value, name) = (value.clone(), row.declared.name.text.clone());
-        if !self.use_bytes(&name, bytes, span) {
-            return None;
-        }
-        literal_of(&value, ty, self.types(), span)
-    }
-
-    /// Counts one more use of a constant; false, which is reported, if there are too many.
-    pub(super) fn use_bytes(&mut self, name: &str, bytes: usize, span: Span) -> bool {
-        self.used_bytes += bytes;
-        if self.used_bytes <= MAX_USED_BYTES {
-            return true;
-        }
-        self.used_bytes -= bytes;
-        let message = format!(
-            "the constants of this program are too large: with this use of `{name}` they take more than {} MiB",
-            MAX_USED_BYTES >> 20
-        );
-        self.report(
-            Diagnostic::new(&codes::CONSTANT_FAILS, span, message)
-                .hint("each use is a copy; let a handler compute large values"),
-        );
-        false
+        let message = format!("an address must have 1 to {MAX_ADDRESS_BYTES} bytes");
+        self.reject(Diagnostic::new(&codes::BAD_ADDRESS, span, message))
     }
 
     fn field(&mut self, base: &ast::Expr, name: &ast::Name, span: Span) -> Option<Expr> {
@@ -421,11 +227,7 @@ impl Checker<'_> {
         }
         let base = self.expr(base, None)?;
         let (index, ty) = self.field_of(base.ty, name)?;
-        Some(Expr {
-            kind: ExprKind::Field(base.into(), index),
-            ty,
-            span,
-        })
+        Some(Expr::new(ExprKind::Field(base.into(), index), ty, span))
     }
 
     /// Number and type of a record's field.
@@ -454,8 +256,7 @@ impl Checker<'_> {
                 .near(&name.text, fields.iter().map(|field| field.name.as_str())),
         };
         let message = format!("`{}` has no field `{}`", self.type_name(record), name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).maybe_hint(hint));
-        None
+        self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).maybe_hint(hint))
     }
 
     /// Types of index and value of a map or list; reports at `span` what is neither.
@@ -466,16 +267,176 @@ impl Checker<'_> {
             _ => {}
         }
         let message = format!("cannot index into `{}`", self.type_name(ty));
-        self.report(
+        self.reject(
             Diagnostic::new(&codes::NOT_A_COLLECTION, span, message)
                 .hint("only maps, lists and bytes can be indexed"),
-        );
-        None
+        )
     }
 
-    /// A message that is to be sent, its type and where it was declared.
-    pub(super) fn message_record(&mut self, name: &ast::Name) -> Option<(MessageId, TypeId)> {
-        let (id, record) = self.message(name)?;
-        Some((id, record?))
+    pub(super) fn number(&self, value: i64, span: Span) -> Expr {
+        Expr::new(ExprKind::Int(value), self.names.basic.int, span)
+    }
+
+    /// The length of a list, text or bytes.
+    pub(super) fn length(&self, value: Expr) -> Expr {
+        let span = value.span;
+        let kind = match self.types().get(value.ty) {
+            Some(Type::List { .. }) => ExprKind::ListLen(value.into()),
+            Some(Type::Text | Type::Bytes) => ExprKind::BytesLen(value.into()),
+            _ => ExprKind::MapLen(value.into()),
+        };
+        let ty = self.names.basic.int;
+        Expr::new(kind, ty, span)
+    }
+
+    /// What is made of a value and its length, where the value is computed once.
+    pub(super) fn with_length(
+        &mut self,
+        value: Expr,
+        make: impl FnOnce(&mut Self, Expr, Expr) -> Option<Expr>,
+    ) -> Option<Expr> {
+        self.bound(value, |checker, local, ty, span| {
+            let whole = |kind| Expr::new(kind, ty, span);
+            let length = checker.length(whole(ExprKind::Local(local)));
+            make(checker, whole(ExprKind::Local(local)), length)
+        })
+    }
+
+    /// A block that binds a value to a hidden variable and gives what is made of it.
+    pub(super) fn bound(
+        &mut self,
+        value: Expr,
+        make: impl FnOnce(&mut Self, LocalId, TypeId, Span) -> Option<Expr>,
+    ) -> Option<Expr> {
+        let (ty, span) = (value.ty, value.span);
+        self.scoped(|checker| {
+            let local = checker.declare_hidden("value", ty, span)?;
+            let result = make(checker, local, ty, span)?;
+            let (kind, whole) = (StatementKind::Let { local, value }, result.span);
+            Some(result.after(vec![Statement { kind, span }], whole))
+        })
+    }
+
+    /// `base[from..to]`
+    fn slice(
+        &mut self,
+        base: &ast::Expr,
+        from: Option<&ast::Expr>,
+        to: Option<&ast::Expr>,
+        span: Span,
+    ) -> Option<Expr> {
+        let int = self.names.basic.int;
+        let base = self.expr(base, None);
+        let from = match from {
+            Some(from) => self.expr_of(from, int),
+            None => Some(self.number(0, span)),
+        };
+        let to = match to {
+            Some(to) => Some(self.expr_of(to, int)?),
+            None => None,
+        };
+        let (base, from) = (base?, from?);
+        let ty = base.ty;
+        let make = match self.types().get(ty) {
+            Some(Type::List { .. }) => |base: Expr, from: Expr, to: Expr| {
+                ExprKind::ListSlice(base.into(), from.into(), to.into())
+            },
+            Some(Type::Text) => {
+                |base, from, to| ExprKind::Native(Native::SliceText, vec![base, from, to])
+            }
+            Some(Type::Bytes) => {
+                |base, from, to| ExprKind::Native(Native::SliceBytes, vec![base, from, to])
+            }
+            _ => {
+                let message = format!("cannot take a slice of `{}`", self.type_name(ty));
+                return self.reject(
+                    Diagnostic::new(&codes::NOT_A_COLLECTION, base.span, message)
+                        .hint("only lists, text and bytes have slices"),
+                );
+            }
+        };
+        match to {
+            Some(to) => {
+                let kind = make(base, from, to);
+                Some(Expr::new(kind, ty, span))
+            }
+            None => self.with_length(base, |_, base, length| {
+                let kind = make(base, from, length);
+                Some(Expr::new(kind, ty, span))
+            }),
+        }
+    }
+
+    /// `"a {value} b"`
+    fn interpolation(
+        &mut self,
+        texts: &[String],
+        values: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        let ty = self.names.basic.text;
+        let blob = |text: &String| Expr::new(ExprKind::Blob(text.clone().into_bytes()), ty, span);
+        let mut parts: Vec<Expr> = Vec::new();
+        let mut complete = true;
+        for (index, text) in texts.iter().enumerate() {
+            if !text.is_empty() {
+                parts.push(blob(text));
+            }
+            let Some(value) = values.get(index) else {
+                continue;
+            };
+            match self.expr(value, None).and_then(|value| self.as_text(value)) {
+                Some(value) => parts.push(value),
+                None => complete = false,
+            }
+        }
+        let join = |left: Expr, right: Expr| {
+            Expr::new(
+                ExprKind::Arithmetic(Arithmetic::Join, left.into(), right.into()),
+                ty,
+                span,
+            )
+        };
+        let whole = parts.into_iter().reduce(join)?;
+        complete.then_some(whole)
+    }
+
+    /// A value as text.
+    pub(super) fn as_text(&mut self, value: Expr) -> Option<Expr> {
+        let (text, span) = (self.names.basic.text, value.span);
+        let literal = |text_value: &str| {
+            Expr::new(ExprKind::Blob(text_value.as_bytes().to_vec()), text, span)
+        };
+        match self.types().get(value.ty) {
+            Some(Type::Text) => Some(value),
+            Some(Type::Int) => Some(self.native_expr(Native::IntToText, vec![value], span)),
+            Some(Type::Duration) => {
+                let digits = self.native_expr(Native::IntToText, vec![value], span);
+                let unit = literal("us").into();
+                let kind = ExprKind::Arithmetic(Arithmetic::Join, digits.into(), unit);
+                let ty = text;
+                Some(Expr::new(kind, ty, span))
+            }
+            Some(Type::Address) => {
+                let kind = ExprKind::ToText(value.into());
+                let ty = text;
+                Some(Expr::new(kind, ty, span))
+            }
+            Some(Type::Bool) => {
+                let block = |text: &str| Block::with_value(Vec::new(), literal(text));
+                let arm = Arm::new(value, block("true"));
+                let (arms, otherwise) = (vec![arm], block("false"));
+                let kind = ExprKind::If { arms, otherwise };
+                let ty = text;
+                Some(Expr::new(kind, ty, span))
+            }
+            _ => {
+                let message = format!("`{}` cannot be converted to text", self.type_name(value.ty));
+                self.reject(
+                    Diagnostic::new(&codes::MISMATCH, span, message)
+                        .hint("numbers, booleans, addresses and durations can; for bytes, use `.to_text()` or `.to_hex()`"),
+                )
+            }
+        }
     }
 }

@@ -4,74 +4,19 @@
 //! checked after everything that calls them; only then is known what a `proc` may do, so calls are
 //! judged last.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use pasc_vm::types::{Field, Type, TypeId};
 
-use super::passed::{Asked, is_function};
-use super::scope::Scope;
-use super::{Checker, Region, all};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::{Checker, all};
+use super::instances::{Instance, Signature, is_function};
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{FunctionName, PRELUDE};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 /// How many functions a program may come to, those for each set of types counted apart.
 pub(super) const MAX_FUNCTIONS: usize = 4000;
-
-/// A place in the code that calls a function.
-#[derive(Debug)]
-pub(super) struct CallSite {
-    pub(super) callee: FunctionId,
-    pub(super) span: Span,
-    pub(super) region: Region,
-    /// The function whose body it is in.
-    pub(super) caller: Option<FunctionId>,
-    /// The roots that are given to be changed.
-    pub(super) changed: Vec<(Root, Span)>,
-    /// Where parts of variables of the state are used that had their names before the call.
-    pub(super) parts_used_later: Vec<(StateId, Span)>,
-}
-
-/// The types of a function's parameters, without those that stand for functions, and of its value.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Signature {
-    pub(super) parameters: Vec<(TypeId, bool)>,
-    pub(super) result: Option<TypeId>,
-}
-
-/// A function for certain types and with certain functions, whose body waits.
-#[derive(Debug)]
-pub(super) struct Instance {
-    /// Which of the declared functions it is.
-    pub(super) declared: usize,
-    types: Vec<TypeId>,
-    /// The functions that it is given.
-    passed: Vec<FunctionId>,
-    pub(super) signature: Option<Signature>,
-    /// It is a `proc`, or was given one.
-    pub(super) acts: bool,
-}
-
-/// The functions that are called, and where.
-#[derive(Default, Debug)]
-pub(super) struct Functions {
-    pub(super) instances: Vec<Instance>,
-    known: BTreeMap<(usize, Vec<TypeId>, Vec<FunctionId>), FunctionId>,
-    pub(super) calls: Vec<CallSite>,
-    /// The function whose body is being checked.
-    pub(super) current: Option<FunctionId>,
-    /// The module whose code is being checked; empty for the program itself.
-    pub(super) module: String,
-    /// Types that a generic function chooses without asking for `==`.
-    pub(super) without_equality: Vec<TypeId>,
-    /// The declared functions that something calls.
-    pub(super) used: BTreeSet<usize>,
-    /// The constants that something names.
-    pub(super) used_constants: BTreeSet<usize>,
-}
 
 impl<'a> Checker<'a> {
     /// Checks the bodies of all functions, then all calls.
@@ -112,11 +57,8 @@ impl<'a> Checker<'a> {
         let basic = self.names.basic;
         let mut types = Vec::new();
         for parameter in &declared.type_parameters {
-            let mut bounds = parameter.bounds.iter().map(|bound| bound.text.as_str());
-            let (ordered, equal) = (
-                bounds.clone().any(|bound| bound == "ord"),
-                bounds.clone().any(|bound| bound == "eq"),
-            );
+            let has_bound = |name: &str| parameter.bounds.iter().any(|bound| bound.text == name);
+            let (ordered, equal) = (has_bound("ord"), has_bound("eq"));
             if let Some(bound) = parameter
                 .bounds
                 .iter()
@@ -128,7 +70,7 @@ impl<'a> Checker<'a> {
                         .hint("use `eq` to allow `==`, or `ord` to allow `<` and map keys"),
                 );
             }
-            let _ = bounds.next();
+
             let (key, value) = (basic.int, basic.int);
             let inside = if ordered {
                 Some(basic.int)
@@ -178,8 +120,7 @@ impl<'a> Checker<'a> {
 
     /// A function of which nothing is known but what is asked of it, for a check of the function
     /// with this number.
-    fn stub(&mut self, index: usize, asked: Asked) -> FunctionId {
-        let signature = asked.signature();
+    fn stub(&mut self, index: usize, signature: Signature) -> FunctionId {
         self.functions.instances.push(Instance {
             declared: index,
             types: Vec::new(),
@@ -208,12 +149,11 @@ impl<'a> Checker<'a> {
             let message = format!(
                 "the program has more than {MAX_FUNCTIONS} functions, counting one for each combination of types"
             );
-            self.report(Diagnostic::new(
+            return self.reject(Diagnostic::new(
                 &codes::TOO_MANY_DECLARATIONS,
                 span,
                 message,
             ));
-            return None;
         }
         let declared = self.names.functions[index].declared;
         let signature = self.with_types(declared, &key.1, |checker| checker.signature(declared));
@@ -375,11 +315,10 @@ impl<'a> Checker<'a> {
             (None, Some(value)) => {
                 self.expr(value, None);
                 let message = "a handler cannot return a value";
-                self.report(
+                self.reject(
                     Diagnostic::new(&codes::MISMATCH, value.span, message)
                         .hint("send the value with `reply`, then `return`"),
-                );
-                None
+                )
             }
             (Some(Some(ty)), Some(value)) => {
                 let value = self.expr_of(value, ty)?;
@@ -390,49 +329,16 @@ impl<'a> Checker<'a> {
                 let ty = self.type_name(ty);
                 let message = format!("this function must return a value of type `{ty}`");
                 let hint = "write the value after `return`";
-                self.report(Diagnostic::new(&codes::NO_VALUE, span, message).hint(hint));
-                None
+                self.reject(Diagnostic::new(&codes::NO_VALUE, span, message).hint(hint))
             }
             (Some(None), Some(value)) => {
                 self.expr(value, None);
                 let message = "this function has no return type";
-                self.report(
+                self.reject(
                     Diagnostic::new(&codes::MISMATCH, value.span, message)
                         .hint("declare it after the parameters, such as `-> int`"),
-                );
-                None
+                )
             }
-        }
-    }
-
-    /// Warns of functions and constants that are of no use. A file without handlers is a module.
-    pub(super) fn unused_declarations(&mut self, program: &ast::Program) {
-        let is_handler = |item: &ast::Item| matches!(item.kind, ast::ItemKind::Handler(_));
-        let has_errors = self.names.diagnostics.iter().any(Diagnostic::is_error);
-        if has_errors || !program.items.iter().any(is_handler) {
-            return;
-        }
-        let functions = self.names.functions.values().enumerate();
-        let functions = functions
-            .filter(|(index, row)| row.module.is_empty() && !self.functions.used.contains(index))
-            .map(|(_, row)| &row.declared.name);
-        let constants = self.names.constants.values().enumerate();
-        let constants = constants
-            .filter(|(index, row)| {
-                row.module.is_empty() && !self.functions.used_constants.contains(index)
-            })
-            .map(|(_, row)| &row.declared.name);
-        let unused: Vec<ast::Name> = functions
-            .chain(constants)
-            .filter(|name| !name.text.starts_with('_'))
-            .cloned()
-            .collect();
-        for name in unused {
-            let message = format!("`{}` is never used", name.text);
-            self.report(
-                Diagnostic::new(&codes::UNUSED_DECLARATION, name.span, message)
-                    .hint("remove it, or start its name with `_` to keep it"),
-            );
         }
     }
 }

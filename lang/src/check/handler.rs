@@ -1,4 +1,4 @@
-//! Handlers of messages, of timers and of the start; timers themselves.
+//! Handlers of messages, timers, the start and upgrades, and the timers themselves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,14 +6,13 @@ use pasc_vm::Value;
 use pasc_vm::program::{MessageId, TimerId};
 use pasc_vm::types::{Field, Type, TypeId};
 
-use super::scope::Scope;
-use super::{Checker, Region, all};
-use crate::ast;
-use crate::codes;
-use crate::constant::evaluate;
-use crate::diagnostic::Diagnostic;
+use super::checker::{Checker, all};
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{self, declared_twice};
 use crate::source::Span;
+use crate::syntax::ast;
+use crate::typed::constant::evaluate;
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
@@ -266,10 +265,7 @@ impl<'a> Checker<'a> {
                 "this handler never runs, because an earlier one without a guard handles every `{}`",
                 handler.name
             );
-            let head = Span {
-                start: span.start,
-                end: span.start + 2,
-            };
+            let head = span.keyword("on");
             self.report(Diagnostic::new(&codes::HANDLER_UNREACHABLE, head, message));
         }
         if handler.guard.is_none() {
@@ -288,8 +284,7 @@ impl<'a> Checker<'a> {
             .near(&name.text, self.names.timers.keys().copied())
             .unwrap_or_else(|| format!("declare it: `timer {}`", name.text));
         let message = format!("there is no timer `{}`", name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_TIMER, name.span, message).hint(hint));
-        None
+        self.reject(Diagnostic::new(&codes::UNKNOWN_TIMER, name.span, message).hint(hint))
     }
 
     /// A timer that is set or cancelled, with the value of its key.
@@ -305,20 +300,48 @@ impl<'a> Checker<'a> {
             (Some((_, _, true)), None) => {
                 let message = format!("the timer `{}` needs a key", name.text);
                 let hint = format!("write `{}(key)`", name.text);
-                self.report(Diagnostic::new(&codes::WRONG_COUNT, name.span, message).hint(hint));
-                None
+                self.reject(Diagnostic::new(&codes::WRONG_COUNT, name.span, message).hint(hint))
             }
             (Some((_, _, false)), Some(key)) => {
                 let message = format!("the timer `{}` has no key", name.text);
-                self.report(Diagnostic::new(&codes::WRONG_COUNT, key.span, message));
-                None
+                self.reject(Diagnostic::new(&codes::WRONG_COUNT, key.span, message))
             }
             (_, key) => {
-                if let Some(key) = key {
-                    self.expr(key, None);
-                }
+                self.find_errors(key);
                 None
             }
         }
+    }
+
+    /// `on upgrade(old: Old)`
+    fn upgrade_handler(
+        &mut self,
+        handler: &ast::Handler,
+        old: Option<&ast::Type>,
+        span: Span,
+    ) -> Option<Handler> {
+        let ty = old.map(|old| (self.names.ty(old), old.span));
+        if let Some((Some(ty), span)) = ty
+            && !matches!(self.types().get(ty), Some(Type::Record { .. }))
+        {
+            let message = format!("expected a record, found `{}`", self.type_name(ty));
+            let hint = "declare a record whose fields are variables of the earlier version";
+            return self.reject(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint));
+        }
+        self.scope = Scope::new(Region::Upgrade);
+        let record = ty.and_then(|(ty, _)| ty);
+        let binding = self.bind(handler, record);
+        let block = self.block(&handler.body);
+        let body = self.finish(block, span);
+        if ty.is_some() {
+            record?;
+        }
+        Some(Handler {
+            name: "upgrade".to_string(),
+            event: Event::Upgrade,
+            binding: binding.zip(record),
+            guard: None,
+            body: body?,
+        })
     }
 }

@@ -3,12 +3,11 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::Checker;
+use super::checker::Checker;
 use super::pattern::{Part, Taken, lets};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 /// What `name(… for …)` asks for.
@@ -70,17 +69,13 @@ impl Checker<'_> {
                 let message = format!("`{}` takes a list or set", name.text);
                 let hint = format!("write `{}(… for key, value in …)`", name.text);
                 let span = source.span;
-                self.report(Diagnostic::new(&codes::NOT_A_COLLECTION, span, message).hint(hint));
-                return None;
+                return self
+                    .reject(Diagnostic::new(&codes::NOT_A_COLLECTION, span, message).hint(hint));
             }
         };
         self.scoped(|checker| {
             let item = checker.declare_hidden("item", ty, values.span)?;
-            let body = Expr {
-                kind: ExprKind::Local(item),
-                ty,
-                span: values.span,
-            };
+            let body = Expr::local(item, ty, values.span);
             let body = checker.fits_asked(asked, body)?;
             let (key, value) = if in_list {
                 (None, Some(item))
@@ -122,8 +117,7 @@ impl Checker<'_> {
             return Some(value);
         }
         let message = format!("expected {expected}, found `{}`", self.type_name(value.ty));
-        self.report(Diagnostic::new(&codes::MISMATCH, value.span, message));
-        None
+        self.reject(Diagnostic::new(&codes::MISMATCH, value.span, message))
     }
 
     /// A `for … in … if …`; what it declares is to be seen until the scope ends.
@@ -212,16 +206,16 @@ impl Checker<'_> {
                     if values.ty == int {
                         diagnostic = diagnostic.hint("to count, loop over a range: `0..n`");
                     }
-                    self.report(diagnostic);
-                    return None;
+                    return self.reject(diagnostic);
                 }
             },
         };
         if let (Some(second), None) = (&clause.second, value) {
             let message = format!("a loop over a {what} takes one name, not two");
             let code = &codes::WRONG_COUNT;
-            self.report(Diagnostic::new(code, second.span, message).label(span, "loops over this"));
-            return None;
+            return self.reject(
+                Diagnostic::new(code, second.span, message).label(span, "loops over this"),
+            );
         }
         Some((key, value))
     }
@@ -238,10 +232,7 @@ impl Checker<'_> {
         let hinted = self.hinted_element(hint);
         let (clause, item) = self.scoped(|checker| {
             let clause = checker.clause(clause);
-            let item = match hinted {
-                Some(ty) => checker.expr_of(item, ty),
-                None => checker.expr(item, None),
-            };
+            let item = checker.expr_expecting(item, hinted);
             (clause, item)
         });
         let item: Box<Expr> = item?.into();
@@ -254,7 +245,7 @@ impl Checker<'_> {
             let ty = self.names.intern(Type::List { element }, span)?;
             (ExprKind::ListComprehension { item, clause }, ty)
         };
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     pub(super) fn map_comprehension(
@@ -268,13 +259,8 @@ impl Checker<'_> {
         let parts = self.hinted_parts(hint);
         let (clause, key, value) = self.scoped(|checker| {
             let clause = checker.clause(clause);
-            let (key, value) = match parts {
-                Some(parts) => (
-                    checker.expr_of(key, parts.0),
-                    checker.expr_of(value, parts.1),
-                ),
-                None => (checker.expr(key, None), checker.expr(value, None)),
-            };
+            let key = checker.expr_expecting(key, parts.map(|parts| parts.0));
+            let value = checker.expr_expecting(value, parts.map(|parts| parts.1));
             (clause, key, value)
         });
         let (key, value) = (key?, value?);
@@ -285,7 +271,7 @@ impl Checker<'_> {
             value,
             clause: clause?,
         };
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 }
 
@@ -305,5 +291,5 @@ fn quantified(asked: Asked, body: Expr, clause: Clause, span: Span) -> Expr {
             clause,
         },
     };
-    Expr { kind, ty, span }
+    Expr::new(kind, ty, span)
 }

@@ -4,12 +4,12 @@ use pasc_vm::program::MessageId;
 use pasc_vm::types::{Field, Type, TypeId};
 
 use super::call::Given;
+use super::checker::Checker;
 use super::pattern::{Part, lets};
-use super::{Checker, order};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::MessageName;
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
@@ -55,7 +55,7 @@ impl<'a> Checker<'a> {
                         "the type arguments of this `{}` are unknown",
                         literal.name.text
                     );
-                    self.report(
+                    return self.reject(
                         Diagnostic::new(&codes::UNTYPED_BRACES, literal.name.span, message).hint(
                             format!(
                                 "give the variable a type: `let x: {}<…> = …`",
@@ -63,7 +63,6 @@ impl<'a> Checker<'a> {
                             ),
                         ),
                     );
-                    return None;
                 };
                 types
             }
@@ -82,15 +81,11 @@ impl<'a> Checker<'a> {
         }
         let Some(record) = self.names.record(&literal.name.text) else {
             self.unknown_record(&literal.name);
-            for (_, value) in &literal.fields {
-                self.expr(value, None);
-            }
+            self.find_errors(literal.fields.iter().map(|field| &field.1));
             return None;
         };
         let Some(record) = record else {
-            for (_, value) in &literal.fields {
-                self.expr(value, None);
-            }
+            self.find_errors(literal.fields.iter().map(|field| &field.1));
             return None;
         };
         self.record_of(literal, record)
@@ -100,12 +95,8 @@ impl<'a> Checker<'a> {
         let (before, mut fields) = self.fields(&literal.fields, record)?;
         self.all_given(&literal.name, record, &mut fields)?;
         let fields: Option<Vec<Expr>> = fields.into_iter().collect();
-        let value = Expr {
-            kind: ExprKind::Record(fields?),
-            ty: record,
-            span: literal.span,
-        };
-        Some(order::after(before, value, literal.span))
+        let value = Expr::new(ExprKind::Record(fields?), record, literal.span);
+        Some(value.after(before, literal.span))
     }
 
     pub(super) fn unknown_record(&mut self, name: &ast::Name) {
@@ -120,10 +111,8 @@ impl<'a> Checker<'a> {
         literal: &ast::Literal,
         partial: bool,
     ) -> Option<MessageLiteral> {
-        let Some((message, record)) = self.message_record(&literal.name) else {
-            for (_, value) in &literal.fields {
-                self.expr(value, None);
-            }
+        let Some((message, Some(record))) = self.message(&literal.name) else {
+            self.find_errors(literal.fields.iter().map(|field| &field.1));
             return None;
         };
         let (before, mut fields) = self.fields(&literal.fields, record)?;
@@ -155,8 +144,7 @@ impl<'a> Checker<'a> {
         let (record, span) = (value.ty, value.span);
         let Some(message) = self.message_of(record) else {
             let message = format!("expected a message, found `{}`", self.type_name(record));
-            self.report(Diagnostic::new(&codes::MISMATCH, span, message));
-            return None;
+            return self.reject(Diagnostic::new(&codes::MISMATCH, span, message));
         };
         self.scoped(|checker| {
             let (part, bound) = checker.subject(value, false)?;
@@ -179,9 +167,7 @@ impl<'a> Checker<'a> {
         span: Span,
     ) -> Option<Expr> {
         let Some(base) = self.expr(base, None) else {
-            fields.iter().for_each(|(_, value)| {
-                self.expr(value, None);
-            });
+            self.find_errors(fields.iter().map(|field| &field.1));
             return None;
         };
         let record = base.ty;
@@ -192,8 +178,7 @@ impl<'a> Checker<'a> {
         if !is_record {
             let expected = name.map_or("a record".to_string(), |name| format!("`{}`", name.text));
             let message = format!("expected {expected}, found `{}`", self.type_name(record));
-            self.report(Diagnostic::new(&codes::MISMATCH, base.span, message));
-            return None;
+            return self.reject(Diagnostic::new(&codes::MISMATCH, base.span, message));
         }
         self.scoped(|checker| {
             let (part, bound) = checker.subject(base, false)?;
@@ -203,12 +188,8 @@ impl<'a> Checker<'a> {
             let values = values.filter_map(|(value, kept)| value.or(kept)).collect();
             let mut before: Vec<Statement> = lets(bound.into_iter().collect()).collect();
             before.extend(given);
-            let value = Expr {
-                kind: ExprKind::Record(values),
-                ty: record,
-                span,
-            };
-            Some(order::after(before, value, span))
+            let value = Expr::new(ExprKind::Record(values), record, span);
+            Some(value.after(before, span))
         })
     }
 
@@ -287,8 +268,7 @@ impl<'a> Checker<'a> {
             "fields"
         };
         let message = format!("missing {plural} {} in `{}`", missing.join(", "), name.text);
-        self.report(Diagnostic::new(&codes::FIELD_MISSING, name.span, message));
-        None
+        self.reject(Diagnostic::new(&codes::FIELD_MISSING, name.span, message))
     }
 
     pub(super) fn map_literal(
@@ -302,7 +282,7 @@ impl<'a> Checker<'a> {
             && let Some(Type::Set { .. }) = self.types().get(ty)
         {
             let kind = ExprKind::Set(Vec::new());
-            return Some(Expr { kind, ty, span });
+            return Some(Expr::new(kind, ty, span));
         }
         if self.lacks_name(hint, span) {
             return None;
@@ -310,13 +290,9 @@ impl<'a> Checker<'a> {
         let mut parts = self.hinted_parts(hint);
         let mut typed = Some(Vec::with_capacity(entries.len()));
         for (key, value) in entries {
-            let entry = match parts {
-                Some((key_ty, value_ty)) => {
-                    (self.expr_of(key, key_ty), self.expr_of(value, value_ty))
-                }
-                None => (self.expr(key, None), self.expr(value, None)),
-            };
-            match entry {
+            let key = self.expr_expecting(key, parts.map(|parts| parts.0));
+            let value = self.expr_expecting(value, parts.map(|parts| parts.1));
+            match (key, value) {
                 (Some(key), Some(value)) => {
                     parts.get_or_insert((key.ty, value.ty));
                     if let Some(list) = &mut typed {
@@ -329,18 +305,13 @@ impl<'a> Checker<'a> {
         let typed = typed?;
         let Some((key, value)) = parts else {
             let message = "the type of this empty map is unknown";
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::UNTYPED_BRACES, span, message)
                     .hint("give the variable a type: `var seen: map<int, bool> = {}`"),
             );
-            return None;
         };
         let ty = self.map_of(key, value, span)?;
-        Some(Expr {
-            kind: ExprKind::Map(typed),
-            ty,
-            span,
-        })
+        Some(Expr::new(ExprKind::Map(typed), ty, span))
     }
 
     /// Reports braces where a record belongs, whose name is missing.
@@ -400,23 +371,17 @@ impl<'a> Checker<'a> {
                 Some(_) => "write `none`",
                 None => "write `{}` for an empty map",
             };
-            self.report(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint));
-            return None;
+            return self.reject(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint));
         }
         let Some(element) = element else {
             let message = "the type of this empty list is unknown";
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::UNTYPED_BRACES, span, message)
                     .hint("give the variable a type: `var seen: list<int> = []`"),
             );
-            return None;
         };
         let ty = self.names.intern(Type::List { element }, span)?;
-        Some(Expr {
-            kind: ExprKind::List(items),
-            ty,
-            span,
-        })
+        Some(Expr::new(ExprKind::List(items), ty, span))
     }
 
     pub(super) fn set_literal(
@@ -430,11 +395,7 @@ impl<'a> Checker<'a> {
         }
         let (items, element) = self.items(items, hint)?;
         let ty = self.set_of(element?, span)?;
-        Some(Expr {
-            kind: ExprKind::Set(items),
-            ty,
-            span,
-        })
+        Some(Expr::new(ExprKind::Set(items), ty, span))
     }
 
     /// Elements of one type: of that which the context asks for, else of the first's that has one of
@@ -469,5 +430,23 @@ impl<'a> Checker<'a> {
             }
         }
         Some((typed?, element))
+    }
+
+    /// The message with this name, and its record if that is known.
+    pub(super) fn message(&mut self, name: &ast::Name) -> Option<(MessageId, Option<TypeId>)> {
+        if let Some(&MessageName { id, record, .. }) = self.names.messages.get(name.text.as_str()) {
+            return Some((id, record));
+        }
+        let hint = if self.names.record(&name.text).is_some() {
+            Some(format!(
+                "`{}` is a record; declare it with `message` to send it",
+                name.text
+            ))
+        } else {
+            self.names
+                .near(&name.text, self.names.messages.keys().copied())
+        };
+        let message = format!("there is no message `{}`", name.text);
+        self.reject(Diagnostic::new(&codes::UNKNOWN_MESSAGE, name.span, message).maybe_hint(hint))
     }
 }

@@ -1,82 +1,20 @@
-//! Types of calls: functions, methods, and the methods that change their place.
+//! Method calls. `method_table.rs` lists the methods; this file checks their arguments and lowers them.
 
 use pasc_vm::native::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
-use super::container::{CHANGING, Container};
+use super::checker::Checker;
+use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
-use super::{Checker, native};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
-use crate::resolve::{OWN_FUNCTIONS, PRELUDE};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
-    pub(super) fn call(
-        &mut self,
-        name: &ast::Name,
-        arguments: &[ast::Expr],
-        hint: Option<TypeId>,
-        span: Span,
-    ) -> Option<Expr> {
-        if let Some(value) = self.native_call(name, arguments, span) {
-            return value;
-        }
-        match name.text.as_str() {
-            "native_unpack" if self.functions.module == PRELUDE => {
-                return self.unpacking(name, arguments, hint?, span);
-            }
-            "min" | "max" => return self.extreme(name, arguments, hint, span),
-            "encode" | "digest" => {
-                let [value] = self.arguments(name, arguments)?;
-                let value = self.expr(value, None)?;
-                let encoded = Expr {
-                    kind: ExprKind::Encode(value.into()),
-                    ty: self.names.basic.bytes,
-                    span,
-                };
-                if name.text == "encode" {
-                    return Some(encoded);
-                }
-                return Some(self.native_expr(Native::Sha256, vec![encoded], span));
-            }
-            "some" => return self.some(name, arguments, hint, span),
-            "address" => {
-                let [argument] = self.arguments(name, arguments)?;
-                if let ast::ExprKind::Text(text) = &argument.kind {
-                    return self.address(text, span);
-                }
-                let message = "`address` takes a text literal";
-                let code = &codes::NOT_CONSTANT;
-                self.report(
-                    Diagnostic::new(code, argument.span, message)
-                        .hint("convert other text with `.to_address()`"),
-                );
-            }
-            "random" => {
-                let may = self.may_act(span, "draw random numbers");
-                self.scope.effects.acts = true;
-                let [bound] = self.arguments(name, arguments)?;
-                let ty = self.names.basic.int;
-                let kind = ExprKind::Random(self.expr_of(bound, ty)?.into());
-                return may.then_some(Expr { kind, ty, span });
-            }
-            "all" | "any" | "sum" => {
-                if let [values] = arguments {
-                    return self.quantified_values(name, values, span);
-                }
-                let message = format!("`{}` takes one collection", name.text);
-                self.report(
-                    Diagnostic::new(&codes::WRONG_COUNT, span, message)
-                        .hint(format!("write `{}(… for x in xs)`", name.text)),
-                );
-            }
-            _ => self.unknown_function(name),
-        }
-        None
+    fn receiver(&self, ty: TypeId) -> Receiver {
+        Receiver::of(ty, self.types())
     }
 
     fn unknown_in_module(&mut self, module: &str, name: &ast::Name) {
@@ -88,43 +26,16 @@ impl Checker<'_> {
         self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
     }
 
-    pub(super) fn unknown_function(&mut self, name: &ast::Name) {
-        let own = OWN_FUNCTIONS.into_iter();
-        let known = self.names.functions.keys().map(String::as_str);
-        let end = format!(".{}", name.text);
-        let elsewhere = self.names.functions.keys().find(|key| key.ends_with(&end));
-        let hint = match elsewhere {
-            Some(key) if !key.starts_with(PRELUDE) => Some(format!("write `{key}`")),
-            _ => self.names.near(&name.text, own.chain(known)),
-        };
-        let message = format!("there is no function `{}`", name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
-    }
-
-    /// The arguments, if there are as many as asked for.
-    pub(super) fn arguments<'e, const N: usize>(
-        &mut self,
-        name: &ast::Name,
-        arguments: &'e [ast::Expr],
-    ) -> Option<[&'e ast::Expr; N]> {
-        let found = arguments.len();
-        let result = arguments.iter().collect::<Vec<_>>().try_into().ok();
-        if result.is_none() {
-            self.wrong_count(name, N, found, None);
-        }
-        result
-    }
-
     /// The type of a place that a method may change, found without looking whether it
     /// may: a message about a value should not speak of places.
     fn changed_place(&mut self, base: &ast::Expr, name: &ast::Name) -> Option<Option<Place>> {
-        if !CHANGING.contains(&name.text.as_str()) {
+        if !is_mutating(&name.text) {
             return None;
         }
         let Some(place) = self.place(base, Change::Method(&name.text)) else {
             return Some(None);
         };
-        if !self.container(place.ty).changes(&name.text) {
+        if self.receiver(place.ty).method(&name.text) != Some(Method::Mutating) {
             return Some(self.unknown_method(place.ty, name));
         }
         Some(Some(place))
@@ -158,55 +69,49 @@ impl Checker<'_> {
         if name.text == "pack" && matches!(self.types().get(base.ty), Some(Type::Record { .. })) {
             return self.pack(base, name, arguments, span);
         }
-        let container = self.container(base.ty);
-        if !container.methods().contains(&name.text.as_str()) {
-            return self.unknown_method(base.ty, name);
-        }
-        let own = match container {
-            Container::Int => native::INT_METHODS,
-            Container::Text => native::TEXT_METHODS,
-            Container::Bytes => native::BYTES_METHODS,
-            _ => &[],
-        };
-        if let Some(found) = native::named(own, &name.text) {
-            return self.native_method(found, base, name, arguments, span);
-        }
-        let (kind, ty) = match (name.text.as_str(), container) {
-            (unpacking, Container::Bytes)
-                if native::named(native::UNPACKING, unpacking).is_some() =>
-            {
-                let [] = self.arguments(name, arguments)?;
-                let native = native::named(native::UNPACKING, unpacking)?;
-                return self.unpacked(native, base, span);
+        let receiver = self.receiver(base.ty);
+        let method = match receiver.method(&name.text) {
+            None => return self.unknown_method(base.ty, name),
+            Some(Method::Call(native)) => {
+                return self.native_method(native, base, name, arguments, span);
             }
-            ("sorted", Container::List(element)) => {
+            Some(Method::Unpack(native)) => {
+                let [] = self.arguments(name, arguments)?;
+                return self.on_range(base, span, |checker, range| {
+                    Some(checker.native_expr(native, range.into(), span))
+                });
+            }
+            Some(method) => method,
+        };
+        let (kind, ty) = match (name.text.as_str(), receiver) {
+            ("sorted", Receiver::List(element)) => {
                 return self.sorted(base, element, arguments, name, span);
             }
-            ("sorted", Container::Set(element)) => {
+            ("sorted", Receiver::Set(element)) => {
                 let given = vec![Given::Value(base)];
                 let list = self.prelude_value("set_to_list", given, name, None, span)?;
                 return self.sorted(list, element, arguments, name, span);
             }
-            ("find", Container::List(element)) => {
+            ("find", Receiver::List(element)) => {
                 return self.find_item(base, element, arguments, name, span);
             }
-            ("contains", Container::List(element)) => {
+            ("contains", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
                 let item = self.expr_of(item, element)?;
                 return self.contains_item(base, item, span, ExprKind::ListContains);
             }
-            ("contains", Container::Set(key)) | ("contains_key", Container::Map(key, _)) => {
+            ("contains", Receiver::Set(key)) | ("contains_key", Receiver::Map(key, _)) => {
                 let [item] = self.arguments(name, arguments)?;
                 let item = self.expr_of(item, key)?;
                 return self.contains_item(base, item, span, ExprKind::Contains);
             }
-            ("get", Container::Map(key_ty, value_ty)) => {
+            ("get", Receiver::Map(key_ty, value_ty)) => {
                 let [key] = self.arguments(name, arguments)?;
                 let key = self.expr_of(key, key_ty)?;
                 let ty = self.option_of(value_ty, span)?;
                 (ExprKind::Get(base.into(), key.into()), ty)
             }
-            ("get_or", Container::Map(key_ty, value_ty)) => {
+            ("get_or", Receiver::Map(key_ty, value_ty)) => {
                 let [key, default] = self.arguments(name, arguments)?;
                 let key = self.expr_of(key, key_ty);
                 let default = self.expr_of(default, value_ty);
@@ -217,67 +122,57 @@ impl Checker<'_> {
                 let [] = self.arguments(name, arguments)?;
                 return self.as_text(base);
             }
-            ("join", Container::List(element)) => {
+            ("join", Receiver::List(element)) => {
                 let [separator] = self.arguments(name, arguments)?;
                 if ![basic.text, basic.bytes].contains(&element) {
                     let message = format!("cannot join a `{}`", self.type_name(base.ty));
-                    self.report(
+                    return self.reject(
                         Diagnostic::new(&codes::MISMATCH, base.span, message)
                             .hint("only lists of text or bytes can be joined"),
                     );
-                    return None;
                 }
                 let separator = self.expr_of(separator, element)?;
                 let join = Arithmetic::JoinItems(base.ty);
                 let kind = ExprKind::Arithmetic(join, base.into(), separator.into());
                 (kind, element)
             }
-            ("parse_int", Container::Text | Container::Bytes) => {
+            ("parse_int", Receiver::Text | Receiver::Bytes) => {
                 let [] = self.arguments(name, arguments)?;
-                let function = format!("{}_parse_int", container.prefix());
+                let function = receiver.prelude_function(&name.text);
                 return self.on_range(base, span, |checker, range| {
                     let given = range.map(Given::Value).into();
                     checker.prelude_value(&function, given, name, None, span)
                 });
             }
-            ("find" | "starts_with", Container::Text | Container::Bytes) if arguments.len() < 2 => {
+            ("find" | "starts_with", Receiver::Text | Receiver::Bytes) if arguments.len() < 2 => {
                 let [part] = self.arguments(name, arguments)?;
-                let function = format!("{}_{}", container.prefix(), name.text);
+                let function = receiver.prelude_function(&name.text);
                 let start = Given::Value(self.number(0, span));
                 let given = vec![Given::Value(base), Given::Written(part), start];
                 return self.prelude_value(&function, given, name, hint, span);
             }
-            (other, _) if other != "len" && other != "is_empty" => {
-                let function = format!("{}_{other}", container.prefix());
+            _ if method == Method::Prelude => {
+                let function = receiver.prelude_function(&name.text);
                 let written = arguments.iter().map(Given::Written);
                 let given = [Given::Value(base)].into_iter().chain(written).collect();
                 return self.prelude_value(&function, given, name, hint, span);
             }
-            _ => {
+            ("len" | "is_empty", _) => {
                 let [] = self.arguments(name, arguments)?;
-                let kind = match container {
-                    Container::List(_) => ExprKind::ListLen,
-                    Container::Text | Container::Bytes => ExprKind::BytesLen,
-                    _ => ExprKind::MapLen,
-                };
                 let len = Expr {
-                    kind: kind(base.into()),
-                    ty: basic.int,
                     span,
+                    ..self.length(base)
                 };
                 if name.text == "len" {
                     return Some(len);
                 }
-                let zero = Expr {
-                    kind: ExprKind::Int(0),
-                    ty: basic.int,
-                    span,
-                };
+                let zero = self.number(0, span);
                 let kind = ExprKind::Compare(Comparison::Equal, len.into(), zero.into());
                 (kind, basic.bool)
             }
+            (other, _) => unreachable!("the built-in method `{other}` has no case"),
         };
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     /// A method that changes its place and gives a value.
@@ -290,23 +185,23 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         let basic = self.names.basic;
         let root = place.root;
-        let (kind, ty) = match (name.text.as_str(), self.container(place.ty)) {
-            ("remove", Container::Map(key, _) | Container::Set(key)) => {
+        let (kind, ty) = match (name.text.as_str(), self.receiver(place.ty)) {
+            ("remove", Receiver::Map(key, _) | Receiver::Set(key)) => {
                 let [argument] = self.arguments(name, arguments)?;
                 let argument = self.expr_of(argument, key)?;
                 (ExprKind::Remove(place.into(), argument.into()), basic.bool)
             }
-            ("remove", Container::List(element)) => {
+            ("remove", Receiver::List(element)) => {
                 let [index] = self.arguments(name, arguments)?;
                 let index = self.expr_of(index, basic.int)?;
                 (ExprKind::Take(place.into(), index.into()), element)
             }
-            ("insert" | "add", Container::Set(element)) => {
+            ("insert" | "add", Receiver::Set(element)) => {
                 let [item] = self.arguments(name, arguments)?;
                 let item = self.expr_of(item, element)?;
                 (ExprKind::Insert(place.into(), item.into()), basic.bool)
             }
-            ("pop", Container::List(_)) => {
+            ("pop", Receiver::List(_)) => {
                 let given = [Given::Place(place)].into_iter();
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
                 return self.prelude_value("list_pop", given, name, None, span);
@@ -316,11 +211,10 @@ impl Checker<'_> {
                     "`{}` changes its collection and does not return a value",
                     name.text
                 );
-                self.report(
+                return self.reject(
                     Diagnostic::new(&codes::NO_VALUE, span, message)
                         .hint("call it in a separate statement"),
                 );
-                return None;
             }
         };
         self.scope.unstable.push(root);
@@ -328,7 +222,7 @@ impl Checker<'_> {
             // What the method gives tells something of it.
             self.scope.locals[local.0].used = true;
         }
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     /// `base.contains(item)`, which is `item in base` but for the order.
@@ -342,16 +236,12 @@ impl Checker<'_> {
         let ty = self.names.basic.bool;
         if !self.keeps_order(&base, &item) {
             let kind = make(item.into(), base.into());
-            return Some(Expr { kind, ty, span });
+            return Some(Expr::new(kind, ty, span));
         }
         self.bound(base, |_, local, base_ty, at| {
-            let base = Expr {
-                kind: ExprKind::Local(local),
-                ty: base_ty,
-                span: at,
-            };
+            let base = Expr::local(local, base_ty, at);
             let kind = make(item.into(), base.into());
-            Some(Expr { kind, ty, span })
+            Some(Expr::new(kind, ty, span))
         })
     }
 
@@ -368,9 +258,7 @@ impl Checker<'_> {
             return None;
         }
         let Some(place) = self.changed_place(base, name)? else {
-            for argument in arguments {
-                self.expr(argument, None);
-            }
+            self.find_errors(arguments);
             return Some(None);
         };
         if self.scope.values > 0 {
@@ -387,20 +275,20 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<StatementKind> {
         let int = self.names.basic.int;
-        let change = match (name.text.as_str(), self.container(place.ty)) {
-            ("extend" | "pop", container) => {
-                let function = format!("{}_{}", container.prefix(), name.text);
+        let change = match (name.text.as_str(), self.receiver(place.ty)) {
+            ("extend" | "pop", receiver) => {
+                let function = receiver.prelude_function(&name.text);
                 let given = [Given::Place(place)].into_iter();
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
                 let called = self.prelude(&function, given, name, None, span)?;
                 self.forget_places(&called);
                 return Some(StatementKind::Call(called.function, called.arguments));
             }
-            ("push", Container::List(element)) => {
+            ("push", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
                 ListChange::Push(self.expr_of(item, element)?)
             }
-            ("insert", Container::List(element)) => {
+            ("insert", Receiver::List(element)) => {
                 let [index, item] = self.arguments(name, arguments)?;
                 let (index, item) = (self.expr_of(index, int), self.expr_of(item, element));
                 ListChange::Insert(index?, item?)
@@ -409,7 +297,7 @@ impl Checker<'_> {
                 let [length] = self.arguments(name, arguments)?;
                 ListChange::Truncate(self.expr_of(length, int)?)
             }
-            ("insert", Container::Map(key_ty, value_ty)) => {
+            ("insert", Receiver::Map(key_ty, value_ty)) => {
                 let [key, value] = self.arguments(name, arguments)?;
                 let (key, value) = (self.expr_of(key, key_ty), self.expr_of(value, value_ty));
                 let container = place.ty;
@@ -429,28 +317,24 @@ impl Checker<'_> {
             ("insert", _) => {
                 // Of a set, whose value is dropped.
                 let [item] = self.arguments(name, arguments)?;
-                let Container::Set(element) = self.container(place.ty) else {
+                let Receiver::Set(element) = self.receiver(place.ty) else {
                     return None;
                 };
                 let item = self.expr_of(item, element)?;
-                return Some(StatementKind::Expr(Expr {
-                    kind: ExprKind::Insert(place.into(), item.into()),
-                    ty: self.names.basic.bool,
+                return Some(StatementKind::Expr(Expr::new(
+                    ExprKind::Insert(place.into(), item.into()),
+                    self.names.basic.bool,
                     span,
-                }));
+                )));
             }
-            (_, container) => {
+            (_, receiver) => {
                 let [] = self.arguments(name, arguments)?;
-                let kind = match container {
-                    Container::List(_) => ExprKind::List(Vec::new()),
-                    Container::Set(_) => ExprKind::Set(Vec::new()),
+                let kind = match receiver {
+                    Receiver::List(_) => ExprKind::List(Vec::new()),
+                    Receiver::Set(_) => ExprKind::Set(Vec::new()),
                     _ => ExprKind::Map(Vec::new()),
                 };
-                let value = Expr {
-                    kind,
-                    ty: place.ty,
-                    span,
-                };
+                let value = Expr::new(kind, place.ty, span);
                 return Some(StatementKind::Assign { place, value });
             }
         };
@@ -458,10 +342,36 @@ impl Checker<'_> {
     }
 
     fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
-        let known = self.container(ty).methods();
-        let hint = self.names.near(&name.text, known.iter().copied());
+        let known = self.receiver(ty).method_names();
+        let hint = self.names.near(&name.text, known);
         let message = format!("`{}` has no method `{}`", self.type_name(ty), name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).maybe_hint(hint));
-        None
+        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).maybe_hint(hint))
+    }
+
+    /// What is made of a text or bytes and a range of it. A slice of bytes is not made first.
+    fn on_range(
+        &mut self,
+        mut base: Expr,
+        span: Span,
+        make: impl FnOnce(&mut Self, [Expr; 3]) -> Option<Expr>,
+    ) -> Option<Expr> {
+        if let ExprKind::Block(block) = &mut base.kind
+            && let Some(value) = block.value.take()
+        {
+            // The slice may be all that the block is for, as in `b[1..]`.
+            let made = self.on_range(*value, span, make)?;
+            let ty = made.ty;
+            block.value = Some(made.into());
+            return Some(Expr { ty, ..base });
+        }
+        match base.kind {
+            ExprKind::Native(Native::SliceBytes, arguments) => {
+                make(self, <[Expr; 3]>::try_from(arguments).ok()?)
+            }
+            _ => self.with_length(base, |checker, base, length| {
+                let zero = checker.number(0, span);
+                make(checker, [base, zero, length])
+            }),
+        }
     }
 }

@@ -2,11 +2,10 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::Checker;
-use crate::ast::{self, BinaryOperator, UnaryOperator};
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::Checker;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast::{self, BinaryOperator, UnaryOperator};
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -20,11 +19,7 @@ impl Checker<'_> {
         match operator {
             UnaryOperator::Not => {
                 let operand = self.expr_of(operand, basic.bool)?;
-                Some(Expr {
-                    kind: ExprKind::Not(operand.into()),
-                    ty: basic.bool,
-                    span,
-                })
+                Some(Expr::new(ExprKind::Not(operand.into()), basic.bool, span))
             }
             UnaryOperator::Negate => {
                 // The least `int` has no positive counterpart.
@@ -35,17 +30,15 @@ impl Checker<'_> {
                 };
                 if let Some((value, ty)) = literal {
                     let kind = ExprKind::Int((value as i64).wrapping_neg());
-                    return Some(Expr { kind, ty, span });
+                    return Some(Expr::new(kind, ty, span));
                 }
                 let operand = self.expr(operand, None)?;
                 let ty = operand.ty;
                 if ty != basic.duration && ty != basic.int {
-                    let message = format!("expected `int`, found `{}`", self.type_name(ty));
-                    self.report(Diagnostic::new(&codes::MISMATCH, operand.span, message));
-                    return None;
+                    return self.reject(self.mismatch(basic.int, ty, operand.span));
                 }
                 let kind = ExprKind::Negate(operand.into());
-                Some(Expr { kind, ty, span })
+                Some(Expr::new(kind, ty, span))
             }
         }
     }
@@ -76,14 +69,7 @@ impl Checker<'_> {
                 if operator == Op::In {
                     contains
                 } else {
-                    ExprKind::Not(
-                        Expr {
-                            kind: contains,
-                            ty: basic.bool,
-                            span,
-                        }
-                        .into(),
-                    )
+                    ExprKind::Not(Expr::new(contains, basic.bool, span).into())
                 }
             }
             Op::Equal
@@ -99,11 +85,7 @@ impl Checker<'_> {
                 return self.calculation(operator, left, right, hint, span);
             }
         };
-        Some(Expr {
-            kind,
-            ty: basic.bool,
-            span,
-        })
+        Some(Expr::new(kind, basic.bool, span))
     }
 
     /// `left in right`
@@ -162,13 +144,7 @@ impl Checker<'_> {
                     a
                 }
                 (_, expected, found) => {
-                    let message = format!(
-                        "expected `{}`, found `{}`",
-                        self.type_name(expected),
-                        self.type_name(found)
-                    );
-                    self.report(Diagnostic::new(&codes::MISMATCH, right.span, message));
-                    return None;
+                    return self.reject(self.mismatch(expected, found, right.span));
                 }
             };
             (left, right, ty)
@@ -183,7 +159,7 @@ impl Checker<'_> {
             _ => self.arithmetic(operator, ty, span)?,
         };
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     /// Two operands of one type. A literal whose type depends on its context takes

@@ -1,7 +1,6 @@
 //! What is written first is computed first, where that can be told from the outside.
 
-use super::Checker;
-use crate::source::Span;
+use super::checker::Checker;
 use crate::typed::*;
 
 /// What can be told of when an expression is computed.
@@ -91,23 +90,9 @@ impl Checker<'_> {
                 let kind = StatementKind::Let { local, value };
                 lets.push(Statement { kind, span });
                 let kind = ExprKind::Local(local);
-                values[index] = Some(Expr { kind, ty, span });
+                values[index] = Some(Expr::new(kind, ty, span));
             }
             Some(lets)
         })
     }
-}
-
-/// The expression after these statements.
-pub(super) fn after(lets: Vec<Statement>, value: Expr, span: Span) -> Expr {
-    if lets.is_empty() {
-        return value;
-    }
-    let ty = value.ty;
-    let block = Block {
-        statements: lets,
-        value: Some(value.into()),
-    };
-    let kind = ExprKind::Block(block.into());
-    Expr { kind, ty, span }
 }

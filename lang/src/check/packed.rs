@@ -3,12 +3,11 @@
 use pasc_vm::packing::PackingId;
 use pasc_vm::types::{Type, TypeId};
 
-use super::Checker;
 use super::call::Given;
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::Checker;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -25,8 +24,7 @@ impl Checker<'_> {
             }
             _ => "only records can have one".to_string(),
         };
-        self.report(Diagnostic::new(&codes::UNKNOWN_METHOD, span, message).hint(hint));
-        None
+        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, span, message).hint(hint))
     }
 
     /// `record.pack()`
@@ -41,7 +39,7 @@ impl Checker<'_> {
         let packing = self.packing_of(record.ty, name.span)?;
         let kind = ExprKind::Pack(packing, record.into());
         let ty = self.names.basic.bytes;
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 
     /// `Record.unpack(bytes)` or `Record.unpack(bytes, at)`
@@ -68,8 +66,7 @@ impl Checker<'_> {
                 Some(near) => near,
             };
             let code = &codes::UNKNOWN_FUNCTION;
-            self.report(Diagnostic::new(code, name.span, message).hint(hint));
-            return None;
+            return self.reject(Diagnostic::new(code, name.span, message).hint(hint));
         }
         let record = record?;
         self.packing_of(record, of.span)?;
@@ -78,8 +75,7 @@ impl Checker<'_> {
             2 => "unpack_at",
             _ => {
                 let message = "`unpack` takes the bytes, and optionally a variable with the index to start at";
-                self.report(Diagnostic::new(&codes::WRONG_COUNT, name.span, message));
-                return None;
+                return self.reject(Diagnostic::new(&codes::WRONG_COUNT, name.span, message));
             }
         };
         let given = arguments.iter().map(Given::Written).collect();
@@ -104,6 +100,6 @@ impl Checker<'_> {
         let option = self.types().fields(ty).first()?.ty;
         let packing = self.packing_of(self.option_value(option)?, span)?;
         let kind = ExprKind::Unpack(packing, source.into(), from.into());
-        Some(Expr { kind, ty, span })
+        Some(Expr::new(kind, ty, span))
     }
 }

@@ -7,42 +7,13 @@
 use pasc_vm::types::TypeId;
 
 use super::call::{Called, Given};
-use super::function::{CallSite, Signature};
-use super::{Checker, Region, all};
-use crate::ast::{self, TypeForm};
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::{Checker, all};
+use super::instances::{Signature, is_function};
+use super::scope::{Passed, Region};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast::{self, TypeForm};
 use crate::typed::{Argument, FunctionId};
-
-/// What a parameter asks of the function that is given for it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Asked {
-    parameters: Vec<TypeId>,
-    result: Option<TypeId>,
-}
-
-impl Asked {
-    /// The signature of a function that is asked for.
-    pub(super) fn signature(self) -> Signature {
-        Signature {
-            parameters: self.parameters.into_iter().map(|ty| (ty, false)).collect(),
-            result: self.result,
-        }
-    }
-
-    fn fits(&self, signature: &Signature) -> bool {
-        *signature == self.clone().signature()
-    }
-}
-
-/// A parameter that stands for a function.
-#[derive(Debug)]
-pub(super) struct Passed {
-    name: ast::Name,
-    function: FunctionId,
-    used: bool,
-}
 
 /// A function as an argument names it.
 enum Named {
@@ -50,11 +21,6 @@ enum Named {
     Passed(FunctionId),
     /// One of the declared ones.
     Declared(usize),
-}
-
-/// Whether the type is that of a function.
-pub(super) fn is_function(ty: &ast::Type) -> bool {
-    matches!(ty.form, TypeForm::Function | TypeForm::FunctionWithResult)
 }
 
 /// The types of a function's parameters and of its value, as they are written.
@@ -71,7 +37,7 @@ impl<'a> Checker<'a> {
         &mut self,
         declared: &'a ast::Function,
         types: &[TypeId],
-    ) -> Option<Vec<Asked>> {
+    ) -> Option<Vec<Signature>> {
         self.with_types(declared, types, |checker| {
             let parameters = declared.parameters.iter();
             let functions = parameters.filter(|parameter| is_function(&parameter.ty));
@@ -86,8 +52,9 @@ impl<'a> Checker<'a> {
                 let (parameters, result) = parts(&parameter.ty);
                 let parameters = parameters.iter().map(|ty| checker.names.ty(ty)).collect();
                 let result = result.map(|ty| checker.names.ty(ty));
-                Some(Asked {
-                    parameters: all(parameters)?,
+                let parameters = all(parameters)?.into_iter().map(|ty| (ty, false));
+                Some(Signature {
+                    parameters: parameters.collect(),
                     result: match result {
                         Some(ty) => Some(ty?),
                         None => None,
@@ -123,21 +90,6 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Warns of functions that were given and that nothing calls or gives on.
-    pub(super) fn unused_passed(&mut self, passed: &[Passed]) {
-        for Passed { name, used, .. } in passed {
-            if !used && !name.text.starts_with('_') {
-                let message = format!("`{}` is never used", name.text);
-                self.report(
-                    Diagnostic::new(&codes::UNUSED_VARIABLE, name.span, message).hint(format!(
-                        "if this is intentional, rename it to `_{}`",
-                        name.text
-                    )),
-                );
-            }
-        }
-    }
-
     /// The function for which a parameter with this name stands.
     pub(super) fn passed(&mut self, name: &str) -> Option<FunctionId> {
         let mut passed = self.scope.passed.iter_mut();
@@ -160,24 +112,14 @@ impl<'a> Checker<'a> {
         let (expected, found) = (signature.parameters.len(), arguments.len());
         if found != expected {
             self.wrong_count(name, expected, found, None);
-            for argument in arguments {
-                self.expr(argument, None);
-            }
+            self.find_errors(arguments);
             return Some(None);
         }
         let arguments = arguments.iter().zip(&signature.parameters);
         let arguments = arguments
             .map(|(argument, (ty, _))| self.expr_of(argument, *ty).map(Argument::Value))
             .collect();
-        self.scope.calls.push(CallSite {
-            callee: function,
-            span: value.span,
-            region: self.scope.region,
-            caller: self.functions.current,
-            changed: Vec::new(),
-            parts_used_later: Vec::new(),
-        });
-        self.note_call();
+        self.note_call(function, Vec::new(), value.span);
         let called = all(arguments).map(|arguments| Called {
             function,
             arguments,
@@ -207,7 +149,7 @@ impl<'a> Checker<'a> {
         all(found)
     }
 
-    fn given_function(&mut self, argument: &ast::Expr, asked: &Asked) -> Option<FunctionId> {
+    fn given_function(&mut self, argument: &ast::Expr, asked: &Signature) -> Option<FunctionId> {
         let span = argument.span;
         let (function, direct) = match self.named_function(argument)? {
             Named::Passed(function) => (function, false),
@@ -215,22 +157,17 @@ impl<'a> Checker<'a> {
         };
         let instance = &self.functions.instances[function.0];
         let (signature, acts) = (instance.signature.clone()?, instance.acts);
-        if !asked.fits(&signature) {
-            let (expected, found) = (
-                self.shape(&asked.clone().signature()),
-                self.shape(&signature),
-            );
+        if *asked != signature {
+            let (expected, found) = (self.shape(asked), self.shape(&signature));
             let message = format!("expected `{expected}`, found `{found}`");
-            self.report(Diagnostic::new(&codes::MISMATCH, span, message));
-            return None;
+            return self.reject(Diagnostic::new(&codes::MISMATCH, span, message));
         }
         if acts && direct && self.scope.region == Region::Pure {
             let message = "a `fn` cannot pass on a `proc`";
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::NOT_PURE, span, message)
                     .hint("make the calling function a `proc`"),
             );
-            return None;
         }
         Some(function)
     }
@@ -282,15 +219,14 @@ impl<'a> Checker<'a> {
 
     fn no_function<T>(&mut self, argument: &ast::Expr) -> Option<T> {
         let message = "expected a function";
-        self.report(
+        self.reject(
             Diagnostic::new(&codes::MISMATCH, argument.span, message)
                 .hint("pass the name of a `fn` or `proc`"),
-        );
-        None
+        )
     }
 
     /// The declared function for the types that it is asked for.
-    fn declared_for(&mut self, index: usize, asked: &Asked, span: Span) -> Option<FunctionId> {
+    fn declared_for(&mut self, index: usize, asked: &Signature, span: Span) -> Option<FunctionId> {
         let declared = self.names.functions[index].declared;
         let caller = self.functions.current;
         let caller = caller.map(|caller| self.functions.instances[caller.0].declared);
@@ -302,15 +238,14 @@ impl<'a> Checker<'a> {
                 "`{}` cannot be passed, because it takes a function itself",
                 declared.name.text
             );
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::MISMATCH, span, message)
                     .hint("pass a function that calls it"),
             );
-            return None;
         }
         let parameters = &declared.type_parameters;
         let mut chosen = vec![None; parameters.len()];
-        for (parameter, ty) in declared.parameters.iter().zip(&asked.parameters) {
+        for (parameter, (ty, _)) in declared.parameters.iter().zip(&asked.parameters) {
             self.unify(&parameter.ty, *ty, parameters, &mut chosen);
         }
         if let (Some(result), Some(ty)) = (&declared.result, asked.result) {

@@ -2,13 +2,12 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::Checker;
 use super::alias::Alias;
+use super::checker::Checker;
 use super::shape::{Search, Shape};
-use crate::ast::{self, PatternKind};
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast::{self, PatternKind};
 use crate::typed::*;
 
 /// A part of the value in a local variable.
@@ -56,15 +55,9 @@ impl Part {
     }
 
     pub(super) fn expr(&self, ty: TypeId, span: Span) -> Expr {
-        let whole = Expr {
-            kind: ExprKind::Local(self.local),
-            ty: if self.tag_only { ty } else { self.ty },
-            span,
-        };
-        self.steps.iter().fold(whole, |base, &(index, ty)| Expr {
-            kind: ExprKind::Field(base.into(), index),
-            ty,
-            span,
+        let whole = Expr::local(self.local, if self.tag_only { ty } else { self.ty }, span);
+        self.steps.iter().fold(whole, |base, &(index, ty)| {
+            Expr::new(ExprKind::Field(base.into(), index), ty, span)
         })
     }
 }
@@ -118,16 +111,11 @@ pub(super) fn is_flat(pattern: &ast::Pattern) -> bool {
 /// All of these hold.
 pub(super) fn all_of(tests: Vec<Expr>, ty: TypeId, span: Span) -> Expr {
     let tests = tests.into_iter();
-    let both = |left: Expr, right: Expr| Expr {
-        kind: ExprKind::And(left.into(), right.into()),
-        ty,
-        span,
-    };
-    tests.reduce(both).unwrap_or(Expr {
-        kind: ExprKind::Bool(true),
-        ty,
-        span,
-    })
+    let both =
+        |left: Expr, right: Expr| Expr::new(ExprKind::And(left.into(), right.into()), ty, span);
+    tests
+        .reduce(both)
+        .unwrap_or(Expr::new(ExprKind::Bool(true), ty, span))
 }
 
 impl Checker<'_> {
@@ -248,7 +236,7 @@ impl Checker<'_> {
         let subject = part.expr(ty, span).into();
         let kind = ExprKind::Compare(Comparison::Equal, subject, value.into());
         let ty = self.names.basic.bool;
-        taken.tests.push(Expr { kind, ty, span });
+        taken.tests.push(Expr::new(kind, ty, span));
         Some(Shape::Literal(text))
     }
 
@@ -364,27 +352,19 @@ impl Checker<'_> {
 
     fn not(&self, operand: Expr) -> Expr {
         let (ty, span) = (self.names.basic.bool, operand.span);
-        Expr {
-            kind: ExprKind::Not(operand.into()),
-            ty,
-            span,
-        }
+        Expr::new(ExprKind::Not(operand.into()), ty, span)
     }
 
     /// Whether the enum in a part is this variant.
     fn tag_test(&self, part: &Part, variant: usize, span: Span) -> Expr {
         let int = self.names.basic.int;
         let tag = part.slot(0, int).expr(int, span).into();
-        let number = Expr {
-            kind: ExprKind::Int(variant as i64),
-            ty: int,
+        let number = self.number(variant as i64, span);
+        Expr::new(
+            ExprKind::Compare(Comparison::Equal, tag, number.into()),
+            self.names.basic.bool,
             span,
-        };
-        Expr {
-            kind: ExprKind::Compare(Comparison::Equal, tag, number.into()),
-            ty: self.names.basic.bool,
-            span,
-        }
+        )
     }
 
     /// The number of a variant of the type, and the slots of its values.
@@ -402,14 +382,13 @@ impl Checker<'_> {
             };
             let message = format!("the variant `{}` needs the name of its enum", name.text);
             let hint = format!("write `{enum_name}.{}`", name.text);
-            self.report(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).hint(hint));
-            return None;
+            return self
+                .reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).hint(hint));
         };
         let named = self.enum_named(of)?;
         if named != ty {
             let message = format!("the value is `{}`, not `{}`", self.type_name(ty), of.text);
-            self.report(Diagnostic::new(&codes::BAD_PATTERN, of.span, message));
-            return None;
+            return self.reject(Diagnostic::new(&codes::BAD_PATTERN, of.span, message));
         }
         let variant = self.variant_of(ty, name)?;
         let slots = self.types().variant_slots(ty, variant).to_vec();
@@ -424,11 +403,10 @@ impl Checker<'_> {
             } else {
                 format!("{name}({blanks})")
             };
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::WRONG_COUNT, span, message)
                     .hint(format!("write `{whole}`")),
             );
-            return None;
         }
         Some((variant, slots))
     }

@@ -1,10 +1,11 @@
-//! Places: what can be assigned to.
+//! Places: the variables and parts of variables that code may change, and the aliases that a change ends.
 
-use super::Checker;
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::alias::{Alias, Step};
+use super::checker::Checker;
+use super::scope::{CallSite, End};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 /// What changes a place, for the message if it is none.
@@ -74,8 +75,7 @@ impl Checker<'_> {
                     }
                 };
                 let code = &codes::NOT_A_PLACE;
-                self.report(Diagnostic::new(code, expr.span, message).hint(hint));
-                None
+                self.reject(Diagnostic::new(code, expr.span, message).hint(hint))
             }
         }
     }
@@ -106,8 +106,7 @@ impl Checker<'_> {
         } else if self.names.params.contains_key(name) || crate::resolve::OWN_NAMES.contains(&name)
         {
             let message = format!("`{name}` cannot be changed");
-            self.report(Diagnostic::new(&codes::NOT_CHANGEABLE, span, message));
-            return None;
+            return self.reject(Diagnostic::new(&codes::NOT_CHANGEABLE, span, message));
         } else if let Some(index) = self.constant_named(name) {
             self.functions.used_constants.insert(index);
             let declared = self.names.constants[index].declared.name.span;
@@ -129,13 +128,133 @@ impl Checker<'_> {
 
     /// What keeps the value that it got where it was declared.
     fn unchangeable<T>(&mut self, message: String, declared: Span, span: Span) -> Option<T> {
-        self.report(
+        self.reject(
             Diagnostic::new(&codes::NOT_CHANGEABLE, span, message)
                 .label(declared, "declared here")
                 .hint(
                     "copy the value into a variable declared with `var`, and change that variable",
                 ),
-        );
-        None
+        )
+    }
+
+    /// What patterns look at, if they change parts of it. Keys on the way to it, and what is no variable, are computed
+    /// `before`.
+    pub(super) fn changeable_subject(
+        &mut self,
+        subject: &ast::Expr,
+        before: &mut Vec<(LocalId, Expr)>,
+    ) -> Option<Alias> {
+        if !is_variable(subject) {
+            let value = self.expr(subject, None)?;
+            let ty = value.ty;
+            let local = self.declare_hidden("subject", ty, subject.span)?;
+            self.scope.locals[local.0].changeable = true;
+            before.push((local, value));
+            return Some(Alias {
+                root: Root::Local(local),
+                path: Vec::new(),
+                ty,
+            });
+        }
+        let place = self.part_of_variable(subject, Change::Assignment)?;
+        match place.root {
+            Root::Local(local) => self.scope.locals[local.0].used = true,
+            Root::State(_) => self.scope.effects.reads = true,
+        }
+        let mut path = Vec::new();
+        for step in place.path {
+            path.push(match step {
+                PathStep::Field { record, index } => Step::Field { record, index },
+                PathStep::Index { container, key } => {
+                    let ty = key.ty;
+                    let local = self.declare_hidden("key", ty, key.span)?;
+                    before.push((local, key));
+                    let key = (local, ty);
+                    Step::Index { container, key }
+                }
+            });
+        }
+        let (root, ty) = (place.root, place.ty);
+        Some(Alias { root, path, ty })
+    }
+
+    /// Notes a change of a place: names of parts that it could replace end here.
+    pub(super) fn note_change(&mut self, place: &Place) {
+        for local in self.scope.visible.clone() {
+            let alias = self.scope.locals[local.0].alias.as_ref();
+            if alias.is_some_and(|alias| alias.depends_on(place)) {
+                self.end_alias(local, End::Changed(place.span));
+            }
+        }
+    }
+
+    /// Notes a call, which may change these roots. Aliases of state variables end here if the function
+    /// turns out to change them.
+    pub(super) fn note_call(&mut self, callee: FunctionId, changed: Vec<(Root, Span)>, span: Span) {
+        let call = self.scope.calls.len();
+        self.scope.calls.push(CallSite {
+            callee,
+            span,
+            region: self.scope.region,
+            caller: self.functions.current,
+            changed,
+            parts_used_later: Vec::new(),
+        });
+        for local in self.scope.visible.clone() {
+            let alias = self.scope.locals[local.0].alias.as_ref();
+            if alias.is_some_and(|alias| matches!(alias.root, Root::State(_))) {
+                self.end_alias(local, End::Called(call));
+            }
+        }
+    }
+
+    fn end_alias(&mut self, local: LocalId, end: End) {
+        self.scope.ended.push((local, end));
+        let known = &self.scope.locals[local.0];
+        let (loops, span) = (known.loops, known.span);
+        if self.scope.loops > loops {
+            // The loop may come to a use of it again.
+            self.use_alias(local, span);
+        }
+    }
+
+    /// A use of a name for a part, which must still be there.
+    pub(super) fn use_alias(&mut self, local: LocalId, span: Span) -> Option<Alias> {
+        let alias = self.scope.locals[local.0].alias.clone()?;
+        let ended = self.scope.ended.iter().filter(|(ended, _)| *ended == local);
+        let mut changed = None;
+        for (_, end) in ended {
+            match (*end, alias.root) {
+                (End::Changed(at), _) => changed = changed.or(Some(at)),
+                (End::Called(call), Root::State(state)) => {
+                    self.scope.calls[call].parts_used_later.push((state, span));
+                }
+                (End::Called(_), Root::Local(_)) => {}
+            }
+        }
+        let Some(changed) = changed else {
+            return Some(alias);
+        };
+        self.reject(replaced(span, changed, "it is replaced here"))
+    }
+}
+
+/// A part is used after something could have replaced it.
+pub(super) fn replaced(used: Span, at: Span, how: impl Into<String>) -> Diagnostic {
+    Diagnostic::new(
+        &codes::CHANGED_TWICE,
+        used,
+        "this value may no longer exist",
+    )
+    .label(at, how)
+    .hint("use it before it is replaced, or match the variable again")
+}
+
+/// Whether the expression is written like a variable or a part of one.
+fn is_variable(expr: &ast::Expr) -> bool {
+    match &expr.kind {
+        ast::ExprKind::Name(_) => true,
+        ast::ExprKind::Field(base, _) | ast::ExprKind::Index(base, _) => is_variable(base),
+        _ => false,
     }
 }

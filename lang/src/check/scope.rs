@@ -1,19 +1,96 @@
-//! Local variables: which are to be seen, and whether they were used.
+//! What the checker knows about the body that it is checking: its variables, effects and calls.
 
 use pasc_vm::types::TypeId;
 
-use super::alias::{Alias, End};
-use super::attempt::Outcome;
-use super::function::CallSite;
-use super::passed::Passed;
-use super::{Checker, Region};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
-use crate::registers::MAX_REGISTERS;
-use crate::resolve::{OWN_NAMES, VariableName, declared_twice, qualified, reserved};
+use super::alias::Alias;
 use crate::source::Span;
-use crate::typed::{Effects, LocalId, Root};
+use crate::syntax::ast;
+use crate::typed::{Effects, FunctionId, LocalId, MAX_REGISTERS, Root, StateId};
+
+/// The kind of code that is being checked, which decides what it may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Region {
+    /// A message handler may do everything.
+    Handler,
+    /// A timer or start handler has no sender.
+    Alone,
+    /// `on upgrade` has no sender and cannot send messages.
+    Upgrade,
+    /// A guard may read the state and the message.
+    Guard,
+    /// An invariant or a test may read the state.
+    Observer,
+    /// A `proc` may do whatever its caller may.
+    Procedure,
+    /// A `fn` may read only its arguments.
+    Pure,
+    /// An initial value may read only parameters.
+    Initial,
+    /// A constant may read nothing.
+    Constant,
+}
+
+impl Region {
+    /// Whether a message is being handled.
+    pub(super) fn has_sender(self) -> bool {
+        matches!(self, Region::Handler | Region::Guard | Region::Procedure)
+    }
+
+    /// Whether `now` is available.
+    pub(super) fn has_time(self) -> bool {
+        !matches!(self, Region::Observer | Region::Initial)
+    }
+
+    /// The name of a region that restricts effects, for diagnostics.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Region::Guard => "a guard",
+            Region::Observer => "an invariant or test",
+            Region::Upgrade => "`on upgrade`",
+            _ => "an initial value",
+        }
+    }
+}
+
+/// A place in the code that calls a function.
+#[derive(Debug)]
+pub(super) struct CallSite {
+    pub(super) callee: FunctionId,
+    pub(super) span: Span,
+    pub(super) region: Region,
+    /// The function whose body it is in.
+    pub(super) caller: Option<FunctionId>,
+    /// The roots that are given to be changed.
+    pub(super) changed: Vec<(Root, Span)>,
+    /// Where parts of variables of the state are used that had their names before the call.
+    pub(super) parts_used_later: Vec<(StateId, Span)>,
+}
+
+/// Where an attempt puts its value.
+pub(super) struct Outcome {
+    pub(super) option: LocalId,
+    /// The type of the value, once that is known.
+    pub(super) ty: Option<TypeId>,
+    /// It may fail with a value.
+    pub(super) fails_with: bool,
+}
+
+/// A parameter that stands for a function.
+#[derive(Debug)]
+pub(super) struct Passed {
+    pub(super) name: ast::Name,
+    pub(super) function: FunctionId,
+    pub(super) used: bool,
+}
+
+/// Where a name for a part may end.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum End {
+    /// The place around it was changed there.
+    Changed(Span),
+    /// The call with this number among those of the body may change its variable.
+    Called(usize),
+}
 
 /// A local variable while its body is checked.
 pub(super) struct LocalName {
@@ -86,145 +163,26 @@ impl Scope {
             .copied()
             .find(|local| self.locals[local.0].name == name)
     }
-}
 
-impl<'a> Checker<'a> {
-    /// The program sees all variables, and a module only its own.
-    fn sees(&self, variable: &VariableName<'_>) -> bool {
-        self.functions.module.is_empty() || self.functions.module == variable.module
-    }
-
-    /// The variable of the state with this name.
-    pub(super) fn state_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
-        let (index, _, row) = self.names.state.get_full(name)?;
-        self.sees(row).then_some((index, row))
-    }
-
-    /// The parameter with this name.
-    pub(super) fn param_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
-        let (index, _, row) = self.names.params.get_full(name)?;
-        self.sees(row).then_some((index, row))
-    }
-
-    /// Declares a local; nothing is declared for `_`, nor after an error in the name.
-    pub(super) fn declare(
-        &mut self,
-        name: &ast::Name,
-        ty: Option<TypeId>,
-        changeable: bool,
-    ) -> Option<LocalId> {
-        if name.text == "_" {
+    /// Adds an immutable local, unless too many are in scope: each of them takes a register.
+    pub(super) fn push(&mut self, name: String, ty: Option<TypeId>, span: Span) -> Option<LocalId> {
+        if self.visible.len() >= MAX_REGISTERS {
+            self.too_many.get_or_insert(span);
             return None;
         }
-        let is_reserved = OWN_NAMES.contains(&name.text.as_str());
-        if is_reserved {
-            self.report(reserved(name));
-        }
-        let text = name.text.as_str();
-        self.not_passed_too(name);
-        let local = self
-            .scope
-            .find(text)
-            .map(|local| self.scope.locals[local.0].span);
-        let global = self.state_named(text).or(self.param_named(text));
-        let global = global.map(|(_, row)| row);
-        // A `fn` does not see these.
-        let global = global.filter(|_| self.scope.region != Region::Pure);
-        let key = qualified(&self.functions.module, text);
-        let constant = self.names.constants.get(&key);
-        let constant = constant.map(|row| row.declared.name.span);
-        let global = global.map(|row| row.declared.name.span);
-        if let Some(first) = local.or(global).or(constant) {
-            self.report(declared_twice(name, first).hint("choose another name"));
-        }
-        if self.scope.visible.len() >= MAX_REGISTERS {
-            // Each takes a register for as long as it is to be seen.
-            self.scope.too_many.get_or_insert(name.span);
-            return None;
-        }
-        let id = LocalId(self.scope.locals.len());
-        self.scope.locals.push(LocalName {
-            name: name.text.clone(),
+        let id = LocalId(self.locals.len());
+        self.locals.push(LocalName {
+            name,
             ty,
-            changeable,
-            span: name.span,
-            // One diagnostic about the name is enough.
-            used: is_reserved,
-            parts_only: false,
-            given: false,
-            alias: None,
-            loops: self.scope.loops,
-        });
-        self.scope.visible.push(id);
-        Some(id)
-    }
-
-    /// Declares a local that no name stands for.
-    pub(super) fn declare_hidden(&mut self, what: &str, ty: TypeId, span: Span) -> Option<LocalId> {
-        if self.scope.visible.len() >= MAX_REGISTERS {
-            self.scope.too_many.get_or_insert(span);
-            return None;
-        }
-        let id = LocalId(self.scope.locals.len());
-        self.scope.locals.push(LocalName {
-            name: format!("each {what}"),
-            ty: Some(ty),
             changeable: false,
             span,
-            used: true,
+            used: false,
             parts_only: false,
             given: false,
             alias: None,
-            loops: self.scope.loops,
+            loops: self.loops,
         });
-        self.scope.visible.push(id);
+        self.visible.push(id);
         Some(id)
-    }
-
-    /// What `check` declares is to be seen inside it alone.
-    pub(super) fn scoped<T>(&mut self, check: impl FnOnce(&mut Self) -> T) -> T {
-        let before = self.scope.visible.len();
-        let result = check(self);
-        self.scope.visible.truncate(before);
-        result
-    }
-
-    /// One of several ways: what ends on it is there `later`, where the ways meet.
-    pub(super) fn way<T>(
-        &mut self,
-        later: &mut Vec<(LocalId, End)>,
-        check: impl FnOnce(&mut Self) -> T,
-    ) -> T {
-        let before = self.scope.ended.len();
-        let result = check(self);
-        later.extend(self.scope.ended.drain(before..));
-        result
-    }
-
-    /// Whether the code may have effects; reports it at `span` if not.
-    pub(super) fn may_act(&mut self, span: Span, what: &str) -> bool {
-        let region = self.scope.region;
-        let sends = matches!(what, "send" | "broadcast");
-        let may = match region {
-            Region::Handler | Region::Alone | Region::Procedure => true,
-            Region::Upgrade => !sends,
-            _ => false,
-        };
-        if region == Region::Pure {
-            let message = format!("a `fn` cannot {what}");
-            self.report(
-                Diagnostic::new(&codes::NOT_PURE, span, message).hint("use `proc` instead of `fn`"),
-            );
-        } else if !may {
-            let place = match self.scope.region {
-                Region::Guard => "a guard",
-                Region::Observer => "an invariant or test",
-                Region::Upgrade => "`on upgrade`",
-                _ => "an initial value",
-            };
-            let message = format!("{place} cannot {what}");
-            self.report(Diagnostic::new(&codes::NO_EFFECTS, span, message));
-        }
-        may
     }
 }

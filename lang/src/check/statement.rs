@@ -1,47 +1,21 @@
-//! Statements and blocks.
+//! Statements.
 
 use pasc_vm::native::Native;
 use pasc_vm::types::Type;
 
 use super::alias::has_alias;
+use super::branch::Asked;
 use super::call::Given;
-use super::matching::Asked;
+use super::checker::Checker;
 use super::pattern::lets;
 use super::place::Change;
-use super::{Checker, Region, all, block};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::scope::Region;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
-    pub(super) fn statements(&mut self, statements: &[ast::Statement]) -> Option<Vec<Statement>> {
-        let mut typed = Vec::new();
-        let mut complete = true;
-        for (index, statement) in statements.iter().enumerate() {
-            if index > 0 {
-                self.reached(&statements[index - 1], statement.span);
-            }
-            complete &= self.statement(statement, &mut typed).is_some();
-        }
-        complete.then_some(typed)
-    }
-
-    /// Warns of what stands after a statement that leaves.
-    pub(super) fn reached(&mut self, before: &ast::Statement, span: Span) {
-        let after = match &before.kind {
-            ast::StatementKind::Return(_) => "the `return` before it",
-            ast::StatementKind::Break => "the `break` before it",
-            ast::StatementKind::Continue => "the `continue` before it",
-            ast::StatementKind::Fail(_) => "the `fail` before it",
-            _ if block::statement_leaves(before) => "the statement before it, which always leaves",
-            _ => return,
-        };
-        let message = format!("this never runs because of {after}");
-        self.report(Diagnostic::new(&codes::UNREACHABLE, span, message));
-    }
-
     /// Checks a statement, which may become several.
     pub(super) fn statement(
         &mut self,
@@ -83,8 +57,7 @@ impl Checker<'_> {
             ast::StatementKind::Return(value) => self.return_statement(value.as_ref(), span)?,
             ast::StatementKind::Send { to, message } => {
                 let may = self.may_act(span, "send");
-                self.scope.effects.sends = true;
-                self.scope.effects.messages = true;
+                self.note_message();
                 let address = self.names.basic.address;
                 let to = self.expr_of(to, address);
                 let message = self.sent_message(message);
@@ -98,8 +71,7 @@ impl Checker<'_> {
             }
             ast::StatementKind::Broadcast { to, message } => {
                 let may = self.may_act(span, "broadcast");
-                self.scope.effects.sends = true;
-                self.scope.effects.messages = true;
+                self.note_message();
                 let (to, message) = (self.addresses(to), self.sent_message(message));
                 if !may {
                     return None;
@@ -153,20 +125,10 @@ impl Checker<'_> {
         };
         let kind = StatementKind::If {
             arms: vec![arm],
-            otherwise: Some(Block {
-                statements: vec![leave],
-                value: None,
-            }),
+            otherwise: Some(Block::new(vec![leave])),
         };
-        let condition = Expr {
-            kind: ExprKind::Bool(true),
-            ty: self.names.basic.bool,
-            span,
-        };
-        let body = Block {
-            statements: vec![Statement { kind, span }],
-            value: None,
-        };
+        let condition = Expr::new(ExprKind::Bool(true), self.names.basic.bool, span);
+        let body = Block::new(vec![Statement { kind, span }]);
         StatementKind::While { condition, body }
     }
 
@@ -190,57 +152,41 @@ impl Checker<'_> {
             let hint = "the receivers come first: `broadcast addresses, Message { … }`";
             diagnostic = diagnostic.hint(hint);
         }
-        self.report(diagnostic);
-        None
+        self.reject(diagnostic)
     }
 
     /// `assert condition`: a runtime error if it does not hold.
     fn assertion(&mut self, condition: &ast::Expr) -> Option<StatementKind> {
         let (basic, span) = (self.names.basic, condition.span);
         let condition = self.expr_of(condition, basic.bool)?;
-        let nothing = Expr {
-            kind: ExprKind::Int(0),
-            ty: basic.int,
-            span,
-        };
+        let nothing = self.number(0, span);
         let fails = self.native_expr(Native::Fail, vec![nothing], span);
-        let block = Block {
-            statements: vec![Statement {
-                kind: StatementKind::Expr(fails),
-                span,
-            }],
-            value: None,
-        };
+        let block = Block::new(vec![Statement {
+            kind: StatementKind::Expr(fails),
+            span,
+        }]);
         let kind = ExprKind::Not(condition.into());
         let ty = basic.bool;
         Some(StatementKind::If {
-            arms: vec![Arm::new(Expr { kind, ty, span }, block)],
+            arms: vec![Arm::new(Expr::new(kind, ty, span), block)],
             otherwise: None,
         })
     }
 
     fn reply(&mut self, message: &ast::Expr, span: Span) -> Option<StatementKind> {
-        let word = Span {
-            start: span.start,
-            end: span.start + "reply".len() as u32,
-        };
+        let word = span.keyword("reply");
         let may = if matches!(self.scope.region, Region::Guard | Region::Pure) {
             self.may_act(word, "reply")
         } else {
             self.has_sender(word)
         };
         let message = self.sent_message(message);
-        self.scope.effects.sends = true;
-        self.scope.effects.messages = true;
+        self.note_message();
         self.scope.effects.sender = true;
         if !may {
             return None;
         }
-        let to = Expr {
-            kind: ExprKind::Sender,
-            ty: self.names.basic.address,
-            span: word,
-        };
+        let to = Expr::new(ExprKind::Sender, self.names.basic.address, word);
         Some(StatementKind::Send {
             to,
             message: message?,
@@ -439,24 +385,6 @@ impl Checker<'_> {
         self.expr(value, None).map(StatementKind::Expr)
     }
 
-    fn if_statement(&mut self, value: &ast::If) -> Option<StatementKind> {
-        let mut arms = Vec::new();
-        let mut ended = Vec::new();
-        for (conditions, block) in &value.arms {
-            let asked = Asked::Effect;
-            arms.push(self.way(&mut ended, |it| it.condition_arm(conditions, block, asked)));
-        }
-        let otherwise = match &value.otherwise {
-            Some(block) => Some(self.way(&mut ended, |it| it.block(block))?),
-            None => None,
-        };
-        self.scope.ended.extend(ended);
-        Some(StatementKind::If {
-            arms: all(arms)?,
-            otherwise,
-        })
-    }
-
     fn loop_body(&mut self, body: &ast::Block) -> Option<Block> {
         self.scope.loops += 1;
         let body = self.block(body);
@@ -469,8 +397,7 @@ impl Checker<'_> {
             return Some(kind);
         }
         let message = format!("`{word}` outside a loop");
-        self.report(Diagnostic::new(&codes::OUTSIDE_LOOP, span, message));
-        None
+        self.reject(Diagnostic::new(&codes::OUTSIDE_LOOP, span, message))
     }
 }
 

@@ -3,12 +3,11 @@
 use pasc_vm::Value;
 use pasc_vm::program::MessageId;
 
-use super::scope::Scope;
-use super::{Checker, Region, all};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::checker::{Checker, all};
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -61,10 +60,9 @@ impl Checker<'_> {
                 .names
                 .near(&name.text, self.names.params.keys().copied());
             let message = format!("there is no parameter `{}`", name.text);
-            self.report(
+            return self.reject(
                 Diagnostic::new(&codes::UNKNOWN_PARAMETER, name.span, message).maybe_hint(hint),
             );
-            return None;
         };
         let ty = param.ty;
         Some((name.text.clone(), self.constant(value, ty)?))
@@ -80,10 +78,7 @@ impl Checker<'_> {
                 Some(ty) => Some(self.names.ty(ty)?),
                 None => None,
             };
-            let value = match ty {
-                Some(ty) => self.expr_of(value, ty)?,
-                None => self.expr(value, None)?,
-            };
+            let value = self.expr_expecting(value, ty)?;
             let Some(local) = self.declare(name, Some(value.ty), false) else {
                 continue;
             };
@@ -126,8 +121,11 @@ impl Checker<'_> {
                 };
                 let Ok(micros) = u64::try_from(micros) else {
                     let message = "`advance` needs a duration that is not negative";
-                    self.report(Diagnostic::new(&codes::CONSTANT_FAILS, delay.span, message));
-                    return None;
+                    return self.reject(Diagnostic::new(
+                        &codes::CONSTANT_FAILS,
+                        delay.span,
+                        message,
+                    ));
                 };
                 StepKind::Advance { micros }
             }
@@ -201,20 +199,13 @@ impl Checker<'_> {
             .enumerate()
             .filter(|(_, field)| field.is_some());
         let (id, fields) = (message.message, given.map(|(index, _)| index).collect());
-        let to = Expr {
-            kind: ExprKind::SelfAddress,
-            ty: self.names.basic.address,
-            span,
-        };
+        let to = Expr::new(ExprKind::SelfAddress, self.names.basic.address, span);
         let send = Statement {
             kind: StatementKind::Send { to, message },
             span,
         };
         statements.push(send);
-        let block = Block {
-            statements,
-            value: None,
-        };
+        let block = Block::new(statements);
         let body = self.finish(Some(block), span)?;
         Some((
             id,

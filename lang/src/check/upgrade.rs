@@ -1,32 +1,17 @@
-//! What connects the versions of a program: defaults of fields, dropped variables, `on upgrade`.
-
-use std::collections::BTreeMap;
+//! What lets one version of a program read the state of another: defaults of fields, and dropped variables.
 
 use pasc_vm::Value;
 use pasc_vm::program::FieldDefault;
-use pasc_vm::types::{Type, TypeId};
+use pasc_vm::types::TypeId;
 
-use super::scope::Scope;
-use super::{Checker, Region};
-use crate::ast;
-use crate::codes;
-use crate::constant::{literal_of, size};
-use crate::diagnostic::Diagnostic;
+use super::checker::{Checker, DefaultValue};
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{self, declared_twice};
 use crate::source::Span;
+use crate::syntax::ast;
+use crate::typed::constant::{literal_of, size};
 use crate::typed::*;
-
-/// The default of a field.
-pub(super) enum Default<'a> {
-    /// Nobody asked for it so far. The name is that of the module that declares it.
-    Declared(&'a ast::Expr, String),
-    Known(Value),
-    /// It has an error that was reported, or asks for itself.
-    Wrong,
-}
-
-/// Defaults by record and number of the field.
-pub(super) type Defaults<'a> = BTreeMap<(TypeId, usize), Default<'a>>;
 
 impl<'a> Checker<'a> {
     /// Collects the defaults of all records and messages.
@@ -45,7 +30,7 @@ impl<'a> Checker<'a> {
                         let message = "fields of a generic record cannot have defaults";
                         self.report(Diagnostic::new(&codes::NOT_CONSTANT, value.span, message));
                     } else if let Some(Some(record)) = self.names.record(&declared.name.text) {
-                        let default = Default::Declared(value, module.name.to_string());
+                        let default = DefaultValue::Declared(value, module.name.to_string());
                         self.defaults.insert((record, index), default);
                     }
                 }
@@ -72,18 +57,18 @@ impl<'a> Checker<'a> {
     fn default_value(&mut self, record: TypeId, index: usize) -> Option<Value> {
         let ty = self.types().fields(record).get(index)?.ty;
         let place = self.defaults.get_mut(&(record, index))?;
-        match std::mem::replace(place, Default::Wrong) {
-            Default::Wrong => None,
-            Default::Known(value) => {
-                *place = Default::Known(value.clone());
+        match std::mem::replace(place, DefaultValue::Wrong) {
+            DefaultValue::Wrong => None,
+            DefaultValue::Known(value) => {
+                *place = DefaultValue::Known(value.clone());
                 Some(value)
             }
-            Default::Declared(value, module) => {
+            DefaultValue::Declared(value, module) => {
                 let scope = std::mem::replace(&mut self.scope, Scope::new(Region::Constant));
                 let module = std::mem::replace(&mut self.functions.module, module);
                 let value = self.constant(value, Some(ty));
                 (self.scope, self.functions.module) = (scope, module);
-                let known = Default::Known(value.clone()?);
+                let known = DefaultValue::Known(value.clone()?);
                 self.defaults.insert((record, index), known);
                 value
             }
@@ -129,38 +114,5 @@ impl<'a> Checker<'a> {
             });
         }
         dropped
-    }
-
-    /// `on upgrade(old: Old)`
-    pub(super) fn upgrade_handler(
-        &mut self,
-        handler: &ast::Handler,
-        old: Option<&ast::Type>,
-        span: Span,
-    ) -> Option<Handler> {
-        let ty = old.map(|old| (self.names.ty(old), old.span));
-        if let Some((Some(ty), span)) = ty
-            && !matches!(self.types().get(ty), Some(Type::Record { .. }))
-        {
-            let message = format!("expected a record, found `{}`", self.type_name(ty));
-            let hint = "declare a record whose fields are variables of the earlier version";
-            self.report(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint));
-            return None;
-        }
-        self.scope = Scope::new(Region::Upgrade);
-        let record = ty.and_then(|(ty, _)| ty);
-        let binding = self.bind(handler, record);
-        let block = self.block(&handler.body);
-        let body = self.finish(block, span);
-        if ty.is_some() {
-            record?;
-        }
-        Some(Handler {
-            name: "upgrade".to_string(),
-            event: Event::Upgrade,
-            binding: binding.zip(record),
-            guard: None,
-            body: body?,
-        })
     }
 }

@@ -6,14 +6,15 @@
 use pasc_vm::isa::{Count, Instruction, Offset};
 use pasc_vm::types::TypeId;
 
+use super::analysis::written_in_block;
+use super::code::{Code, Operand, Slot};
 use super::memory::Location;
-use super::{Code, Operand, Slot};
 use crate::source::Span;
 use crate::typed::*;
 
 impl Code<'_, '_> {
     pub(super) fn attempt(&mut self, attempt: &Attempt, span: Span) {
-        let written = self.written_in_block(&attempt.body);
+        let written = written_in_block(self.module(), &attempt.body);
         let changed = attempt.variables.iter().copied();
         let changed: Vec<(LocalId, TypeId)> = changed
             .filter(|(local, _)| written.contains(&Root::Local(*local)))
@@ -55,7 +56,7 @@ impl Code<'_, '_> {
             return None;
         }
         let kind = ExprKind::Local(local);
-        let value = self.value(&Expr { kind, ty, span });
+        let value = self.value(&Expr::new(kind, ty, span));
         Some(match self.is_scalar(ty) {
             true => value,
             false => self.own(value, ty, None, span),
@@ -69,10 +70,7 @@ impl Code<'_, '_> {
                 self.settle(copy, Some(register), span);
             }
             Slot::Cell(register) | Slot::Place(register) => {
-                let at = Operand {
-                    register,
-                    temporary: false,
-                };
+                let at = Operand::borrowed(register);
                 let at = Location::Memory(at, Offset(0));
                 match self.slots[local.0] {
                     Slot::Cell(_) => self.write_word(at, copy, span),

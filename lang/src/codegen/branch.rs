@@ -1,10 +1,10 @@
-//! Conditions as jumps.
+//! Conditions as jumps, and `if` with and without a value.
 
-use pasc_vm::isa::Instruction;
+use pasc_vm::isa::{Instruction, Reg};
 
-use super::operator::constant_bool;
-use super::{Code, Mark};
+use super::code::{Code, Mark, Operand};
 use crate::source::Span;
+use crate::typed::constant::constant_bool;
 use crate::typed::*;
 
 impl Code<'_, '_> {
@@ -45,10 +45,8 @@ impl Code<'_, '_> {
                     self.place_mark(skip);
                 }
             }
-            ExprKind::Field(base, 0) if self.found(base).is_some() => {
-                if let Some(found) = self.found(base) {
-                    self.branch_on(found, target, when, condition.span);
-                }
+            ExprKind::Field(base, 0) if let Some(found) = self.found(base) => {
+                self.branch_on(found, target, when, condition.span);
             }
             ExprKind::Block(block) => {
                 let before = self.open.len();
@@ -66,13 +64,7 @@ impl Code<'_, '_> {
     }
 
     /// Goes to `target` if the word is not zero (`when`), or if it is.
-    pub(super) fn branch_on(
-        &mut self,
-        value: super::Operand,
-        target: Mark,
-        when: bool,
-        span: Span,
-    ) {
+    pub(super) fn branch_on(&mut self, value: Operand, target: Mark, when: bool, span: Span) {
         let (condition, to) = (value.register, self.target(target));
         let instruction = if when {
             Instruction::JumpIf { condition, to }
@@ -141,5 +133,81 @@ impl Code<'_, '_> {
         self.emit(instruction, span);
         self.release(a);
         self.release(b);
+    }
+
+    /// A condition with several ways to its end, as a `bool`.
+    pub(super) fn truth(&mut self, condition: &Expr, wanted: Option<Reg>) -> Operand {
+        let result = self.destination(wanted);
+        let dst = result.register;
+        let end = self.mark();
+        let sides = match &condition.kind {
+            ExprKind::And(left, right) => Some((left, right, false)),
+            ExprKind::Or(left, right) => Some((left, right, true)),
+            _ => None,
+        };
+        if let Some((left, right, decisive)) = sides {
+            self.word(i32::from(decisive), Some(dst), condition.span);
+            self.branch(left, end, decisive);
+            self.compute_into(right, dst);
+            self.place_mark(end);
+            return result;
+        }
+        self.word(0, Some(dst), condition.span);
+        self.branch(condition, end, false);
+        self.word(1, Some(dst), condition.span);
+        self.place_mark(end);
+        result
+    }
+
+    pub(super) fn if_statement(&mut self, arms: &[Arm], otherwise: Option<&Block>) {
+        let end = self.mark();
+        for (index, arm) in arms.iter().enumerate() {
+            let next = self.mark();
+            let before = self.open.len();
+            self.enter_arm(arm, next);
+            self.block(&arm.block);
+            let is_last = index + 1 == arms.len() && otherwise.is_none();
+            if !is_last {
+                self.jump(end, arm.span());
+            }
+            self.place_mark(next);
+            self.close(before);
+        }
+        if let Some(block) = otherwise {
+            self.block(block);
+        }
+        self.place_mark(end);
+    }
+
+    pub(super) fn if_value(
+        &mut self,
+        arms: &[Arm],
+        otherwise: &Block,
+        wanted: Option<Reg>,
+    ) -> Operand {
+        let result = self.destination(wanted);
+        let end = self.mark();
+        for arm in arms {
+            let next = self.mark();
+            let before = self.open.len();
+            self.enter_arm(arm, next);
+            self.value_block(&arm.block, result.register);
+            self.jump(end, arm.span());
+            self.place_mark(next);
+            self.close(before);
+        }
+        self.value_block(otherwise, result.register);
+        self.place_mark(end);
+        result
+    }
+
+    /// Goes to `next` unless all conditions of the arm hold, and declares what its block sees.
+    pub(super) fn enter_arm(&mut self, arm: &Arm, next: Mark) {
+        for condition in &arm.conditions {
+            for (local, value) in &condition.bound {
+                self.let_statement(*local, value);
+            }
+            self.branch(&condition.holds, next, false);
+        }
     }
 }

@@ -8,91 +8,17 @@ use std::collections::BTreeSet;
 
 use pasc_vm::isa::{Count, Instruction, NativeId, Offset, Reg};
 use pasc_vm::native::Native;
-use pasc_vm::program::{self, FunctionParam};
 
+use super::analysis::{Part, written_by_call};
+use super::code::{Code, Operand, Slot};
 use super::memory::Location;
 use super::parts::Life;
-use super::views::Part;
-use super::{Caller, Code, Generator, Operand, Slot};
 use crate::source::Span;
 use crate::typed::*;
 
-impl Generator<'_> {
-    /// The code of all functions that are called.
-    pub(super) fn called_functions(&mut self) {
-        loop {
-            let mut called = self.calls.iter().map(|(_, callee)| *callee);
-            let Some(next) = called.find(|callee| !self.functions.contains_key(callee)) else {
-                return;
-            };
-            self.function(next);
-        }
-    }
-
-    /// The code of a function.
-    fn function(&mut self, index: usize) {
-        let function = &self.module.functions[index];
-        let (region, registers) = self.region(|generator| {
-            generator.listing.bind(generator.labels[index]);
-            let mut code = Code::new(generator, &function.body);
-            code.caller = Caller::Function(index);
-            code.function = Some(function);
-            code.parameters(function);
-            code.run_function();
-            code.finish()
-        });
-        let params = function.parameters.iter();
-        let effects = &function.effects;
-        let made = program::Function {
-            name: function.name.clone(),
-            params: params
-                .map(|parameter| FunctionParam {
-                    ty: parameter.ty,
-                    changeable: parameter.changeable,
-                })
-                .collect(),
-            result: function.result,
-            region,
-            registers,
-            effects: program::Effects {
-                writes: effects.writes.iter().map(|state| state.0 as u32).collect(),
-                acts: effects.acts,
-                sends: effects.sends,
-                has_sender: effects.sender,
-            },
-        };
-        self.functions.insert(index, made);
-    }
-
-    /// Who calls a function says that it uses as many registers. Numbers only grow, up to that of the
-    /// largest function, so this ends.
-    pub(super) fn share_registers(&mut self) {
-        loop {
-            let mut changed = false;
-            for (caller, callee) in &self.calls {
-                let needed = self.functions[callee].registers;
-                let registers = match caller {
-                    Caller::Handler(index) => Some(&mut self.handlers[*index].registers),
-                    Caller::Function(index) => {
-                        let function = self.functions.get_mut(index);
-                        function.map(|function| &mut function.registers)
-                    }
-                };
-                if let Some(registers) = registers.filter(|registers| **registers < needed) {
-                    *registers = needed;
-                    changed = true;
-                }
-            }
-            if !changed {
-                return;
-            }
-        }
-    }
-}
-
 impl Code<'_, '_> {
     /// Declares the parameters, which stand in the first registers.
-    fn parameters(&mut self, function: &Function) {
+    pub(super) fn parameters(&mut self, function: &Function) {
         let first = self.registers.take_row(function.parameters.len());
         for (index, parameter) in function.parameters.iter().enumerate() {
             let register = Reg(first.0 + index as u8);
@@ -106,12 +32,7 @@ impl Code<'_, '_> {
 
     /// The body of a function, then its return.
     pub(super) fn run_function(&mut self) {
-        let block = &self.body.block;
-        let end = Span {
-            start: self.body.span.end.saturating_sub(1),
-            end: self.body.span.end,
-        };
-        self.return_block(block, end);
+        self.return_block(&self.body.block, self.body.span.last_byte());
     }
 
     /// Returns the value of a block, or nothing at its end.
@@ -216,21 +137,6 @@ impl Code<'_, '_> {
         self.own(view, value.ty, wanted, value.span)
     }
 
-    /// What a call changes.
-    pub(super) fn changed_by_call(
-        &self,
-        function: FunctionId,
-        arguments: &[Argument],
-    ) -> BTreeSet<Root> {
-        let effects = &self.module().functions[function.0].effects;
-        let writes = effects.writes.iter().map(|state| Root::State(*state));
-        let places = arguments.iter().filter_map(|argument| match argument {
-            Argument::Place(place) => Some(place.root),
-            Argument::Value(_) => None,
-        });
-        writes.chain(places).collect()
-    }
-
     /// A call; the result is in the wanted register if one is wanted. Without a result the operand
     /// holds nothing.
     pub(super) fn call(
@@ -244,7 +150,7 @@ impl Code<'_, '_> {
             return self.inline(function, arguments, wanted, false, span);
         }
         let callee = &self.module().functions[function.0];
-        let changed = self.changed_by_call(function, arguments);
+        let changed = written_by_call(self.module(), function, arguments);
         let cells: Vec<Option<Operand>> = arguments
             .iter()
             .map(|argument| self.argument_cell(argument, span))
@@ -263,10 +169,7 @@ impl Code<'_, '_> {
         for (index, (argument, cell)) in arguments.iter().zip(&cells).enumerate() {
             if let Argument::Place(place) = argument {
                 let at = match cell {
-                    Some(cell) => Operand {
-                        temporary: false,
-                        ..*cell
-                    },
+                    Some(cell) => Operand::borrowed(cell.register),
                     None => self.place_address(place),
                 };
                 self.settle(at, Some(register(index)), place.span);
@@ -314,42 +217,14 @@ impl Code<'_, '_> {
             value.map_or(Reg(0), |value| value.register)
         };
         let (first, second, third) = (register(0), register(1), register(2));
-        let result = self.destination(wanted);
-        let call = Instruction::Native {
-            dst: result.register,
+        let which = NativeId(native as u32);
+        self.produce(wanted, span, |dst| Instruction::Native {
+            dst,
             first,
             second,
             third,
-            which: NativeId(native as u32),
-        };
-        self.emit(call, span);
-        result
-    }
-
-    pub(super) fn list_slice(
-        &mut self,
-        list: &Expr,
-        from: &Expr,
-        to: &Expr,
-        wanted: Option<Reg>,
-        span: Span,
-    ) -> Operand {
-        let ty = list.ty;
-        let values = [list, from, to].map(|value| self.value(value));
-        for value in values {
-            self.release(value);
-        }
-        let [list, from, to] = values.map(|value| value.register);
-        let result = self.destination(wanted);
-        let slice = Instruction::ListSlice {
-            dst: result.register,
-            list,
-            from,
-            to,
-            ty,
-        };
-        self.emit(slice, span);
-        result
+            which,
+        })
     }
 
     /// The value of an argument, which nothing changes while the function runs.
@@ -367,14 +242,8 @@ impl Code<'_, '_> {
     fn argument_cell(&mut self, argument: &Argument, span: Span) -> Option<Operand> {
         let register = self.register_of(argument)?;
         let cell = self.new_words(1, None, span);
-        let src = Operand {
-            register,
-            temporary: false,
-        };
-        let place = Operand {
-            temporary: false,
-            ..cell
-        };
+        let src = Operand::borrowed(register);
+        let place = Operand::borrowed(cell.register);
         self.write_word(Location::Memory(place, Offset(0)), src, span);
         Some(cell)
     }
@@ -391,9 +260,7 @@ impl Code<'_, '_> {
 
     /// The register that holds a variable which is no place in memory.
     pub(super) fn register_of(&self, argument: &Argument) -> Option<Reg> {
-        let Argument::Place(place) = argument else {
-            return None;
-        };
+        let place = argument.place()?;
         match (place.root, &place.path[..]) {
             (Root::Local(local), []) => match self.slots[local.0] {
                 Slot::Register(register) if !self.is_record(place.ty) => Some(register),

@@ -1,10 +1,10 @@
 //! Lists, sets and maps: made from their parts, searched, and changed in place.
 
-use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
+use pasc_vm::isa::{Instruction, Offset, Reg};
 use pasc_vm::types::{Type, TypeId};
 
+use super::code::{Code, Operand};
 use super::memory::Location;
-use super::{Code, Operand};
 use crate::source::Span;
 use crate::typed::*;
 
@@ -15,10 +15,7 @@ impl Code<'_, '_> {
             return self.word(0, wanted, expr.span);
         }
         let cell = self.new_words(1, None, expr.span);
-        let borrowed = Operand {
-            temporary: false,
-            ..cell
-        };
+        let borrowed = Operand::borrowed(cell.register);
         self.fill_collection(expr, Location::Memory(borrowed, Offset(0)));
         self.read(
             Location::Memory(cell, Offset(0)),
@@ -138,10 +135,7 @@ impl Code<'_, '_> {
     ) -> Operand {
         let (ty, list_ty) = (item.ty, list.ty);
         let (item, values) = (self.value(item), self.value(list));
-        let result = self.destination(wanted);
-        let dst = result.register;
-        let yes = Immediate(1);
-        self.emit(Instruction::Const { dst, value: yes }, span);
+        let result = self.word(1, wanted, span);
         let (next, over, end) = (self.mark(), self.mark(), self.mark());
         let left = item.register;
         self.list_loop(values, span, next, over, |code, list, index| {
@@ -153,20 +147,16 @@ impl Code<'_, '_> {
                 code.release(element);
             } else {
                 code.release(element);
-                let equal = code.take();
-                let dst = equal.register;
-                let compare = Instruction::Equal {
+                let equal = code.produce(None, span, |dst| Instruction::Equal {
                     dst,
                     left,
                     right,
                     ty,
-                };
-                code.emit(compare, span);
+                });
                 code.branch_on(equal, end, true, span);
             }
         });
-        let no = Immediate(0);
-        self.emit(Instruction::Const { dst, value: no }, span);
+        self.word(0, Some(result.register), span);
         self.place_mark(end);
         self.release(item);
         result
@@ -250,10 +240,7 @@ impl Code<'_, '_> {
         let key = self.settled_value(item, place.root);
         let at = self.place_address(place);
         let found = self.take();
-        let borrowed = Operand {
-            temporary: false,
-            ..at
-        };
+        let borrowed = Operand::borrowed(at.register);
         let set = self.read(Location::Memory(borrowed, Offset(0)), place.ty, None, span);
         let find = Instruction::MapFind {
             dst: found.register,
@@ -267,13 +254,8 @@ impl Code<'_, '_> {
         let zero = self.word(0, None, span);
         self.release(zero);
         self.release(found);
-        let result = self.destination(wanted);
-        let is_new = Instruction::Eq {
-            dst: result.register,
-            left: found.register,
-            right: zero.register,
-        };
-        self.emit(is_new, span);
+        let (left, right) = (found.register, zero.register);
+        let result = self.produce(wanted, span, |dst| Instruction::Eq { dst, left, right });
         self.put_key(at.register, key.register, place.ty, span);
         self.release(at);
         self.release(key);
@@ -300,10 +282,7 @@ impl Code<'_, '_> {
         let ty = place.ty;
         let index = self.settled_value(index, place.root);
         let at = self.place_address(place);
-        let borrowed = Operand {
-            temporary: false,
-            ..at
-        };
+        let borrowed = Operand::borrowed(at.register);
         let list = self.read(Location::Memory(borrowed, Offset(0)), ty, None, span);
         let element_ty = match self.ty(ty) {
             Some(&Type::List { element }) => element,
@@ -337,6 +316,125 @@ impl Code<'_, '_> {
         self.emit(remove, span);
         self.release(at);
         self.release(index);
+    }
+
+    /// `key in map`, as the address of the value under the key, or 0.
+    pub(super) fn find(&mut self, key: &Expr, map: &Expr, span: Span) -> Operand {
+        let (key, found_in) = (self.value(key), self.value(map));
+        self.find_in(found_in, key, map.ty, span)
+    }
+
+    /// `map.get(key)`, as the address of the value under the key, or 0.
+    pub(super) fn found_by(&mut self, map: &Expr, key: &Expr, span: Span) -> Operand {
+        let (found_in, key) = (self.value(map), self.value(key));
+        self.find_in(found_in, key, map.ty, span)
+    }
+
+    /// The address of the value under a key, or 0; the operands are used up.
+    fn find_in(&mut self, map: Operand, key: Operand, ty: TypeId, span: Span) -> Operand {
+        self.release(key);
+        self.release(map);
+        let (map, key) = (map.register, key.register);
+        self.produce(None, span, |dst| Instruction::MapFind { dst, map, key, ty })
+    }
+
+    /// What a map has under a key, as an option of its own.
+    pub(super) fn get(
+        &mut self,
+        option: TypeId,
+        map: &Expr,
+        key: &Expr,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let types = &self.module().types;
+        let (value, at) = (types.fields(option)[1].ty, types.field_offset(option, 1));
+        let found = self.found_by(map, key, span);
+        let result = self.new_words(types.width(option), wanted, span);
+        let part = |offset| {
+            let base = Operand::borrowed(result.register);
+            Location::Memory(base, Offset(offset))
+        };
+        let end = self.mark();
+        self.branch_on(Operand::borrowed(found.register), end, false, span);
+        let one = self.word(1, None, span);
+        self.write_word(part(0), one, span);
+        self.release(one);
+        let content = self.read(Location::Memory(found, Offset(0)), value, None, span);
+        self.store(part(at), content, value, span);
+        self.release(content);
+        self.place_mark(end);
+        result
+    }
+
+    /// The value under a key, or the default, which is computed in any case.
+    pub(super) fn get_or(
+        &mut self,
+        map: &Expr,
+        key: &Expr,
+        default: &Expr,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let ty = default.ty;
+        let (found_in, key) = (self.value(map), self.value(key));
+        let result = self.destination(wanted);
+        self.compute_into(default, result.register);
+        let found = self.find_in(found_in, key, map.ty, span);
+        let end = self.mark();
+        self.branch_on(Operand::borrowed(found.register), end, false, span);
+        self.read(
+            Location::Memory(found, Offset(0)),
+            ty,
+            Some(result.register),
+            span,
+        );
+        self.place_mark(end);
+        result
+    }
+
+    /// `m.remove(key)`: whether there was such a key.
+    pub(super) fn remove(
+        &mut self,
+        place: &Place,
+        key: &Expr,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let key = self.settled_value(key, place.root);
+        let at = self.place_address(place);
+        self.release(at);
+        self.release(key);
+        let (ty, place, key) = (place.ty, at.register, key.register);
+        self.produce(wanted, span, |dst| Instruction::MapRemove {
+            dst,
+            place,
+            key,
+            ty,
+        })
+    }
+
+    pub(super) fn list_slice(
+        &mut self,
+        list: &Expr,
+        from: &Expr,
+        to: &Expr,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let ty = list.ty;
+        let values = [list, from, to].map(|value| self.value(value));
+        for value in values {
+            self.release(value);
+        }
+        let [list, from, to] = values.map(|value| value.register);
+        self.produce(wanted, span, |dst| Instruction::ListSlice {
+            dst,
+            list,
+            from,
+            to,
+            ty,
+        })
     }
 }
 

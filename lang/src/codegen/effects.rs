@@ -1,12 +1,12 @@
-//! Effects beyond one message to one address: broadcasts and timers.
+//! Sending messages, and setting and cancelling timers.
 
 use pasc_vm::isa::{Instruction, Offset};
 use pasc_vm::map::ENTRY_KEY;
 use pasc_vm::program::TimerId;
 use pasc_vm::types::Type;
 
+use super::code::{Code, Operand};
 use super::memory::Location;
-use super::{Code, Operand};
 use crate::source::Span;
 use crate::typed::*;
 
@@ -37,10 +37,7 @@ impl Code<'_, '_> {
                 unreachable!("messages go to lists and sets");
             };
             self.entry_loop(addresses, span, next, end, |code, entry| {
-                let entry = Operand {
-                    register: entry,
-                    temporary: false,
-                };
+                let entry = Operand::borrowed(entry);
                 let at = Location::Memory(entry, Offset(ENTRY_KEY));
                 let address = code.read(at, element, None, span);
                 send(code, address);
@@ -86,5 +83,28 @@ impl Code<'_, '_> {
             Some(key) => self.value(key),
             None => self.new_words(0, None, span),
         }
+    }
+
+    /// Makes a message and sends it.
+    pub(super) fn send(&mut self, to: &Expr, literal: &MessageLiteral, span: Span) {
+        // A plain name of an address changes nothing and can wait.
+        let plain = matches!(to.kind, ExprKind::Sender | ExprKind::SelfAddress);
+        let early = (!plain).then(|| self.value(to));
+        let body = self.message_body(literal);
+        let to = match early {
+            Some(to) => to,
+            None => self.value(to),
+        };
+        let message = literal.message;
+        self.emit(
+            Instruction::Send {
+                to: to.register,
+                body: body.register,
+                message,
+            },
+            span,
+        );
+        self.release(to);
+        self.release(body);
     }
 }

@@ -3,12 +3,11 @@
 use pasc_vm::assemble::load_int;
 use pasc_vm::isa::{FixedOffset, Immediate, Instruction, Offset, Reg};
 use pasc_vm::program;
-use pasc_vm::types::TypeId;
 
+use super::code::{Code, Operand, Slot};
 use super::memory::Location;
-use super::operator::{constant_bool, constant_int};
-use super::{Code, Operand, Slot};
 use crate::source::Span;
+use crate::typed::constant::{constant_bool, constant_int};
 use crate::typed::*;
 
 impl Code<'_, '_> {
@@ -55,36 +54,20 @@ impl Code<'_, '_> {
             ExprKind::Int(_) | ExprKind::Bool(_) => unreachable!("literals are constant"),
             ExprKind::Blob(bytes) => self.blob(bytes, wanted, span),
             ExprKind::Local(local) => match self.slots[local.0] {
-                Slot::Register(register) => self.settle(
-                    Operand {
-                        register,
-                        temporary: false,
-                    },
-                    wanted,
-                    span,
-                ),
+                Slot::Register(register) => self.settle(Operand::borrowed(register), wanted, span),
                 Slot::Found(_) => unreachable!("only parts of the subject of a pattern are read"),
                 Slot::Cell(cell) | Slot::Place(cell) => {
-                    let cell = Operand {
-                        register: cell,
-                        temporary: false,
-                    };
+                    let cell = Operand::borrowed(cell);
                     self.read(Location::Memory(cell, Offset(0)), expr.ty, wanted, span)
                 }
                 Slot::None | Slot::Parts(..) => {
                     unreachable!("a variable is used where it is declared, parts are known")
                 }
             },
-            ExprKind::Field(base, index) if self.cached_field(base, *index).is_some() => {
-                let register = self.cached_field(base, *index).unwrap_or(Reg(0));
-                self.settle(
-                    Operand {
-                        register,
-                        temporary: false,
-                    },
-                    wanted,
-                    span,
-                )
+            ExprKind::Field(base, index)
+                if let Some(register) = self.cached_field(base, *index) =>
+            {
+                self.settle(Operand::borrowed(register), wanted, span)
             }
             ExprKind::Field(base, 0) if self.found(base).is_some() => self.truth(expr, wanted),
             ExprKind::Field(base, index) if self.is_spread(base) => {
@@ -99,37 +82,16 @@ impl Code<'_, '_> {
                 self.read(location, expr.ty, wanted, span)
             }
             ExprKind::SelfAddress => {
-                let result = self.destination(wanted);
-                self.emit(
-                    Instruction::SelfAddress {
-                        dst: result.register,
-                    },
-                    span,
-                );
-                result
+                self.produce(wanted, span, |dst| Instruction::SelfAddress { dst })
             }
-            ExprKind::Sender => {
-                let result = self.destination(wanted);
-                self.emit(
-                    Instruction::Sender {
-                        dst: result.register,
-                    },
-                    span,
-                );
-                result
-            }
+            ExprKind::Sender => self.produce(wanted, span, |dst| Instruction::Sender { dst }),
             ExprKind::Negate(operand) => self.unary(operand, wanted, span, |dst, src| {
                 Instruction::Neg { dst, src }
             }),
             ExprKind::Not(operand) => self.unary(operand, wanted, span, |dst, src| {
                 Instruction::Not { dst, src }
             }),
-            ExprKind::Now => {
-                let result = self.destination(wanted);
-                let dst = result.register;
-                self.emit(Instruction::Now { dst }, span);
-                result
-            }
+            ExprKind::Now => self.produce(wanted, span, |dst| Instruction::Now { dst }),
             ExprKind::Random(bound) => self.unary(bound, wanted, span, |dst, bound| {
                 Instruction::Random { dst, bound }
             }),
@@ -167,17 +129,8 @@ impl Code<'_, '_> {
                 let zero = self.word(0, None, span);
                 self.release(found);
                 self.release(zero);
-                let result = self.destination(wanted);
                 let (left, right) = (found.register, zero.register);
-                self.emit(
-                    Instruction::Ne {
-                        dst: result.register,
-                        left,
-                        right,
-                    },
-                    span,
-                );
-                result
+                self.produce(wanted, span, |dst| Instruction::Ne { dst, left, right })
             }
             ExprKind::Empty if self.is_record(expr.ty) => {
                 self.new_words(self.module().types.width(expr.ty), wanted, span)
@@ -230,16 +183,12 @@ impl Code<'_, '_> {
                 let values = [source, from].map(|value| self.value(value));
                 values.iter().for_each(|value| self.release(*value));
                 let [src, from] = values.map(|value| value.register);
-                let result = self.destination(wanted);
-                let (dst, packing) = (result.register, *packing);
-                let unpack = Instruction::Unpack {
+                self.produce(wanted, span, |dst| Instruction::Unpack {
                     dst,
                     src,
                     from,
-                    packing,
-                };
-                self.emit(unpack, span);
-                result
+                    packing: *packing,
+                })
             }
             ExprKind::Call(function, arguments) => self.call(*function, arguments, wanted, span),
             ExprKind::Block(block) => {
@@ -256,25 +205,14 @@ impl Code<'_, '_> {
             return None;
         };
         match self.slots[local.0] {
-            Slot::Found(register) => Some(Operand {
-                register,
-                temporary: false,
-            }),
+            Slot::Found(register) => Some(Operand::borrowed(register)),
             _ => None,
         }
     }
 
     pub(super) fn word(&mut self, value: i32, wanted: Option<Reg>, span: Span) -> Operand {
-        let result = self.destination(wanted);
-        let dst = result.register;
-        self.emit(
-            Instruction::Const {
-                dst,
-                value: Immediate(value),
-            },
-            span,
-        );
-        result
+        let value = Immediate(value);
+        self.produce(wanted, span, |dst| Instruction::Const { dst, value })
     }
 
     fn blob(&mut self, bytes: &[u8], wanted: Option<Reg>, span: Span) -> Operand {
@@ -282,15 +220,7 @@ impl Code<'_, '_> {
             return self.word(0, wanted, span);
         }
         let of = self.generator.pool.bytes(bytes);
-        let result = self.destination(wanted);
-        self.emit(
-            Instruction::Address {
-                dst: result.register,
-                of,
-            },
-            span,
-        );
-        result
+        self.produce(wanted, span, |dst| Instruction::Address { dst, of })
     }
 
     fn unary(
@@ -302,135 +232,7 @@ impl Code<'_, '_> {
     ) -> Operand {
         let operand = self.view(operand, None);
         self.release(operand);
-        let result = self.destination(wanted);
-        self.emit(instruction(result.register, operand.register), span);
-        result
-    }
-
-    /// A condition with several ways to its end, as a `bool`.
-    fn truth(&mut self, condition: &Expr, wanted: Option<Reg>) -> Operand {
-        let result = self.destination(wanted);
-        let dst = result.register;
-        let end = self.mark();
-        let sides = match &condition.kind {
-            ExprKind::And(left, right) => Some((left, right, false)),
-            ExprKind::Or(left, right) => Some((left, right, true)),
-            _ => None,
-        };
-        if let Some((left, right, decisive)) = sides {
-            self.word(i32::from(decisive), Some(dst), condition.span);
-            self.branch(left, end, decisive);
-            self.compute_into(right, dst);
-            self.place_mark(end);
-            return result;
-        }
-        self.emit(
-            Instruction::Const {
-                dst,
-                value: Immediate(0),
-            },
-            condition.span,
-        );
-        self.branch(condition, end, false);
-        self.emit(
-            Instruction::Const {
-                dst,
-                value: Immediate(1),
-            },
-            condition.span,
-        );
-        self.place_mark(end);
-        result
-    }
-
-    /// `key in map`, as the address of the value under the key, or 0.
-    pub(super) fn find(&mut self, key: &Expr, map: &Expr, span: Span) -> Operand {
-        let (key, found_in) = (self.value(key), self.value(map));
-        self.find_in(found_in, key, map.ty, span)
-    }
-
-    /// `map.get(key)`, as the address of the value under the key, or 0.
-    pub(super) fn found_by(&mut self, map: &Expr, key: &Expr, span: Span) -> Operand {
-        let (found_in, key) = (self.value(map), self.value(key));
-        self.find_in(found_in, key, map.ty, span)
-    }
-
-    /// The address of the value under a key, or 0; the operands are used up.
-    fn find_in(&mut self, map: Operand, key: Operand, ty: TypeId, span: Span) -> Operand {
-        self.release(key);
-        self.release(map);
-        let result = self.take();
-        let dst = result.register;
-        let (map, key) = (map.register, key.register);
-        self.emit(Instruction::MapFind { dst, map, key, ty }, span);
-        result
-    }
-
-    /// What a map has under a key, as an option of its own.
-    fn get(
-        &mut self,
-        option: TypeId,
-        map: &Expr,
-        key: &Expr,
-        wanted: Option<Reg>,
-        span: Span,
-    ) -> Operand {
-        let types = &self.module().types;
-        let (value, at) = (types.fields(option)[1].ty, types.field_offset(option, 1));
-        let found = self.found_by(map, key, span);
-        let result = self.new_words(types.width(option), wanted, span);
-        let part = |offset| {
-            let base = Operand {
-                temporary: false,
-                ..result
-            };
-            Location::Memory(base, Offset(offset))
-        };
-        let end = self.mark();
-        let to = self.target(end);
-        let condition = found.register;
-        self.emit(Instruction::JumpUnless { condition, to }, span);
-        let one = self.word(1, None, span);
-        self.write_word(part(0), one, span);
-        self.release(one);
-        let content = self.read(Location::Memory(found, Offset(0)), value, None, span);
-        self.store(part(at), content, value, span);
-        self.release(content);
-        self.place_mark(end);
-        result
-    }
-
-    /// The value under a key, or the default, which is computed in any case.
-    fn get_or(
-        &mut self,
-        map: &Expr,
-        key: &Expr,
-        default: &Expr,
-        wanted: Option<Reg>,
-        span: Span,
-    ) -> Operand {
-        let ty = default.ty;
-        let (found_in, key) = (self.value(map), self.value(key));
-        let result = self.destination(wanted);
-        self.compute_into(default, result.register);
-        let found = self.find_in(found_in, key, map.ty, span);
-        let end = self.mark();
-        let to = self.target(end);
-        self.emit(
-            Instruction::JumpUnless {
-                condition: found.register,
-                to,
-            },
-            span,
-        );
-        self.read(
-            Location::Memory(found, Offset(0)),
-            ty,
-            Some(result.register),
-            span,
-        );
-        self.place_mark(end);
-        result
+        self.produce(wanted, span, |dst| instruction(dst, operand.register))
     }
 
     /// The value in this register and no other.
@@ -448,16 +250,88 @@ impl Code<'_, '_> {
                 let offset = module.types.field_offset(module.params_record, param.0);
                 Location::Fixed(FixedOffset(program::FIXED_START + offset))
             }
-            ExprKind::Field(base, 1) if self.found(base).is_some() => match self.found(base) {
-                Some(found) => Location::Memory(found, Offset(0)),
-                None => unreachable!("it was found"),
-            },
+            ExprKind::Field(base, 1) if let Some(found) = self.found(base) => {
+                Location::Memory(found, Offset(0))
+            }
             ExprKind::Field(base, index) => {
                 let offset = module.types.field_offset(base.ty, *index);
                 self.location(base).plus(offset)
             }
             ExprKind::Index(..) => self.indexed(expr),
             _ => Location::Memory(self.view(expr, None), Offset(0)),
+        }
+    }
+
+    /// Where an element or value of a container lies. Indices are computed from left to right, and
+    /// looked up after that; a variable is read then, too, so that what an index changes moves
+    /// nothing away. What is no variable is computed before them.
+    fn indexed(&mut self, expr: &Expr) -> Location {
+        let (mut root, mut indices) = (expr, Vec::new());
+        while self.part(root).is_none() {
+            root = match &root.kind {
+                ExprKind::Index(base, index) => {
+                    indices.push(&**index);
+                    base
+                }
+                ExprKind::Field(base, field) => {
+                    if self.found(base).is_some() || self.cached_field(base, *field).is_some() {
+                        break;
+                    }
+                    base
+                }
+                _ => break,
+            };
+        }
+        let is_variable = matches!(
+            root.kind,
+            ExprKind::State(_) | ExprKind::Local(_) | ExprKind::Param(_) | ExprKind::Field(..)
+        );
+        let held = (!is_variable).then(|| self.value(root));
+        let indices: Vec<Operand> = indices.iter().rev().map(|it| self.value(it)).collect();
+        self.step(expr, root, held, &indices)
+    }
+
+    /// Where a part of `root` lies, whose value may be in a register; what it has indices for is
+    /// used up.
+    fn step(
+        &mut self,
+        part: &Expr,
+        root: &Expr,
+        held: Option<Operand>,
+        indices: &[Operand],
+    ) -> Location {
+        if std::ptr::eq(part, root) {
+            return match held {
+                Some(held) => Location::Memory(held, Offset(0)),
+                None => self.location(root),
+            };
+        }
+        match &part.kind {
+            ExprKind::Field(base, field) => {
+                let offset = self.module().types.field_offset(base.ty, *field);
+                self.step(base, root, held, indices).plus(offset)
+            }
+            ExprKind::Index(base, _) => {
+                let Some((index, before)) = indices.split_last() else {
+                    unreachable!("there are as many indices as steps that take one")
+                };
+                let container = match held {
+                    Some(held) if std::ptr::eq(&**base, root) => held,
+                    None if std::ptr::eq(&**base, root) => self.view(base, None),
+                    _ => {
+                        let at = self.step(base, root, held, before);
+                        self.read(at, base.ty, None, base.span)
+                    }
+                };
+                self.release(*index);
+                self.release(container);
+                let result = self.take();
+                let (dst, container) = (result.register, container.register);
+                let at = self.at_instruction(base.ty, dst, container, index.register);
+                self.emit(at, part.span);
+                Location::Memory(result, Offset(0))
+            }
+            _ => unreachable!("parts are fields and elements"),
         }
     }
 }

@@ -8,102 +8,11 @@ use std::collections::BTreeSet;
 
 use pasc_vm::isa::Reg;
 
-use super::{Code, Mark, Operand, Slot, parts, walk};
-use crate::registers::{MAX_REGISTERS, Registers};
+use super::analysis::{used_by_parts, written_by_call};
+use super::code::{Code, Exit, Operand, Slot};
+use super::registers::Registers;
 use crate::source::Span;
 use crate::typed::*;
-
-/// A function up to this size is inlined wherever it is called.
-const SMALL: usize = 100;
-/// A function up to this size is inlined if it is called in one place alone.
-const CALLED_ONCE: usize = 1000;
-/// How deeply functions are inlined in one another.
-const MAX_DEPTH: usize = 8;
-
-/// How a function counts where it is called.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Inlined {
-    /// Expressions and places, those of the functions inlined in it included.
-    size: usize,
-    depth: usize,
-}
-
-/// The functions that are inlined: small ones, and those that are called once. A function that calls
-/// itself is not, nor is one that calls such a function.
-pub(super) fn choose(module: &Module) -> Vec<Option<Inlined>> {
-    let sizes: Vec<Size> = module.functions.iter().map(|it| size(&it.body)).collect();
-    let mut sites = vec![0; module.functions.len()];
-    let handlers = module.handlers.iter();
-    let bodies = handlers.flat_map(|handler| handler.guard.iter().chain([&handler.body]));
-    let bodies = bodies.chain(module.invariants.iter().map(|invariant| &invariant.body));
-    let calls = bodies.flat_map(|body| size(body).calls);
-    for callee in calls.chain(sizes.iter().flat_map(|size| size.calls.iter().copied())) {
-        sites[callee.0] += 1;
-    }
-    let mut chosen: Vec<Option<Option<Inlined>>> = vec![None; sizes.len()];
-    // A function is decided on after all that it calls. What calls itself never is.
-    let mut open: Vec<usize> = (0..sizes.len()).collect();
-    loop {
-        let before = open.len();
-        open.retain(|&index| {
-            let callees = sizes[index].calls.iter().map(|callee| chosen[callee.0]);
-            let Some(callees) = callees.collect::<Option<Vec<_>>>() else {
-                return true;
-            };
-            let inner = || callees.iter().flatten();
-            let size = sizes[index].own + inner().map(|callee| callee.size).sum::<usize>();
-            let depth = 1 + inner().map(|callee| callee.depth).max().unwrap_or(0);
-            let limit = if sites[index] == 1 {
-                CALLED_ONCE
-            } else {
-                SMALL
-            };
-            let fits = size <= limit && depth <= MAX_DEPTH;
-            chosen[index] = Some(fits.then_some(Inlined { size, depth }));
-            false
-        });
-        if open.len() == before {
-            return chosen.into_iter().map(Option::flatten).collect();
-        }
-    }
-}
-
-/// What a body holds itself, and what it calls.
-#[derive(Default)]
-struct Size {
-    own: usize,
-    calls: Vec<FunctionId>,
-}
-
-impl walk::Visitor for Size {
-    fn expr(&mut self, _: &Expr) {
-        self.own += 1;
-    }
-
-    fn place(&mut self, _: &Place) {
-        self.own += 1;
-    }
-
-    fn call(&mut self, function: FunctionId) {
-        self.calls.push(function);
-    }
-}
-
-fn size(body: &Body) -> Size {
-    let mut size = Size::default();
-    walk::block(&mut size, &body.block);
-    size
-}
-
-/// Where the code of an inlined function ends.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Exit {
-    pub(super) mark: Mark,
-    /// Takes the function's value.
-    pub(super) result: Reg,
-    /// The value's words go into registers from that one on.
-    pub(super) spread: bool,
-}
 
 impl Code<'_, '_> {
     /// Whether a call of the function is to be inlined here: there must be registers for it.
@@ -122,15 +31,12 @@ impl Code<'_, '_> {
         span: Span,
     ) -> Operand {
         let callee = &self.module().functions[function.0];
-        let changed = self.changed_by_call(function, arguments);
+        let changed = written_by_call(self.module(), function, arguments);
         let result = match callee.result {
             Some(_) => self.destination(wanted),
-            None => Operand {
-                register: Reg(0),
-                temporary: false,
-            },
+            None => Operand::borrowed(Reg(0)),
         };
-        let by_parts = parts::used_by_parts(&callee.body);
+        let by_parts = used_by_parts(&callee.body);
         let mut slots = vec![(Slot::None, false); arguments.len()];
         for (index, argument) in arguments.iter().enumerate() {
             if let Argument::Value(value) = argument {

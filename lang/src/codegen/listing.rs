@@ -1,6 +1,6 @@
 //! Instructions and labels in the order in which they were made.
 //!
-//! In: what the code generator emits, region by region. Out: the assembled code, improved, and the
+//! In: what the code generator emits, region by region. Out: the assembled code, optimised, and the
 //! word of the code for each position. A position counts labels and instructions until then.
 
 use std::collections::BTreeMap;
@@ -10,29 +10,7 @@ use pasc_vm::isa::{Instruction, Kind, Target};
 use pasc_vm::program::Region;
 use pasc_vm::types::TypeTable;
 
-use super::improve::{self, Flow};
-
-/// A place in the code that may not be known yet.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Label(pub(super) u32);
-
-impl Label {
-    /// The label as the operand of a jump.
-    pub(super) fn target(self) -> Target {
-        Target(self.0)
-    }
-}
-
-/// The bytes of the source that an instruction comes from.
-pub(super) type Source = (u32, u32);
-
-/// A line of the listing.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Item {
-    Label(Label),
-    /// The targets are labels.
-    Code(Instruction, Source),
-}
+use crate::optimise::{self, Flow, Item, Label, Source};
 
 /// All code of a program.
 #[derive(Debug, Default)]
@@ -99,7 +77,7 @@ impl Listing {
                 }
             }
             let mut flow = Flow::new(items);
-            improve::improve(&mut flow, types);
+            optimise::optimise(&mut flow, types);
             emit(
                 &mut assembler,
                 &flow,
@@ -164,15 +142,15 @@ fn emit(
             }
             let label = match line.instruction {
                 Instruction::Call { to, .. } => calls.get(&Label(to.0)),
-                _ => improve::target(line.instruction).and_then(|to| labels.get(&to)),
+                _ => optimise::target(line.instruction).and_then(|to| labels.get(&to)),
             };
             let instruction = match label {
-                Some(label) => improve::with_target(line.instruction, label.target()),
+                Some(label) => optimise::with_target(line.instruction, label.target()),
                 None => line.instruction,
             };
             debug_assert!(
                 instruction.opcode().kind() == Kind::Straight
-                    || improve::target(instruction).is_none()
+                    || optimise::target(instruction).is_none()
                     || label.is_some()
             );
             assembler.emit(instruction, line.source);

@@ -3,10 +3,10 @@
 use pasc_vm::isa::{Instruction, Offset, Reg, Words};
 use pasc_vm::types::{Type, TypeId};
 
+use super::code::{Code, Operand};
 use super::memory::Location;
-use super::statement::is_zero;
-use super::{Code, Operand};
 use crate::source::Span;
+use crate::typed::constant::is_zero;
 use crate::typed::*;
 
 /// How long the record is going to live that is being made.
@@ -33,29 +33,6 @@ impl Code<'_, '_> {
         result
     }
 
-    /// Makes a message and sends it.
-    pub(super) fn send(&mut self, to: &Expr, literal: &MessageLiteral, span: Span) {
-        // A plain name of an address changes nothing and can wait.
-        let plain = matches!(to.kind, ExprKind::Sender | ExprKind::SelfAddress);
-        let early = (!plain).then(|| self.value(to));
-        let body = self.message_body(literal);
-        let to = match early {
-            Some(to) => to,
-            None => self.value(to),
-        };
-        let message = literal.message;
-        self.emit(
-            Instruction::Send {
-                to: to.register,
-                body: body.register,
-                message,
-            },
-            span,
-        );
-        self.release(to);
-        self.release(body);
-    }
-
     /// A message that is sent at once.
     pub(super) fn message_body(&mut self, literal: &MessageLiteral) -> Operand {
         let before = self.open.len();
@@ -69,17 +46,9 @@ impl Code<'_, '_> {
     }
 
     pub(super) fn new_words(&mut self, width: u32, wanted: Option<Reg>, span: Span) -> Operand {
-        let result = self.destination(wanted);
         // A record without fields has an address too.
         let size = Words(width.max(1));
-        self.emit(
-            Instruction::New {
-                dst: result.register,
-                size,
-            },
-            span,
-        );
-        result
+        self.produce(wanted, span, |dst| Instruction::New { dst, size })
     }
 
     /// Writes the fields of a record to new memory, whose words are zero.
@@ -99,13 +68,10 @@ impl Code<'_, '_> {
     fn fill_addresses(&mut self, ty: TypeId, base: Reg, at: u32) {
         let types = &self.module().types;
         if types.get(ty) == Some(&Type::Address) {
-            let own = self.destination(None);
-            let dst = own.register;
-            self.emit(Instruction::SelfAddress { dst }, Span::default());
-            let place = Operand {
-                register: base,
-                temporary: false,
-            };
+            let own = self.produce(None, Span::default(), |dst| Instruction::SelfAddress {
+                dst,
+            });
+            let place = Operand::borrowed(base);
             self.write_word(Location::Memory(place, Offset(at)), own, Span::default());
             return self.release(own);
         }
@@ -119,13 +85,7 @@ impl Code<'_, '_> {
     }
 
     fn fill_field(&mut self, field: &Expr, base: Reg, at: u32, life: Life) {
-        let place = Location::Memory(
-            Operand {
-                register: base,
-                temporary: false,
-            },
-            Offset(at),
-        );
+        let place = Location::Memory(Operand::borrowed(base), Offset(at));
         match &field.kind {
             ExprKind::Record(inner) => {
                 let inner: Vec<Option<&Expr>> = inner.iter().map(Some).collect();
@@ -137,18 +97,7 @@ impl Code<'_, '_> {
         }
         let mut value = self.value(field);
         if self.is_record(field.ty) {
-            let place = self.address(place, None, field.span);
-            let (ty, span) = (field.ty, field.span);
-            let (to, from) = (place.register, value.register);
-            self.emit(
-                Instruction::Assign {
-                    place: to,
-                    value: from,
-                    ty,
-                },
-                span,
-            );
-            self.release(place);
+            self.store(place, value, field.ty, field.span);
             return self.release(value);
         }
         let shared = self.is_collection(field.ty) && !self.is_fresh(field);

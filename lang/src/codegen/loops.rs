@@ -1,99 +1,31 @@
-//! Code that is run several times, or one piece of several: iteration, quantifiers,
-//! sums, and `if` with a value.
+//! Loops: `while`, `for`, comprehensions, quantifiers and sums.
 
 use std::collections::BTreeSet;
 
 use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
 use pasc_vm::map::ENTRY_KEY;
+use pasc_vm::native::Native;
 use pasc_vm::types::Type;
 
+use super::analysis::written_in_expr;
+use super::code::{Code, Mark, Operand, Slot};
 use super::memory::Location;
-use super::{Code, Mark, Operand, Slot};
 use crate::source::Span;
+use crate::typed::constant::constant_int;
 use crate::typed::*;
 
 impl Code<'_, '_> {
-    pub(super) fn if_value(
-        &mut self,
-        arms: &[Arm],
-        otherwise: &Block,
-        wanted: Option<Reg>,
-    ) -> Operand {
-        let result = self.destination(wanted);
-        let end = self.mark();
-        for arm in arms {
-            let next = self.mark();
-            let before = self.open.len();
-            self.enter_arm(arm, next);
-            self.value_block(&arm.block, result.register);
-            self.jump(end, arm.span());
-            self.place_mark(next);
-            self.close(before);
-        }
-        self.value_block(otherwise, result.register);
-        self.place_mark(end);
-        result
-    }
-
-    /// Goes to `next` unless all conditions of the arm hold, and declares what its block sees.
-    pub(super) fn enter_arm(&mut self, arm: &Arm, next: Mark) {
-        for condition in &arm.conditions {
-            for (local, value) in &condition.bound {
-                self.let_statement(*local, value);
-            }
-            self.branch(&condition.holds, next, false);
-        }
-    }
-
-    /// The value of a block whose statements were made, if control gets there.
-    pub(super) fn reached_value<'b>(&self, block: &'b Block) -> Option<&'b Expr> {
-        block.value.as_deref().filter(|_| self.reachable)
-    }
-
-    pub(super) fn value_block(&mut self, block: &Block, dst: Reg) {
-        self.scoped_value(block, |code| {
-            let before = code.open.len();
-            code.block_statements(&block.statements);
-            match code.reached_value(block) {
-                // Another arm may give new words, which a part of new words is not.
-                Some(value) if code.is_record(value.ty) && code.is_part_of_local(value) => {
-                    let view = code.value(value);
-                    code.own(view, value.ty, Some(dst), value.span);
-                }
-                Some(value) => code.compute_into(value, dst),
-                None => {}
-            }
-            code.close(before);
-        });
-    }
-
-    /// Whether the value is a part of a variable that the function or handler was not given.
-    pub(super) fn is_part_of_local(&self, value: &Expr) -> bool {
-        let ExprKind::Field(base, _) = &value.kind else {
-            return false;
-        };
-        match &base.kind {
-            ExprKind::Local(local) => !self.body.locals[local.0].given,
-            _ => self.is_part_of_local(base),
-        }
-    }
-
     /// Goes over a collection or range: `visit` makes the code for one turn, and what
     /// `visited` holds is what it looks at. If one of these changes the collection, the
     /// loop goes over a copy, so that it sees it as it was at first.
-    pub(super) fn each(
-        &mut self,
-        clause: &Clause,
-        visited: &[&Expr],
-        visit: impl FnOnce(&mut Self),
-    ) {
+    pub(super) fn each(&mut self, clause: &Clause, visited: &[&Expr], visit: impl Fn(&mut Self)) {
         let mut written = BTreeSet::new();
         for expr in visited.iter().copied().chain(clause.condition.as_deref()) {
-            written.append(&mut self.written_in_expr(expr));
+            written.append(&mut written_in_expr(self.module(), expr));
         }
         let next = self.mark();
         let end = self.mark();
-        self.loop_over(clause, &written, next, end, visit);
+        self.loop_over(clause, &written, next, end, &visit);
     }
 
     /// Goes over a collection or range; `written` is what the loop changes.
@@ -103,7 +35,7 @@ impl Code<'_, '_> {
         written: &BTreeSet<Root>,
         next: Mark,
         end: Mark,
-        visit: impl FnOnce(&mut Self),
+        visit: &dyn Fn(&mut Self),
     ) {
         let source = match &clause.source {
             Source::Range(from, to) => {
@@ -146,7 +78,7 @@ impl Code<'_, '_> {
         &mut self,
         clause: &Clause,
         next: Mark,
-        visit: impl FnOnce(&mut Self),
+        visit: &dyn Fn(&mut Self),
         bind: impl FnOnce(&mut Self),
     ) {
         let before = self.open.len();
@@ -273,7 +205,7 @@ impl Code<'_, '_> {
             map: map.register,
         };
         self.emit(first, span);
-        self.branch_on(borrowed(cursor), end, false, span);
+        self.branch_on(Operand::borrowed(entry), end, false, span);
         let top = self.mark();
         self.place_loop_mark(top);
         turn(self, entry);
@@ -312,10 +244,7 @@ impl Code<'_, '_> {
                 continue;
             };
             let dst = self.registers.take();
-            let entry = Operand {
-                register: entry,
-                temporary: false,
-            };
+            let entry = Operand::borrowed(entry);
             self.read(Location::Memory(entry, Offset(offset)), ty, Some(dst), span);
             self.declare(local, Slot::Register(dst), roots.to_vec());
         }
@@ -353,24 +282,70 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
-        let result = self.destination(wanted);
-        let dst = result.register;
         let end = self.mark();
-        // What is the result if the search ends early, then otherwise.
-        let early = Immediate(i32::from(!all));
-        let late = Immediate(i32::from(all));
-        self.emit(Instruction::Const { dst, value: early }, span);
+        // The first result holds if the search ends early.
+        let result = self.word(i32::from(!all), wanted, span);
         self.each(clause, &[body], |code| code.branch(body, end, !all));
-        self.emit(Instruction::Const { dst, value: late }, span);
+        self.word(i32::from(all), Some(result.register), span);
         self.place_mark(end);
         result
     }
+
+    /// The condition is asked for before the loop and at its end, so that a turn jumps once; a
+    /// larger one is asked for at the beginning alone.
+    pub(super) fn while_statement(&mut self, condition: &Expr, body: &Block) {
+        let (top, next, end) = (self.mark(), self.mark(), self.mark());
+        let twice = is_plain(condition);
+        if twice {
+            self.branch(condition, end, false);
+        }
+        self.place_loop_mark(top);
+        if !twice {
+            self.branch(condition, end, false);
+        }
+        let again = if twice { next } else { top };
+        self.loops.push((end, again, self.attempts));
+        self.block(body);
+        self.loops.pop();
+        self.place_mark(next);
+        if twice {
+            self.branch(condition, top, true);
+        } else {
+            self.jump(top, condition.span);
+        }
+        self.place_mark(end);
+    }
 }
 
-/// The operand, which stays in use.
-fn borrowed(operand: Operand) -> Operand {
-    Operand {
-        temporary: false,
-        ..operand
+/// Whether the code of a condition is short enough to stand there twice.
+fn is_plain(condition: &Expr) -> bool {
+    match &condition.kind {
+        ExprKind::Not(operand)
+        | ExprKind::Field(operand, _)
+        | ExprKind::ListLen(operand)
+        | ExprKind::MapLen(operand)
+        | ExprKind::BytesLen(operand) => is_plain(operand),
+        ExprKind::Compare(_, left, right) | ExprKind::Index(left, right) => {
+            is_plain(left) && is_plain(right)
+        }
+        ExprKind::And(left, right) | ExprKind::Or(left, right) => {
+            is_single(left) && is_single(right)
+        }
+        ExprKind::Native(Native::ByteAt, arguments) => arguments.iter().all(is_plain),
+        ExprKind::Arithmetic(Arithmetic::Add | Arithmetic::Sub, left, right) => {
+            is_plain(left) && constant_int(right).is_some()
+        }
+        ExprKind::Int(_)
+        | ExprKind::Bool(_)
+        | ExprKind::Local(_)
+        | ExprKind::Param(_)
+        | ExprKind::State(_) => true,
+        _ => false,
     }
+}
+
+/// Whether the condition is plain and no combination of others.
+fn is_single(condition: &Expr) -> bool {
+    let combined = matches!(condition.kind, ExprKind::And(..) | ExprKind::Or(..));
+    !combined && is_plain(condition)
 }

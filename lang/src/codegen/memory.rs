@@ -3,7 +3,7 @@
 use pasc_vm::isa::{FixedOffset, Instruction, Offset, Reg, StateOffset};
 use pasc_vm::types::TypeId;
 
-use super::{Code, Operand};
+use super::code::{Code, Operand};
 use crate::source::Span;
 
 /// The first word of a value.
@@ -21,10 +21,7 @@ impl Location {
     /// The location, which stays in use.
     pub(super) fn borrowed(self) -> Location {
         match self {
-            Location::Memory(base, at) => {
-                let temporary = false;
-                Location::Memory(Operand { temporary, ..base }, at)
-            }
+            Location::Memory(base, at) => Location::Memory(Operand::borrowed(base.register), at),
             other => other,
         }
     }
@@ -54,9 +51,7 @@ impl Code<'_, '_> {
         if let Location::Memory(base, _) = location {
             self.release(base);
         }
-        let result = self.destination(wanted);
-        let dst = result.register;
-        let instruction = match location {
+        self.produce(wanted, span, |dst| match location {
             Location::State(from) => Instruction::LoadState { dst, from },
             Location::Fixed(from) => Instruction::Fixed { dst, from },
             Location::Memory(base, offset) => Instruction::Load {
@@ -64,9 +59,7 @@ impl Code<'_, '_> {
                 base: base.register,
                 offset,
             },
-        };
-        self.emit(instruction, span);
-        result
+        })
     }
 
     /// The address of the location, which is used up.
@@ -82,9 +75,7 @@ impl Code<'_, '_> {
         if let Location::Memory(base, _) = location {
             self.release(base);
         }
-        let result = self.destination(wanted);
-        let dst = result.register;
-        let instruction = match location {
+        self.produce(wanted, span, |dst| match location {
             Location::State(of) => Instruction::Place { dst, of },
             Location::Fixed(of) => Instruction::Address { dst, of },
             Location::Memory(base, offset) => Instruction::Field {
@@ -92,9 +83,7 @@ impl Code<'_, '_> {
                 base: base.register,
                 offset,
             },
-        };
-        self.emit(instruction, span);
-        result
+        })
     }
 
     /// Writes a word to the location, which is used up; the value is not.
@@ -103,14 +92,12 @@ impl Code<'_, '_> {
         match location {
             Location::State(to) => self.emit(Instruction::StoreState { src, to }, span),
             Location::Memory(base, offset) => {
-                self.emit(
-                    Instruction::Store {
-                        base: base.register,
-                        src,
-                        offset,
-                    },
-                    span,
-                );
+                let store = Instruction::Store {
+                    base: base.register,
+                    src,
+                    offset,
+                };
+                self.emit(store, span);
                 self.release(base);
             }
             Location::Fixed(_) => unreachable!("parameters are no places"),
@@ -121,18 +108,10 @@ impl Code<'_, '_> {
     pub(super) fn settle(&mut self, operand: Operand, wanted: Option<Reg>, span: Span) -> Operand {
         match wanted {
             Some(dst) if dst != operand.register => {
-                self.emit(
-                    Instruction::Move {
-                        dst,
-                        src: operand.register,
-                    },
-                    span,
-                );
+                let src = operand.register;
+                self.emit(Instruction::Move { dst, src }, span);
                 self.release(operand);
-                Operand {
-                    register: dst,
-                    temporary: false,
-                }
+                Operand::borrowed(dst)
             }
             _ => operand,
         }
@@ -147,13 +126,7 @@ impl Code<'_, '_> {
         span: Span,
     ) -> Operand {
         self.release(value);
-        let result = self.destination(wanted);
-        let own = Instruction::Own {
-            dst: result.register,
-            value: value.register,
-            ty,
-        };
-        self.emit(own, span);
-        result
+        let value = value.register;
+        self.produce(wanted, span, |dst| Instruction::Own { dst, value, ty })
     }
 }

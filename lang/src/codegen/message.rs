@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use pasc_vm::isa::{Instruction, Offset, Reg};
 use pasc_vm::types::TypeId;
 
-use super::{Code, Slot, walk};
+use super::code::{CachedField, Code, Slot};
+use crate::typed::walk;
 use crate::typed::*;
 
 /// How many fields of the message get a register of their own.
@@ -65,17 +66,6 @@ impl Code<'_, '_> {
         let found = cached.find(|field| field.local == local && field.index == index);
         found.map(|field| field.register)
     }
-}
-
-/// A field of the message that has a register of its own.
-#[derive(Debug)]
-pub(super) struct CachedField {
-    local: LocalId,
-    index: usize,
-    pub(super) name: String,
-    pub(super) register: Reg,
-    /// From where in the code on the register holds it.
-    pub(super) start: u32,
 }
 
 /// How often the fields of a local are read; more than once in a loop.

@@ -2,9 +2,9 @@
 
 use pasc_vm::isa::{Immediate, Instruction, Reg};
 
-use super::{Code, Operand};
-use crate::constant::fold;
+use super::code::{Code, Operand};
 use crate::source::Span;
+use crate::typed::constant::constant_int;
 use crate::typed::*;
 
 impl Code<'_, '_> {
@@ -25,27 +25,28 @@ impl Code<'_, '_> {
         });
         if let Some(step) = step {
             self.release(a);
-            let result = self.destination(wanted);
             let value = Immediate(step);
-            self.emit(
-                Instruction::AddImm {
-                    dst: result.register,
-                    left,
-                    value,
-                },
-                span,
-            );
-            return result;
+            return self.produce(wanted, span, |dst| Instruction::AddImm { dst, left, value });
         }
         let b = self.value(right);
+        self.combine(operator, a, b, wanted, span)
+    }
+
+    /// `a operator b` on two registers, which are used up.
+    pub(super) fn combine(
+        &mut self,
+        operator: Arithmetic,
+        a: Operand,
+        b: Operand,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
         self.release(a);
         self.release(b);
-        let right = b.register;
-        let result = self.destination(wanted);
-        let dst = result.register;
-        let instruction = arithmetic_instruction(operator, dst, left, right);
-        self.emit(instruction, span);
-        result
+        let (left, right) = (a.register, b.register);
+        self.produce(wanted, span, |dst| {
+            arithmetic_instruction(operator, dst, left, right)
+        })
     }
 
     /// A comparison as a `bool`.
@@ -104,12 +105,7 @@ impl Code<'_, '_> {
 }
 
 /// The instruction for an operator.
-pub(super) fn arithmetic_instruction(
-    operator: Arithmetic,
-    dst: Reg,
-    left: Reg,
-    right: Reg,
-) -> Instruction {
+fn arithmetic_instruction(operator: Arithmetic, dst: Reg, left: Reg, right: Reg) -> Instruction {
     match operator {
         Arithmetic::Add => Instruction::Add { dst, left, right },
         Arithmetic::Sub => Instruction::Sub { dst, left, right },
@@ -129,47 +125,5 @@ pub(super) fn arithmetic_instruction(
             separator: right,
             ty,
         },
-    }
-}
-
-/// The value of arithmetic on literals, unless it overflows: that is an error of the
-/// run, and only if it comes to it.
-pub(super) fn constant_int(expr: &Expr) -> Option<i64> {
-    match &expr.kind {
-        ExprKind::Int(value) => Some(*value),
-        ExprKind::Negate(operand) => constant_int(operand)?.checked_neg(),
-        ExprKind::Arithmetic(operator, left, right) => {
-            fold(*operator, constant_int(left)?, constant_int(right)?)
-        }
-        _ => None,
-    }
-}
-
-/// The value of a condition of literals. What stands beside a literal that decides is not asked
-/// for: it stands behind it.
-pub(super) fn constant_bool(expr: &Expr) -> Option<bool> {
-    match &expr.kind {
-        ExprKind::Bool(value) => Some(*value),
-        ExprKind::Not(operand) => Some(!constant_bool(operand)?),
-        ExprKind::And(left, right) => match constant_bool(left)? {
-            true => constant_bool(right),
-            false => Some(false),
-        },
-        ExprKind::Or(left, right) => match constant_bool(left)? {
-            true => Some(true),
-            false => constant_bool(right),
-        },
-        ExprKind::Compare(comparison, left, right) => {
-            let (left, right) = (constant_int(left)?, constant_int(right)?);
-            Some(match comparison {
-                Comparison::Equal => left == right,
-                Comparison::NotEqual => left != right,
-                Comparison::Less => left < right,
-                Comparison::LessEqual => left <= right,
-                Comparison::Greater => left > right,
-                Comparison::GreaterEqual => left >= right,
-            })
-        }
-        _ => None,
     }
 }

@@ -6,9 +6,9 @@
 use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
 use pasc_vm::types::TypeId;
 
+use super::code::{Code, Operand, Slot};
 use super::memory::Location;
-use super::operator::{constant_bool, constant_int};
-use super::{Code, Operand, Slot, walk};
+use crate::typed::constant::{constant_bool, constant_int};
 use crate::typed::*;
 
 /// A larger value stays in memory.
@@ -21,32 +21,6 @@ pub(super) enum Life {
     Body,
     /// Longer than the function that returns them.
     Caller,
-}
-
-/// Which locals of a body are immutable and used by their parts alone.
-pub(super) fn used_by_parts(body: &Body) -> Vec<bool> {
-    let mut wholes = Wholes(vec![0; body.locals.len()]);
-    walk::block(&mut wholes, &body.block);
-    let locals = body.locals.iter().zip(wholes.0);
-    locals
-        .map(|(local, wholes)| wholes == 0 && !local.changeable)
-        .collect()
-}
-
-/// How often each local is used as a whole.
-struct Wholes(Vec<isize>);
-
-impl walk::Visitor for Wholes {
-    fn expr(&mut self, expr: &Expr) {
-        match &expr.kind {
-            ExprKind::Local(local) => self.0[local.0] += 1,
-            // The local is going to be met, too.
-            ExprKind::Field(base, _) if let ExprKind::Local(local) = base.kind => {
-                self.0[local.0] -= 1;
-            }
-            _ => {}
-        }
-    }
 }
 
 impl Code<'_, '_> {
@@ -210,10 +184,7 @@ impl Code<'_, '_> {
             _ => None,
         };
         for (offset, register) in (0..).zip(slot.registers()) {
-            let word = Operand {
-                register,
-                temporary: false,
-            };
+            let word = Operand::borrowed(register);
             self.write_word(at.borrowed().plus(offset), word, value.span);
         }
         base.into_iter().for_each(|base| self.release(base));
@@ -239,10 +210,7 @@ impl Code<'_, '_> {
 
     /// A part of a local as a value: its register, or memory with its words.
     pub(super) fn part_value(&mut self, expr: &Expr, first: Reg, wanted: Option<Reg>) -> Operand {
-        let word = |register| Operand {
-            register,
-            temporary: false,
-        };
+        let word = Operand::borrowed;
         if !self.is_record(expr.ty) {
             return self.settle(word(first), wanted, expr.span);
         }

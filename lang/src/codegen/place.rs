@@ -4,10 +4,11 @@ use pasc_vm::isa::{Instruction, Offset, Reg};
 use pasc_vm::native::Native;
 use pasc_vm::types::TypeId;
 
+use super::code::{Code, Operand, Slot};
 use super::expr::writes_once;
 use super::memory::Location;
-use super::{Code, Operand, Slot};
 use crate::source::Span;
+use crate::typed::constant::constant_int;
 use crate::typed::*;
 
 impl Code<'_, '_> {
@@ -82,10 +83,7 @@ impl Code<'_, '_> {
         if let (Root::Local(local), []) = (place.root, &place.path[..])
             && let Slot::Register(register) = self.slots[local.0]
         {
-            let old = Operand {
-                register,
-                temporary: false,
-            };
+            let old = Operand::borrowed(register);
             let new = self.arithmetic(operator, old, value, Some(register), span);
             return self.release(new);
         }
@@ -99,14 +97,14 @@ impl Code<'_, '_> {
         }
         // The right side first: it may be anything, and the place is to be found in
         // the state that it leaves.
-        let simple = super::operator::constant_int(value).is_some();
+        let simple = constant_int(value).is_some();
         let computed = (!simple).then(|| self.settled_value(value, place.root));
         let keys = self.keys(&place.path, place.root);
         let at = self.walk(place, place.path.len(), &keys);
         let old = self.read(at.borrowed(), place.ty, None, place.span);
         let new = match computed {
             None => self.arithmetic(operator, old, value, None, span),
-            Some(right) => self.combine(operator, old, right, span),
+            Some(right) => self.combine(operator, old, right, None, span),
         };
         self.store(at, new, place.ty, span);
         self.release(new);
@@ -148,33 +146,6 @@ impl Code<'_, '_> {
         (is_whole(whole) && to_end && is_place(base, place.root, &place.path)).then_some(from)
     }
 
-    /// `m.remove(key)`: whether there was such a key.
-    pub(super) fn remove(
-        &mut self,
-        place: &Place,
-        key: &Expr,
-        wanted: Option<Reg>,
-        span: Span,
-    ) -> Operand {
-        let key = self.settled_value(key, place.root);
-        let at = self.place_address(place);
-        self.release(at);
-        self.release(key);
-        let result = self.destination(wanted);
-        let (dst, ty) = (result.register, place.ty);
-        let (place, key) = (at.register, key.register);
-        self.emit(
-            Instruction::MapRemove {
-                dst,
-                place,
-                key,
-                ty,
-            },
-            span,
-        );
-        result
-    }
-
     /// The address of a place.
     pub(super) fn place_address(&mut self, place: &Place) -> Operand {
         let at = self.place_location(place);
@@ -213,13 +184,7 @@ impl Code<'_, '_> {
             Root::State(state) => Location::State(self.state_offset(state)),
             Root::Local(local) => match self.slots[local.0] {
                 Slot::Register(register) | Slot::Cell(register) | Slot::Place(register) => {
-                    Location::Memory(
-                        Operand {
-                            register,
-                            temporary: false,
-                        },
-                        Offset(0),
-                    )
+                    Location::Memory(Operand::borrowed(register), Offset(0))
                 }
                 Slot::None | Slot::Found(_) | Slot::Parts(..) => {
                     unreachable!("a variable is changed where it is declared")
@@ -257,28 +222,13 @@ impl Code<'_, '_> {
             return self.write_word(at, value, span);
         }
         let place = self.address(at, None, span);
-        let (to, from) = (place.register, value.register);
-        self.emit(
-            Instruction::Assign {
-                place: to,
-                value: from,
-                ty,
-            },
-            span,
-        );
+        let assign = Instruction::Assign {
+            place: place.register,
+            value: value.register,
+            ty,
+        };
+        self.emit(assign, span);
         self.release(place);
-    }
-
-    /// `left operator right` on two registers, which are used up.
-    fn combine(&mut self, operator: Arithmetic, a: Operand, b: Operand, span: Span) -> Operand {
-        self.release(a);
-        self.release(b);
-        let (left, right) = (a.register, b.register);
-        let result = self.take();
-        let instruction =
-            super::operator::arithmetic_instruction(operator, result.register, left, right);
-        self.emit(instruction, span);
-        result
     }
 
     fn assign_local(&mut self, local: LocalId, value: &Expr, span: Span) {
@@ -287,10 +237,7 @@ impl Code<'_, '_> {
                 unreachable!("a variable is assigned to where it is declared")
             }
             Slot::Cell(cell) => {
-                let cell = Operand {
-                    register: cell,
-                    temporary: false,
-                };
+                let cell = Operand::borrowed(cell);
                 let new = self.owned_value(value);
                 self.write_word(Location::Memory(cell, Offset(0)), new, span);
                 self.release(new);

@@ -1,13 +1,12 @@
-//! Statements.
+//! Statements and blocks.
 
-use pasc_vm::isa::{Instruction, Offset, Words};
-use pasc_vm::native::Native;
+use pasc_vm::isa::{Instruction, Offset, Reg};
 
+use super::analysis::{Part, written_in_block, written_in_expr};
+use super::code::{Code, Operand, Slot};
 use super::memory::Location;
-use super::operator::constant_int;
-use super::views::Part;
-use super::{Code, Operand, Slot};
 use crate::source::Span;
+use crate::typed::constant::is_zero;
 use crate::typed::*;
 
 impl Code<'_, '_> {
@@ -65,13 +64,13 @@ impl Code<'_, '_> {
             StatementKind::If { arms, otherwise } => self.if_statement(arms, otherwise.as_ref()),
             StatementKind::Block(inner) => self.block(inner),
             StatementKind::For { clause, body } => {
-                let mut written = self.written_in_block(body);
+                let mut written = written_in_block(self.module(), body);
                 if let Some(condition) = &clause.condition {
-                    written.append(&mut self.written_in_expr(condition));
+                    written.append(&mut written_in_expr(self.module(), condition));
                 }
                 let (next, end) = (self.mark(), self.mark());
                 self.loops.push((end, next, self.attempts));
-                self.loop_over(clause, &written, next, end, |code| code.block(body));
+                self.loop_over(clause, &written, next, end, &|code| code.block(body));
                 self.loops.pop();
             }
             StatementKind::While { condition, body } => {
@@ -98,31 +97,6 @@ impl Code<'_, '_> {
             }
             StatementKind::Send { to, message } => self.send(to, message, span),
         }
-    }
-
-    /// The condition is asked for before the loop and at its end, so that a turn jumps once; a
-    /// larger one is asked for at the beginning alone.
-    fn while_statement(&mut self, condition: &Expr, body: &Block) {
-        let (top, next, end) = (self.mark(), self.mark(), self.mark());
-        let twice = is_plain(condition);
-        if twice {
-            self.branch(condition, end, false);
-        }
-        self.place_loop_mark(top);
-        if !twice {
-            self.branch(condition, end, false);
-        }
-        let again = if twice { next } else { top };
-        self.loops.push((end, again, self.attempts));
-        self.block(body);
-        self.loops.pop();
-        self.place_mark(next);
-        if twice {
-            self.branch(condition, top, true);
-        } else {
-            self.jump(top, condition.span);
-        }
-        self.place_mark(end);
     }
 
     pub(super) fn let_statement(&mut self, local: LocalId, value: &Expr) {
@@ -166,17 +140,8 @@ impl Code<'_, '_> {
         let span = value.span;
         let start = (!value.kind.is_collection()).then(|| self.owned_value(value));
         let cell = self.registers.take();
-        let place = Operand {
-            register: cell,
-            temporary: false,
-        };
-        self.emit(
-            Instruction::New {
-                dst: cell,
-                size: Words(1),
-            },
-            span,
-        );
+        let place = Operand::borrowed(cell);
+        self.new_words(1, Some(cell), span);
         match start {
             Some(start) => {
                 self.write_word(Location::Memory(place, Offset(0)), start, span);
@@ -185,26 +150,6 @@ impl Code<'_, '_> {
             None => self.fill_collection(value, Location::Memory(place, Offset(0))),
         }
         self.declare(local, Slot::Cell(cell), Vec::new());
-    }
-
-    fn if_statement(&mut self, arms: &[Arm], otherwise: Option<&Block>) {
-        let end = self.mark();
-        for (index, arm) in arms.iter().enumerate() {
-            let next = self.mark();
-            let before = self.open.len();
-            self.enter_arm(arm, next);
-            self.block(&arm.block);
-            let is_last = index + 1 == arms.len() && otherwise.is_none();
-            if !is_last {
-                self.jump(end, arm.span());
-            }
-            self.place_mark(next);
-            self.close(before);
-        }
-        if let Some(block) = otherwise {
-            self.block(block);
-        }
-        self.place_mark(end);
     }
 
     /// Gives a variable of the state its first value.
@@ -224,49 +169,60 @@ impl Code<'_, '_> {
         };
         self.assign(&place, value, span.to(value.span));
     }
-}
 
-/// Whether the code of a condition is short enough to stand there twice.
-fn is_plain(condition: &Expr) -> bool {
-    match &condition.kind {
-        ExprKind::Not(operand)
-        | ExprKind::Field(operand, _)
-        | ExprKind::ListLen(operand)
-        | ExprKind::MapLen(operand)
-        | ExprKind::BytesLen(operand) => is_plain(operand),
-        ExprKind::Compare(_, left, right) | ExprKind::Index(left, right) => {
-            is_plain(left) && is_plain(right)
-        }
-        ExprKind::And(left, right) | ExprKind::Or(left, right) => {
-            is_single(left) && is_single(right)
-        }
-        ExprKind::Native(Native::ByteAt, arguments) => arguments.iter().all(is_plain),
-        ExprKind::Arithmetic(Arithmetic::Add | Arithmetic::Sub, left, right) => {
-            is_plain(left) && constant_int(right).is_some()
-        }
-        ExprKind::Int(_)
-        | ExprKind::Bool(_)
-        | ExprKind::Local(_)
-        | ExprKind::Param(_)
-        | ExprKind::State(_) => true,
-        _ => false,
+    /// The statements of the body, then `Halt`.
+    pub(super) fn run(&mut self) {
+        self.block_statements(&self.body.block.statements);
+        self.end_with(Instruction::Halt {}, self.body.span.last_byte());
     }
-}
 
-/// Whether the condition is plain and no combination of others.
-fn is_single(condition: &Expr) -> bool {
-    let combined = matches!(condition.kind, ExprKind::And(..) | ExprKind::Or(..));
-    !combined && is_plain(condition)
-}
+    /// The value of the body as the result.
+    pub(super) fn result(&mut self) {
+        self.block_statements(&self.body.block.statements);
+        if let Some(value) = &self.body.block.value {
+            self.narrowed(Part::Value(value), |code| {
+                let result = code.value(value);
+                code.end_with(
+                    Instruction::Result {
+                        value: result.register,
+                    },
+                    value.span,
+                );
+                code.release(result);
+            });
+        }
+    }
 
-/// Whether all words of the value are zero.
-pub(super) fn is_zero(value: &Expr) -> bool {
-    match &value.kind {
-        ExprKind::Bool(false) | ExprKind::Empty => true,
-        ExprKind::Blob(bytes) => bytes.is_empty(),
-        ExprKind::List(items) | ExprKind::Set(items) => items.is_empty(),
-        ExprKind::Map(entries) => entries.is_empty(),
-        ExprKind::Record(fields) => fields.iter().all(is_zero),
-        _ => constant_int(value) == Some(0),
+    /// The value of a block whose statements were made, if control gets there.
+    pub(super) fn reached_value<'b>(&self, block: &'b Block) -> Option<&'b Expr> {
+        block.value.as_deref().filter(|_| self.reachable)
+    }
+
+    pub(super) fn value_block(&mut self, block: &Block, dst: Reg) {
+        self.scoped_value(block, |code| {
+            let before = code.open.len();
+            code.block_statements(&block.statements);
+            match code.reached_value(block) {
+                // Another arm may give new words, which a part of new words is not.
+                Some(value) if code.is_record(value.ty) && code.is_part_of_local(value) => {
+                    let view = code.value(value);
+                    code.own(view, value.ty, Some(dst), value.span);
+                }
+                Some(value) => code.compute_into(value, dst),
+                None => {}
+            }
+            code.close(before);
+        });
+    }
+
+    /// Whether the value is a part of a variable that the function or handler was not given.
+    pub(super) fn is_part_of_local(&self, value: &Expr) -> bool {
+        let ExprKind::Field(base, _) = &value.kind else {
+            return false;
+        };
+        match &base.kind {
+            ExprKind::Local(local) => !self.body.locals[local.0].given,
+            _ => self.is_part_of_local(base),
+        }
     }
 }

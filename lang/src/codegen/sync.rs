@@ -7,9 +7,10 @@ use pasc_vm::isa::{Immediate, Instruction, StateOffset};
 use pasc_vm::program::TimerId;
 use pasc_vm::state::MUST_SYNC;
 
-use super::views::Part;
-use super::{Code, walk};
+use super::analysis::Part;
+use super::code::Code;
 use crate::source::Span;
+use crate::typed::walk;
 use crate::typed::*;
 
 impl Code<'_, '_> {

@@ -7,7 +7,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Code, walk};
+use super::analysis::{Part, written_early, written_in_block};
+use super::code::Code;
 use crate::typed::*;
 
 impl Code<'_, '_> {
@@ -71,7 +72,7 @@ impl Code<'_, '_> {
     pub(super) fn scoped(&mut self, block: &Block, make: impl FnOnce(&mut Self)) {
         let changing = match self.written.is_empty() {
             true => BTreeSet::new(),
-            false => self.written_in_block(block),
+            false => written_in_block(self.module(), block),
         };
         self.with_changing(changing, make);
     }
@@ -127,34 +128,14 @@ impl Code<'_, '_> {
             _ => self.is_unstable(expr),
         }
     }
-}
 
-/// What is computed without anything around it that waits for it.
-#[derive(Clone, Copy)]
-pub(super) enum Part<'a> {
-    Statement(&'a Statement),
-    Value(&'a Expr),
-}
-
-impl Code<'_, '_> {
     /// Makes the code for a part of the body, in which the roots are unstable that it changes.
     pub(super) fn narrowed(&mut self, part: Part<'_>, make: impl FnOnce(&mut Self)) {
         self.mark_changes(part);
         if self.changed_by_parts.is_empty() {
             return make(self);
         }
-        let mut changed = Parts::new(self.module());
-        match part {
-            Part::Statement(statement) => {
-                changed.leave_out(statement);
-                walk::head(&mut changed, statement);
-            }
-            Part::Value(value) => {
-                changed.leave_out_call(value);
-                walk::expr(&mut changed, value);
-            }
-        }
-        let unstable = changed.roots;
+        let unstable = written_early(self.module(), part);
         let before = std::mem::replace(&mut self.unstable, unstable);
         make(self);
         self.unstable = before;
@@ -163,161 +144,5 @@ impl Code<'_, '_> {
     fn gives_fresh(&self, block: &Block) -> bool {
         let value = block.value.as_ref();
         value.is_none_or(|value| self.is_fresh(value))
-    }
-}
-
-impl Code<'_, '_> {
-    /// The roots that a block changes.
-    pub(super) fn written_in_block(&self, block: &Block) -> BTreeSet<Root> {
-        written_in_block(self.module(), block)
-    }
-
-    /// The roots that an expression changes.
-    pub(super) fn written_in_expr(&self, expr: &Expr) -> BTreeSet<Root> {
-        let mut written = Written::new(self.module());
-        walk::expr(&mut written, expr);
-        written.roots
-    }
-}
-
-/// The roots that a block changes.
-pub(super) fn written_in_block(module: &Module, block: &Block) -> BTreeSet<Root> {
-    let mut written = Written::new(module);
-    walk::block(&mut written, block);
-    written.roots
-}
-
-/// The roots that calls in expressions change.
-pub(super) fn written_by_calls(module: &Module, block: &Block) -> BTreeSet<Root> {
-    let mut calls = Calls {
-        module,
-        roots: BTreeSet::new(),
-    };
-    walk::block(&mut calls, block);
-    calls.roots
-}
-
-fn written_by(module: &Module, function: FunctionId) -> impl Iterator<Item = Root> + '_ {
-    let effects = &module.functions[function.0].effects;
-    effects.writes.iter().map(|state| Root::State(*state))
-}
-
-struct Written<'m> {
-    module: &'m Module,
-    roots: BTreeSet<Root>,
-}
-
-impl<'m> Written<'m> {
-    fn new(module: &'m Module) -> Self {
-        Written {
-            module,
-            roots: BTreeSet::new(),
-        }
-    }
-}
-
-impl walk::Visitor for Written<'_> {
-    fn place(&mut self, place: &Place) {
-        self.roots.insert(place.root);
-    }
-
-    fn call(&mut self, function: FunctionId) {
-        self.roots.extend(written_by(self.module, function));
-    }
-}
-
-struct Calls<'m> {
-    module: &'m Module,
-    roots: BTreeSet<Root>,
-}
-
-impl walk::Visitor for Calls<'_> {
-    fn expr(&mut self, expr: &Expr) {
-        if let ExprKind::Call(function, arguments) = &expr.kind {
-            self.roots.extend(written_by(self.module, *function));
-            let places = arguments.iter().filter_map(|argument| match argument {
-                Argument::Place(place) => Some(place.root),
-                Argument::Value(_) => None,
-            });
-            self.roots.extend(places);
-        }
-    }
-}
-
-/// The roots that a statement changes before it does what it is there for.
-struct Parts<'m> {
-    module: &'m Module,
-    roots: BTreeSet<Root>,
-    /// What the statement itself changes, in the end.
-    last: Vec<*const Place>,
-    /// The next call is what the statement does in the end.
-    is_last_call: bool,
-}
-
-impl<'m> Parts<'m> {
-    fn new(module: &'m Module) -> Self {
-        Parts {
-            module,
-            roots: BTreeSet::new(),
-            last: Vec::new(),
-            is_last_call: false,
-        }
-    }
-
-    fn leave_out(&mut self, statement: &Statement) {
-        match &statement.kind {
-            StatementKind::Let { value, .. }
-            | StatementKind::Expr(value)
-            | StatementKind::Return(Some(value)) => self.leave_out_call(value),
-            StatementKind::Assign { place, value } => {
-                self.last.push(place);
-                // Indices are met before the call.
-                if !place
-                    .path
-                    .iter()
-                    .any(|step| matches!(step, PathStep::Index { .. }))
-                {
-                    self.leave_out_call(value);
-                }
-            }
-            StatementKind::Put { place, .. }
-            | StatementKind::Update { place, .. }
-            | StatementKind::Change { place, .. } => self.last.push(place),
-            StatementKind::Call(_, arguments) => self.leave_out_places(arguments),
-            _ => {}
-        }
-    }
-
-    fn leave_out_call(&mut self, value: &Expr) {
-        match &value.kind {
-            ExprKind::Call(_, arguments) => self.leave_out_places(arguments),
-            ExprKind::Remove(place, _) | ExprKind::Insert(place, _) | ExprKind::Take(place, _) => {
-                self.last.push(&**place);
-            }
-            _ => {}
-        }
-    }
-
-    fn leave_out_places(&mut self, arguments: &[Argument]) {
-        self.is_last_call = true;
-        self.last
-            .extend(arguments.iter().filter_map(|argument| match argument {
-                Argument::Place(place) => Some(std::ptr::from_ref(place)),
-                Argument::Value(_) => None,
-            }));
-    }
-}
-
-impl walk::Visitor for Parts<'_> {
-    fn call(&mut self, function: FunctionId) {
-        if !std::mem::take(&mut self.is_last_call) {
-            self.roots.extend(written_by(self.module, function));
-        }
-    }
-
-    fn place(&mut self, place: &Place) {
-        if !self.last.contains(&std::ptr::from_ref(place)) {
-            self.roots.insert(place.root);
-        }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::lines::{Line, Piece};
 use super::spaces::{Brace, brace_after, generic_brackets, join};
-use crate::token::Token;
+use crate::syntax::Token;
 
 /// The columns of one step of indentation.
 const STEP: usize = 4;
@@ -81,10 +81,7 @@ impl Layout {
             return self.join(line);
         }
         let opens_body = matches!(self.last, None | Some(Token::LeftBrace));
-        let ends_body = matches!(
-            first,
-            Some(Token::RightBrace | Token::RightParen | Token::RightBracket)
-        );
+        let ends_body = first.is_some_and(Token::is_closer);
         let has_comment_before = self
             .out
             .last()
@@ -136,10 +133,7 @@ impl Layout {
 
     /// The indentation of a line that begins with this token, in steps.
     fn indent(&self, first: Option<Token>) -> usize {
-        let closes = matches!(
-            first,
-            Some(Token::RightBrace | Token::RightParen | Token::RightBracket)
-        );
+        let closes = first.is_some_and(Token::is_closer);
         let Some(innermost) = self.open.last() else {
             return match (self.outermost, self.goes_on(first, self.outermost_runs_on)) {
                 (Some(indent), true) => indent + 1,
@@ -182,10 +176,7 @@ impl Layout {
         let generic = generic_brackets(pieces);
         for (index, piece) in pieces.iter().enumerate() {
             let token = piece.token;
-            let closes = matches!(
-                token,
-                Token::RightBrace | Token::RightParen | Token::RightBracket
-            );
+            let closes = token.is_closer();
             if begins && !closes {
                 // At the start of the line the element has the line's indentation; later it begins
                 // on the line of something else.

@@ -2,8 +2,7 @@
 
 use logos::Logos;
 
-use crate::lexer::lex;
-use crate::token::Token;
+use crate::syntax::{Token, lex};
 
 /// A token with its text.
 #[derive(Clone, Copy, Debug)]

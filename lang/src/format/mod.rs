@@ -14,11 +14,10 @@ mod layout;
 mod lines;
 mod spaces;
 
-use crate::diagnostic::Diagnostic;
-use crate::lexer::lex;
-use crate::parse::parse;
+use crate::diagnostics::{Diagnostic, settle};
+use crate::mistakes;
 use crate::source::SourceFile;
-use crate::token::Token;
+use crate::syntax::{Token, lex, parse};
 
 /// Why a text was not formatted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,8 +33,8 @@ pub fn format(source: &SourceFile) -> Result<String, Unformatted> {
     let parsed = parse(source);
     if !parsed.diagnostics.is_empty() {
         let mut found = parsed.diagnostics;
-        crate::mistakes::explain(&mut found, source);
-        return Err(Unformatted::Errors(crate::diagnostic::settle(found)));
+        mistakes::explain(&mut found, source);
+        return Err(Unformatted::Errors(settle(found)));
     }
     let formatted = laid_out(&source.text);
     let after = SourceFile::new(source.name.as_str(), formatted);

@@ -1,7 +1,7 @@
 //! Where spaces stand between the tokens of a line.
 
 use super::lines::Piece;
-use crate::token::Token;
+use crate::syntax::Token;
 
 /// What a brace opens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use logos::Logos;
 
 use crate::source::{SourceFile, Span};
-use crate::token::Token;
+use crate::syntax::Token;
 
 /// An open brace.
 #[derive(Clone, Copy)]

@@ -1,8 +1,14 @@
 //! Names that other languages have and this one does not.
 
-use super::{Around, NO_FRACTIONS};
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::around::{Around, word_at_end, word_at_start};
+use crate::diagnostics::{Diagnostic, codes};
+
+/// What stands for null.
+pub(super) const NO_VALUE: &str =
+    "there is no null; use an `option<T>`, which is `none` or `some(x)`";
+
+/// What stands for fractions.
+pub(crate) const NO_FRACTIONS: &str = "numbers are whole; count in a smaller unit, such as cents";
 
 /// Types under other names.
 const TYPES: &[(&[&str], &str)] = &[
@@ -226,7 +232,7 @@ fn variable(text: &str, around: &Around) -> Option<String> {
     match text {
         "state" | "this" | "me" | "my" if around.after.starts_with('.') => of_state(around),
         "null" | "nil" | "None" | "undefined" | "NULL" | "Nil" | "nothing" | "void" => {
-            Some(super::NO_VALUE.to_string())
+            Some(NO_VALUE.to_string())
         }
         "pass" => Some("leave the block empty: `{ }`".to_string()),
         _ if around.after.trim_start().starts_with(':') && !around.after.contains(" for ") => {
@@ -249,18 +255,14 @@ fn undeclared(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<St
 
 /// What is written after `state.` is a variable of its own.
 fn of_state(around: &Around) -> Option<String> {
-    let rest = around.after.strip_prefix('.')?;
-    let end = rest
-        .find(|c: char| !super::is_word(c))
-        .unwrap_or(rest.len());
-    let name = rest.get(..end).filter(|name| !name.is_empty())?;
-    Some(format!("write `{name}` without a prefix"))
+    let name = word_at_start(around.after.strip_prefix('.')?);
+    (!name.is_empty()).then(|| format!("write `{name}` without a prefix"))
 }
 
 /// A method without its parentheses, or a variable of the state after `self`.
 fn field(text: &str, around: &Around) -> Option<String> {
     if text.starts_with(|c: char| c.is_ascii_digit()) {
-        let number = super::word_at_end(around.before.trim_end_matches('.'));
+        let number = word_at_end(around.before.trim_end_matches('.'));
         if !number.is_empty() && number.chars().all(|c| c.is_ascii_digit()) {
             return Some(NO_FRACTIONS.to_string());
         }
@@ -281,7 +283,7 @@ fn field(text: &str, around: &Around) -> Option<String> {
 fn decrement(text: &str) -> Option<String> {
     let (before, after) = text.split_once("--")?;
     let side = if before.is_empty() { after } else { before };
-    let name = side.split(|c: char| !super::is_word(c)).next()?;
+    let name = word_at_start(side);
     Some(format!("write `{name} -= 1`"))
 }
 
@@ -296,11 +298,8 @@ fn value(diagnostic: &Diagnostic, around: &Around) -> Option<String> {
     }
     let tail = around.tail();
     let is_text = around.found.starts_with('"') && wants("int");
-    if (wants("text") || is_text) && tail.ends_with('+') {
-        return Some("put the value into the text: `\"total: {total}\"`".to_string());
-    }
-    if wants("text") && tail.ends_with('%') {
-        return Some("put the value into the text: `\"total: {total}\"`".to_string());
-    }
-    None
+    let is_joined = (wants("text") || is_text) && tail.ends_with('+');
+    let is_formatted = wants("text") && tail.ends_with('%');
+    (is_joined || is_formatted)
+        .then(|| "put the value into the text: `\"total: {total}\"`".to_string())
 }

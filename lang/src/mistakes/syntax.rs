@@ -1,6 +1,7 @@
 //! Habits of writing that have another shape here.
 
-use super::{Around, missing, word_at_end};
+use super::around::{Around, is_word, word_at_end, word_at_start};
+use super::names::{NO_FRACTIONS, NO_VALUE};
 use crate::source::Span;
 
 /// What was probably meant.
@@ -11,7 +12,7 @@ pub(super) struct Guess {
 }
 
 impl Guess {
-    pub(super) fn new(hint: impl Into<String>) -> Option<Guess> {
+    fn new(hint: impl Into<String>) -> Option<Guess> {
         let hint = hint.into();
         Some(Guess {
             hint,
@@ -20,12 +21,7 @@ impl Guess {
     }
 
     /// A guess about the last `length` bytes of the text before the place.
-    pub(super) fn before(
-        around: &Around,
-        length: usize,
-        message: String,
-        hint: String,
-    ) -> Option<Guess> {
+    fn before(around: &Around, length: usize, message: String, hint: String) -> Option<Guess> {
         let end = around.tail().len();
         let span = Span::new(end - length, end);
         Some(Guess {
@@ -73,16 +69,167 @@ const BITS: &str = "there are no bitwise operators; use methods such as `a.bit_a
 
 /// What was probably meant where the text does not have the shape of a program.
 pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
-    missing::statement(around)
-        .or_else(|| missing::bindings(around))
-        .or_else(|| missing::sending(around))
+    foreign_statement(around)
+        .or_else(|| bindings(around))
+        .or_else(|| sending(around))
         .or_else(|| operators(around))
         .or_else(|| brackets(around))
         .or_else(|| statements(around))
         .or_else(|| calls(around))
         .or_else(|| declarations(around))
-        .or_else(|| missing::part(around, expected))
+        .or_else(|| missing_part(around, expected))
         .or_else(|| late(around))
+}
+
+/// Statements that do not exist, with what is used instead.
+const STATEMENTS: &[(&[&str], &str)] = &[
+    (&["foreach"], "use `for x in xs { … }`"),
+    (
+        &["switch", "case", "when"],
+        "use `match`: `match x { 1 => …, _ => … }`",
+    ),
+    (&["unless"], "use `if not`"),
+    (&["until"], "use `while not`"),
+    (
+        &["do", "loop", "repeat"],
+        "use `while`, for example `while true { … }`",
+    ),
+    (
+        &["try", "catch"],
+        "use `attempt { … } else { … }`, which undoes what failed",
+    ),
+    (
+        &["throw", "raise"],
+        "use `return` to leave a handler early, or `fail` in an `attempt`",
+    ),
+    (
+        &["delete", "del"],
+        "use `.remove(…)`, for example `map.remove(key)`",
+    ),
+    (
+        &["await", "yield", "async"],
+        "handlers cannot wait; handle the answer in `on Message(m)`, or set a timer",
+    ),
+    (
+        &["const", "val", "auto", "final"],
+        "inside a handler, use `let`: `let x = …`",
+    ),
+];
+
+/// A statement of another language, which the parser takes for a name.
+fn foreign_statement(around: &Around) -> Option<Guess> {
+    let word = around.last_word();
+    let hint = match word {
+        "new" => "leave it out: `Point { x: 1, y: 2 }`",
+        "mut" => "use `var` instead of `let mut`",
+        _ if around.line().trim_end() != word => return None,
+        _ => STATEMENTS.iter().find(|row| row.0.contains(&word))?.1,
+    };
+    let message = format!("unexpected `{word}`");
+    Guess::before(around, word.len(), message, hint.to_string())
+}
+
+/// What is missing at a place where the parser expected only `expected`.
+fn missing_part(around: &Around, expected: &str) -> Option<Guess> {
+    let (found, first, last) = (around.found, around.first_word(), around.last_word());
+    let hint = match (expected, found) {
+        ("`:`", ")" | ",") => format!("add the type of the parameter: `{last}: int`"),
+        ("`:`", "=") => format!("add the type: `{last}: int = …`"),
+        ("`:`", _) if is_type(last) => {
+            format!("write the name before the type: `{found}: {last}`")
+        }
+        ("`:`", _) if is_name(found) => {
+            format!("put a colon before the type: `{last}: {found}`")
+        }
+        ("`from`", _) => "name the sender: `send Message { … } from \"ann\"`".to_string(),
+        ("`{`", _) if first == "state" => {
+            "put state variables in braces: `state { total: int = 0 }`".to_string()
+        }
+        ("a text in quotes", _) => {
+            format!("add a title: `{first} \"the total is positive\" {{ … }}`")
+        }
+        (_, "let" | "var") if expected.starts_with("a declaration") => {
+            "outside a handler, declare variables in `state { … }` and constants with `const`"
+                .to_string()
+        }
+        _ => return None,
+    };
+    Guess::new(hint)
+}
+
+/// Messages that are sent in another way.
+fn sending(around: &Around) -> Option<Guess> {
+    let (found, first, line) = (around.found, around.first_word(), around.line());
+    let tail = around.tail();
+    let sends = matches!(first, "send" | "broadcast");
+    let last_line = tail.rsplit('\n').next().unwrap_or("").trim_start();
+    match found {
+        "send" | "reply" | "broadcast" if tail.ends_with('.') => {
+            let to = word_at_end(tail.trim_end_matches('.'));
+            Guess::new(format!(
+                "`{found}` is a statement: `send {to}, Message {{ … }}`"
+            ))
+        }
+        "{" if (sends && tail.ends_with(',')) || around.last_word() == "reply" => {
+            Guess::new("write the name of the message before the braces: `Message { … }`")
+        }
+        "," if first == "send" && line.contains('}') => {
+            Guess::new("`send` has one receiver; use `broadcast` for several")
+        }
+        "}" if names_message_first(last_line) => {
+            Guess::new("write the receiver first: `send address, Message { … }`")
+        }
+        _ if sends && !line.contains(',') && found.starts_with(char::is_uppercase) => Guess::new(
+            format!("put a comma after the receiver: `{first} address, {found} {{ … }}`"),
+        ),
+        "assert" => Guess::new(
+            "`assert` works only in tests; for a rule that must always hold, declare an `invariant`",
+        ),
+        _ => None,
+    }
+}
+
+/// `send Message { … }` and `broadcast Message { … }`
+fn names_message_first(line: &str) -> bool {
+    let rest = line
+        .strip_prefix("send ")
+        .or(line.strip_prefix("broadcast "));
+    rest.is_some_and(|rest| rest.starts_with(char::is_uppercase))
+}
+
+/// Functions and patterns that are written in another way.
+fn bindings(around: &Around) -> Option<Guess> {
+    const FUNCTION: &str = "declare functions with `fn name(x: int) -> int { … }`; `x => …` works only in `sorted` and `find`";
+    let (found, first, line) = (around.found, around.first_word(), around.line());
+    let last = around.last_word();
+    let declares = matches!(last, "let" | "var");
+    match found {
+        "=" | "+=" | "-=" | "*=" | "/=" if line.contains("=>") => {
+            Guess::new(match innermost(line) {
+                Some('(') => "`x => …` can only compute a value; use a `for` loop",
+                _ => "put the statement in braces: `=> { … }`",
+            })
+        }
+        "=>" if first != "match" => Guess::new(FUNCTION),
+        "{" if line.contains("= fn(") => Guess::new(FUNCTION),
+        "{" if declares => Guess::new("read the fields one by one: `let by = m.by`"),
+        "[" if declares => Guess::new("read the elements by index: `let a = xs[0]`"),
+        "," if matches!(first, "let" | "var") && !line.contains('=') => {
+            Guess::new("put the names in parentheses: `let (a, b) = (1, 2)`")
+        }
+        "[" if line.contains(':') && !line.contains('=') => {
+            Guess::new("write the type of a list as `list<int>`")
+        }
+        _ if found.starts_with('"')
+            && around.before.ends_with(|c: char| c.is_ascii_lowercase()) =>
+        {
+            Guess::new("leave out the prefix; texts can contain values: `\"total: {total}\"`")
+        }
+        _ if line.contains("=>") && line.trim_end().ends_with('}') => {
+            Guess::new("put each arm on its own line, or separate arms with commas")
+        }
+        _ => None,
+    }
 }
 
 /// Operators that do not exist, or are written otherwise.
@@ -94,7 +241,7 @@ fn operators(around: &Around) -> Option<Guess> {
         "+" if adjacent && tail.ends_with('+') => Guess::new(format!("write `{} += 1`", name(1))),
         "+" if around.line().is_empty() && around.after.starts_with('+') => Guess::new(format!(
             "write `{} += 1`",
-            or_a_name(first_name(&around.after[1..]))
+            or_a_name(word_at_start(&around.after[1..]))
         )),
         "+" | "*" | "/" | "%" if adjacent && assigns(tail) => Guess::new(format!(
             "write the operator before the equals sign: `{} {found}= …`",
@@ -137,12 +284,6 @@ fn assigns(tail: &str) -> bool {
     !before.ends_with(['=', '!', '<', '>', '+', '-', '*', '/', '%'])
 }
 
-/// The name with which a text begins.
-fn first_name(text: &str) -> &str {
-    let end = text.find(|c: char| !super::is_word(c));
-    &text[..end.unwrap_or(text.len())]
-}
-
 fn or_a_name(name: &str) -> &str {
     if name.is_empty() { "n" } else { name }
 }
@@ -170,7 +311,7 @@ fn brackets(around: &Around) -> Option<Guess> {
 }
 
 /// The bracket that is still open at the end of a part of a line.
-pub(super) fn innermost(line: &str) -> Option<char> {
+fn innermost(line: &str) -> Option<char> {
     let mut open = Vec::new();
     for character in line.chars() {
         match character {
@@ -295,7 +436,7 @@ fn calls(around: &Around) -> Option<Guess> {
                 .chars()
                 .all(|c| c.is_ascii_digit()) =>
         {
-            Guess::new(super::NO_FRACTIONS)
+            Guess::new(NO_FRACTIONS)
         }
         _ => None,
     }
@@ -344,7 +485,7 @@ fn declarations(around: &Around) -> Option<Guess> {
 
 /// A function under another word: `after` follows it.
 fn function(word: &str, after: &str) -> String {
-    let name = first_name(after.trim_start());
+    let name = word_at_start(after.trim_start());
     let name = if name.is_empty() { "name" } else { name };
     if word == "procedure" {
         return format!("use `proc`: `proc {name}(…) {{ … }}`");
@@ -372,7 +513,7 @@ fn late(around: &Around) -> Option<Guess> {
     }
     if matches!(word, "None" | "Nil") {
         let message = format!("unknown value `{word}`");
-        let hint = super::NO_VALUE.to_string();
+        let hint = NO_VALUE.to_string();
         return Guess::before(around, word.len(), message, hint);
     }
     let declares = line.starts_with("var ") || line.starts_with("let ");
@@ -382,18 +523,6 @@ fn late(around: &Around) -> Option<Guess> {
         return Guess::before(around, line.len(), message, hint);
     }
     None
-}
-
-impl Around<'_> {
-    /// The last word, if the line before the place holds nothing else.
-    fn last_word_of_line(&self) -> &str {
-        let line = self.line();
-        if line.trim_end() == self.last_word() {
-            line
-        } else {
-            ""
-        }
-    }
 }
 
 fn begins_statement(word: &str) -> bool {
@@ -421,12 +550,11 @@ fn opens(line: &str) -> bool {
     line.trim_end().ends_with(['{', ';', '=', ',', '('])
 }
 
-pub(super) fn is_name(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_lowercase() || c == '_')
-        && text.chars().all(super::is_word)
+fn is_name(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_lowercase() || c == '_') && text.chars().all(is_word)
 }
 
-pub(super) fn is_type(text: &str) -> bool {
+fn is_type(text: &str) -> bool {
     matches!(
         text,
         "int" | "bool" | "text" | "bytes" | "address" | "duration" | "string"

@@ -3,53 +3,13 @@
 //! In: a record that is declared with a byte order. Out: its type, in which a number of any size is an `int`, and a
 //! [`Packing`] for the machine.
 
-use std::collections::BTreeMap;
-
 use pasc_vm::packing::{Form, Length, Number, Packing, PackingId, Part};
 use pasc_vm::types::{Type, TypeId};
 
-use super::Names;
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::names::Names;
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
-
-/// What is known of packed layouts.
-#[derive(Default)]
-pub(crate) struct Packings {
-    /// Each after those that it refers to.
-    pub(crate) list: Vec<Packing>,
-    /// Those of records; none after an error in one.
-    of: BTreeMap<TypeId, Option<PackingId>>,
-    /// Whether the types that are looked at now are those of packed fields.
-    inside: bool,
-}
-
-impl Packings {
-    /// The layout of a record, if it has one; inside, none after an error.
-    pub(crate) fn of(&self, ty: TypeId) -> Option<Option<PackingId>> {
-        self.of.get(&ty).copied()
-    }
-
-    /// Fields of a declaration with this byte order are looked at until [`Packings::leave`] is given the result.
-    pub(super) fn enter(&mut self, order: Option<&ast::Name>) -> bool {
-        std::mem::replace(&mut self.inside, order.is_some())
-    }
-
-    pub(super) fn leave(&mut self, outer: bool) {
-        self.inside = outer;
-    }
-
-    /// Whether the type is a number with a size, which only packed records have.
-    pub(super) fn is_number_here(&self, name: &str) -> bool {
-        self.inside && number(name, false).is_some()
-    }
-
-    fn add(&mut self, packing: Packing) -> PackingId {
-        self.list.push(packing);
-        PackingId(self.list.len() as u32 - 1)
-    }
-}
+use crate::syntax::ast;
 
 /// `i32`, `u8` and their like.
 fn number(name: &str, little_endian: bool) -> Option<Number> {
@@ -75,6 +35,11 @@ impl Names<'_> {
     fn bad_packing<T>(&mut self, span: Span, message: String, hint: &str) -> Option<T> {
         self.report(Diagnostic::new(&codes::BAD_PACKING, span, message).hint(hint));
         None
+    }
+
+    /// Whether the name is that of a number with a size, which only packed records have.
+    pub(super) fn is_packed_number(&self, name: &str) -> bool {
+        self.packed.inside && number(name, false).is_some()
     }
 
     /// `i32 text`: the type behind its size.

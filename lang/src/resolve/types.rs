@@ -5,11 +5,10 @@ use pasc_vm::types::{
     Field, MAX_TYPE_DEPTH, MAX_VARIANTS, MAX_WIDTH_WORDS, Type, TypeError, TypeId, Variant,
 };
 
-use super::{Declared, Names, Record, declared_twice};
-use crate::ast;
-use crate::codes;
-use crate::diagnostic::Diagnostic;
+use super::names::{Declared, Names, Record, declared_twice};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::ast;
 
 /// Names of the types that the language gives.
 const TYPE_NAMES: [&str; 10] = [
@@ -58,7 +57,7 @@ impl<'a> Names<'a> {
                 let value = self.element_type(ty, level)?;
                 return self.intern(Type::Option { value }, ty.span);
             }
-            size if self.packed.is_number_here(size) => basic.int,
+            size if self.is_packed_number(size) => basic.int,
             _ => {
                 if let Some(declared) = self.generic.get(name).copied() {
                     return self.generic_type(declared, ty, level);
@@ -73,6 +72,10 @@ impl<'a> Names<'a> {
         };
         self.no_arguments(ty);
         Some(simple)
+    }
+
+    fn types_within(&mut self, types: &[ast::Type], level: u32) -> Vec<Option<TypeId>> {
+        types.iter().map(|ty| self.ty_within(ty, level)).collect()
     }
 
     fn no_arguments(&mut self, ty: &ast::Type) {
@@ -97,10 +100,7 @@ impl<'a> Names<'a> {
     }
 
     fn tuple_type(&mut self, ty: &ast::Type, level: u32) -> Option<TypeId> {
-        let elements = ty.arguments.iter();
-        let elements: Vec<Option<TypeId>> = elements
-            .map(|element| self.ty_within(element, level))
-            .collect();
+        let elements = self.types_within(&ty.arguments, level);
         if elements.len() < 2 {
             let message = "a tuple needs at least two elements";
             self.report(Diagnostic::new(&codes::WRONG_COUNT, ty.span, message));
@@ -117,10 +117,7 @@ impl<'a> Names<'a> {
         ty: &ast::Type,
         level: u32,
     ) -> Option<TypeId> {
-        let arguments = ty.arguments.iter();
-        let arguments: Vec<Option<TypeId>> = arguments
-            .map(|argument| self.ty_within(argument, level))
-            .collect();
+        let arguments = self.types_within(&ty.arguments, level);
         let expected = declared.type_parameters.len();
         if arguments.len() != expected {
             let name = &declared.name.text;
@@ -187,10 +184,7 @@ impl<'a> Names<'a> {
 
     /// The one type between `<` and `>` of a list or set.
     fn element_type(&mut self, ty: &ast::Type, level: u32) -> Option<TypeId> {
-        let arguments = ty.arguments.iter();
-        let arguments: Vec<Option<TypeId>> = arguments
-            .map(|argument| self.ty_within(argument, level))
-            .collect();
+        let arguments = self.types_within(&ty.arguments, level);
         if let [element] = arguments[..] {
             return element;
         }
@@ -224,11 +218,7 @@ impl<'a> Names<'a> {
     }
 
     fn map_type(&mut self, ty: &ast::Type, level: u32) -> Option<TypeId> {
-        let arguments: Vec<Option<TypeId>> = ty
-            .arguments
-            .iter()
-            .map(|argument| self.ty_within(argument, level))
-            .collect();
+        let arguments = self.types_within(&ty.arguments, level);
         let [key, value] = arguments[..] else {
             let message = format!("`map` takes 2 type arguments, not {}", arguments.len());
             self.report(
@@ -323,11 +313,7 @@ impl<'a> Names<'a> {
     fn enum_type(&mut self, declared: &'a ast::Enum, level: u32) -> Option<TypeId> {
         let mut variants: IndexMap<&str, (Option<Vec<TypeId>>, Span)> = IndexMap::new();
         for variant in &declared.variants {
-            let fields: Vec<Option<TypeId>> = variant
-                .fields
-                .iter()
-                .map(|field| self.ty_within(field, level))
-                .collect();
+            let fields = self.types_within(&variant.fields, level);
             let name = &variant.name;
             match variants.get(name.text.as_str()) {
                 Some(&(_, first)) => self.report(declared_twice(name, first)),

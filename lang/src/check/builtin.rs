@@ -1,0 +1,247 @@
+//! Calls of built-in functions, and of the native functions of the machine.
+
+use pasc_vm::native::{Native, NativeType};
+use pasc_vm::types::{Type, TypeId};
+
+use super::call::Given;
+use super::checker::Checker;
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::{OWN_FUNCTIONS, PRELUDE};
+use crate::source::Span;
+use crate::syntax::ast;
+use crate::typed::*;
+
+/// Functions of the machine that programs call by name.
+const FUNCTIONS: &[(&str, Native)] = &[
+    ("crc32", Native::Crc32),
+    ("sha256", Native::Sha256),
+    ("hmac_sha256", Native::HmacSha256),
+];
+
+impl Checker<'_> {
+    /// The type that a native function takes or gives; strings have the type of the first argument.
+    fn native_type(&self, ty: NativeType, first: Option<TypeId>) -> TypeId {
+        let basic = self.names.basic;
+        match ty {
+            NativeType::Int => basic.int,
+            NativeType::Bool => basic.bool,
+            NativeType::Text => basic.text,
+            NativeType::Bytes => basic.bytes,
+            NativeType::Address => basic.address,
+            NativeType::Str => first.unwrap_or(basic.text),
+        }
+    }
+
+    pub(super) fn native_expr(&self, native: Native, arguments: Vec<Expr>, span: Span) -> Expr {
+        let first = arguments.first().map(|argument| argument.ty);
+        let first = first.filter(|ty| *ty != self.names.basic.address);
+        let ty = self.native_type(native.result(), first);
+        let kind = ExprKind::Native(native, arguments);
+        Expr::new(kind, ty, span)
+    }
+
+    /// A method that is a native function of its base.
+    pub(super) fn native_method(
+        &mut self,
+        native: Native,
+        base: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        let expected = native.arguments().len() - 1;
+        if arguments.len() != expected {
+            self.wrong_count(name, expected, arguments.len(), None);
+            return None;
+        }
+        let first = base.ty;
+        let mut given = vec![base];
+        for (argument, ty) in arguments.iter().zip(&native.arguments()[1..]) {
+            let ty = self.native_type(*ty, Some(first));
+            given.push(self.expr_of(argument, ty)?);
+        }
+        Some(self.native_expr(native, given, span))
+    }
+
+    /// A call of a native function by its name; `None` if it is none.
+    fn native_call(
+        &mut self,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Option<Expr>> {
+        let inside = self.functions.module == PRELUDE;
+        let hidden = name.text.strip_prefix("native_").filter(|_| inside);
+        let known = |name: &str| Native::ALL.iter().copied().find(|it| it.name() == name);
+        let native = hidden
+            .and_then(known)
+            .or_else(|| Some(FUNCTIONS.iter().find(|row| row.0 == name.text)?.1))?;
+        let Some((first, rest)) = arguments.split_first() else {
+            let message = format!("`{}` needs arguments", name.text);
+            self.report(Diagnostic::new(&codes::WRONG_COUNT, name.span, message));
+            return Some(None);
+        };
+        let ty = match native.arguments().first() {
+            Some(NativeType::Str) | None => None,
+            Some(ty) => Some(self.native_type(*ty, None)),
+        };
+        let base = self.expr_expecting(first, ty);
+        Some(base.and_then(|base| self.native_method(native, base, name, rest, span)))
+    }
+
+    /// A call of a function that the program does not declare.
+    pub(super) fn builtin_call(
+        &mut self,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<Expr> {
+        if let Some(value) = self.native_call(name, arguments, span) {
+            return value;
+        }
+        match name.text.as_str() {
+            "native_unpack" if self.functions.module == PRELUDE => {
+                return self.unpacking(name, arguments, hint?, span);
+            }
+            "min" | "max" => return self.extreme(name, arguments, hint, span),
+            "encode" | "digest" => {
+                let [value] = self.arguments(name, arguments)?;
+                let value = self.expr(value, None)?;
+                let encoded =
+                    Expr::new(ExprKind::Encode(value.into()), self.names.basic.bytes, span);
+                if name.text == "encode" {
+                    return Some(encoded);
+                }
+                return Some(self.native_expr(Native::Sha256, vec![encoded], span));
+            }
+            "some" => return self.some(name, arguments, hint, span),
+            "address" => {
+                let [argument] = self.arguments(name, arguments)?;
+                if let ast::ExprKind::Text(text) = &argument.kind {
+                    return self.address(text, span);
+                }
+                let message = "`address` takes a text literal";
+                let code = &codes::NOT_CONSTANT;
+                self.report(
+                    Diagnostic::new(code, argument.span, message)
+                        .hint("convert other text with `.to_address()`"),
+                );
+            }
+            "random" => {
+                let may = self.may_act(span, "draw random numbers");
+                self.scope.effects.acts = true;
+                let [bound] = self.arguments(name, arguments)?;
+                let ty = self.names.basic.int;
+                let kind = ExprKind::Random(self.expr_of(bound, ty)?.into());
+                return may.then_some(Expr::new(kind, ty, span));
+            }
+            "all" | "any" | "sum" => {
+                if let [values] = arguments {
+                    return self.quantified_values(name, values, span);
+                }
+                let message = format!("`{}` takes one collection", name.text);
+                self.report(
+                    Diagnostic::new(&codes::WRONG_COUNT, span, message)
+                        .hint(format!("write `{}(… for x in xs)`", name.text)),
+                );
+            }
+            _ => self.unknown_function(name),
+        }
+        None
+    }
+
+    pub(super) fn unknown_function(&mut self, name: &ast::Name) {
+        let own = OWN_FUNCTIONS.into_iter();
+        let known = self.names.functions.keys().map(String::as_str);
+        let end = format!(".{}", name.text);
+        let elsewhere = self.names.functions.keys().find(|key| key.ends_with(&end));
+        let hint = match elsewhere {
+            Some(key) if !key.starts_with(PRELUDE) => Some(format!("write `{key}`")),
+            _ => self.names.near(&name.text, own.chain(known)),
+        };
+        let message = format!("there is no function `{}`", name.text);
+        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
+    }
+
+    /// `min(a, b, …)`, `min(xs)` and likewise `max`.
+    fn extreme(
+        &mut self,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<Expr> {
+        match arguments {
+            [] => {
+                let message = format!("`{}` needs values to compare", name.text);
+                self.reject(Diagnostic::new(&codes::WRONG_COUNT, name.span, message))
+            }
+            [values] => {
+                let values = self.expr(values, None)?;
+                self.extreme_of(name, values, span)
+            }
+            [first, rest @ ..] => {
+                let mut best = self.expr(first, hint)?;
+                let ty = best.ty;
+                if !self.has_order(ty, first.span) {
+                    return None;
+                }
+                let function = if name.text == "min" {
+                    "lesser"
+                } else {
+                    "larger"
+                };
+                for value in rest {
+                    let value = self.expr_of(value, ty)?;
+                    let given = vec![Given::Value(best), Given::Value(value)];
+                    best = self.prelude_value(function, given, name, None, span)?;
+                }
+                Some(best)
+            }
+        }
+    }
+
+    /// The least or greatest element of a list or set, of which there is one at least.
+    pub(super) fn extreme_of(
+        &mut self,
+        name: &ast::Name,
+        values: Expr,
+        span: Span,
+    ) -> Option<Expr> {
+        let (list, element) = match self.types().get(values.ty) {
+            Some(&Type::List { element }) => (values, element),
+            Some(&Type::Set { element }) => {
+                let given = vec![Given::Value(values)];
+                let list = self.prelude_value("set_to_list", given, name, None, span)?;
+                (list, element)
+            }
+            _ => {
+                let message = format!("`{}` takes a list or set", name.text);
+                return self.reject(Diagnostic::new(
+                    &codes::NOT_A_COLLECTION,
+                    values.span,
+                    message,
+                ));
+            }
+        };
+        if !self.has_order(element, list.span) {
+            return None;
+        }
+        let function = if name.text == "min" {
+            "least"
+        } else {
+            "greatest"
+        };
+        let int = self.names.basic.int;
+        self.bound(list, |checker, local, ty, _| {
+            let whole = |kind, ty| Expr::new(kind, ty, span);
+            let list = || whole(ExprKind::Local(local), ty);
+            // Where there is none, this is the place of the error.
+            let zero = whole(ExprKind::Int(0), int);
+            let first = ExprKind::Index(list().into(), zero.into());
+            let given = vec![Given::Value(list()), Given::Value(whole(first, element))];
+            checker.prelude_value(function, given, name, None, span)
+        })
+    }
+}

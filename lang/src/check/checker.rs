@@ -1,0 +1,76 @@
+//! The state of the checker, and the helpers that all its parts use.
+
+use std::collections::BTreeMap;
+
+use pasc_vm::Value;
+use pasc_vm::types::{TypeId, TypeTable};
+
+use super::instances::Functions;
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::Names;
+use crate::source::Span;
+use crate::syntax::ast;
+
+/// Checks one program. Each of the other files adds the methods for one part of the language.
+pub(super) struct Checker<'a> {
+    pub(super) names: Names<'a>,
+    /// The body that is being checked.
+    pub(super) scope: Scope,
+    pub(super) functions: Functions,
+    /// The size of all uses of constants so far, see [`crate::typed::constant::MAX_USED_BYTES`].
+    pub(super) used_bytes: usize,
+    /// Defaults by record and number of the field.
+    pub(super) defaults: BTreeMap<(TypeId, usize), DefaultValue<'a>>,
+}
+
+/// The default of a field, which is computed when it is first needed.
+pub(super) enum DefaultValue<'a> {
+    /// Not computed yet: its expression, and the module that declares it.
+    Declared(&'a ast::Expr, String),
+    Known(Value),
+    /// It has an error that was reported, or it depends on itself.
+    Wrong,
+}
+
+impl<'a> Checker<'a> {
+    pub(super) fn new(names: Names<'a>) -> Self {
+        Checker {
+            names,
+            scope: Scope::new(Region::Constant),
+            functions: Functions::default(),
+            used_bytes: 0,
+            defaults: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn report(&mut self, diagnostic: Diagnostic) {
+        self.names.report(diagnostic);
+    }
+
+    pub(super) fn types(&self) -> &TypeTable {
+        &self.names.types
+    }
+
+    pub(super) fn type_name(&self, ty: TypeId) -> String {
+        self.names.types.name(ty)
+    }
+
+    /// Reports an error, and gives up on the construct that has it.
+    pub(super) fn reject<T>(&mut self, diagnostic: Diagnostic) -> Option<T> {
+        self.report(diagnostic);
+        None
+    }
+
+    /// The error for a value of the wrong type.
+    pub(super) fn mismatch(&self, expected: TypeId, found: TypeId, span: Span) -> Diagnostic {
+        let (expected, found) = (self.type_name(expected), self.type_name(found));
+        let message = format!("expected `{expected}`, found `{found}`");
+        Diagnostic::new(&codes::MISMATCH, span, message)
+    }
+}
+
+/// All of them, if there are all.
+pub(super) fn all<T>(list: Vec<Option<T>>) -> Option<Vec<T>> {
+    list.into_iter().collect()
+}

@@ -1,0 +1,265 @@
+//! The whole program: its constants, parameters, state and invariants, in the order in which they are checked.
+
+use pasc_vm::Value;
+use pasc_vm::types::{Field, Type, TypeId};
+
+use super::checker::{Checker, all};
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve;
+use crate::source::Span;
+use crate::syntax::ast;
+use crate::typed::constant::{Constant, evaluate, size};
+use crate::typed::*;
+
+impl<'a> Checker<'a> {
+    pub(super) fn program(
+        &mut self,
+        program: &'a ast::Program,
+        modules: &[resolve::Module<'a>],
+    ) -> Option<Module> {
+        self.constants();
+        let params = self.params();
+        let mut state = self.state();
+        let timers = self.timers(&mut state);
+        let dropped = self.dropped(program);
+        let defaults = self.all_defaults();
+        let handlers = self.handlers(modules);
+        let mut invariants = Vec::new();
+        let mut tests = Vec::new();
+        for item in &program.items {
+            match &item.kind {
+                ast::ItemKind::Invariant(invariant) => invariants.push(self.invariant(invariant)),
+                ast::ItemKind::Test(test) => tests.push(self.test(test, item.span)),
+                _ => {}
+            }
+        }
+        let functions = self.functions();
+        let messages: Vec<Option<Message>> = self
+            .names
+            .messages
+            .values()
+            .map(|message| {
+                Some(Message {
+                    record: message.record?,
+                })
+            })
+            .collect();
+        let (params, state) = (all(params)?, all(state)?);
+        let params_record = self.record("params", params.iter().map(|p| (&p.name, p.ty)))?;
+        let state_record = self.record("state", state.iter().map(|v| (&v.name, v.ty)))?;
+        self.unused_declarations(program);
+        Some(Module {
+            params_record,
+            params,
+            state_record,
+            state,
+            messages: all(messages)?,
+            timers: all(timers)?,
+            defaults,
+            dropped,
+            handlers: handlers?,
+            functions: functions?,
+            packings: std::mem::take(&mut self.names.packed.list),
+            invariants: all(invariants)?,
+            tests: all(tests)?,
+            types: std::mem::take(&mut self.names.types),
+        })
+    }
+
+    /// The record that holds all parameters or the whole state.
+    fn record<'n>(
+        &mut self,
+        name: &str,
+        fields: impl Iterator<Item = (&'n String, TypeId)>,
+    ) -> Option<TypeId> {
+        let fields = fields
+            .map(|(name, ty)| Field {
+                name: name.clone(),
+                ty,
+            })
+            .collect();
+        self.names.intern(
+            Type::Record {
+                name: name.to_string(),
+                fields,
+            },
+            Span::default(),
+        )
+    }
+
+    /// The values of all constants, each of which may use those before it.
+    fn constants(&mut self) {
+        for index in 0..self.names.constants.len() {
+            let row = &self.names.constants[index];
+            let (declared, ty, module) = (row.declared, row.ty, row.module.to_string());
+            let Some(value) = &declared.value else {
+                let message = format!("the constant `{}` needs a value", declared.name.text);
+                let span = declared.name.span;
+                self.report(Diagnostic::new(&codes::NO_INITIAL_VALUE, span, message));
+                self.names.constants[index].value = Constant::Wrong;
+                continue;
+            };
+            self.functions.module = module;
+            let value = self.constant(value, ty);
+            self.functions.module.clear();
+            self.names.constants[index].value = match value {
+                Some(value) => Constant::Known {
+                    bytes: size(&value),
+                    value,
+                },
+                None => Constant::Wrong,
+            };
+        }
+    }
+
+    fn params(&mut self) -> Vec<Option<Param>> {
+        let declared: Vec<(Option<TypeId>, &'a ast::Variable)> = self
+            .names
+            .params
+            .values()
+            .map(|row| (row.ty, row.declared))
+            .collect();
+        declared
+            .into_iter()
+            .map(|(ty, variable)| {
+                let default = match &variable.value {
+                    Some(value) => Some(self.constant(value, ty)?),
+                    None => None,
+                };
+                Some(Param {
+                    name: variable.name.text.clone(),
+                    ty: ty?,
+                    default,
+                })
+            })
+            .collect()
+    }
+
+    fn state(&mut self) -> Vec<Option<StateVariable>> {
+        let declared: Vec<(Option<TypeId>, &'a ast::Variable)> = self
+            .names
+            .state
+            .values()
+            .map(|row| (row.ty, row.declared))
+            .collect();
+        declared
+            .into_iter()
+            .map(|(ty, variable)| self.state_variable(ty, variable))
+            .collect()
+    }
+
+    fn state_variable(
+        &mut self,
+        ty: Option<TypeId>,
+        variable: &ast::Variable,
+    ) -> Option<StateVariable> {
+        let name = variable.name.text.clone();
+        let initial = match &variable.value {
+            Some(value) => {
+                self.scope = Scope::new(Region::Initial);
+                let value = self.maybe_of(value, ty);
+                Some(Probe {
+                    title: name.clone(),
+                    body: self.finish_value(value)?,
+                })
+            }
+            None => {
+                if let Some(ty) = ty
+                    && !self.has_empty_value(ty)
+                {
+                    self.no_initial_value(variable, ty);
+                    return None;
+                }
+                None
+            }
+        };
+        Some(StateVariable {
+            volatile: variable.volatile,
+            name,
+            ty: ty?,
+            initial,
+            span: variable.name.span,
+        })
+    }
+
+    /// Whether a variable of the type may begin without being given a value.
+    fn has_empty_value(&self, ty: TypeId) -> bool {
+        matches!(
+            self.names.types.get(ty),
+            Some(
+                Type::Map { .. }
+                    | Type::Set { .. }
+                    | Type::List { .. }
+                    | Type::Option { .. }
+                    | Type::Text
+                    | Type::Bytes
+            )
+        )
+    }
+
+    fn no_initial_value(&mut self, variable: &ast::Variable, ty: TypeId) {
+        let name = &variable.name.text;
+        let hint = match self.names.types.get(ty) {
+            Some(Type::Int) => format!("write `{name}: int = 0`"),
+            Some(Type::Bool) => format!("write `{name}: bool = false`"),
+            Some(Type::Duration) => format!("write `{name}: duration = 0s`"),
+            Some(Type::Address) => format!("write `{name}: address = self`"),
+            _ => format!("write `{name}: {} = …`", self.type_name(ty)),
+        };
+        let message = format!("`{name}` needs an initial value");
+        let span = variable.name.span.to(variable.ty.span);
+        self.report(Diagnostic::new(&codes::NO_INITIAL_VALUE, span, message).hint(hint));
+    }
+
+    fn invariant(&mut self, invariant: &ast::Invariant) -> Option<Probe> {
+        self.scope = Scope::new(Region::Observer);
+        let block = self.value_block(&invariant.body, Some(self.names.basic.bool));
+        let body = self.finish(block, invariant.body.span)?;
+        Some(Probe {
+            title: invariant.title.clone(),
+            body,
+        })
+    }
+
+    /// The value of a constant expression.
+    pub(super) fn constant(&mut self, value: &ast::Expr, ty: Option<TypeId>) -> Option<Value> {
+        self.scope = Scope::new(Region::Constant);
+        let value = self.maybe_of(value, ty)?;
+        match evaluate(&value, &self.names.types) {
+            Ok(value) => Some(value),
+            Err(diagnostic) => self.reject(diagnostic),
+        }
+    }
+
+    /// Warns of functions and constants that are of no use. A file without handlers is a module.
+    fn unused_declarations(&mut self, program: &ast::Program) {
+        let is_handler = |item: &ast::Item| matches!(item.kind, ast::ItemKind::Handler(_));
+        let has_errors = self.names.diagnostics.iter().any(Diagnostic::is_error);
+        if has_errors || !program.items.iter().any(is_handler) {
+            return;
+        }
+        let functions = self.names.functions.values().enumerate();
+        let functions = functions
+            .filter(|(index, row)| row.module.is_empty() && !self.functions.used.contains(index))
+            .map(|(_, row)| &row.declared.name);
+        let constants = self.names.constants.values().enumerate();
+        let constants = constants
+            .filter(|(index, row)| {
+                row.module.is_empty() && !self.functions.used_constants.contains(index)
+            })
+            .map(|(_, row)| &row.declared.name);
+        let unused: Vec<ast::Name> = functions
+            .chain(constants)
+            .filter(|name| !name.text.starts_with('_'))
+            .cloned()
+            .collect();
+        for name in unused {
+            let message = format!("`{}` is never used", name.text);
+            self.report(
+                Diagnostic::new(&codes::UNUSED_DECLARATION, name.span, message)
+                    .hint("remove it, or start its name with `_` to keep it"),
+            );
+        }
+    }
+}

@@ -1,0 +1,323 @@
+//! Variables: declares locals, looks names up, and warns of those that are never used.
+
+use pasc_vm::types::TypeId;
+
+use super::checker::Checker;
+use super::scope::{End, Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::{OWN_NAMES, VariableName, declared_twice, qualified, reserved};
+use crate::source::Span;
+use crate::syntax::ast;
+use crate::typed::constant::{Constant, MAX_USED_BYTES, literal_of};
+use crate::typed::*;
+
+impl<'a> Checker<'a> {
+    /// The program sees all variables, and a module only its own.
+    fn sees(&self, variable: &VariableName<'_>) -> bool {
+        self.functions.module.is_empty() || self.functions.module == variable.module
+    }
+
+    /// The variable of the state with this name.
+    pub(super) fn state_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
+        let (index, _, row) = self.names.state.get_full(name)?;
+        self.sees(row).then_some((index, row))
+    }
+
+    /// The parameter with this name.
+    pub(super) fn param_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
+        let (index, _, row) = self.names.params.get_full(name)?;
+        self.sees(row).then_some((index, row))
+    }
+
+    /// Declares a local; nothing is declared for `_`, nor after an error in the name.
+    pub(super) fn declare(
+        &mut self,
+        name: &ast::Name,
+        ty: Option<TypeId>,
+        changeable: bool,
+    ) -> Option<LocalId> {
+        if name.text == "_" {
+            return None;
+        }
+        let is_reserved = OWN_NAMES.contains(&name.text.as_str());
+        if is_reserved {
+            self.report(reserved(name));
+        }
+        let text = name.text.as_str();
+        self.not_passed_too(name);
+        let local = self
+            .scope
+            .find(text)
+            .map(|local| self.scope.locals[local.0].span);
+        let global = self.state_named(text).or(self.param_named(text));
+        let global = global.map(|(_, row)| row);
+        // A `fn` does not see these.
+        let global = global.filter(|_| self.scope.region != Region::Pure);
+        let key = qualified(&self.functions.module, text);
+        let constant = self.names.constants.get(&key);
+        let constant = constant.map(|row| row.declared.name.span);
+        let global = global.map(|row| row.declared.name.span);
+        if let Some(first) = local.or(global).or(constant) {
+            self.report(declared_twice(name, first).hint("choose another name"));
+        }
+        let local = self.scope.push(name.text.clone(), ty, name.span)?;
+        let known = &mut self.scope.locals[local.0];
+        known.changeable = changeable;
+        // One diagnostic about the name is enough.
+        known.used = is_reserved;
+        Some(local)
+    }
+
+    /// Declares a local that no name stands for.
+    pub(super) fn declare_hidden(&mut self, what: &str, ty: TypeId, span: Span) -> Option<LocalId> {
+        let local = self.scope.push(format!("each {what}"), Some(ty), span)?;
+        self.scope.locals[local.0].used = true;
+        Some(local)
+    }
+
+    /// What `check` declares is to be seen inside it alone.
+    pub(super) fn scoped<T>(&mut self, check: impl FnOnce(&mut Self) -> T) -> T {
+        let before = self.scope.visible.len();
+        let result = check(self);
+        self.scope.visible.truncate(before);
+        result
+    }
+
+    /// One of several ways: what ends on it is there `later`, where the ways meet.
+    pub(super) fn way<T>(
+        &mut self,
+        later: &mut Vec<(LocalId, End)>,
+        check: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let before = self.scope.ended.len();
+        let result = check(self);
+        later.extend(self.scope.ended.drain(before..));
+        result
+    }
+
+    pub(super) fn name(&mut self, name: &str, span: Span) -> Option<Expr> {
+        let region = self.scope.region;
+        let address = self.names.basic.address;
+        if let Some(local) = self.scope.find(name) {
+            let known = &mut self.scope.locals[local.0];
+            known.used = true;
+            if known.alias.is_some() {
+                return Some(self.use_alias(local, span)?.value(span));
+            }
+            return Some(Expr::local(local, known.ty?, span));
+        }
+        let (kind, ty, what) = if let Some((index, row)) = self.state_named(name) {
+            (ExprKind::State(StateId(index)), row.ty, "a state variable")
+        } else if let Some((index, row)) = self.param_named(name) {
+            (ExprKind::Param(ParamId(index)), row.ty, "a parameter")
+        } else if let Some(index) = self.constant_named(name) {
+            return self.constant_value(index, span);
+        } else if name == "self" {
+            (
+                ExprKind::SelfAddress,
+                Some(address),
+                "the address of the process",
+            )
+        } else if name == "sender" {
+            (ExprKind::Sender, Some(address), "the sender of a message")
+        } else if name == "now" {
+            let ty = self.names.basic.duration;
+            (ExprKind::Now, Some(ty), "the current time")
+        } else {
+            return self.unknown_name(name, span);
+        };
+        if region == Region::Constant {
+            let message = format!("`{name}` is {what}, but a constant is needed here");
+            return self.reject(Diagnostic::new(&codes::NOT_CONSTANT, span, message));
+        }
+        if matches!(kind, ExprKind::State(_)) && region == Region::Initial {
+            let message = format!("the state variable `{name}` cannot be used here");
+            return self.reject(
+                Diagnostic::new(&codes::STATE_TOO_EARLY, span, message).hint(
+                    "initial values, and `let` in tests, can use only constants and parameters",
+                ),
+            );
+        }
+        if region == Region::Pure {
+            let message = format!("`{name}` is {what}, which a `fn` cannot use");
+            return self.reject(
+                Diagnostic::new(&codes::NOT_PURE, span, message)
+                    .hint("pass it as an argument, or use `proc` instead of `fn`"),
+            );
+        }
+        let effects = &mut self.scope.effects;
+        effects.reads |= matches!(kind, ExprKind::State(_));
+        effects.sender |= matches!(kind, ExprKind::Sender);
+        effects.time |= matches!(kind, ExprKind::Now);
+        if matches!(kind, ExprKind::Sender) && !self.has_sender(span) {
+            return None;
+        }
+        if matches!(kind, ExprKind::Now) && !region.has_time() {
+            let message = "`now` is available only while a message or timer is handled";
+            return self.reject(
+                Diagnostic::new(&codes::NO_TIME, span, message)
+                    .hint("store the time in a state variable"),
+            );
+        }
+        Some(Expr::new(kind, ty?, span))
+    }
+
+    pub(super) fn unknown_name<T>(&mut self, name: &str, span: Span) -> Option<T> {
+        let hint = {
+            let locals = self.scope.visible.iter().rev();
+            let locals = locals.map(|local| self.scope.locals[local.0].name.as_str());
+            let globals = self
+                .names
+                .state
+                .keys()
+                .chain(self.names.params.keys())
+                .copied();
+            let constants = self.names.constants.keys().map(String::as_str);
+            let globals = globals.chain(constants);
+            self.names
+                .near(name, locals.chain(globals).chain(OWN_NAMES))
+        };
+        let member = format!("{name}.");
+        let functions = self.names.functions.keys();
+        let mut members = functions.chain(self.names.constants.keys());
+        let hint = match pasc_stdlib::module(name) {
+            _ if members.any(|key| key.starts_with(&member)) => Some(format!(
+                "`{name}` is a module; call its functions as `{name}.function(…)`"
+            )),
+            Some(_) => Some(format!("add `use std.{name}` at the top of the file")),
+            None => hint,
+        };
+        let module = &self.functions.module;
+        let is_function = self.names.function(module, name).is_some();
+        let hint = match is_function || self.passed(name).is_some() {
+            true => Some(format!("`{name}` is a function; call it: `{name}(…)`")),
+            false => hint,
+        };
+        let hint = hint.or_else(|| self.message_with(name));
+        if name == "_" {
+            let message = "`_` discards a value and cannot be read";
+            self.report(Diagnostic::new(&codes::RESERVED_NAME, span, message));
+        } else if name == "fail" && self.scope.attempts.is_empty() && !is_function {
+            self.fail_outside(span);
+        } else {
+            let message = format!("there is no variable `{name}`");
+            self.report(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).maybe_hint(hint));
+        }
+        None
+    }
+
+    /// The hint for a field that is read without its message.
+    fn message_with(&self, name: &str) -> Option<String> {
+        if !matches!(self.scope.region, Region::Handler | Region::Guard) {
+            return None;
+        }
+        let has_field = |record: TypeId| {
+            let mut fields = self.types().fields(record).iter();
+            fields.any(|field| field.name == name)
+        };
+        let mut messages = self.names.messages.iter();
+        let (message, _) = messages.find(|(_, row)| row.record.is_some_and(has_field))?;
+        Some(format!(
+            "`{name}` is a field of `{message}`; read it as `m.{name}` in `on {message}(m)`"
+        ))
+    }
+
+    /// The number of the constant with this name that the code sees.
+    pub(super) fn constant_named(&self, name: &str) -> Option<usize> {
+        let key = qualified(&self.functions.module, name);
+        self.names.constants.get_index_of(&key)
+    }
+
+    pub(super) fn constant_value(&mut self, index: usize, span: Span) -> Option<Expr> {
+        self.functions.used_constants.insert(index);
+        let row = &self.names.constants[index];
+        let ty = row.ty?;
+        let (value, bytes) = match &row.value {
+            Constant::Known { value, bytes } => (value, *bytes),
+            Constant::Wrong => return None,
+            Constant::Later => {
+                let message = format!(
+                    "`{}` must be declared before it is used in a constant",
+                    row.declared.name.text
+                );
+                return self.reject(Diagnostic::new(&codes::NOT_CONSTANT, span, message));
+            }
+        };
+        let (value, name) = (value.clone(), row.declared.name.text.clone());
+        if !self.use_bytes(&name, bytes, span) {
+            return None;
+        }
+        literal_of(&value, ty, self.types(), span)
+    }
+
+    /// Counts one more use of a constant; false, which is reported, if there are too many.
+    pub(super) fn use_bytes(&mut self, name: &str, bytes: usize, span: Span) -> bool {
+        self.used_bytes += bytes;
+        if self.used_bytes <= MAX_USED_BYTES {
+            return true;
+        }
+        self.used_bytes -= bytes;
+        let message = format!(
+            "the constants of this program are too large: with this use of `{name}` they take more than {} MiB",
+            MAX_USED_BYTES >> 20
+        );
+        self.report(
+            Diagnostic::new(&codes::CONSTANT_FAILS, span, message)
+                .hint("each use is a copy; let a handler compute large values"),
+        );
+        false
+    }
+
+    /// Ends the current scope with a body that is one value.
+    pub(super) fn finish_value(&mut self, value: Option<Expr>) -> Option<Body> {
+        let span = value.as_ref().map_or(Span::default(), |value| value.span);
+        let block = value.map(|value| Block::with_value(Vec::new(), value));
+        self.finish(block, span)
+    }
+
+    /// Ends the current scope with this body.
+    pub(super) fn finish(&mut self, block: Option<Block>, span: Span) -> Option<Body> {
+        let region = self.scope.region;
+        let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
+        self.functions.calls.append(&mut scope.calls);
+        if let Some(name) = scope.too_many {
+            let message = format!("more than {MAX_REGISTERS} variables are in scope here");
+            return self.reject(
+                Diagnostic::new(&codes::TOO_MANY_REGISTERS, name, message).hint(
+                    "declare variables in the block that uses them, or group them in records",
+                ),
+            );
+        }
+        for passed in scope.passed.iter().filter(|passed| !passed.used) {
+            self.unused_variable(&passed.name.text, passed.name.span);
+        }
+        for local in &scope.locals {
+            if !local.used && local.ty.is_some() {
+                self.unused_variable(&local.name, local.span);
+            }
+        }
+        // A local without a type had an error in its value.
+        let known = scope.locals.iter().all(|local| local.ty.is_some());
+        let locals = scope.locals.into_iter();
+        let locals = locals.map(|local| Local {
+            name: local.name,
+            changeable: local.changeable,
+            parts_only: local.parts_only,
+            given: local.given,
+        });
+        Some(Body {
+            locals: known.then(|| locals.collect())?,
+            block: block?,
+            unstable: scope.unstable,
+            span,
+        })
+    }
+
+    fn unused_variable(&mut self, name: &str, span: Span) {
+        if !name.starts_with('_') {
+            let message = format!("`{name}` is never used");
+            let hint = format!("if this is intentional, rename it to `_{name}`");
+            self.report(Diagnostic::new(&codes::UNUSED_VARIABLE, span, message).hint(hint));
+        }
+    }
+}

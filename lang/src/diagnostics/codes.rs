@@ -1,0 +1,142 @@
+//! The table of diagnostic codes. Each has a page in `docs/errors/`, which `pasc explain` shows.
+//!
+//! A code never changes its meaning, and is never reused.
+
+/// How bad it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// The program cannot be run.
+    Error,
+    /// The program runs, but part of it is of no use.
+    Warning,
+}
+
+/// One row of the table.
+#[derive(Debug)]
+pub struct Code {
+    /// The stable number, `E` or `W` and four digits.
+    pub number: &'static str,
+    /// Whether the program can still be run.
+    pub severity: Severity,
+    /// The kind of mistake, in a few words.
+    pub title: &'static str,
+}
+
+impl Code {
+    /// Whether it reports an unknown name.
+    pub fn is_about_names(&self) -> bool {
+        self.title.starts_with("unknown ")
+    }
+}
+
+impl PartialEq for Code {
+    fn eq(&self, other: &Self) -> bool {
+        self.number == other.number
+    }
+}
+
+impl Eq for Code {}
+
+macro_rules! codes {
+    ($($name:ident = $number:literal $severity:ident $title:literal)*) => {
+        $(
+            #[doc = $title]
+            pub static $name: Code = Code {
+                number: $number,
+                severity: Severity::$severity,
+                title: $title,
+            };
+        )*
+
+        /// All codes, in the order of their numbers.
+        pub static CODES: &[&Code] = &[$(&$name),*];
+    };
+}
+
+codes! {
+    // Characters and tokens.
+    BAD_CHARACTER = "E0001" Error "unexpected character"
+    OPEN_LITERAL = "E0002" Error "missing closing quote"
+    BAD_ESCAPE = "E0003" Error "invalid escape"
+    BAD_NUMBER = "E0004" Error "malformed number"
+    NUMBER_TOO_LARGE = "E0005" Error "number too large"
+    UNBALANCED = "E0006" Error "unbalanced bracket"
+    BRACE_IN_TEXT = "E0007" Error "single brace in a text"
+    NON_ASCII_BYTES = "E0008" Error "non-ASCII character in bytes"
+
+    // The shape of the program.
+    SYNTAX = "E0020" Error "syntax error"
+    SOURCE_TOO_LONG = "E0021" Error "source file too long"
+    TOO_DEEP = "E0022" Error "nested too deeply"
+
+    // Names.
+    UNKNOWN_NAME = "E0100" Error "unknown name"
+    UNKNOWN_TYPE = "E0101" Error "unknown type"
+    UNKNOWN_MESSAGE = "E0102" Error "unknown message"
+    UNKNOWN_FIELD = "E0103" Error "unknown field"
+    UNKNOWN_METHOD = "E0104" Error "unknown method"
+    UNKNOWN_FUNCTION = "E0105" Error "unknown function"
+    UNKNOWN_PARAMETER = "E0106" Error "unknown parameter"
+    UNKNOWN_RECORD = "E0107" Error "unknown record"
+    DECLARED_TWICE = "E0108" Error "declared twice"
+    FIELD_MISSING = "E0109" Error "missing field"
+    GIVEN_TWICE = "E0110" Error "set twice"
+    RESERVED_NAME = "E0111" Error "reserved name"
+    UNKNOWN_TIMER = "E0112" Error "unknown timer"
+
+    UNKNOWN_VARIANT = "E0113" Error "unknown variant"
+
+    UNKNOWN_MODULE = "E0114" Error "unknown module"
+
+    // Types.
+    MISMATCH = "E0200" Error "wrong type"
+    BAD_OPERAND = "E0201" Error "operator not defined for this type"
+    NO_INITIAL_VALUE = "E0202" Error "missing initial value"
+    RECURSIVE_RECORD = "E0203" Error "recursive record"
+    UNTYPED_BRACES = "E0204" Error "type cannot be inferred"
+    NOT_A_COLLECTION = "E0205" Error "not a collection"
+    WRONG_COUNT = "E0206" Error "wrong number of arguments"
+    BAD_KEY = "E0207" Error "type cannot be a key"
+    NO_VALUE = "E0208" Error "missing value"
+    UNUSED_VALUE = "E0209" Error "unused value"
+
+    BAD_ELEMENT = "E0210" Error "type cannot be a list element"
+
+    NOT_EXHAUSTIVE = "E0211" Error "values not covered"
+    BAD_PATTERN = "E0212" Error "invalid pattern"
+    BAD_PACKING = "E0213" Error "invalid packed layout"
+
+    // Meaning.
+    NOT_CHANGEABLE = "E0300" Error "cannot be changed"
+    NOT_A_PLACE = "E0301" Error "not a variable"
+    NOT_CONSTANT = "E0302" Error "not a constant"
+    CONSTANT_FAILS = "E0303" Error "constant cannot be computed"
+    NO_SENDER = "E0304" Error "no sender"
+    OUTSIDE_LOOP = "E0305" Error "outside a loop"
+    NO_EFFECTS = "E0306" Error "side effect not allowed here"
+    BAD_ADDRESS = "E0307" Error "invalid address"
+    STATE_TOO_EARLY = "E0308" Error "state used before it is initialized"
+
+    TIMER_WITHOUT_HANDLER = "E0309" Error "timer without handler"
+    GUARD_WITHOUT_MESSAGE = "E0310" Error "guard not allowed here"
+    NO_TIME = "E0311" Error "no time here"
+
+    ELSE_GOES_ON = "E0312" Error "`else` must leave"
+
+    NOT_PURE = "E0313" Error "not allowed in a `fn`"
+    CHANGED_TWICE = "E0314" Error "variable changed in two ways"
+    OUTSIDE_ATTEMPT = "E0315" Error "outside an attempt"
+
+    // Limits of the machine.
+    TOO_MANY_REGISTERS = "E0400" Error "handler too large"
+    TOO_MANY_DECLARATIONS = "E0401" Error "too many declarations"
+
+    TYPE_TOO_LARGE = "E0402" Error "type too large"
+
+    // Warnings.
+    UNREACHABLE = "W0001" Warning "unreachable code"
+    HANDLER_UNREACHABLE = "W0002" Warning "unreachable handler"
+    UNUSED_VARIABLE = "W0003" Warning "unused variable"
+    UNUSED_DECLARATION = "W0004" Warning "unused declaration"
+    GUARD_NEVER_HOLDS = "W0005" Warning "guard is always false"
+}

@@ -1,0 +1,14 @@
+//! Errors and warnings: their data, their stable codes, and their layout as text.
+//!
+//! Each stage words its own diagnostics. Only `render.rs` decides how they look.
+
+pub mod codes;
+mod diagnostic;
+mod render;
+mod suggest;
+
+pub use codes::Severity;
+pub(crate) use diagnostic::settle;
+pub use diagnostic::{Diagnostic, Label, MAX_DIAGNOSTICS};
+pub use render::{MAX_LINE_WIDTH, render, render_coloured};
+pub(crate) use suggest::did_you_mean;

@@ -1,0 +1,273 @@
+//! The table of declared names, and the names that the language itself provides.
+
+use std::collections::BTreeMap;
+
+use indexmap::IndexMap;
+use pasc_vm::packing::{Packing, PackingId};
+use pasc_vm::program::MessageId;
+use pasc_vm::types::{Type, TypeId, TypeTable};
+
+use crate::diagnostics::{Diagnostic, MAX_DIAGNOSTICS, codes, did_you_mean};
+use crate::source::Span;
+use crate::syntax::ast;
+use crate::typed::Basic;
+use crate::typed::constant::Constant;
+
+/// Names that the language itself gives.
+pub(crate) const OWN_NAMES: [&str; 4] = ["self", "sender", "now", "none"];
+
+/// Functions that the language itself gives.
+pub(crate) const OWN_FUNCTIONS: [&str; 13] = [
+    "all",
+    "any",
+    "sum",
+    "min",
+    "max",
+    "random",
+    "address",
+    "some",
+    "digest",
+    "encode",
+    "crc32",
+    "sha256",
+    "hmac_sha256",
+];
+
+/// The module of the functions that the language's own methods are.
+pub(crate) const PRELUDE: &str = "std prelude";
+
+/// A file that the program consists of.
+pub(crate) struct Module<'a> {
+    /// Its name; empty for the program itself.
+    pub(crate) name: &'a str,
+    pub(crate) program: &'a ast::Program,
+    /// Whether its parameters, state, timers and handlers become part of the program.
+    pub(crate) extends: bool,
+}
+
+/// The name by which a function of a module is known.
+pub(crate) fn qualified(module: &str, name: &str) -> String {
+    if module.is_empty() {
+        name.to_string()
+    } else {
+        format!("{module}.{name}")
+    }
+}
+
+/// A declaration of a type.
+#[derive(Clone, Copy)]
+pub(crate) enum Declared<'a> {
+    Record(&'a ast::Fields),
+    Enum(&'a ast::Enum),
+}
+
+/// A declared record, message or enum, and how far its parts are known.
+pub(super) enum Record<'a> {
+    Declared(Declared<'a>),
+    /// Its fields are being looked at: meeting it now means that it contains itself.
+    Open,
+    /// `None` after an error that was reported.
+    Known(Option<TypeId>),
+}
+
+/// A declared message.
+#[derive(Debug)]
+pub(crate) struct MessageName {
+    pub(crate) id: MessageId,
+    /// `None` after an error in its fields.
+    pub(crate) record: Option<TypeId>,
+}
+
+/// A parameter or a variable of the state.
+#[derive(Debug)]
+pub(crate) struct VariableName<'a> {
+    pub(crate) ty: Option<TypeId>,
+    pub(crate) declared: &'a ast::Variable,
+    pub(crate) module: &'a str,
+}
+
+/// A declared timer.
+#[derive(Debug)]
+pub(crate) struct TimerName<'a> {
+    pub(crate) declared: &'a ast::Timer,
+    /// The type of its keys; that of an empty record if it has none, `None` after an
+    /// error.
+    pub(crate) key: Option<TypeId>,
+}
+
+/// A declared function.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FunctionName<'a> {
+    pub(crate) declared: &'a ast::Function,
+    /// The module that declares it; empty for the program itself.
+    pub(crate) module: &'a str,
+}
+
+/// A declared constant.
+#[derive(Debug)]
+pub(crate) struct ConstantName<'a> {
+    pub(crate) declared: &'a ast::Variable,
+    pub(crate) module: &'a str,
+    pub(crate) ty: Option<TypeId>,
+    pub(crate) value: Constant,
+}
+
+/// What is known of packed layouts.
+#[derive(Default)]
+pub(crate) struct Packings {
+    /// Each after those that it refers to.
+    pub(crate) list: Vec<Packing>,
+    /// Those of records; none after an error in one.
+    pub(super) of: BTreeMap<TypeId, Option<PackingId>>,
+    /// Whether the types that are looked at now are those of packed fields.
+    pub(super) inside: bool,
+}
+
+impl Packings {
+    /// The layout of a record, if it has one; inside, none after an error.
+    pub(crate) fn of(&self, ty: TypeId) -> Option<Option<PackingId>> {
+        self.of.get(&ty).copied()
+    }
+
+    /// Fields of a declaration with this byte order are looked at until [`Packings::leave`] is given the result.
+    pub(super) fn enter(&mut self, order: Option<&ast::Name>) -> bool {
+        std::mem::replace(&mut self.inside, order.is_some())
+    }
+
+    pub(super) fn leave(&mut self, outer: bool) {
+        self.inside = outer;
+    }
+
+    pub(super) fn add(&mut self, packing: Packing) -> PackingId {
+        self.list.push(packing);
+        PackingId(self.list.len() as u32 - 1)
+    }
+}
+
+/// What the names of a program stand for.
+pub(crate) struct Names<'a> {
+    pub(crate) types: TypeTable,
+    pub(crate) basic: Basic,
+    pub(super) records: IndexMap<&'a str, (Record<'a>, Span)>,
+    /// Records whose uses choose types.
+    pub(super) generic: IndexMap<&'a str, &'a ast::Fields>,
+    /// For which types the instances of generic records stand.
+    pub(super) instances: BTreeMap<TypeId, Vec<TypeId>>,
+    pub(crate) packed: Packings,
+    /// What type parameters stand for where types are looked at now.
+    pub(crate) type_arguments: Vec<(String, TypeId)>,
+    pub(crate) messages: IndexMap<&'a str, MessageName>,
+    pub(crate) params: IndexMap<&'a str, VariableName<'a>>,
+    pub(crate) state: IndexMap<&'a str, VariableName<'a>>,
+    pub(crate) timers: IndexMap<&'a str, TimerName<'a>>,
+    pub(crate) functions: IndexMap<String, FunctionName<'a>>,
+    pub(crate) constants: IndexMap<String, ConstantName<'a>>,
+    /// The modules that extend the program.
+    pub(super) extensions: Vec<&'a str>,
+    pub(crate) diagnostics: Vec<Diagnostic>,
+}
+
+impl<'a> Names<'a> {
+    pub(super) fn new() -> Self {
+        let mut types = TypeTable::default();
+        let mut basic = |ty| types.intern(ty).unwrap_or(TypeId(0));
+        let basic = Basic {
+            int: basic(Type::Int),
+            bool: basic(Type::Bool),
+            text: basic(Type::Text),
+            bytes: basic(Type::Bytes),
+            address: basic(Type::Address),
+            duration: basic(Type::Duration),
+        };
+        Names {
+            types,
+            basic,
+            records: IndexMap::new(),
+            generic: IndexMap::new(),
+            instances: BTreeMap::new(),
+            packed: Packings::default(),
+            type_arguments: Vec::new(),
+            messages: IndexMap::new(),
+            params: IndexMap::new(),
+            state: IndexMap::new(),
+            timers: IndexMap::new(),
+            functions: IndexMap::new(),
+            constants: IndexMap::new(),
+            extensions: Vec::new(),
+            diagnostics: Vec::new(),
+        }
+    }
+
+    pub(crate) fn report(&mut self, diagnostic: Diagnostic) {
+        self.diagnostics.push(diagnostic);
+    }
+
+    /// The hint that proposes the nearest of some names. Once there are more
+    /// diagnostics than are shown, it is not worth the search.
+    pub(crate) fn near<'n>(
+        &self,
+        name: &str,
+        candidates: impl IntoIterator<Item = &'n str>,
+    ) -> Option<String> {
+        if self.diagnostics.len() > MAX_DIAGNOSTICS {
+            return None;
+        }
+        did_you_mean(name, candidates)
+    }
+
+    /// Whether a file that the program uses has this name.
+    pub(crate) fn has_module(&self, name: &str) -> bool {
+        self.functions
+            .values()
+            .any(|function| function.module == name && !name.is_empty())
+    }
+
+    /// The number of a function with this name that a module sees.
+    pub(crate) fn function(&self, module: &str, name: &str) -> Option<usize> {
+        self.functions.get_index_of(&qualified(module, name))
+    }
+
+    /// The function that a call names without a module. A module that extends the program can call the program's.
+    pub(crate) fn callee(&self, module: &str, name: &str) -> Option<usize> {
+        let of_program = || {
+            self.function("", name)
+                .filter(|_| self.extensions.contains(&module))
+        };
+        self.function(module, name).or_else(of_program)
+    }
+
+    /// The types for which an instance of a generic record stands; none for other types.
+    pub(crate) fn arguments_of(&self, ty: TypeId) -> &[TypeId] {
+        self.instances.get(&ty).map_or(&[], |types| types)
+    }
+
+    /// The generic record with this name.
+    pub(crate) fn generic_record(&self, name: &str) -> Option<&'a ast::Fields> {
+        self.generic.get(name).copied()
+    }
+
+    /// The record or enum with this name: `None` if there is none, else its type if known.
+    pub(crate) fn record(&self, name: &str) -> Option<Option<TypeId>> {
+        match self.records.get(name)?.0 {
+            Record::Known(ty) => Some(ty),
+            Record::Declared(_) | Record::Open => Some(None),
+        }
+    }
+
+    /// Names of all records, messages and enums.
+    pub(crate) fn record_names(&self) -> impl Iterator<Item = &'a str> {
+        self.records.keys().chain(self.generic.keys()).copied()
+    }
+}
+
+/// The diagnostic for a second declaration of a name.
+pub(crate) fn declared_twice(name: &ast::Name, first: Span) -> Diagnostic {
+    let message = format!("`{}` is declared twice", name.text);
+    Diagnostic::new(&codes::DECLARED_TWICE, name.span, message).label(first, "first declared here")
+}
+
+/// The diagnostic for a declaration of one of the language's own names.
+pub(crate) fn reserved(name: &ast::Name) -> Diagnostic {
+    let message = format!("`{}` is a reserved name", name.text);
+    Diagnostic::new(&codes::RESERVED_NAME, name.span, message)
+}

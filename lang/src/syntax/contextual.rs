@@ -1,0 +1,139 @@
+//! Tells the statements `attempt` and `fail` from names that are spelt the same.
+//!
+//! The grammar does this for other words, but here the next token is not enough: `fail` alone is a statement inside an
+//! attempt, and the value of a variable outside. So the words are turned into names before the parser sees them.
+
+use super::token::{Spanned, Token};
+
+/// What a pair of brackets holds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Content {
+    Declarations,
+    /// Also a map or set, which looks like a block.
+    Statements,
+    Arms,
+    /// Values or fields.
+    Other,
+}
+
+/// What the next `{` opens, unless other brackets are opened first.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Head {
+    None,
+    /// The body of an `if`, a loop, a `match`, a handler, a function or a test.
+    Of(Content),
+    /// The fields of a record in the pattern of an `if let`.
+    Pattern,
+}
+
+/// An open bracket, or the file around all of them.
+#[derive(Clone, Copy)]
+struct Level {
+    content: Content,
+    head: Head,
+    in_attempt: bool,
+}
+
+/// Replaces `attempt` and `fail` with names wherever they do not begin their statement. Brackets are balanced.
+pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
+    let mut outer = Vec::new();
+    let mut level = Level {
+        content: Content::Declarations,
+        head: Head::None,
+        in_attempt: false,
+    };
+    let mut before = Token::Separator;
+    for index in 0..tokens.len() {
+        let ahead = |steps: usize| tokens.get(index + steps).map(|next| next.1);
+        let token = match tokens[index].1 {
+            Token::Attempt if !level.is_attempt(before, [ahead(1), ahead(2)]) => {
+                Token::Lower("attempt")
+            }
+            Token::Fail if !level.is_fail(before, ahead(1)) => Token::Lower("fail"),
+            token => token,
+        };
+        match token {
+            Token::LeftBrace | Token::LeftParen | Token::LeftBracket => {
+                let inner = level.open(before, token);
+                outer.push(std::mem::replace(&mut level, inner));
+            }
+            Token::RightBrace | Token::RightParen | Token::RightBracket => {
+                level = outer.pop().unwrap_or(level);
+            }
+            _ => level.follow(before, token),
+        }
+        (tokens[index].1, before) = (token, token);
+    }
+}
+
+impl Level {
+    fn begins_statement(self, before: Token) -> bool {
+        match self.content {
+            Content::Statements => matches!(before, Token::LeftBrace | Token::Separator),
+            Content::Arms => before == Token::FatArrow,
+            Content::Declarations | Content::Other => false,
+        }
+    }
+
+    fn is_attempt(self, before: Token, ahead: [Option<Token>; 2]) -> bool {
+        match ahead {
+            [Some(Token::LeftBrace), _] => self.head == Head::None,
+            // A mistake, for which the parser has a hint.
+            [Some(Token::Separator), Some(Token::LeftBrace)] => {
+                self.content == Content::Statements && self.begins_statement(before)
+            }
+            _ => false,
+        }
+    }
+
+    fn is_fail(self, before: Token, next: Option<Token>) -> bool {
+        use Token::*;
+        self.begins_statement(before)
+            && match next {
+                // These can follow both the statement and a name.
+                Some(Separator | RightBrace | LeftParen | LeftBracket | Minus | Not) => {
+                    self.in_attempt
+                }
+                Some(Comma) => self.in_attempt && self.content == Content::Arms,
+                // These can only follow a name.
+                Some(
+                    Assign | AddAssign | SubAssign | MulAssign | DivAssign | RemAssign | Equal
+                    | NotEqual | Less | LessEqual | Greater | GreaterEqual | Plus | Star | Slash
+                    | Percent | And | Or | In | For | Dot | Colon,
+                ) => false,
+                _ => true,
+            }
+    }
+
+    /// The level inside a bracket that opens here.
+    fn open(&mut self, before: Token, bracket: Token) -> Level {
+        let content = match (bracket, self.head, before) {
+            (Token::LeftBrace, Head::Of(content), _) => {
+                self.head = Head::None;
+                content
+            }
+            (_, _, Token::Upper(_)) => Content::Other,
+            (Token::LeftBrace, ..) => Content::Statements,
+            _ => Content::Other,
+        };
+        Level {
+            content,
+            head: Head::None,
+            in_attempt: self.in_attempt || before == Token::Attempt,
+        }
+    }
+
+    /// Notes where heads begin and end.
+    fn follow(&mut self, before: Token, token: Token) {
+        let body = Head::Of(Content::Statements);
+        let begins_item = self.content == Content::Declarations && before == Token::Separator;
+        self.head = match (token, self.head) {
+            (Token::If | Token::While | Token::For, _) | (Token::Assign, Head::Pattern) => body,
+            (Token::On | Token::Test | Token::Fn | Token::Proc, _) if begins_item => body,
+            (Token::Match, _) => Head::Of(Content::Arms),
+            (Token::Let, Head::Of(_)) => Head::Pattern,
+            (Token::FatArrow | Token::Separator, _) => Head::None,
+            (_, head) => head,
+        };
+    }
+}

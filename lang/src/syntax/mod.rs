@@ -1,0 +1,20 @@
+//! Source text to syntax tree: the lexer, the generated parser and its error recovery.
+//!
+//! Any text gives a tree. It holds everything that could be read, and its depth is bounded, so later
+//! stages may recurse.
+
+pub mod ast;
+mod builder;
+mod contextual;
+mod dump;
+mod lexer;
+mod literals;
+mod parser;
+mod recovery;
+mod token;
+
+pub use dump::{dump_tokens, dump_tree};
+pub(crate) use lexer::lex;
+pub(crate) use parser::parse_part;
+pub use parser::{Parsed, parse};
+pub(crate) use token::Token;

@@ -1,0 +1,10 @@
+//! The checked program, which the checker builds and the code generator reads.
+//!
+//! Names are resolved and every expression has a type from the machine's type table.
+
+pub(crate) mod constant;
+mod tree;
+pub(crate) mod walk;
+
+pub use tree::MAX_REGISTERS;
+pub(crate) use tree::*;

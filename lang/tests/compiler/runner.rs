@@ -1,0 +1,240 @@
+//! Runs compiled programs and their tests on the machine.
+
+use pasc_host::timers;
+use pasc_lang::{Expected, StepKind, TestCase};
+use pasc_vm::error::ErrorCode;
+use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::process::{
+    Failure, Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential,
+};
+use pasc_vm::program::{HandlerId, HandlerKind};
+use pasc_vm::timer::start_input;
+use pasc_vm::{Program, Value, wire};
+
+const OWN_ADDRESS: &str = "process";
+
+/// A process under test and the frames that it sent and nobody expected yet.
+struct Runner<'p, M: Mode> {
+    program: &'p Program,
+    own: &'p str,
+    process: Process<M>,
+    sent: Vec<Vec<u8>>,
+    inputs: u64,
+    time: u64,
+    timers: timers::Timers,
+}
+
+/// Runs one test in every mode, all of which must agree. The error says what went wrong and on which line.
+pub(crate) fn run(program: &Program, test: &TestCase) -> Result<(), String> {
+    let plain = run_in::<Plain>(program, test);
+    assert_eq!(plain, run_in::<Lockstep>(program, test), "{}", test.name);
+    assert_eq!(plain, run_in::<Sequential>(program, test), "{}", test.name);
+    plain
+}
+
+/// Runs one test in one mode.
+pub(crate) fn run_in<M: Mode>(program: &Program, test: &TestCase) -> Result<(), String> {
+    let own = test.own.as_deref().unwrap_or(OWN_ADDRESS);
+    let mut options = Options::reproducible(own);
+    options.params = test.params.clone();
+    let process = Process::start(program, &options).map_err(|error| error.to_string())?;
+    let mut runner: Runner<'_, M> = Runner {
+        program,
+        own,
+        process,
+        sent: Vec::new(),
+        inputs: 0,
+        time: 0,
+        timers: timers::Timers::default(),
+    };
+    for step in &test.steps {
+        runner
+            .step(&step.kind)
+            .map_err(|error| format!("line {}: {error}", step.line))?;
+    }
+    Ok(())
+}
+
+impl<M: Mode> Runner<'_, M> {
+    fn step(&mut self, step: &StepKind) -> Result<(), String> {
+        match step {
+            StepKind::Start => self.handle(&start_input())?,
+            StepKind::Advance { micros } => self.advance(*micros)?,
+            StepKind::Send { probe, from } => self.send(*probe, from)?,
+            StepKind::Expect(expected) => self.expect(expected)?,
+            StepKind::ExpectUnordered(all) => {
+                for expected in all {
+                    let sent = self.sent.clone();
+                    let fits = (0..sent.len()).any(|at| {
+                        self.sent = sent.clone();
+                        let frame = self.sent.remove(at);
+                        self.sent.insert(0, frame);
+                        self.expect(expected).is_ok()
+                    });
+                    if !fits {
+                        return Err(format!("nothing like {expected:?} was sent"));
+                    }
+                }
+            }
+            StepKind::ExpectNothing => {
+                if let Some(frame) = self.sent.first() {
+                    return Err(format!("expected nothing, found {}", self.show(frame)));
+                }
+            }
+            StepKind::Assert { probe, text } => {
+                let (result, _) = self
+                    .process
+                    .probe(*probe)
+                    .map_err(|error| error.to_string())?;
+                if result != Some(1) {
+                    return Err(format!("`{text}` does not hold"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The frame that a probe sends to the process itself.
+    fn probed(&mut self, probe: HandlerId) -> Result<Vec<u8>, Failure> {
+        let (_, mut outputs) = self.process.probe(probe)?;
+        Ok(outputs.next().unwrap().to_vec())
+    }
+
+    fn send(&mut self, probe: HandlerId, from: &str) -> Result<(), String> {
+        let frame = self.probed(probe).map_err(|error| error.to_string())?;
+        let parsed = Frame::parse(&frame).unwrap();
+        let header = Header {
+            fingerprint: parsed.fingerprint,
+            incarnation: 0,
+            number: self.inputs + 1,
+            sender: from.as_bytes(),
+            destination: self.own.as_bytes(),
+        };
+        let frame = frame::build(&header, parsed.body).unwrap();
+        self.handle(&frame)
+    }
+
+    /// Lets time pass; what becomes due fires at its deadline.
+    fn advance(&mut self, micros: u64) -> Result<(), String> {
+        let end = self.time + micros;
+        while let Some((deadline, order)) = self.timers.due(end) {
+            let order = order.to_vec();
+            self.timers.fired(&order);
+            self.time = self.time.max(deadline);
+            self.handle(&order)?;
+        }
+        self.time = end;
+        Ok(())
+    }
+
+    fn handle(&mut self, bytes: &[u8]) -> Result<(), String> {
+        self.inputs += 1;
+        let input = Input::new(self.inputs, self.time, bytes);
+        match self
+            .process
+            .handle(&input)
+            .map_err(|error| error.to_string())?
+        {
+            Handled::Done { outputs, .. } => {
+                for output in outputs {
+                    if timers::Timers::is_order(output) {
+                        self.timers.take(output);
+                    } else {
+                        self.sent.push(output.to_vec());
+                    }
+                }
+            }
+            Handled::Unhandled(_) => {}
+            Handled::Refused(refusal) => return Err(refusal.to_string()),
+        }
+        for (index, handler) in self.program.handlers.iter().enumerate() {
+            if handler.kind == HandlerKind::Invariant {
+                let result = self.process.probe(HandlerId(index as u32));
+                let (result, _) = result.map_err(|error| error.to_string())?;
+                if result != Some(1) {
+                    return Err(format!("the invariant \"{}\" does not hold", handler.name));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn expect(&mut self, expected: &Expected) -> Result<(), String> {
+        let Expected {
+            message,
+            probe,
+            fields,
+            to,
+        } = expected;
+        let (message, probe, to) = (*message, *probe, to.as_deref());
+        if self.sent.is_empty() {
+            return Err("expected a message, found nothing".to_string());
+        }
+        let frame = self.sent.remove(0);
+        let found = Frame::parse(&frame).unwrap();
+        let shown = self.show(&frame);
+        if self.program.find_fingerprint(found.fingerprint) != Some(message) {
+            return Err(format!("expected another message than {shown}"));
+        }
+        if to.is_some_and(|to| to != found.destination) {
+            return Err(format!("expected another destination than that of {shown}"));
+        }
+        let Some(probe) = probe else { return Ok(()) };
+        let wanted = self.probed(probe).map_err(|error| error.to_string())?;
+        let record = self.program.message_record(message).unwrap();
+        let wanted = Frame::parse(&wanted).unwrap().body;
+        let decode = |body| wire::decode_value(&self.program.types, record, body).unwrap();
+        let (Value::Record(found), Value::Record(wanted)) = (decode(found.body), decode(wanted))
+        else {
+            unreachable!("messages are records");
+        };
+        if fields.iter().any(|&field| found[field] != wanted[field]) {
+            return Err(format!("expected other fields than those of {shown}"));
+        }
+        Ok(())
+    }
+
+    fn show(&self, frame: &[u8]) -> String {
+        let frame = Frame::parse(frame).unwrap();
+        let message = self.program.find_fingerprint(frame.fingerprint).unwrap();
+        let record = self.program.message_record(message).unwrap();
+        let value = wire::decode_value(&self.program.types, record, frame.body).unwrap();
+        format!(
+            "{} to {}",
+            value.display(&self.program.types, record),
+            frame.destination
+        )
+    }
+}
+
+/// Sends the message `Go` to a new process. Returns how the handler ended, and the state after it.
+pub(crate) fn go<M: Mode>(program: &Program) -> (Result<(), ErrorCode>, Vec<Value>) {
+    let text = &program.debug.source_text;
+    let go = program.find_message("Go").unwrap();
+    let header = Header {
+        fingerprint: program
+            .types
+            .fingerprint(program.message_record(go).unwrap()),
+        incarnation: 0,
+        number: 1,
+        sender: b"test",
+        destination: b"p",
+    };
+    let frame = frame::build(&header, &[]).unwrap();
+    let mut process: Process<M> = Process::start(program, &Options::reproducible("p"))
+        .unwrap_or_else(|error| panic!("{error}\n{text}"));
+    let ended = match process.handle(&Input::new(1, 0, &frame)) {
+        Ok(Handled::Done { .. }) => Ok(()),
+        Err(Failure::Error(error)) => Err(error.code),
+        other => panic!("{other:?}\n{text}"),
+    };
+    (ended, state(&mut process))
+}
+
+/// The values of the state variables.
+pub(crate) fn state<M: Mode>(process: &mut Process<M>) -> Vec<Value> {
+    let Value::Record(variables) = process.state().unwrap() else {
+        unreachable!("the state is a record")
+    };
+    variables
+}
