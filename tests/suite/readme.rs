@@ -243,25 +243,19 @@ fn timers_and_the_start_in_the_wire_format_are_what_traces_hold() {
 }
 
 #[test]
-fn every_file_of_the_architecture_exists() {
-    let document = content("ARCHITECTURE.md");
-    let mut folder = String::new();
+fn every_path_in_the_guides_for_contributors_exists() {
+    let documents = content("ARCHITECTURE.md") + &content("CONTRIBUTING.md");
+    // The rows of a table are relative to the folder in its heading.
+    let mut folder = "";
     let mut named = 0;
-    for line in document.lines() {
-        if line.starts_with("## ") {
-            folder = line.split('`').nth(1).unwrap_or("tests/").to_owned();
+    for line in documents.lines() {
+        if line.starts_with('#') {
+            folder = line.split('`').nth(1).unwrap_or("");
         }
-        let Some(files) = line
-            .strip_prefix("| ")
-            .and_then(|row| row.split(" | ").nth(1))
-        else {
-            continue;
-        };
-        for file in files.split('`').skip(1).step_by(2) {
-            assert!(
-                root().join(&folder).join(file).exists(),
-                "{folder}{file} does not exist"
-            );
+        let base = root().join(if line.starts_with('|') { folder } else { "" });
+        let quoted = line.split('`').skip(1).step_by(2);
+        for path in quoted.filter(|text| text.contains('/')) {
+            assert!(base.join(path).exists(), "{path} does not exist");
             named += 1;
         }
     }

@@ -11,9 +11,10 @@ use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
 
-/// Functions of the machine that programs call by name.
+/// Functions of the machine that programs call by name. A program's own function of the same name comes first.
 const FUNCTIONS: &[(&str, Native)] = &[
     ("crc32", Native::Crc32),
+    ("sha1", Native::Sha1),
     ("sha256", Native::Sha256),
     ("hmac_sha256", Native::HmacSha256),
 ];

@@ -16,7 +16,7 @@ use crate::typed::constant::Constant;
 /// Names that the language itself gives.
 pub(crate) const OWN_NAMES: [&str; 4] = ["self", "sender", "now", "none"];
 
-/// Functions that the language itself gives.
+/// Built-in functions whose names are reserved. Newer ones are not, because released programs may use their names.
 pub(crate) const OWN_FUNCTIONS: [&str; 13] = [
     "all",
     "any",

@@ -86,7 +86,8 @@ impl Journal {
 
     /// Notes a connection, so that its process gets `Closed` even if the node crashes.
     pub(crate) fn note_opened(&mut self, process: usize, number: u64) {
-        if self.connections.insert((process, number)) {
+        // Without a disk, nothing would ever empty the batch.
+        if self.disk.is_some() && self.connections.insert((process, number)) {
             self.batch.push(process, Entry::Opened(number));
         }
     }
@@ -212,5 +213,18 @@ impl Journal {
 
     pub(crate) fn sync_latency(&self) -> Option<Histogram> {
         self.disk.as_ref().map(|disk| disk.writer.latency())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Journal;
+
+    #[test]
+    fn connections_do_not_pile_up_without_a_disk() {
+        let mut journal = Journal::new(None, &[]);
+        journal.note_opened(0, 1);
+        journal.note_closed(0, 1);
+        assert!(journal.batch.is_empty());
     }
 }

@@ -95,6 +95,10 @@ impl Poller {
         self.reads.pop_front()
     }
 
+    pub(crate) fn has_queued_writes(&self) -> bool {
+        !self.writes.is_empty()
+    }
+
     pub(crate) fn take_writes(&mut self) -> Vec<Source> {
         take(&mut self.writes)
     }

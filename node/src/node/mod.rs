@@ -184,6 +184,7 @@ impl Node {
     fn idle_time(&self) -> Duration {
         let takes_inputs = !self.journal.is_full();
         if self.processes.has_queued()
+            || self.network.poller.has_queued_writes()
             || takes_inputs && self.network.poller.queued_reads() > 0
             || self.journal.needs_commit(&self.clock)
         {
