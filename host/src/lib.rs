@@ -3,6 +3,7 @@
 //! | file | what it guarantees |
 //! | --- | --- |
 //! | `config.rs`, `members.rs`, `values.rs`, `span.rs` | one cluster file means the same processes to every host |
+//! | `cluster_file/` | nodes and the simulator read, merge and check a cluster file in the same way |
 //! | `machine.rs` | the one place that knows how the machine is called |
 //! | `process.rs`, `timers.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
