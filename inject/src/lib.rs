@@ -1,44 +1,53 @@
-//! Fault injection: lets every fault happen to a program that the machine runs, and tells what came
-//! of each.
+//! Fault injection: runs a program once for each fault, and reports what each fault did.
 //!
-//! In: a program with its inputs ([`Workload`]). Out: a [`Report`] with the number of faults for each
-//! [`Outcome`]. The machine is that of `vm/`, compiled with the points at which faults happen.
+//! Give [`run`] a program with its inputs (a [`Workload`]), and it returns a [`Report`] that counts the
+//! faults by [`Outcome`]. The faults hit the virtual machine of `pasc-vm`, compiled with injection
+//! points. The crate `pasc-inject-native` injects faults into the processor instead, and shares
+//! [`framework`] and the HTML report.
+//!
+//! Each module imports only from those above it:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | [`framework`] | what all campaigns need: outcomes, seeded draws, worker threads, resume files |
+//! | `setup` | what to run: the workload and the settings |
+//! | `injector` | one fault in the virtual machine: the reference run, the possible faults, the judge |
+//! | `report` | the results as data |
+//! | `page` | the results as HTML |
+//! | `campaigns` | one file for each kind of campaign |
 
-mod campaign;
-mod classes;
-mod draw;
-mod faults;
-mod forced;
-mod golden;
-mod happening;
-mod judge;
-pub mod kept;
-mod message;
-mod mutation;
-mod outcome;
-mod outputs;
+mod campaigns;
+pub mod framework;
+mod injector;
 mod page;
-mod parse;
-mod presets;
-mod quiet;
-mod recovery;
 mod report;
-mod resume;
-mod workload;
+mod setup;
 
-pub use campaign::{ModeName, Progress, Settings, phases, replay, run};
-pub use classes::{CheckedClasses, check_classes};
-pub use draw::split_mix;
-pub use forced::{ForcedStop, force_stops};
-pub use happening::{Happening, OneFault};
-pub use message::{MessageReport, run_messages};
-pub use mutation::{Mutation, mutate};
-pub use outcome::{Counts, Outcome, Sparse};
-pub use outputs::{Outputs, compare, compare_record, frames, is_intact, is_recovered, is_taken};
-pub use page::{clopper_pearson, grouped, page, several};
-pub use parse::parse_fault;
+pub use campaigns::class_check::{CheckedClasses, check_classes};
+pub use campaigns::machine::{replay, run};
+pub use campaigns::messages::run_messages;
+pub use campaigns::mutation::{Mutation, mutate};
+pub use campaigns::recovery::{parse_damage, replay_recovery, run_recovery};
+pub use campaigns::stops::{ForcedStop, force_stops};
+pub use framework::draw::split_mix;
+pub use framework::interval::clopper_pearson;
+pub use framework::numbers::{grouped, several};
+pub use framework::outcome::{Counts, Outcome, Sparse};
+pub use framework::outputs::{
+    Outputs, compare, compare_record, frames, is_intact, is_recovered, is_taken,
+};
+pub use injector::fault::{OneFault, fault_name, parse_fault};
+pub use injector::worker::{catch_quietly, phases};
+pub use page::page;
 pub use pasc_vm_probed::probe::{Change, Check, Fault, Place};
-pub use presets::{GROWTH, PRESETS, RECOVERY, preset};
-pub use recovery::{parse_damage, replay_recovery, run_recovery};
-pub use report::{FORMAT, Report, Shown, fault_name};
-pub use workload::{CampaignError, MOST_STEPS, Workload, WorkloadInput};
+pub use report::{FORMAT, MessageReport, Report, Shown};
+pub use setup::error::CampaignError;
+pub use setup::inputs::{InputError, read_inputs};
+pub use setup::presets::{GROWTH, PRESETS, RECOVERY, preset};
+pub use setup::settings::{Happening, ModeName, Progress, Settings};
+pub use setup::workload::{MOST_STEPS, Workload, WorkloadInput};
+
+#[doc(hidden)]
+pub mod kept {
+    pub use crate::framework::resume::open_lines as open;
+}

@@ -163,3 +163,18 @@ fn campaign_mode(mode: mode::ModeName) -> ModeName {
         mode::ModeName::Sequential => ModeName::Sequential,
     }
 }
+
+impl InjectArgs {
+    pub(crate) fn is_recovery(&self) -> bool {
+        self.campaign.as_deref() == Some(pasc_inject::RECOVERY)
+    }
+
+    pub(crate) fn happening(&self) -> pasc_inject::Happening {
+        match self.happening {
+            None | Some(Happening::Once) => pasc_inject::Happening::Once,
+            Some(Happening::Stuck) => pasc_inject::Happening::Stuck,
+            Some(Happening::Both) => pasc_inject::Happening::Both,
+            Some(Happening::Twice) => pasc_inject::Happening::Twice,
+        }
+    }
+}

@@ -1,31 +1,22 @@
 //! `pasc inject --mutate`: removes one check after the other and searches for a fault that then goes unnoticed.
 
-use super::tell;
-use pasc_console::exit::Failed;
-use pasc_console::progress::Shared;
+use super::print::{in_each_mode, write_json};
+use crate::cli::inject::InjectArgs;
+use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_inject::{Check, ModeName, Mutation, Settings, Workload, grouped};
 
-/// Searches for a fault that goes unnoticed without each check, in each mode. Prints the table and returns its
-/// rows.
-pub(crate) fn mutate(
+/// Prints a row for each check and mode.
+pub(super) fn mutate(
+    args: &InjectArgs,
     workload: &Workload,
-    modes: &[ModeName],
     settings: &Settings,
-) -> Result<Vec<Mutation>, Failed> {
-    let mut rows = Vec::new();
-    for mode in modes {
-        let settings = Settings {
-            mode: *mode,
-            ..settings.clone()
-        };
-        let told = Shared::new();
-        let progress = |done, all| tell(&told, mode.label(), done, all);
-        let found = pasc_inject::mutate(workload, &settings, &progress);
-        drop(told);
-        rows.extend(found.map_err(super::failed)?);
-    }
-    say(table(&rows, modes));
+) -> Result<Code, Failed> {
+    let rows = in_each_mode(args, settings, |settings, progress| {
+        pasc_inject::mutate(workload, settings, progress)
+    })?
+    .concat();
+    say(table(&rows, &args.mode));
     let noticed = |check: &&Check| {
         let mut rows = rows.iter().filter(|row| row.check == check.label());
         rows.any(|row| row.noticed)
@@ -35,7 +26,8 @@ pub(crate) fn mutate(
         Check::ALL.iter().filter(noticed).count(),
         Check::ALL.len()
     ));
-    Ok(rows)
+    write_json(args, &rows)?;
+    Ok(Code::Done)
 }
 
 /// One line for each check and mode, as Markdown.

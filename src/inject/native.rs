@@ -1,39 +1,25 @@
 //! `pasc inject --level native`: flips bits in registers and memory of this same executable while it runs.
 
-use super::table::aligned;
-use super::{command, write_json};
+use super::print::{self, LISTED, aligned, command, exit_code, say_outcome, write_reports};
 use crate::cli::inject::InjectArgs;
 use crate::load;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, say};
-use pasc_inject::{Outcome, Workload, WorkloadInput, grouped};
-use pasc_inject_native::{
-    INTERPRETER, NativeError, Only, Part, Progress, Report, Settings, Target,
-};
+use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
+use pasc_inject_native::{NativeError, Only, Part, Preset, Progress, Report, Settings, Target};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};
 
-/// Faults, if nothing is said.
+/// The defaults of `--samples` and `--threads`.
 const SAMPLES: u64 = 1_000;
-/// Threads, if nothing is said.
 const THREADS: usize = 2;
-/// How many silent corruptions are listed on a terminal.
-const LISTED: usize = 3;
-
-/// The campaign of jumps within the interpreter and within each phase, that of recoveries, and that of
-/// everything else.
-pub(crate) const TARGETED: &str = "targeted";
-const RECOVERY: &str = "recovery";
-pub(crate) const FULL: &str = "full";
-/// More flags than any run reads: each is hit once.
-const MOST_FLAGS: u64 = 1 << 32;
 
 /// Runs a campaign for each mode that was asked for, or one fault in each.
-pub(crate) fn inject(
+pub(super) fn inject(
     args: &InjectArgs,
     program: Program,
     options: Options,
@@ -51,66 +37,68 @@ pub(crate) fn inject(
         options,
         inputs,
     };
-    let (mut reports, mut found) = (Vec::new(), false);
+    let (mut reports, mut is_silent) = (Vec::new(), false);
     for &mode in &args.mode {
         let settings = Settings {
             executable: executable.clone(),
             mode,
             parts: parts(args, mode)?,
-            recovery: args.campaign.as_deref() == Some(RECOVERY),
+            recovery: args.is_recovery(),
             resume: args.resume.as_ref().map(|path| resumed(path, args, mode)),
             threads: args.threads.map_or(THREADS, usize::from),
         };
-        if let Some(fault) = &args.replay {
-            found |= replay(&target, &settings, fault)?;
-            continue;
-        }
-        let told = Shared::new();
-        let tell = |progress| tell(&told, settings.mode.label(), &progress);
-        let found = pasc_inject_native::run(&target, &settings, &tell);
-        drop(told);
-        for report in found.map_err(failed)? {
-            let rate = match report.faults_per_second {
-                Some(rate) => format!("{rate:.0} a second"),
-                None => "all done before".to_owned(),
-            };
-            say(format!(
-                "{}: injected {} in {:.1} s, {rate}",
-                name(&report),
-                count_grouped(report.injected, "fault"),
-                report.seconds
-            ));
-            reports.push(report);
+        match &args.replay {
+            Some(fault) => is_silent |= replay(&target, &settings, fault)?,
+            None => reports.extend(campaign(&target, &settings)?),
         }
     }
-    if args.replay.is_none() {
-        say(table(&reports));
-        found = reports.iter().any(|report| report.counts.sdc > 0);
+    if args.replay.is_some() {
+        return Ok(exit_code(is_silent));
     }
-    reports
-        .iter()
-        .flat_map(|report| silent(report, args))
-        .for_each(say);
+    say(table(&reports));
+    reports.iter().for_each(|report| say_silent(report, args));
     reports.iter().map(verdict).for_each(say);
-    match reports.as_slice() {
-        [] => {}
-        [report] => write_json(args, report)?,
-        reports => write_json(args, &reports)?,
-    }
+    write_reports(args, &reports)?;
     if let Some(path) = &args.html {
-        let Target {
-            program,
-            options,
-            inputs,
-            ..
-        } = target;
-        let workload = Workload::new(&program, &options, inputs).map_err(super::failed)?;
+        let workload = Workload::new(&target.program, &target.options, target.inputs);
+        let workload = workload.map_err(print::failed)?;
         let pages: Vec<_> = reports.iter().map(Report::for_page).collect();
         let command = format!("{} --level native", command(args));
         let page = pasc_inject::page(&workload, &pages, &command);
         output::whole_file(path, page.as_bytes())?;
     }
-    Ok(if found { Code::Found } else { Code::Done })
+    let is_silent = reports.iter().any(|report| report.counts.sdc > 0);
+    Ok(exit_code(is_silent))
+}
+
+/// Runs the campaign in one mode, and prints how long each part took.
+fn campaign(target: &Target, settings: &Settings) -> Result<Vec<Report>, Failed> {
+    let (line, mode) = (Shared::new(), settings.mode.label());
+    let progress = |progress| {
+        line.show(|_| match progress {
+            Progress::Stepped(steps) => {
+                let steps = count_grouped(steps, "instruction");
+                format!("{mode}: recorded {steps} of the reference run")
+            }
+            Progress::Injected(done) => {
+                format!("{mode}: injected {}", count_grouped(done, "fault"))
+            }
+        });
+    };
+    let reports = pasc_inject_native::run(target, settings, &progress).map_err(failed)?;
+    for report in &reports {
+        let rate = match report.faults_per_second {
+            Some(rate) => format!("{rate:.0} a second"),
+            None => "all done before".to_owned(),
+        };
+        say(format!(
+            "{}: injected {} in {:.1} s, {rate}",
+            name(report),
+            count_grouped(report.injected, "fault"),
+            report.seconds
+        ));
+    }
+    Ok(reports)
 }
 
 /// Mode and part of a report.
@@ -121,7 +109,7 @@ fn name(report: &Report) -> String {
 }
 
 /// The file of the campaign in one mode.
-fn resumed(path: &Path, args: &InjectArgs, mode: pasc_inject::ModeName) -> PathBuf {
+fn resumed(path: &Path, args: &InjectArgs, mode: ModeName) -> PathBuf {
     match args.mode.len() {
         1 => path.to_owned(),
         _ => PathBuf::from(format!("{}.{}", path.display(), mode.label())),
@@ -129,50 +117,35 @@ fn resumed(path: &Path, args: &InjectArgs, mode: pasc_inject::ModeName) -> PathB
 }
 
 /// The parts of the campaign that was asked for.
-fn parts(args: &InjectArgs, mode: pasc_inject::ModeName) -> Result<Vec<Part>, Failed> {
-    let part = |only: Option<Only>, within: Option<&str>, samples: u64| Part {
-        only,
-        within: within.map(str::to_owned),
-        samples: args.samples.unwrap_or(samples),
-        seed: args.seed.unwrap_or(0),
-    };
-    let targeted = || {
-        let within = std::iter::once(INTERPRETER).chain(pasc_inject::phases(mode).iter().copied());
-        let jumps = |within| part(Some(Only::Jumps), Some(within), 20_000);
-        within.map(jumps).collect()
-    };
-    let all = [
-        part(Some(Only::Registers), None, 80_000),
-        part(Some(Only::Memory), None, 100_000),
-        part(Some(Only::Jumps), None, 20_000),
-    ];
-    let Some(campaign) = args.campaign.as_deref() else {
-        let only = args.only.as_deref().map(only).transpose()?;
-        let only = if args.code { Some(Only::Code) } else { only };
-        return Ok(vec![part(only, args.within.as_deref(), SAMPLES)]);
-    };
-    match campaign {
-        TARGETED => Ok(targeted()),
-        RECOVERY if args.only.is_some() || args.within.is_some() => {
-            let only = args.only.as_deref().map(only).transpose()?;
-            Ok(vec![part(only, args.within.as_deref(), SAMPLES)])
-        }
-        RECOVERY => Ok(all.iter().map(|all| part(all.only, None, 20_000)).collect()),
-        FULL => {
-            let mut parts = all.to_vec();
-            if mode != pasc_inject::ModeName::Plain {
-                parts.push(part(Some(Only::Bases), None, 10_000));
-            }
-            parts.push(part(Some(Only::Flags), None, MOST_FLAGS));
-            parts.push(part(Some(Only::Code), None, 20_000));
-            Ok(parts)
-        }
-        other => Err(Failed::usage(format!(
-            "with `--level native` there is no campaign `{other}`{}; the campaigns are {}",
-            did_you_mean(other, [TARGETED, RECOVERY, FULL].into_iter()),
-            [TARGETED, RECOVERY, FULL].join(", ")
-        ))),
+fn parts(args: &InjectArgs, mode: ModeName) -> Result<Vec<Part>, Failed> {
+    let seed = args.seed.unwrap_or(0);
+    let preset = args.campaign.as_deref().map(preset).transpose()?;
+    // Of the named campaigns, only that on recoveries accepts these options.
+    let is_narrowed = args.only.is_some() || args.within.is_some();
+    if let Some(preset) = preset.filter(|_| !is_narrowed) {
+        return Ok(preset.parts(mode, args.samples, seed));
     }
+    let only = args.only.as_deref().map(only).transpose()?;
+    Ok(vec![Part {
+        only: only.or((args.code && preset.is_none()).then_some(Only::Code)),
+        within: args.within.clone(),
+        samples: args.samples.unwrap_or(SAMPLES),
+        seed,
+    }])
+}
+
+fn preset(name: &str) -> Result<Preset, Failed> {
+    let labels = Preset::ALL.map(Preset::label);
+    let found = Preset::ALL
+        .into_iter()
+        .find(|preset| preset.label() == name);
+    found.ok_or_else(|| {
+        Failed::usage(format!(
+            "with `--level native` there is no campaign `{name}`{}; the campaigns are {}",
+            did_you_mean(name, labels.into_iter()),
+            labels.join(", ")
+        ))
+    })
 }
 
 fn only(name: &str) -> Result<Only, Failed> {
@@ -209,14 +182,9 @@ fn failed(error: NativeError) -> Failed {
 /// Injects one fault; whether it was silent.
 fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<bool, Failed> {
     let replayed = pasc_inject_native::replay(target, settings, fault).map_err(failed)?;
-    say(format!(
-        "{}: {}: {}",
-        settings.mode.label(),
-        replayed.outcome.name(),
-        replayed.outcome.text()
-    ));
+    let is_silent = say_outcome(settings.mode.label(), replayed.outcome);
     replayed.story.iter().for_each(say);
-    Ok(replayed.outcome == Outcome::Sdc)
+    Ok(is_silent)
 }
 
 /// A row for each kind of place and for all, a block for each mode; then what the outcomes mean.
@@ -267,20 +235,20 @@ fn verdict(report: &Report) -> String {
     )
 }
 
-fn silent(report: &Report, args: &InjectArgs) -> Vec<String> {
+/// Prints the first silent corruptions, each with the command that repeats it.
+fn say_silent(report: &Report, args: &InjectArgs) {
     let recovery = if report.recovery {
         " --campaign recovery"
     } else {
         ""
     };
-    let mut lines = Vec::new();
     for silent in report.sdc_list.iter().take(LISTED) {
         let beyond = if silent.beyond {
             ", beyond the fault model"
         } else {
             ""
         };
-        lines.push(format!(
+        say(format!(
             "silent corruption in mode {}: input {}, instruction {}, bit {} of {}{beyond}, before {}: {} {}\n  \
              {} --level native{recovery} --mode {} --replay '{}'",
             report.mode,
@@ -298,18 +266,6 @@ fn silent(report: &Report, args: &InjectArgs) -> Vec<String> {
     }
     let more = report.sdc_list.len().saturating_sub(LISTED);
     if more > 0 {
-        lines.push(format!("{more} more are listed by `--json`"));
+        say(format!("{more} more are listed by `--json`"));
     }
-    lines
-}
-
-/// How far a campaign in a mode has come.
-fn tell(told: &Shared, mode: &str, progress: &Progress) {
-    told.show(|_| match progress {
-        Progress::Stepped(steps) => {
-            let steps = count_grouped(*steps, "instruction");
-            format!("{mode}: recorded {steps} of the reference run")
-        }
-        Progress::Injected(done) => format!("{mode}: injected {}", count_grouped(*done, "fault")),
-    });
 }

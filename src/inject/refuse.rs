@@ -1,10 +1,9 @@
 //! Refuses options of `pasc inject` that have no effect together, because the report would not be what was asked
 //! for. `--seed` and `--threads` are always accepted: they never change a result that does not depend on them.
 
-use super::is_recovery;
-use super::native::{FULL, TARGETED};
 use crate::cli::inject::{InjectArgs, Level};
 use pasc_console::exit::Failed;
+use pasc_inject_native::Preset;
 
 /// What is done, as far as it decides which options mean something.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +26,8 @@ enum Task {
 impl Task {
     fn of(args: &InjectArgs) -> Task {
         let is_native = args.level == Level::Native;
-        let names_parts = || matches!(args.campaign.as_deref(), Some(TARGETED | FULL));
+        let is_asked_for = |preset: Preset| args.campaign.as_deref() == Some(preset.label());
+        let names_parts = || is_asked_for(Preset::Targeted) || is_asked_for(Preset::Full);
         match &args.replay {
             _ if args.level == Level::Message => Task::Messages,
             Some(_) if is_native => Task::NativeFault,
@@ -35,7 +35,7 @@ impl Task {
             Some(_) => Task::Fault,
             None if is_native && names_parts() => Task::NativeParts,
             None if is_native => Task::Native,
-            None if is_recovery(args) => Task::Recovery,
+            None if args.is_recovery() => Task::Recovery,
             None if args.mutate => Task::Mutation,
             None => Task::Machine,
         }
@@ -92,8 +92,9 @@ impl Task {
     /// What makes them ineffective, and why.
     fn text(self) -> &'static str {
         match self {
-            Task::Fault | Task::NativeFault => "`--replay`, which injects a single fault",
-            Task::Damage => "`--replay`, which injects a single fault",
+            Task::Fault | Task::Damage | Task::NativeFault => {
+                "`--replay`, which injects a single fault"
+            }
             Task::Messages => "`--level message`, which injects every fault into every message",
             Task::Recovery => "`--campaign recovery`, which injects faults into recoveries",
             Task::Mutation => "`--mutate`, which injects each fault once",

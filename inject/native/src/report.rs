@@ -1,71 +1,23 @@
-//! What a campaign found, as data.
+//! The results of a campaign, as data. `--json` writes these structs, so their field names are a format.
 
-use crate::Part;
+use crate::settings::Part;
 use pasc_inject::{Counts, FORMAT, ModeName, Outcome, Sparse, clopper_pearson};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// What faults to draw.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Only {
-    /// Bits of general registers, flags, instruction pointer and vector registers.
-    Registers,
-    /// Bits of words of memory that are read later.
-    Memory,
-    /// Jumps to other instructions that the run executes.
-    Jumps,
-    /// Registers and words of memory that hold the place of a part of a lane: they get that of the other
-    /// lane's.
-    Bases,
-    /// Flags before an instruction that reads them; each once, if there are no more than are asked for.
-    Flags,
-    /// Of these the direction flag alone, which instructions on strings read.
-    Direction,
-    /// Bits of instructions before they are executed: beyond the fault model.
-    Code,
-    /// Bits of words that are read later and that nothing can write: constants, and tables of addresses.
-    /// Beyond the fault model.
-    Constants,
-    /// Of these the words alone that hold the address of an instruction.
-    Functions,
-}
-
-impl Only {
-    /// All of them.
-    pub const ALL: [Only; 9] = [
-        Only::Registers,
-        Only::Memory,
-        Only::Jumps,
-        Only::Bases,
-        Only::Flags,
-        Only::Direction,
-        Only::Code,
-        Only::Constants,
-        Only::Functions,
-    ];
-    /// Those that are drawn if nothing is said.
-    pub(crate) const MIXED: [Only; 3] = [Only::Registers, Only::Memory, Only::Jumps];
-
-    /// The name on the command line.
-    pub fn label(self) -> &'static str {
-        match self {
-            Only::Registers => "registers",
-            Only::Memory => "memory",
-            Only::Jumps => "jumps",
-            Only::Bases => "bases",
-            Only::Flags => "flags",
-            Only::Direction => "direction",
-            Only::Code => "code",
-            Only::Constants => "constants",
-            Only::Functions => "functions",
-        }
-    }
-}
-
 /// The kind of an instruction pointer that ends up inside of an instruction: beyond the fault model.
 pub(crate) const INSIDE: &str = "inside";
-/// The kinds beyond the fault model; those of changed instructions and constants as in [`crate::fault`].
+/// The kinds beyond the fault model; the last two are changed instructions and constants.
 const BEYOND: [&str; 3] = [INSIDE, "code", "constant"];
+
+/// What one fault led to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Replayed {
+    /// The outcome.
+    pub outcome: Outcome,
+    /// Where it happened, and where the run left the right way, a line each.
+    pub story: Vec<String>,
+}
 
 /// A silent corruption.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -245,7 +197,7 @@ impl Report {
             .chain(by_bit.values_mut())
             .chain([&mut counts])
         {
-            counts.omitted += counts.runtime_error + counts.omitted_committed;
+            *counts = counts.including_parts();
         }
         Report {
             format: FORMAT,
@@ -284,9 +236,7 @@ impl Report {
             faults_per_second: time.faults_per_second(),
         }
     }
-}
 
-impl Report {
     /// The options of the command that chose what was drawn.
     pub fn options(&self) -> String {
         let mut options: Vec<String> = Vec::new();
@@ -307,11 +257,7 @@ impl Report {
         let mut by_place: BTreeMap<String, Counts> = BTreeMap::new();
         for (place, bits) in &self.by_place_bit {
             let counts = by_place.entry(place.clone()).or_default();
-            for bit in bits.values() {
-                for outcome in Outcome::ALL {
-                    counts.add(*outcome, bit.0.of(*outcome));
-                }
-            }
+            bits.values().for_each(|bit| counts.merge(&bit.0));
         }
         let silent = self.sdc_list.iter().filter(|silent| !silent.beyond);
         pasc_inject::Report {
@@ -320,26 +266,16 @@ impl Report {
             mode: self.mode.clone(),
             program: self.program.clone(),
             inputs: self.inputs,
-            exhaustive: false,
-            without: None,
             samples: Some(self.samples),
-            only: Vec::new(),
-            growing: false,
-            happening: pasc_inject::Happening::Once,
             part: self.options(),
             weighted: Some(self.sdc_weighted),
             seed: self.seed,
             steps: self.steps,
             locations: by_place.len() as u64,
-            injected: self.counts.total()
-                - self.counts.runtime_error
-                - self.counts.omitted_committed,
+            injected: self.counts.excluding_parts().total(),
             performed: self.injected,
             unreachable: self.missed,
-            unreachable_by_place: BTreeMap::new(),
-            missed: 0,
             counts: self.counts,
-            by_line: BTreeMap::new(),
             by_place,
             by_site: (self.by_function.iter())
                 .map(|(function, counts)| (function.clone(), counts.0))
@@ -347,7 +283,7 @@ impl Report {
             by_bit: self.by_bit.clone(),
             by_place_bit: self.by_place_bit.clone(),
             sdc_list: silent.map(Silent::for_page).collect(),
-            strangers: Vec::new(),
+            ..pasc_inject::Report::default()
         }
     }
 }

@@ -1,0 +1,7 @@
+//! What a campaign runs: the workload, the settings, and the errors if they cannot be used.
+
+pub(crate) mod error;
+pub(crate) mod inputs;
+pub(crate) mod presets;
+pub(crate) mod settings;
+pub(crate) mod workload;
