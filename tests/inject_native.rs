@@ -2,6 +2,9 @@
 //!
 //! Where the system does not let a process be traced, or its memory lie at the same addresses, these tests
 //! ask for the error that says so, and for nothing else.
+//!
+//! Most of the time goes into stepping through the reference run, so the long campaigns take fewer inputs
+//! and modes, unless `PASC_FULL=1` is set.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
@@ -23,8 +26,12 @@ const REFUSED: i32 = 5;
 
 /// The first inputs of the example's trace: every instruction of them is stepped through.
 fn trace(folder: &str, inputs: usize) -> PathBuf {
+    first_inputs("examples/counter/trace.jsonl", folder, inputs)
+}
+
+fn first_inputs(trace: &str, folder: &str, inputs: usize) -> PathBuf {
     let path = common::folder(folder).join("trace.jsonl");
-    let lines = common::content("examples/counter/trace.jsonl");
+    let lines = common::content(trace);
     let lines: Vec<&str> = lines.lines().take(inputs).collect();
     std::fs::write(&path, lines.join("\n") + "\n").expect("written");
     path
@@ -178,6 +185,12 @@ mod campaigns {
         "examples/acceptor/trace.jsonl",
     );
 
+    /// Chooses between the two sizes of a campaign.
+    fn short_or_full<T>(short: T, full: T) -> T {
+        let is_full = std::env::var_os("PASC_FULL").is_some_and(|value| value == "1");
+        if is_full { full } else { short }
+    }
+
     /// The report of a campaign, without what clocks say.
     fn report(trace: &str, name: &str, options: &[&str]) -> Option<(i32, serde_json::Value)> {
         let json = folder(name).join("report.json");
@@ -246,7 +259,7 @@ mod campaigns {
             .expect("an error");
         let digits = end.find(|c: char| !c.is_ascii_digit()).unwrap_or(end.len());
         let last: u64 = end[..digits].parse().expect("a number");
-        for step in (last - 24..=last).step_by(3) {
+        for step in (last - 24..=last).step_by(short_or_full(24, 3)) {
             let fault = format!("2:{step}:r15:60");
             let ran = inject(&trace, &["--mode", "plain", "--replay", &fault]).expect("as before");
             assert!(ran.err.starts_with("plain: "), "{fault}: {}", ran.err);
@@ -291,7 +304,7 @@ mod campaigns {
     /// Targeted faults, one of each; what is beyond the model is counted apart.
     #[test]
     fn faults_are_aimed_at_bases_flags_code_phases_and_recoveries() {
-        let trace = text(&trace("native_targets", 6));
+        let trace = text(&trace("native_targets", short_or_full(1, 6)));
         let kinds: [&[&str]; 8] = [
             &["--only", "bases", "--samples", "9"],
             &["--only", "flags", "--samples", "9"],
@@ -310,6 +323,10 @@ mod campaigns {
             &["--only", "functions", "--samples", "9"],
         ];
         for (number, options) in kinds.iter().enumerate() {
+            // A single recovery has as many instructions as dozens of inputs.
+            if options.contains(&"recovery") && short_or_full(true, false) {
+                continue;
+            }
             let name = format!("native_target_{number}");
             let json = text(&folder(&name).join("report.json"));
             let options = [*options, &["--json", &json]].concat();
@@ -340,19 +357,15 @@ mod campaigns {
     #[test]
     fn copies_that_go_downwards_are_noticed() {
         let copies = "inject/tests/programs/copies";
-        let modes = ["--mode", "lockstep", "--mode", "sequential"];
-        let options = ["--only", "direction", "--samples", "1000"];
         let (program, trace) = (format!("{copies}.pasc"), format!("{copies}.jsonl"));
-        let Some(ran) = allowed(pasc_at(&program, &trace, &[modes, options].concat())) else {
-            return;
-        };
-        assert_eq!(ran.code, 0, "{}", ran.err);
-        assert_eq!(
-            ran.err.matches(" had an effect, 0 silent").count(),
-            2,
-            "{}",
-            ran.err
-        );
+        for mode in short_or_full(&["lockstep"][..], &["lockstep", "sequential"]) {
+            let options = ["--mode", mode, "--only", "direction", "--samples", "1000"];
+            let Some(ran) = allowed(pasc_at(&program, &trace, &options)) else {
+                return;
+            };
+            assert_eq!(ran.code, 0, "{}", ran.err);
+            assert!(ran.err.contains(" had an effect, 0 silent"), "{}", ran.err);
+        }
     }
 
     /// An entry of a table through which both lanes call: a log grows without the functions that fill and copy.
@@ -360,6 +373,8 @@ mod campaigns {
     fn a_log_grows_alike_in_no_two_lanes_by_a_flipped_address_of_a_function() {
         let surface = "inject/tests/programs/surface";
         let (program, trace) = (format!("{surface}.pasc"), format!("{surface}.jsonl"));
+        let inputs = short_or_full(1, usize::MAX);
+        let trace = text(&first_inputs(&trace, "native_surface", inputs));
         let options = ["--only", "functions", "--within", "Delta::set_with_room"];
         let options = [&options[..], &["--samples", "400", "--seed", "1"]].concat();
         let Some(ran) = allowed(pasc_at(&program, &trace, &options)) else {
@@ -398,25 +413,21 @@ mod campaigns {
         }
     }
 
-    /// 300 faults in each hardened mode.
+    /// 300 faults in each hardened mode. Without `--only`, a third of the faults is of each kind.
     #[test]
     fn faults_in_registers_memory_and_control_are_not_silent() {
-        for only in ["registers", "memory", "jumps"] {
-            let options = [
-                "--mode",
-                "sequential",
-                "--mode",
-                "lockstep",
-                "--samples",
-                "100",
-                "--only",
-                only,
-            ];
-            let Some(ran) = allowed(pasc_at(ACCEPTOR.0, ACCEPTOR.1, &options)) else {
+        let inputs = short_or_full(2, usize::MAX);
+        let trace = text(&first_inputs(ACCEPTOR.1, "native_acceptor", inputs));
+        let each =
+            ["registers", "memory", "jumps"].map(|only| format!("--samples 100 --only {only}"));
+        for faults in short_or_full(&["--samples 300".to_owned()][..], &each) {
+            let options = format!("--mode sequential --mode lockstep {faults}");
+            let options: Vec<&str> = options.split(' ').collect();
+            let Some(ran) = allowed(pasc_at(ACCEPTOR.0, &trace, &options)) else {
                 return;
             };
-            assert_eq!(ran.code, 0, "{only}: {}", ran.err);
-            assert!(ran.err.contains(" 0 silent: "), "{only}: {}", ran.err);
+            assert_eq!(ran.code, 0, "{faults}: {}", ran.err);
+            assert!(ran.err.contains(" 0 silent: "), "{faults}: {}", ran.err);
         }
     }
 }

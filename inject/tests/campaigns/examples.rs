@@ -1,33 +1,34 @@
-//! Campaigns in their short form: what the long ones found stays found.
+//! Campaigns on the examples, and the properties that campaigns rely on: classes of faults, and resuming.
 
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
-mod common;
-
-use common::{ADDER, ADDER_TRACE, EXAMPLES, example, program, scratch};
+use crate::short_or_full;
+use crate::workloads::{ADDER, ADDER_TRACE, EXAMPLES, example, program, scratch};
 use pasc_inject::{Happening, ModeName, Outcome, Settings, check_classes, run};
 
 /// Faults that are drawn from a campaign.
 const SAMPLES: u64 = 20_000;
 
-fn settings(mode: ModeName) -> Settings {
+fn settings(mode: ModeName, samples: u64) -> Settings {
     Settings {
         mode,
-        samples: Some(SAMPLES),
+        samples: Some(samples),
         ..Settings::default()
     }
 }
 
 #[test]
 fn no_fault_is_silent_in_the_hardened_modes() {
+    let samples = short_or_full(1_000, SAMPLES);
+    // Recording the reference run takes most of the time, whatever the number of samples.
+    let modes = [ModeName::Lockstep, ModeName::Sequential];
+    let modes = short_or_full(&modes[..1], &modes);
     for name in EXAMPLES {
         let workload = example(name);
-        for mode in [ModeName::Lockstep, ModeName::Sequential] {
-            let report = run(&workload, &settings(mode), &|_, _| {}).unwrap();
+        for &mode in modes {
+            let report = run(&workload, &settings(mode, samples), &|_, _| {}).unwrap();
             assert_eq!(report.sdc_list, [], "{name}");
             assert_eq!(report.counts.sdc, 0, "{name}");
             assert!(
-                report.counts.trapped > SAMPLES / 10,
+                report.counts.trapped > samples / 10,
                 "{name}: {:?}",
                 report.counts
             );
@@ -39,8 +40,9 @@ fn no_fault_is_silent_in_the_hardened_modes() {
 
 #[test]
 fn without_hardening_many_faults_are_silent() {
+    let settings = settings(ModeName::Plain, short_or_full(2_000, SAMPLES));
     for name in EXAMPLES {
-        let report = run(&example(name), &settings(ModeName::Plain), &|_, _| {}).unwrap();
+        let report = run(&example(name), &settings, &|_, _| {}).unwrap();
         let share = report.share(Outcome::Sdc);
         assert!(share > 0.1, "{name}: {share} of {:?}", report.counts);
     }
@@ -138,7 +140,7 @@ fn faults_beyond_the_model_are_run_for_information() {
     for happening in [Happening::Stuck, Happening::Both] {
         let settings = Settings {
             happening,
-            ..settings(ModeName::Lockstep)
+            ..settings(ModeName::Lockstep, SAMPLES)
         };
         let report = run(&workload, &settings, &|_, _| {}).unwrap();
         assert_eq!(report.injected, SAMPLES);

@@ -1,7 +1,7 @@
 //! Faults while the state of one version of a program is converted for the next one.
 
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
+use crate::short_or_full;
+use pasc_inject::catch_quietly;
 use pasc_lang::SourceFile;
 use pasc_vm_probed::frame::{Header, build};
 use pasc_vm_probed::probe::session::{self, Plan};
@@ -12,17 +12,19 @@ use pasc_vm_probed::process::{
 use pasc_vm_probed::recovery::{Recovery, Released};
 use pasc_vm_probed::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::cell::Cell;
 
-const OLD: &str = include_str!("programs/bank.pasc");
+const OLD: &str = include_str!("../programs/bank.pasc");
 
-const NEW: &str = include_str!("programs/bank_2.pasc");
-
-/// How many faults each mode gets; a long campaign takes 20,000.
-const FAULTS: usize = 5_000;
+const NEW: &str = include_str!("../programs/bank_2.pasc");
 
 /// An upgrade has no limit on temporary memory, so a flipped size can ask for more than the machine has.
 const MOST_BYTES: usize = 256 << 20;
+
+thread_local! {
+    /// Whether [`MOST_BYTES`] applies. Other tests must notice if a fault makes the machine ask for too much.
+    static IS_BOUNDED: Cell<bool> = const { Cell::new(false) };
+}
 
 struct Bounded;
 
@@ -33,7 +35,7 @@ static ALLOCATOR: Bounded = Bounded;
 // SAFETY: every block comes from `System` and goes back to it, and an allocator may refuse by returning null.
 unsafe impl GlobalAlloc for Bounded {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        if layout.size() > MOST_BYTES {
+        if layout.size() > MOST_BYTES && IS_BOUNDED.get() {
             return std::ptr::null_mut();
         }
         // SAFETY: the caller's guarantees are those that `System` needs.
@@ -86,7 +88,7 @@ struct Found {
     silent: Vec<(u32, Place, u8)>,
 }
 
-fn campaign<M: Mode>() -> Found {
+fn campaign<M: Mode>(faults: usize) -> Found {
     let options = Options {
         records: true,
         ..Options::reproducible("bank")
@@ -108,7 +110,7 @@ fn campaign<M: Mode>() -> Found {
     assert!(recording.touches.len() > 1000, "the conversion is observed");
     let mut found = Found::default();
     let mut random = 1_u64;
-    for _ in 0..FAULTS {
+    for _ in 0..faults {
         random ^= random << 13;
         random ^= random >> 7;
         random ^= random << 17;
@@ -116,7 +118,7 @@ fn campaign<M: Mode>() -> Found {
         let bit = (random >> 40) as u8 % 64;
         let fault = Fault::At(place, Change::Flip(bit));
         session::inject(Plan::once(u64::from(point), fault, budget));
-        let made = catch_unwind(AssertUnwindSafe(upgrade)).ok().flatten();
+        let made = catch_quietly(upgrade).flatten();
         session::injected();
         match made {
             None => found.stopped += 1,
@@ -131,14 +133,15 @@ fn campaign<M: Mode>() -> Found {
 
 #[test]
 fn no_fault_during_an_upgrade_is_silent() {
-    std::panic::set_hook(Box::new(|_| {}));
-    let plain = campaign::<Plain>();
-    let hardened = [campaign::<Lockstep>(), campaign::<Sequential>()];
-    let _ = std::panic::take_hook();
+    let faults = short_or_full(1_000, 5_000);
+    IS_BOUNDED.set(true);
+    let plain = campaign::<Plain>(faults);
+    let hardened = [campaign::<Lockstep>(faults), campaign::<Sequential>(faults)];
+    IS_BOUNDED.set(false);
     // The same faults do harm where nothing is compared.
-    assert!(plain.silent.len() > FAULTS / 100, "{}", plain.silent.len());
+    assert!(plain.silent.len() > faults / 100, "{}", plain.silent.len());
     for found in hardened {
         assert!(found.silent.is_empty(), "{:?}", found.silent);
-        assert!(found.stopped > FAULTS / 100, "{found:?}");
+        assert!(found.stopped > faults / 100, "{found:?}");
     }
 }

@@ -1,17 +1,14 @@
 //! What a stop leaves behind: a trap or a runtime error is forced at every point of every message, in
 //! every phase and between any two writes.
 
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
-mod common;
-
-use common::{EXAMPLES, example};
+use crate::short_or_full;
+use crate::workloads::{EXAMPLES, example};
 use pasc_inject::{ModeName, force_stops};
 
 /// Before the first log is applied the state is as it was, bit for bit. Inside of apply the copies
 /// differ to be seen: their epochs or their words. After it both hold the commit.
 fn leaves_no_half_state(mode: ModeName) {
-    for name in EXAMPLES {
+    for name in short_or_full(&["counter", "lease", "lww-store"][..], &EXAMPLES) {
         let stops = force_stops(&example(name), mode).unwrap();
         let mut inside = 0;
         for stop in &stops {

@@ -1,10 +1,7 @@
 //! The hard cases that are workloads of their own: calls and natives, containers that grow, recovery.
 
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
-mod common;
-
-use common::{ADDER, ADDER_TRACE, own_program, program};
+use crate::short_or_full;
+use crate::workloads::{ADDER, ADDER_TRACE, own_program, program};
 use pasc_inject::{
     CampaignError, Happening, MOST_STEPS, ModeName, Outcome, Report, Settings, Workload,
     parse_damage, parse_fault, replay, replay_recovery, run, run_recovery,
@@ -25,11 +22,16 @@ fn hardened(workload: &Workload, settings: &Settings) -> [Report; 2] {
     })
 }
 
-/// As [`hardened`], with every fault, none of which is without a place.
+/// As [`hardened`], with every fault in the full form. The campaign must also reach all memory.
 fn hardened_whole(name: &str) -> [Report; 2] {
-    let reports = hardened(&own_program(name), &Settings::default());
+    let settings = Settings {
+        samples: short_or_full(Some(20_000), None),
+        ..Settings::default()
+    };
+    let reports = hardened(&own_program(name), &settings);
     for report in &reports {
-        assert!(report.exhaustive && report.counts.sdc == 0);
+        assert_eq!(report.exhaustive, settings.samples.is_none());
+        assert_eq!(report.counts.sdc, 0);
         assert_eq!((report.missed, &report.strangers), (0, &vec![]));
     }
     reports
@@ -54,7 +56,12 @@ fn no_fault_is_silent_while_records_are_packed_and_unpacked() {
 /// type that was a part of itself had no end.
 #[test]
 fn campaigns_over_inputs_that_end_in_errors_are_whole_and_no_fault_is_silent() {
-    for report in hardened_whole("failing") {
+    hardened_whole("failing");
+    let settings = Settings {
+        only: vec!["type.part".to_owned()],
+        ..Settings::default()
+    };
+    for report in hardened(&own_program("failing"), &settings) {
         // What only the text of an error reads is run: a record that is a part of itself.
         let parts = report.by_place["type.part"];
         assert!(parts.hung > 0, "{parts:?}");
@@ -96,6 +103,7 @@ fn memory_that_moves_twice_is_found_where_it_was_in_between() {
 fn frames_of_calls_are_places_and_no_fault_in_them_is_silent() {
     let settings = Settings {
         only: vec!["frames".to_owned()],
+        samples: short_or_full(Some(3_000), None),
         ..Settings::default()
     };
     for report in hardened(&own_program("surface"), &settings) {
@@ -122,13 +130,14 @@ fn calls_enums_natives_and_the_library_are_run_in_sampled_campaigns() {
 
 #[test]
 fn messages_with_which_containers_grow_are_a_campaign() {
+    let samples = short_or_full(2_000, 20_000);
     let settings = Settings {
-        samples: Some(20_000),
+        samples: Some(samples),
         growing: true,
         ..Settings::default()
     };
     for report in hardened(&own_program("growing"), &settings) {
-        assert!(!report.exhaustive && report.performed > 1_000);
+        assert!(!report.exhaustive && report.performed > samples / 20);
         assert_eq!(report.missed, 0);
     }
     // A state that stays as it is has no such message.
@@ -150,6 +159,7 @@ fn messages_with_which_containers_grow_are_a_campaign() {
 
 #[test]
 fn recoveries_that_are_hit_are_refused_or_go_on_as_before() {
+    let samples = short_or_full(1_000, 4_000);
     for name in ["adder", "mixed", "growing"] {
         let workload = match name {
             "adder" => program(name, ADDER, ADDER_TRACE),
@@ -158,7 +168,7 @@ fn recoveries_that_are_hit_are_refused_or_go_on_as_before() {
         for mode in HARDENED {
             let settings = Settings {
                 mode,
-                samples: Some(4_000),
+                samples: Some(samples),
                 ..Settings::default()
             };
             let report = run_recovery(&workload, &settings, &|_, _| {}).unwrap();
@@ -167,7 +177,7 @@ fn recoveries_that_are_hit_are_refused_or_go_on_as_before() {
             assert_eq!(flipped.trapped, flipped.total(), "{name}");
             let making = report.by_damage.get("while the snapshot is made").unwrap();
             assert_eq!(making.trapped, making.total(), "{name}");
-            assert!(report.performed >= 4_000);
+            assert!(report.performed >= samples);
         }
     }
 }

@@ -1,13 +1,8 @@
 //! Workloads for the tests: the repository's examples, and programs in a few lines.
 
-#![allow(dead_code, reason = "each test binary uses a part of it")]
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
-use pasc_host::trace::{Host, Origin, start_before};
-use pasc_inject::{Workload, WorkloadInput};
+use pasc_inject::{Workload, read_inputs};
 use pasc_lang::SourceFile;
-use pasc_traces::{Reader, Whose};
-use pasc_vm::process::{Lockstep, Options};
+use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};
 
 /// The examples of the repository.
@@ -41,7 +36,8 @@ pub(crate) fn own_program(name: &str) -> Workload {
 
 /// A program with the lines of a trace.
 pub(crate) fn program(name: &str, source: &str, trace: &str) -> Workload {
-    let path = scratch(&format!("{name}.jsonl"));
+    // Tests that run at the same time use the same names.
+    let path = scratch(&format!("{name}-{:?}.jsonl", std::thread::current().id()));
     std::fs::write(&path, trace).unwrap();
     workload(name, source, &path)
 }
@@ -59,37 +55,8 @@ fn workload(name: &str, source: &str, trace: &Path) -> Workload {
         .unwrap_or_else(|e| panic!("{e:?}"))
         .program;
     let options = Options::reproducible(name);
-    let whose = Whose {
-        program: &program,
-        own: name,
-    };
-    let mut trace = Reader::open(trace, whose).unwrap();
-    let mut host = Host::<Lockstep>::start(Origin {
-        whose,
-        options: &options,
-    })
-    .unwrap();
-    let mut inputs = Vec::new();
-    loop {
-        let record = trace.read().unwrap();
-        let start = std::mem::take(&mut host.starts)
-            .then(|| start_before(record.as_ref()))
-            .flatten();
-        let done = record.is_none();
-        let record = record.map(|record| host.fired(record));
-        for record in [start, record].into_iter().flatten() {
-            host.handle(&record).unwrap();
-            inputs.push(WorkloadInput {
-                ordinal: record.ordinal,
-                time: record.time,
-                frame: record.frame,
-                crc: record.crc,
-            });
-        }
-        if done {
-            return Workload::new(&program, &options, inputs).unwrap();
-        }
-    }
+    let inputs = read_inputs(&program, &options, trace).unwrap();
+    Workload::new(&program, &options, inputs).unwrap()
 }
 
 /// A program that a campaign goes through in a moment.

@@ -1,7 +1,5 @@
 //! The page of a report: well-formed, escaped, complete, and without need of anything outside it.
 
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
 use pasc_inject::{
     Counts, Happening, Outcome, Report, Shown, Sparse, Workload, WorkloadInput, page,
 };
@@ -64,25 +62,15 @@ fn report(mode: &str, counts: Counts) -> Report {
     Report {
         format: pasc_inject::FORMAT,
         level: "machine".to_owned(),
-        part: String::new(),
-        weighted: None,
         mode: mode.to_owned(),
         program: "<b>.pasc".to_owned(),
         inputs: 1,
         exhaustive: true,
-        without: None,
-        samples: None,
-        only: Vec::new(),
-        growing: false,
-        happening: Happening::Once,
         seed: 3,
         steps: 20,
         locations: 30,
         injected,
         performed: 40,
-        unreachable: 0,
-        unreachable_by_place: BTreeMap::new(),
-        missed: 0,
         counts: whole,
         by_line: BTreeMap::from([(0, counts), (5, counts), (6, counts), (7, counts)]),
         by_place: BTreeMap::from([
@@ -100,7 +88,7 @@ fn report(mode: &str, counts: Counts) -> Report {
             ]),
         )]),
         sdc_list,
-        strangers: Vec::new(),
+        ..Report::default()
     }
 }
 

@@ -1,11 +1,8 @@
 //! Checks are taken out of the machine: each that a fault then gets past is noticed, and of every other
 //! it is known what stands behind it.
 
-#![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
-
-mod common;
-
-use common::own_program;
+use crate::short_or_full;
+use crate::workloads::own_program;
 use pasc_inject::{
     Check, Happening, ModeName, Mutation, Outcome, Settings, Workload, mutate, parse_fault, replay,
     run,
@@ -39,10 +36,13 @@ fn the_campaign_notices_each_check_that_is_missing_and_nothing_while_it_is_there
     let workload = own_program("mixed");
     for (check, modes, only) in NOTICED {
         for mode in modes {
-            let whole = settings(*mode, only);
+            let whole = Settings {
+                samples: short_or_full(Some(2_000), None),
+                ..settings(*mode, only)
+            };
             let without = Settings {
                 without: Some(check),
-                ..whole.clone()
+                ..settings(*mode, only)
             };
             let what = format!("{} in {}", check.label(), mode.label());
             let right = run(&workload, &whole, &|_, _| {}).unwrap();
@@ -68,10 +68,11 @@ fn checks(row: &Mutation) -> Vec<Check> {
 #[test]
 fn what_the_table_says_of_a_check_is_shown_by_its_fault() {
     let workload = own_program("mixed");
+    let (samples, least) = short_or_full((10_000, 4), (200_000, 10));
     for mode in BOTH {
         let settings = Settings {
             mode,
-            samples: Some(200_000),
+            samples: Some(samples),
             ..Settings::default()
         };
         let rows = mutate(&workload, &settings, &|_, _| {}).unwrap();
@@ -89,6 +90,6 @@ fn what_the_table_says_of_a_check_is_shown_by_its_fault() {
             assert_ne!(others, Outcome::Sdc, "{row:?}");
             shown += 1;
         }
-        assert!(shown > 10, "{shown} in {}", mode.label());
+        assert!(shown > least, "{shown} in {}", mode.label());
     }
 }
