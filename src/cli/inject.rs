@@ -71,7 +71,7 @@ pub(crate) struct InjectArgs {
     #[arg(long, value_name = "FILE", required_unless_present = "load")]
     pub(crate) trace: Option<PathBuf>,
     /// Whether to detect corruption; repeat the option to compare modes
-    #[arg(long, value_parser = mode::parser().map(campaign_mode), default_value = mode::DEFAULT)]
+    #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     pub(crate) mode: Vec<ModeName>,
     /// Inject this many random faults [default: every possible fault; with --level native or --load: 1000]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MOST_SAMPLES))]
@@ -156,10 +156,17 @@ pub(crate) struct InjectArgs {
     pub(crate) without: Vec<String>,
 }
 
-fn campaign_mode(mode: mode::ModeName) -> ModeName {
-    match mode {
-        mode::ModeName::Plain => ModeName::Plain,
-        mode::ModeName::Lockstep => ModeName::Lockstep,
-        mode::ModeName::Sequential => ModeName::Sequential,
+impl InjectArgs {
+    pub(crate) fn is_recovery(&self) -> bool {
+        self.campaign.as_deref() == Some(pasc_inject::RECOVERY)
+    }
+
+    pub(crate) fn happening(&self) -> pasc_inject::Happening {
+        match self.happening {
+            None | Some(Happening::Once) => pasc_inject::Happening::Once,
+            Some(Happening::Stuck) => pasc_inject::Happening::Stuck,
+            Some(Happening::Both) => pasc_inject::Happening::Both,
+            Some(Happening::Twice) => pasc_inject::Happening::Twice,
+        }
     }
 }

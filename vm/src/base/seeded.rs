@@ -30,6 +30,11 @@ impl SplitMix64 {
     pub fn scaled(&mut self, bound: u64) -> u64 {
         ((u128::from(self.word()) * u128::from(bound)) >> 64) as u64
     }
+
+    /// An element of `list`, which must not be empty.
+    pub fn pick<T: Copy>(&mut self, list: &[T]) -> T {
+        list[self.scaled(list.len() as u64) as usize]
+    }
 }
 
 #[cfg(test)]
