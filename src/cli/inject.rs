@@ -1,7 +1,6 @@
 //! The arguments of `pasc inject`.
 
 use super::{PROGRAM, assignment, mode};
-use clap::builder::TypedValueParser;
 use clap::{Args, ValueEnum};
 use pasc_inject::ModeName;
 use pasc_load::Load;

@@ -5,14 +5,12 @@
 
 use super::machine::Probed;
 use crate::random::Random;
+use pasc_inject::catch_quietly;
 use pasc_inject::fault_name;
 use pasc_vm::frame;
 use pasc_vm::process::Input;
 use pasc_vm_probed::probe::session::{self, Plan};
 use pasc_vm_probed::probe::{Fault, Judged};
-use std::cell::Cell;
-use std::panic::{self, AssertUnwindSafe, catch_unwind};
-use std::sync::Once;
 
 /// How often a fault is drawn anew that found no place.
 const MOST_DRAWS: u32 = 16;
@@ -69,37 +67,11 @@ pub(crate) struct Pair {
     pub(crate) golden: Probed,
 }
 
-thread_local! {
-    static QUIET: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Panics of a machine with a fault are outcomes: they are not told.
-fn install_hook() {
-    static ONCE: Once = Once::new();
-    ONCE.call_once(|| {
-        let before = panic::take_hook();
-        panic::set_hook(Box::new(move |info| {
-            if !QUIET.get() {
-                before(info);
-            }
-        }));
-    });
-}
-
-/// Does something that may panic because of an earlier fault; nothing if it did.
-pub(crate) fn quietly<T>(with: impl FnOnce() -> T) -> Option<T> {
-    install_hook();
-    QUIET.set(true);
-    let given = catch_unwind(AssertUnwindSafe(with));
-    QUIET.set(false);
-    given.ok()
-}
-
 /// Handles an input under a plan. Nothing if the machine panicked or hung; else how it ended, and
 /// whether a fault found no place.
 fn under(machine: &mut Probed, plan: Plan, input: &Input) -> (Option<Judged>, bool) {
     session::inject(plan);
-    let judged = quietly(|| machine.handle(input));
+    let judged = catch_quietly(|| machine.handle(input));
     let (hung, missed) = session::injected();
     (judged.filter(|_| !hung), missed)
 }

@@ -7,10 +7,11 @@ pub(crate) mod machine;
 use crate::cluster::{Cluster, KindOf, Member};
 use crate::config::Durability;
 use disk::Disk;
-use fault::{Effect, Injected, Pair, frames, handle_after_fault, is_intact, quietly};
+use fault::{Effect, Injected, Pair, frames, handle_after_fault, is_intact};
 use machine::{End, Probed, of_copies, recover};
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
+use pasc_inject::catch_quietly;
 use pasc_vm::process::{Batch, Input, Options};
 use pasc_vm::verify::Verified;
 use pasc_vm_probed as probed;
@@ -256,7 +257,7 @@ impl<'c> Process<'c> {
         }
         match &mut self.body {
             Body::Shipped(shipped) if self.wary => {
-                let end = quietly(|| shipped.handle(input, given).into());
+                let end = catch_quietly(|| shipped.handle(input, given).into());
                 (end.unwrap_or_else(crashed), None)
             }
             Body::Shipped(shipped) => (shipped.handle(input, given).into(), None),
@@ -347,7 +348,7 @@ impl<'c> Process<'c> {
         if injected.effect == Effect::Masked
             && let Body::Shipped(shipped) = &mut self.body
         {
-            let end = quietly(|| shipped.handle(*input, given).into());
+            let end = catch_quietly(|| shipped.handle(*input, given).into());
             return (end.unwrap_or_else(crashed), Some(injected));
         }
         self.wary = true;
@@ -433,7 +434,7 @@ impl<'c> Process<'c> {
             return Ok(None);
         };
         for (handler, name) in &self.kind.invariants {
-            let holds = quietly(|| {
+            let holds = catch_quietly(|| {
                 shipped
                     .holds(*handler)
                     .map_err(|failure| failure.to_string())
@@ -448,7 +449,7 @@ impl<'c> Process<'c> {
     /// The state, if it runs and can be read.
     pub(crate) fn state(&mut self) -> Option<pasc_vm::Value> {
         match &mut self.body {
-            Body::Shipped(shipped) => quietly(|| shipped.state().ok()).flatten(),
+            Body::Shipped(shipped) => catch_quietly(|| shipped.state().ok()).flatten(),
             _ => None,
         }
     }

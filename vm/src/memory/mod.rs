@@ -437,6 +437,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use crate::memory::delta::{Delta, Stamp};
+    use crate::memory::local::LocalMemory;
 
     struct Parts {
         work: Work,

@@ -155,9 +155,8 @@ impl<'r> Candidates<'r> {
     }
 
     fn fault(&self, number: u64) -> Fault {
-        let start = self.part.seed;
-        let draw =
-            &mut SplitMix64(SplitMix64(start).word() ^ number.wrapping_mul(0xd6e8_feb8_6659_fd93));
+        let start = SplitMix64(self.part.seed).word();
+        let draw = &mut SplitMix64(start ^ number.wrapping_mul(0xd6e8_feb8_6659_fd93));
         let only = self.part.only.unwrap_or_else(|| draw.pick(&Only::MIXED));
         // The order of the draws is part of what a seed means.
         let ((place, bit), (input, step)) = match only {
