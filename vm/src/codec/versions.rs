@@ -2,7 +2,7 @@
 //!
 //! A fingerprint tells a message apart from the same one of another version. So a process introduces itself to its peers:
 //! the body of an [`introduction`] holds the types of its messages. Each lane of the receiver keeps them, and converts what
-//! comes in another version's form, by the rules of [`crate::program::conversion`]. In: frames. Out: bodies as the own program
+//! comes in another version's form, by the rules of `program/conversion.rs`. In: frames. Out: bodies as the own program
 //! has them.
 
 use super::frame::{self, Header};

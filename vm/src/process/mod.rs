@@ -280,7 +280,7 @@ impl<M: Mode> Process<M> {
         self.out.clear();
     }
 
-    /// The whole state as bytes for [`Recovery`]. Both copies, and what the lanes hold of the
+    /// The whole state as bytes for [`recovery::Recovery`]. Both copies, and what the lanes hold of the
     /// program, are compared first.
     pub fn snapshot(&mut self) -> Result<Vec<u8>, Failure> {
         if self.stopped {

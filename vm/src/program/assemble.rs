@@ -4,9 +4,9 @@
 //! block ends in an instruction of kind `end`, that every target is the start of a block, and that
 //! the second word of each `end` instruction is the signature of its block.
 
+use super::abi::LANE;
 use super::isa::{FixedOffset, Immediate, Instruction, Kind, Target, Word};
 use super::{CodeSpan, Region, signature};
-use crate::memory::LANE;
 use std::collections::BTreeMap;
 
 /// A place in the code that may not be known yet. `Target` operands of instructions that are

@@ -19,7 +19,7 @@
 //! | record | address of its first word |
 //!
 //! An address names a word of the state when its top bit is clear, and a word of the lane's own
-//! memory (parameters, constants, arena) when it is set; see [`crate::memory`].
+//! memory (parameters, constants, arena) when it is set; see `memory/mod.rs`.
 
 use super::packing::PackingId;
 use super::types::TypeId;
@@ -62,7 +62,7 @@ pub struct Short(pub u8);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Target(pub u32);
 
-/// A native function, by its number in [`crate::values::native`].
+/// A native function, by its number in [`super::native`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct NativeId(pub u32);
 

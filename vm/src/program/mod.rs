@@ -430,7 +430,7 @@ pub struct Lifetime {
     pub dropped: Vec<String>,
     /// What fields hold that an earlier version does not know.
     pub defaults: Vec<FieldDefault>,
-    /// The record in which [`HandlerKind::Upgrade`](crate::program::HandlerKind::Upgrade) gets variables of the earlier version.
+    /// The record in which [`HandlerKind::Upgrade`] gets variables of the earlier version.
     pub old: Option<TypeId>,
 }
 

@@ -39,7 +39,7 @@ pub(crate) struct Decoded {
 }
 
 /// The function that goes through the phases of a message, by the end of its name.
-const PHASES: &str = "Body>::handle";
+const PHASES: &str = "Gate>::handle";
 
 /// Memory that an instruction touches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@
 //! passes has only known instructions in whole blocks with right signatures; control stays within
 //! the region that it entered; registers lie in what the handler declares; constants, types,
 //! messages and state words exist; and at every point of the code every register that is read has a
-//! static type that fits what the instruction does with it ([`region`], [`rules`]):
+//! static type that fits what the instruction does with it (`region.rs`, `rules.rs`):
 //!
 //! - a register is written on every way to where it is read;
 //! - addresses are those of parts of values whose types are known, and offsets stay inside;
@@ -12,7 +12,7 @@
 //! - nothing is written into the decoded message, the fixed area or the keys of a map, nor, by a
 //!   guard or invariant, into the state; only a message's handler and a test's probe send;
 //! - a call gives a function what it asks for, and nothing that it may change is given twice or seen
-//!   otherwise ([`calls`]);
+//!   otherwise (`calls.rs`);
 //! - a reference gets into the state only as a copy, and what a write to a variable may have freed
 //!   is not used after it.
 //!
@@ -23,7 +23,7 @@
 //! steps of fuel, whatever its jumps do.
 //!
 //! **Bounds of the verifier itself.** No recursion; memory and time grow with the code, up to the
-//! bounds in [`region`], [`sites`] and [`MAX_CODE_WORDS`]. A program beyond them is refused.
+//! bounds in `region.rs`, `sites.rs` and [`MAX_CODE_WORDS`]. A program beyond them is refused.
 
 mod attempts;
 mod calls;
