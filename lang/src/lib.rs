@@ -21,6 +21,7 @@
 mod check;
 mod codegen;
 mod diagnostics;
+pub mod editor;
 mod format;
 mod mistakes;
 mod optimise;

@@ -139,4 +139,5 @@ codes! {
     UNUSED_VARIABLE = "W0003" Warning "unused variable"
     UNUSED_DECLARATION = "W0004" Warning "unused declaration"
     GUARD_NEVER_HOLDS = "W0005" Warning "guard is always false"
+    IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
 }
