@@ -24,8 +24,8 @@ pub const MARK: &str = "synced";
 pub const SPARE: &str = "spare";
 const PREFIX: &str = "log-";
 const MAGIC: [u8; 4] = *b"PSCL";
-/// Version 1 has no epochs in its headers.
-const VERSION: u32 = 2;
+/// Version 1 has no epochs in its headers. From version 3 on, records use the memory layout of snapshot 3.
+const VERSION: u32 = 3;
 /// How much [`scan`] reads at once.
 const BUFFER: usize = 128 << 10;
 

@@ -15,6 +15,9 @@ pub fn to_json(value: &Toml) -> Result<Json, String> {
             let entry = |(name, value): (&String, &Toml)| Ok((name.clone(), to_json(value)?));
             Json::Object(table.iter().map(entry).collect::<Result<_, String>>()?)
         }
+        // JSON has no infinite numbers, so they become the text that a `float` accepts.
+        Toml::Float(number) if number.is_infinite() => Json::from(number.to_string()),
+        Toml::Float(number) if !number.is_nan() => Json::from(*number),
         Toml::Float(_) | Toml::Datetime(_) => {
             return Err(format!("`{value}`: programs have no such values"));
         }
@@ -37,13 +40,16 @@ pub fn coerce(types: &TypeTable, ty: TypeId, json: &mut Json) {
                 *value = Json::from(span.0);
             }
         }
-        (Some(Type::List { element } | Type::Set { element }), Json::Array(items)) => {
+        (
+            Some(Type::List { element } | Type::Set { element } | Type::OrderedSet { element }),
+            Json::Array(items),
+        ) => {
             items
                 .iter_mut()
                 .for_each(|item| coerce(types, *element, item));
         }
         (Some(Type::Option { value }), inner) => coerce(types, *value, inner),
-        (Some(Type::Map { value, .. }), Json::Object(entries)) => {
+        (Some(Type::Map { value, .. } | Type::OrderedMap { value, .. }), Json::Object(entries)) => {
             entries
                 .values_mut()
                 .for_each(|item| coerce(types, *value, item));

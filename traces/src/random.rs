@@ -3,9 +3,9 @@
 //! Values are small and repeat, so that handlers see the same key again, and include the smallest and
 //! largest integers.
 
-use pasc_vm::Value;
 pub use pasc_vm::seeded::SplitMix64 as Random;
 use pasc_vm::types::{Field, Type, TypeId, TypeTable};
+use pasc_vm::{Float, Value};
 
 /// The most elements of a generated container.
 const MAX_ELEMENTS: u64 = 4;
@@ -30,6 +30,7 @@ impl Values<'_> {
         let less = most.saturating_sub(1);
         match self.types.get(ty) {
             Some(Type::Int) => Value::Int(int(random)),
+            Some(Type::Float) => Value::Float(float(random)),
             Some(Type::Bool) => Value::Bool(random.below(2) == 1),
             Some(Type::Text) => Value::Text(text(random)),
             Some(Type::Bytes) => Value::Bytes(bytes(random)),
@@ -43,7 +44,7 @@ impl Values<'_> {
                 let item = |_| self.value(*element, less, random);
                 Value::List((0..count).map(item).collect())
             }
-            Some(Type::Set { element }) => {
+            Some(Type::Set { element } | Type::OrderedSet { element }) => {
                 let count = random.below(most + 1);
                 let item = |_| self.value(*element, less, random);
                 let mut items: Vec<Value> = (0..count).map(item).collect();
@@ -51,7 +52,7 @@ impl Values<'_> {
                 items.dedup();
                 Value::Set(items)
             }
-            Some(Type::Map { key, value }) => {
+            Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => {
                 let count = random.below(most + 1);
                 let pair = |_| {
                     let key = self.value(*key, less, random);
@@ -99,6 +100,15 @@ fn int(random: &mut Random) -> i64 {
         3..=5 => random.below(1_000_000).cast_signed(),
         _ => random.below(10).cast_signed(),
     }
+}
+
+fn float(random: &mut Random) -> Float {
+    let number = match random.below(16) {
+        0 => random.pick(&[f64::INFINITY, f64::NEG_INFINITY, f64::MAX, -0.0]),
+        1 => f64::from_bits(random.word()),
+        _ => random.below(40) as f64 / 10.0 - 1.0,
+    };
+    Float::new(number).unwrap_or_default()
 }
 
 fn bytes(random: &mut Random) -> Vec<u8> {

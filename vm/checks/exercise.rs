@@ -263,6 +263,76 @@ pub(crate) fn exercise(opcode: Opcode, types: &Types, code: &mut Assembler) {
             );
             return code.bind(none);
         }
+        Opcode::MapSample | Opcode::MapPrevious => {
+            emit(
+                code,
+                I::MapSample {
+                    dst: ENTRY,
+                    map: MAP,
+                    seed: ROUND,
+                    ty: map,
+                },
+            );
+            I::MapPrevious {
+                dst: PLACE,
+                entry: ENTRY,
+            }
+        }
+        Opcode::MapRank | Opcode::MapNth => {
+            let (place, map, key, ty) = (PLACE, ENTRY, THREE, types.ordered);
+            let made = [
+                I::New {
+                    dst: place,
+                    size: Words(1),
+                },
+                I::MapPut {
+                    place,
+                    key,
+                    value: key,
+                    ty,
+                },
+                I::Load {
+                    dst: map,
+                    base: place,
+                    offset: Offset(0),
+                },
+                I::MapRank {
+                    dst,
+                    map,
+                    key,
+                    inclusive: Short(0),
+                    ty,
+                },
+            ];
+            for instruction in made {
+                emit(code, instruction);
+            }
+            I::MapNth {
+                dst: PLACE,
+                map,
+                rank: dst,
+                ty,
+            }
+        }
+        Opcode::ListExtend => {
+            emit(
+                code,
+                I::Own {
+                    dst: PLACE,
+                    value: LIST,
+                    ty: list,
+                },
+            );
+            emit(
+                code,
+                I::ListExtend {
+                    place,
+                    list: PLACE,
+                    ty: list,
+                },
+            );
+            cut
+        }
         Opcode::ListLen => I::ListLen { dst, list: LIST },
         Opcode::ListAt => I::ListAt {
             dst: PLACE,

@@ -72,6 +72,7 @@ pub(crate) struct Types {
     pub(crate) bytes: TypeId,
     pub(crate) texts: TypeId,
     pub(crate) map: TypeId,
+    pub(crate) ordered: TypeId,
     pub(crate) list: TypeId,
     pub(crate) pair: TypeId,
     pub(crate) empty: TypeId,
@@ -113,6 +114,7 @@ impl Types {
             key: int,
             value: int,
         });
+        let ordered = intern(Type::OrderedSet { element: int });
         let list = intern(Type::List { element: int });
         let pair = intern(record("Pair", &[("left", int), ("right", int)]));
         intern(Type::Bool);
@@ -147,6 +149,7 @@ impl Types {
             bytes,
             texts,
             map,
+            ordered,
             list,
             pair,
             empty,

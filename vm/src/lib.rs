@@ -46,7 +46,7 @@ pub use process::recovery::{self, Recovery};
 #[doc(inline)]
 pub use process::{Batch, Failure, Input, Lockstep, Options, Plain, Process, Sequential};
 #[doc(inline)]
-pub use program::{Program, file, host_value::Value, types};
+pub use program::{Program, file, float::Float, host_value::Value, types};
 pub use storage::upgrade;
 
 pub mod record {

@@ -25,6 +25,7 @@ impl Checker<'_> {
         let basic = self.names.basic;
         match ty {
             NativeType::Int => basic.int,
+            NativeType::Float => basic.float,
             NativeType::Bool => basic.bool,
             NativeType::Text => basic.text,
             NativeType::Bytes => basic.bytes,
@@ -104,6 +105,12 @@ impl Checker<'_> {
         match name.text.as_str() {
             "native_unpack" if self.functions.module == PRELUDE => {
                 return self.unpacking(name, arguments, hint?, span);
+            }
+            "native_nth" if self.functions.module == PRELUDE => {
+                return self.picked_key(Query::Nth, name, arguments, span);
+            }
+            "native_sample" if self.functions.module == PRELUDE => {
+                return self.picked_key(Query::Sample, name, arguments, span);
             }
             "min" | "max" => return self.extreme(name, arguments, hint, span),
             "encode" | "digest" => {
@@ -212,9 +219,10 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         let (list, element) = match self.types().get(values.ty) {
             Some(&Type::List { element }) => (values, element),
-            Some(&Type::Set { element }) => {
+            Some(&(Type::Set { element } | Type::OrderedSet { element })) => {
+                let function = self.receiver(values.ty).prelude_function("to_list");
                 let given = vec![Given::Value(values)];
-                let list = self.prelude_value("set_to_list", given, name, None, span)?;
+                let list = self.prelude_value(&function, given, name, None, span)?;
                 (list, element)
             }
             _ => {

@@ -250,6 +250,10 @@ impl<'a> Checker<'a> {
         let mut complete = true;
         for (argument, parameter) in given.iter_mut().zip(&declared.parameters) {
             let asks = mentions(&parameter.ty, parameters) && !is_function(&parameter.ty);
+            // Braces make an ordered collection only if they know that one is expected.
+            let waits = parameter.ty.name.text.starts_with("ordered_")
+                && chosen.iter().all(Option::is_some);
+            let asks = asks && !waits;
             let Some(taken) = argument.take_if(|argument| asks && !argument.is_flexible()) else {
                 continue;
             };
@@ -344,9 +348,11 @@ impl<'a> Checker<'a> {
         }
         let parts: Vec<TypeId> = match (self.types().get(found), written.form, name) {
             (Some(&Type::List { element }), _, "list") => vec![element],
-            (Some(&Type::Set { element }), _, "set") => vec![element],
+            (Some(&Type::Set { element }), _, "set")
+            | (Some(&Type::OrderedSet { element }), _, "ordered_set") => vec![element],
             (Some(&Type::Option { value }), _, "option") => vec![value],
-            (Some(&Type::Map { key, value }), _, "map") => vec![key, value],
+            (Some(&Type::Map { key, value }), _, "map")
+            | (Some(&Type::OrderedMap { key, value }), _, "ordered_map") => vec![key, value],
             (Some(Type::Tuple { elements }), ast::TypeForm::Tuple, _) => elements.clone(),
             (Some(Type::Record { .. }), ast::TypeForm::Named, _) => {
                 self.names.arguments_of(found).to_vec()

@@ -190,6 +190,8 @@ impl<'a> Checker<'a> {
             Some(
                 Type::Map { .. }
                     | Type::Set { .. }
+                    | Type::OrderedMap { .. }
+                    | Type::OrderedSet { .. }
                     | Type::List { .. }
                     | Type::Option { .. }
                     | Type::Text
@@ -202,6 +204,7 @@ impl<'a> Checker<'a> {
         let name = &variable.name.text;
         let hint = match self.names.types.get(ty) {
             Some(Type::Int) => format!("write `{name}: int = 0`"),
+            Some(Type::Float) => format!("write `{name}: float = 0.0`"),
             Some(Type::Bool) => format!("write `{name}: bool = false`"),
             Some(Type::Duration) => format!("write `{name}: duration = 0s`"),
             Some(Type::Address) => format!("write `{name}: address = self`"),

@@ -7,7 +7,6 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::mistakes::NO_FRACTIONS;
 use crate::resolve::qualified;
 use crate::source::Span;
 use crate::syntax::ast;
@@ -46,7 +45,7 @@ impl Checker<'_> {
     }
 
     /// How a value of one type becomes one of the type that is expected.
-    fn conversion(&self, expected: TypeId, found: TypeId) -> Option<String> {
+    pub(super) fn conversion(&self, expected: TypeId, found: TypeId) -> Option<String> {
         let basic = self.names.basic;
         if self.option_value(expected) == Some(found) {
             return Some("wrap it: `some(…)`".to_string());
@@ -62,6 +61,12 @@ impl Checker<'_> {
                 "check it with `if let some(x) = …` or `.is_some()`"
             }
             (Some(Type::Bool), Some(Type::Int)) => "compare the number: `x != 0`",
+            (Some(Type::Float), Some(Type::Int)) => {
+                "write a fraction, as in `2.0`, or convert it with `.to_float()`"
+            }
+            (Some(Type::Int), Some(Type::Float)) => {
+                "convert it with `.to_int()`, or the other number with `.to_float()`"
+            }
             (Some(Type::Duration), Some(Type::Int)) => "add a unit, such as `5s` or `50ms`",
             (Some(&Type::List { element }), _) if element == found => {
                 "write a list: `[x]`; to add one element, use `.push(x)`"
@@ -106,6 +111,7 @@ impl Checker<'_> {
                 let micros = self.int(*micros, basic.duration, span)?;
                 (ExprKind::Int(micros), basic.duration)
             }
+            ast::ExprKind::Float(value) => (ExprKind::Float(*value), basic.float),
             ast::ExprKind::Bool(value) => (ExprKind::Bool(*value), basic.bool),
             ast::ExprKind::Text(text) if hint == Some(basic.address) => {
                 return self.address(text, span);
@@ -246,11 +252,10 @@ impl Checker<'_> {
         }
         let hint = match self.types().get(record) {
             Some(Type::Option { .. }) => Some("unwrap it first: `if let some(x) = …`".to_string()),
-            Some(Type::Map { .. }) => Some(format!("use an index: `map[\"{}\"]`", name.text)),
-            Some(Type::Enum { .. }) => Some("use `match` to read its values".to_string()),
-            Some(Type::Int) if name.text.starts_with(|first: char| first.is_ascii_digit()) => {
-                Some(NO_FRACTIONS.to_string())
+            Some(Type::Map { .. } | Type::OrderedMap { .. }) => {
+                Some(format!("use an index: `map[\"{}\"]`", name.text))
             }
+            Some(Type::Enum { .. }) => Some("use `match` to read its values".to_string()),
             _ => self
                 .names
                 .near(&name.text, fields.iter().map(|field| field.name.as_str())),
@@ -262,7 +267,9 @@ impl Checker<'_> {
     /// Types of index and value of a map or list; reports at `span` what is neither.
     pub(super) fn indexed(&mut self, ty: TypeId, span: Span) -> Option<(TypeId, TypeId)> {
         match self.types().get(ty) {
-            Some(&Type::Map { key, value }) => return Some((key, value)),
+            Some(&(Type::Map { key, value } | Type::OrderedMap { key, value })) => {
+                return Some((key, value));
+            }
             Some(&Type::List { element }) => return Some((self.names.basic.int, element)),
             _ => {}
         }
@@ -410,6 +417,7 @@ impl Checker<'_> {
         match self.types().get(value.ty) {
             Some(Type::Text) => Some(value),
             Some(Type::Int) => Some(self.native_expr(Native::IntToText, vec![value], span)),
+            Some(Type::Float) => Some(self.native_expr(Native::FloatToText, vec![value], span)),
             Some(Type::Duration) => {
                 let digits = self.native_expr(Native::IntToText, vec![value], span);
                 let unit = literal("us").into();

@@ -64,7 +64,7 @@ impl Checker<'_> {
         let source = self.expr(values, None)?;
         let (ty, in_list) = match self.types().get(source.ty) {
             Some(&Type::List { element }) => (element, true),
-            Some(&Type::Set { element }) => (element, false),
+            Some(&(Type::Set { element } | Type::OrderedSet { element })) => (element, false),
             _ => {
                 let message = format!("`{}` takes a list or set", name.text);
                 let hint = format!("write `{}(… for key, value in …)`", name.text);
@@ -86,6 +86,7 @@ impl Checker<'_> {
                 key,
                 value,
                 source: Source::Values(source.into()),
+                window: Window::default(),
                 parts: Vec::new(),
                 condition: None,
             };
@@ -108,8 +109,8 @@ impl Checker<'_> {
         let basic = self.names.basic;
         let (fits, expected) = match asked {
             Asked::Sum => (
-                [basic.int, basic.duration].contains(&value.ty),
-                "`int` or `duration`",
+                [basic.int, basic.float, basic.duration].contains(&value.ty),
+                "`int`, `float` or `duration`",
             ),
             Asked::All | Asked::Any => (value.ty == basic.bool, "`bool`"),
         };
@@ -122,10 +123,12 @@ impl Checker<'_> {
 
     /// A `for … in … if …`; what it declares is to be seen until the scope ends.
     pub(super) fn clause(&mut self, clause: &ast::ForClause) -> Option<Clause> {
+        let mut window = Window::default();
         let source = match &clause.source {
-            ast::Source::Values(values) => self
-                .expr(values, None)
-                .map(|values| Source::Values(values.into())),
+            ast::Source::Values(values) => {
+                let values = self.loop_source(values, &mut window);
+                values.map(|values| Source::Values(values.into()))
+            }
             ast::Source::Range(from, to) => {
                 let int = self.names.basic.int;
                 let (from, to) = (self.expr_of(from, int), self.expr_of(to, int));
@@ -155,6 +158,7 @@ impl Checker<'_> {
             key,
             value,
             source: source?,
+            window,
             parts,
             condition,
         })
@@ -193,8 +197,12 @@ impl Checker<'_> {
         let (key, value, what, span) = match source {
             Source::Range(from, to) => (Some(int), None, "range", from.span.to(to.span)),
             Source::Values(values) => match self.types().get(values.ty) {
-                Some(&Type::Map { key, value }) => (Some(key), Some(value), "map", values.span),
-                Some(&Type::Set { element }) => (Some(element), None, "set", values.span),
+                Some(&(Type::Map { key, value } | Type::OrderedMap { key, value })) => {
+                    (Some(key), Some(value), "map", values.span)
+                }
+                Some(&(Type::Set { element } | Type::OrderedSet { element })) => {
+                    (Some(element), None, "set", values.span)
+                }
                 Some(&Type::List { element }) => {
                     let index = clause.second.as_ref().map(|_| int);
                     (index, Some(element), "list", values.span)
@@ -239,7 +247,7 @@ impl Checker<'_> {
         let element = item.ty;
         let clause = clause?;
         let (kind, ty) = if set {
-            let ty = self.set_of(element, span)?;
+            let ty = self.set_of(element, hint, span)?;
             (ExprKind::SetComprehension { item, clause }, ty)
         } else {
             let ty = self.names.intern(Type::List { element }, span)?;
@@ -264,7 +272,7 @@ impl Checker<'_> {
             (clause, key, value)
         });
         let (key, value) = (key?, value?);
-        let ty = self.map_of(key.ty, value.ty, span)?;
+        let ty = self.map_of(key.ty, value.ty, hint, span)?;
         let (key, value) = (key.into(), value.into());
         let kind = ExprKind::MapComprehension {
             key,

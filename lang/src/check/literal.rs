@@ -279,7 +279,7 @@ impl<'a> Checker<'a> {
     ) -> Option<Expr> {
         if entries.is_empty()
             && let Some(ty) = hint
-            && let Some(Type::Set { .. }) = self.types().get(ty)
+            && let Some(Type::Set { .. } | Type::OrderedSet { .. }) = self.types().get(ty)
         {
             let kind = ExprKind::Set(Vec::new());
             return Some(Expr::new(kind, ty, span));
@@ -310,7 +310,7 @@ impl<'a> Checker<'a> {
                     .hint("give the variable a type: `var seen: map<int, bool> = {}`"),
             );
         };
-        let ty = self.map_of(key, value, span)?;
+        let ty = self.map_of(key, value, hint, span)?;
         Some(Expr::new(ExprKind::Map(typed), ty, span))
     }
 
@@ -329,7 +329,9 @@ impl<'a> Checker<'a> {
     /// Types of keys and values, if the context asks for a map.
     pub(super) fn hinted_parts(&self, hint: Option<TypeId>) -> Option<(TypeId, TypeId)> {
         match self.types().get(hint?) {
-            Some(&Type::Map { key, value }) => Some((key, value)),
+            Some(&(Type::Map { key, value } | Type::OrderedMap { key, value })) => {
+                Some((key, value))
+            }
             _ => None,
         }
     }
@@ -337,23 +339,50 @@ impl<'a> Checker<'a> {
     /// Type of the elements, if the context asks for a list or set.
     pub(super) fn hinted_element(&self, hint: Option<TypeId>) -> Option<TypeId> {
         match self.types().get(hint?) {
-            Some(&(Type::List { element } | Type::Set { element })) => Some(element),
+            Some(
+                &(Type::List { element } | Type::Set { element } | Type::OrderedSet { element }),
+            ) => Some(element),
             _ => None,
         }
     }
 
-    pub(super) fn map_of(&mut self, key: TypeId, value: TypeId, span: Span) -> Option<TypeId> {
+    /// Whether the context asks for an ordered map or set.
+    fn is_sorted(&self, hint: Option<TypeId>) -> bool {
+        hint.and_then(|ty| self.types().get(ty))
+            .is_some_and(Type::is_sorted)
+    }
+
+    pub(super) fn map_of(
+        &mut self,
+        key: TypeId,
+        value: TypeId,
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<TypeId> {
         if !self.names.is_key(key, span) {
             return None;
         }
-        self.names.intern(Type::Map { key, value }, span)
+        let ty = match self.is_sorted(hint) {
+            true => Type::OrderedMap { key, value },
+            false => Type::Map { key, value },
+        };
+        self.names.intern(ty, span)
     }
 
-    pub(super) fn set_of(&mut self, element: TypeId, span: Span) -> Option<TypeId> {
+    pub(super) fn set_of(
+        &mut self,
+        element: TypeId,
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<TypeId> {
         if !self.names.is_key(element, span) {
             return None;
         }
-        self.names.intern(Type::Set { element }, span)
+        let ty = match self.is_sorted(hint) {
+            true => Type::OrderedSet { element },
+            false => Type::Set { element },
+        };
+        self.names.intern(ty, span)
     }
 
     pub(super) fn list_literal(
@@ -364,7 +393,8 @@ impl<'a> Checker<'a> {
     ) -> Option<Expr> {
         let (items, element) = self.items(items, hint)?;
         if let Some(ty) = hint.filter(|_| items.is_empty() && element.is_none())
-            && let Some(Type::Map { .. } | Type::Option { .. }) = self.types().get(ty)
+            && let Some(Type::Map { .. } | Type::OrderedMap { .. } | Type::Option { .. }) =
+                self.types().get(ty)
         {
             let message = format!("expected `{}`, found an empty list", self.type_name(ty));
             let hint = match self.option_value(ty) {
@@ -394,7 +424,7 @@ impl<'a> Checker<'a> {
             return None;
         }
         let (items, element) = self.items(items, hint)?;
-        let ty = self.set_of(element?, span)?;
+        let ty = self.set_of(element?, hint, span)?;
         Some(Expr::new(ExprKind::Set(items), ty, span))
     }
 

@@ -13,7 +13,7 @@ use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
-    fn receiver(&self, ty: TypeId) -> Receiver {
+    pub(super) fn receiver(&self, ty: TypeId) -> Receiver {
         Receiver::of(ty, self.types())
     }
 
@@ -64,8 +64,24 @@ impl Checker<'_> {
         {
             return self.type_call(of, base.span, name, arguments, span);
         }
-        let basic = self.names.basic;
+        let is_call = matches!(base.kind, ast::ExprKind::Method(..));
         let base = self.expr(base, None)?;
+        if let Some(Method::Range(bounds)) = self.receiver(base.ty).method(&name.text) {
+            return self.range(base, is_call, bounds, name, arguments, span);
+        }
+        self.method_of(base, name, arguments, hint, span)
+    }
+
+    /// A method that does not change the value that it is called on.
+    pub(super) fn method_of(
+        &mut self,
+        base: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<Expr> {
+        let basic = self.names.basic;
         if name.text == "pack" && matches!(self.types().get(base.ty), Some(Type::Record { .. })) {
             return self.pack(base, name, arguments, span);
         }
@@ -83,14 +99,29 @@ impl Checker<'_> {
             }
             Some(method) => method,
         };
-        let (kind, ty) = match (name.text.as_str(), receiver) {
+        let (kind, ty) = match (name.text.as_str(), receiver.unordered()) {
             ("sorted", Receiver::List(element)) => {
                 return self.sorted(base, element, arguments, name, span);
             }
             ("sorted", Receiver::Set(element)) => {
                 let given = vec![Given::Value(base)];
-                let list = self.prelude_value("set_to_list", given, name, None, span)?;
+                let function = receiver.prelude_function("to_list");
+                let list = self.prelude_value(&function, given, name, None, span)?;
                 return self.sorted(list, element, arguments, name, span);
+            }
+            ("rank", Receiver::Set(key) | Receiver::Map(key, _)) => {
+                let [argument] = self.arguments(name, arguments)?;
+                let argument = self.expr_of(argument, key)?;
+                (
+                    ExprKind::Query(Query::Rank, base.into(), argument.into()),
+                    basic.int,
+                )
+            }
+            ("random_element" | "random_key", _) => {
+                return self.random_key(base, name, arguments, span);
+            }
+            ("reversed", Receiver::Set(_) | Receiver::Map(..)) => {
+                return self.misplaced_reversed(name);
             }
             ("find", Receiver::List(element)) => {
                 return self.find_item(base, element, arguments, name, span);
@@ -185,7 +216,7 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         let basic = self.names.basic;
         let root = place.root;
-        let (kind, ty) = match (name.text.as_str(), self.receiver(place.ty)) {
+        let (kind, ty) = match (name.text.as_str(), self.receiver(place.ty).unordered()) {
             ("remove", Receiver::Map(key, _) | Receiver::Set(key)) => {
                 let [argument] = self.arguments(name, arguments)?;
                 let argument = self.expr_of(argument, key)?;
@@ -201,10 +232,11 @@ impl Checker<'_> {
                 let item = self.expr_of(item, element)?;
                 (ExprKind::Insert(place.into(), item.into()), basic.bool)
             }
-            ("pop", Receiver::List(_)) => {
+            ("pop" | "pop_front", list @ Receiver::List(_)) => {
+                let function = list.prelude_function(&name.text);
                 let given = [Given::Place(place)].into_iter();
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
-                return self.prelude_value("list_pop", given, name, None, span);
+                return self.prelude_value(&function, given, name, None, span);
             }
             _ => {
                 let message = format!(
@@ -253,7 +285,16 @@ impl Checker<'_> {
         arguments: &[ast::Expr],
         span: Span,
     ) -> Option<Option<StatementKind>> {
-        let known: [&str; 6] = ["push", "truncate", "clear", "insert", "extend", "pop"];
+        let known = [
+            "push",
+            "push_front",
+            "truncate",
+            "clear",
+            "insert",
+            "extend",
+            "pop",
+            "pop_front",
+        ];
         if !known.contains(&name.text.as_str()) {
             return None;
         }
@@ -275,9 +316,9 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<StatementKind> {
         let int = self.names.basic.int;
-        let change = match (name.text.as_str(), self.receiver(place.ty)) {
-            ("extend" | "pop", receiver) => {
-                let function = receiver.prelude_function(&name.text);
+        let change = match (name.text.as_str(), self.receiver(place.ty).unordered()) {
+            ("extend" | "pop" | "pop_front", _) => {
+                let function = self.receiver(place.ty).prelude_function(&name.text);
                 let given = [Given::Place(place)].into_iter();
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
                 let called = self.prelude(&function, given, name, None, span)?;
@@ -287,6 +328,10 @@ impl Checker<'_> {
             ("push", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
                 ListChange::Push(self.expr_of(item, element)?)
+            }
+            ("push_front", Receiver::List(element)) => {
+                let [item] = self.arguments(name, arguments)?;
+                ListChange::Insert(self.number(0, span), self.expr_of(item, element)?)
             }
             ("insert", Receiver::List(element)) => {
                 let [index, item] = self.arguments(name, arguments)?;
@@ -317,7 +362,7 @@ impl Checker<'_> {
             ("insert", _) => {
                 // Of a set, whose value is dropped.
                 let [item] = self.arguments(name, arguments)?;
-                let Receiver::Set(element) = self.receiver(place.ty) else {
+                let Receiver::Set(element) = self.receiver(place.ty).unordered() else {
                     return None;
                 };
                 let item = self.expr_of(item, element)?;

@@ -5,6 +5,8 @@
 use pasc_vm::native::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
+use crate::typed::BoundKind;
+
 use Method::*;
 
 /// How a method is implemented.
@@ -20,14 +22,20 @@ pub(super) enum Method {
     Builtin,
     /// By its own case in `method.rs`. It changes the receiver, which must be a place.
     Mutating,
+    /// It limits an ordered map or set to a range, with one argument for each bound; see `ordered.rs`.
+    Range(&'static [BoundKind]),
 }
 
-const LIST: &[(&str, Method)] = &[
+type Table = &'static [(&'static str, Method)];
+
+const LIST: Table = &[
     ("len", Builtin),
     ("is_empty", Builtin),
     ("contains", Builtin),
     ("push", Mutating),
     ("pop", Mutating),
+    ("push_front", Mutating),
+    ("pop_front", Mutating),
     ("insert", Mutating),
     ("remove", Mutating),
     ("truncate", Mutating),
@@ -48,7 +56,7 @@ const LIST: &[(&str, Method)] = &[
     ("join", Builtin),
 ];
 
-const SET: &[(&str, Method)] = &[
+const SET: Table = &[
     ("len", Builtin),
     ("is_empty", Builtin),
     ("contains", Builtin),
@@ -63,9 +71,10 @@ const SET: &[(&str, Method)] = &[
     ("is_subset", Prelude),
     ("sorted", Builtin),
     ("to_list", Prelude),
+    ("random_element", Builtin),
 ];
 
-const MAP: &[(&str, Method)] = &[
+const MAP: Table = &[
     ("len", Builtin),
     ("is_empty", Builtin),
     ("contains_key", Builtin),
@@ -78,15 +87,37 @@ const MAP: &[(&str, Method)] = &[
     ("keys", Prelude),
     ("values", Prelude),
     ("entries", Prelude),
+    ("random_key", Builtin),
 ];
 
-const OPTION: &[(&str, Method)] = &[
+/// What ordered sets and maps have in addition.
+const ORDERED: Table = &[
+    ("rank", Builtin),
+    ("range", Range(&[BoundKind::From, BoundKind::Before])),
+    ("from", Range(&[BoundKind::From])),
+    ("after", Range(&[BoundKind::After])),
+    ("before", Range(&[BoundKind::Before])),
+    ("up_to", Range(&[BoundKind::UpTo])),
+    ("skip", Range(&[BoundKind::Skip])),
+    ("limit", Range(&[BoundKind::Limit])),
+    ("reversed", Builtin),
+];
+
+const ORDERED_SET: Table = &[("first", Prelude), ("last", Prelude), ("nth", Prelude)];
+
+const ORDERED_MAP: Table = &[
+    ("first_key", Prelude),
+    ("last_key", Prelude),
+    ("nth_key", Prelude),
+];
+
+const OPTION: Table = &[
     ("is_some", Prelude),
     ("is_none", Prelude),
     ("get_or", Prelude),
 ];
 
-const TEXT: &[(&str, Method)] = &[
+const TEXT: Table = &[
     ("len", Builtin),
     ("is_empty", Builtin),
     ("starts_with", Prelude),
@@ -101,13 +132,14 @@ const TEXT: &[(&str, Method)] = &[
     ("to_upper", Call(Native::ToUpper)),
     ("to_lower", Call(Native::ToLower)),
     ("parse_int", Builtin),
+    ("parse_float", Prelude),
     ("parse_hex", Prelude),
     ("to_bytes", Call(Native::ToBytes)),
     ("to_address", Call(Native::ToAddress)),
     ("try_address", Prelude),
 ];
 
-const BYTES: &[(&str, Method)] = &[
+const BYTES: Table = &[
     ("len", Builtin),
     ("is_empty", Builtin),
     ("starts_with", Prelude),
@@ -120,6 +152,7 @@ const BYTES: &[(&str, Method)] = &[
     ("to_upper", Call(Native::ToUpper)),
     ("to_lower", Call(Native::ToLower)),
     ("parse_int", Builtin),
+    ("parse_float", Prelude),
     ("to_text", Call(Native::ToText)),
     ("try_text", Prelude),
     ("to_hex", Call(Native::ToHex)),
@@ -129,7 +162,7 @@ const BYTES: &[(&str, Method)] = &[
     ("signed_le", Unpack(Native::UnpackSignedLittle)),
 ];
 
-const INT: &[(&str, Method)] = &[
+const INT: Table = &[
     ("to_text", Call(Native::IntToText)),
     ("abs", Prelude),
     ("to_be", Call(Native::PackBig)),
@@ -142,6 +175,20 @@ const INT: &[(&str, Method)] = &[
     ("bit_xor", Call(Native::BitXor)),
     ("shift_left", Call(Native::ShiftLeft)),
     ("shift_right", Call(Native::ShiftRight)),
+    ("to_float", Call(Native::IntToFloat)),
+    ("bits_to_float", Call(Native::BitsToFloat)),
+];
+
+const FLOAT: Table = &[
+    ("to_text", Call(Native::FloatToText)),
+    ("to_int", Call(Native::FloatToInt)),
+    ("to_bits", Call(Native::FloatToBits)),
+    ("abs", Call(Native::FloatAbs)),
+    ("sqrt", Call(Native::FloatSqrt)),
+    ("floor", Call(Native::FloatFloor)),
+    ("ceil", Call(Native::FloatCeil)),
+    ("round", Call(Native::FloatRound)),
+    ("is_finite", Call(Native::FloatIsFinite)),
 ];
 
 /// The type of the value that a method is called on.
@@ -150,10 +197,13 @@ pub(super) enum Receiver {
     List(TypeId),
     Set(TypeId),
     Map(TypeId, TypeId),
+    OrderedSet(TypeId),
+    OrderedMap(TypeId, TypeId),
     Option,
     Text,
     Bytes,
     Int,
+    Float,
     AddressOrDuration,
     Other,
 }
@@ -164,6 +214,9 @@ impl Receiver {
             Some(&Type::List { element }) => Receiver::List(element),
             Some(&Type::Set { element }) => Receiver::Set(element),
             Some(&Type::Map { key, value }) => Receiver::Map(key, value),
+            Some(&Type::OrderedSet { element }) => Receiver::OrderedSet(element),
+            Some(&Type::OrderedMap { key, value }) => Receiver::OrderedMap(key, value),
+            Some(Type::Float) => Receiver::Float,
             Some(Type::Option { .. }) => Receiver::Option,
             Some(Type::Text) => Receiver::Text,
             Some(Type::Bytes) => Receiver::Bytes,
@@ -173,33 +226,48 @@ impl Receiver {
         }
     }
 
-    /// The prefix of the type's functions in the prelude, and its methods.
-    fn table(self) -> (&'static str, &'static [(&'static str, Method)]) {
+    /// The same without the order: ordered sets and maps can do all that the others can.
+    pub(super) fn unordered(self) -> Receiver {
         match self {
-            Receiver::List(_) => ("list", LIST),
-            Receiver::Set(_) => ("set", SET),
-            Receiver::Map(..) => ("map", MAP),
-            Receiver::Option => ("option", OPTION),
-            Receiver::Text => ("text", TEXT),
-            Receiver::Bytes => ("bytes", BYTES),
-            Receiver::Int => ("int", INT),
-            Receiver::AddressOrDuration => ("", &[("to_text", Builtin)]),
+            Receiver::OrderedSet(element) => Receiver::Set(element),
+            Receiver::OrderedMap(key, value) => Receiver::Map(key, value),
+            other => other,
+        }
+    }
+
+    /// The prefix of the type's functions in the prelude, and the tables of its methods.
+    fn tables(self) -> (&'static str, &'static [Table]) {
+        match self {
+            Receiver::List(_) => ("list", &[LIST]),
+            Receiver::Set(_) => ("set", &[SET]),
+            Receiver::Map(..) => ("map", &[MAP]),
+            Receiver::OrderedSet(_) => ("ordered_set", &[SET, ORDERED, ORDERED_SET]),
+            Receiver::OrderedMap(..) => ("ordered_map", &[MAP, ORDERED, ORDERED_MAP]),
+            Receiver::Option => ("option", &[OPTION]),
+            Receiver::Text => ("text", &[TEXT]),
+            Receiver::Bytes => ("bytes", &[BYTES]),
+            Receiver::Int => ("int", &[INT]),
+            Receiver::Float => ("float", &[FLOAT]),
+            Receiver::AddressOrDuration => ("", &[&[("to_text", Builtin)]]),
             Receiver::Other => ("", &[]),
         }
     }
 
+    fn rows(self) -> impl Iterator<Item = &'static (&'static str, Method)> {
+        self.tables().1.iter().copied().flatten()
+    }
+
     pub(super) fn method(self, name: &str) -> Option<Method> {
-        let row = self.table().1.iter().find(|row| row.0 == name)?;
-        Some(row.1)
+        Some(self.rows().find(|row| row.0 == name)?.1)
     }
 
     pub(super) fn method_names(self) -> impl Iterator<Item = &'static str> {
-        self.table().1.iter().map(|row| row.0)
+        self.rows().map(|row| row.0)
     }
 
     /// The name of the prelude's function for a method.
     pub(super) fn prelude_function(self, method: &str) -> String {
-        format!("{}_{method}", self.table().0)
+        format!("{}_{method}", self.tables().0)
     }
 }
 

@@ -23,6 +23,7 @@ mod method;
 mod method_table;
 mod operator;
 mod order;
+mod ordered;
 mod packed;
 mod passed;
 mod pattern;

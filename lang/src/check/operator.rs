@@ -1,5 +1,6 @@
 //! Types of operators.
 
+use pasc_vm::native::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
@@ -34,6 +35,12 @@ impl Checker<'_> {
                 }
                 let operand = self.expr(operand, None)?;
                 let ty = operand.ty;
+                if let ExprKind::Float(number) = operand.kind {
+                    return Some(Expr::new(ExprKind::Float(-number), ty, span));
+                }
+                if ty == basic.float {
+                    return Some(self.native_expr(Native::FloatNegate, vec![operand], span));
+                }
                 if ty != basic.duration && ty != basic.int {
                     return self.reject(self.mismatch(basic.int, ty, operand.span));
                 }
@@ -95,7 +102,12 @@ impl Checker<'_> {
             return None;
         };
         match self.types().get(right.ty) {
-            Some(&(Type::Map { key, .. } | Type::Set { element: key })) => {
+            Some(
+                &(Type::Map { key, .. }
+                | Type::Set { element: key }
+                | Type::OrderedMap { key, .. }
+                | Type::OrderedSet { element: key }),
+            ) => {
                 let left = self.expr_of(left, key)?;
                 Some(ExprKind::Contains(left.into(), right.into()))
             }
@@ -144,7 +156,11 @@ impl Checker<'_> {
                     a
                 }
                 (_, expected, found) => {
-                    return self.reject(self.mismatch(expected, found, right.span));
+                    let hint = self
+                        .conversion(expected, found)
+                        .filter(|_| [expected, found].contains(&basic.float));
+                    return self
+                        .reject(self.mismatch(expected, found, right.span).maybe_hint(hint));
                 }
             };
             (left, right, ty)
@@ -154,8 +170,8 @@ impl Checker<'_> {
             (left, right, ty)
         };
         let operator = match operator {
-            Op::Mul => Arithmetic::Mul,
-            Op::Div => Arithmetic::Div,
+            Op::Mul if ty != basic.float => Arithmetic::Mul,
+            Op::Div if ty != basic.float => Arithmetic::Div,
             _ => self.arithmetic(operator, ty, span)?,
         };
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
@@ -241,6 +257,11 @@ impl Checker<'_> {
             (Op::Mul, Some(Type::Int)) => Some(Arithmetic::Mul),
             (Op::Div, Some(Type::Int)) => Some(Arithmetic::Div),
             (Op::Rem, Some(Type::Int | Type::Duration)) => Some(Arithmetic::Rem),
+            (Op::Add, Some(Type::Float)) => Some(Arithmetic::Float(Native::FloatAdd)),
+            (Op::Sub, Some(Type::Float)) => Some(Arithmetic::Float(Native::FloatSub)),
+            (Op::Mul, Some(Type::Float)) => Some(Arithmetic::Float(Native::FloatMul)),
+            (Op::Div, Some(Type::Float)) => Some(Arithmetic::Float(Native::FloatDiv)),
+            (Op::Rem, Some(Type::Float)) => Some(Arithmetic::Float(Native::FloatRem)),
             (Op::Add, Some(Type::List { .. })) => Some(Arithmetic::JoinLists(ty)),
             (Op::Add, Some(Type::Text | Type::Bytes)) => Some(Arithmetic::Join),
             _ => None,
@@ -248,8 +269,10 @@ impl Checker<'_> {
         if found.is_none() {
             let hint = match self.types().get(ty) {
                 Some(Type::Duration) => "a duration can be multiplied and divided by an `int`",
-                Some(Type::Set { .. }) => "add elements to a set with `.insert(x)`",
-                _ => "arithmetic works on `int`; `+` also joins text, bytes and lists",
+                Some(Type::Set { .. } | Type::OrderedSet { .. }) => {
+                    "add elements to a set with `.insert(x)`"
+                }
+                _ => "arithmetic works on `int` and `float`; `+` also joins text, bytes and lists",
             };
             self.bad_operand(operator, ty, span, hint);
         }

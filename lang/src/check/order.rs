@@ -28,6 +28,7 @@ impl Checker<'_> {
     fn haste(&self, expr: &Expr) -> Haste {
         match &expr.kind {
             ExprKind::Int(_)
+            | ExprKind::Float(_)
             | ExprKind::Bool(_)
             | ExprKind::Blob(_)
             | ExprKind::Empty

@@ -21,7 +21,7 @@ impl Code<'_, '_> {
             // `and` is false as soon as one side is, `or` true as soon as one is.
             ExprKind::And(left, right) => self.branch_both(left, right, target, when, false),
             ExprKind::Or(left, right) => self.branch_both(left, right, target, when, true),
-            ExprKind::Compare(comparison, left, right) if self.is_scalar(left.ty) => {
+            ExprKind::Compare(comparison, left, right) if self.compares_as_word(left.ty) => {
                 self.branch_words(*comparison, left, right, target, when, condition.span);
             }
             ExprKind::Compare(Comparison::NotEqual, left, right) => {

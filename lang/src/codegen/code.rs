@@ -352,6 +352,14 @@ impl<'g, 'm> Code<'g, 'm> {
 
     /// Whether values of the type are whole words that refer to nothing.
     pub(super) fn is_scalar(&self, ty: TypeId) -> bool {
+        matches!(
+            self.ty(ty),
+            Some(Type::Int | Type::Bool | Type::Duration | Type::Float)
+        )
+    }
+
+    /// Whether values of the type compare as their words do.
+    pub(super) fn compares_as_word(&self, ty: TypeId) -> bool {
         matches!(self.ty(ty), Some(Type::Int | Type::Bool | Type::Duration))
     }
 
@@ -363,7 +371,13 @@ impl<'g, 'm> Code<'g, 'm> {
     pub(super) fn is_collection(&self, ty: TypeId) -> bool {
         matches!(
             self.ty(ty),
-            Some(Type::Map { .. } | Type::Set { .. } | Type::List { .. })
+            Some(
+                Type::Map { .. }
+                    | Type::Set { .. }
+                    | Type::OrderedMap { .. }
+                    | Type::OrderedSet { .. }
+                    | Type::List { .. }
+            )
         )
     }
 

@@ -142,7 +142,7 @@ impl Code<'_, '_> {
             let element = code.element(list, index, list_ty, ty, span);
             let right = element.register;
             let to = code.target(end);
-            if code.is_scalar(ty) {
+            if code.compares_as_word(ty) {
                 code.emit(Instruction::JumpEq { left, right, to }, span);
                 code.release(element);
             } else {

@@ -33,7 +33,8 @@ impl Code<'_, '_> {
                 send(code, address);
             });
         } else {
-            let Some(&Type::Set { element }) = self.ty(to.ty) else {
+            let Some(&(Type::Set { element } | Type::OrderedSet { element })) = self.ty(to.ty)
+            else {
                 unreachable!("messages go to lists and sets");
             };
             self.entry_loop(addresses, span, next, end, |code, entry| {

@@ -52,6 +52,16 @@ impl Code<'_, '_> {
         }
         match &expr.kind {
             ExprKind::Int(_) | ExprKind::Bool(_) => unreachable!("literals are constant"),
+            ExprKind::Float(number) => {
+                let result = self.destination(wanted);
+                let bits = number.to_bits().cast_signed();
+                let load = load_int(&mut self.generator.pool, result.register, bits);
+                self.emit(load, span);
+                result
+            }
+            ExprKind::Query(query, map, argument) => {
+                self.query(*query, map, argument, wanted, span)
+            }
             ExprKind::Blob(bytes) => self.blob(bytes, wanted, span),
             ExprKind::Local(local) => match self.slots[local.0] {
                 Slot::Register(register) => self.settle(Operand::borrowed(register), wanted, span),

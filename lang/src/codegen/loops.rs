@@ -10,6 +10,7 @@ use pasc_vm::types::Type;
 use super::analysis::written_in_expr;
 use super::code::{Code, Mark, Operand, Slot};
 use super::memory::Location;
+use super::operator::arithmetic_instruction;
 use crate::source::Span;
 use crate::typed::constant::constant_int;
 use crate::typed::*;
@@ -48,6 +49,7 @@ impl Code<'_, '_> {
             Source::Values(source) => &**source,
         };
         let span = source.span;
+        let bounds = self.window_bounds(&clause.window);
         let mut roots = self.roots(source);
         let mut values = self.value(source);
         if roots.iter().any(|root| written.contains(root)) {
@@ -65,11 +67,24 @@ impl Code<'_, '_> {
                 });
             });
         } else {
-            self.entry_loop(values, span, next, end, |code, entry| {
+            let turn = |code: &mut Self, entry| {
                 code.turn(clause, next, visit, |code| {
                     code.bind_entry(clause, source, entry, &roots);
                 });
-            });
+            };
+            if clause.window.is_whole() {
+                self.entry_loop(values, span, next, end, turn);
+            } else {
+                let ranks = self.window_ranks(values.register, source, &clause.window, bounds);
+                self.window_loop(
+                    values,
+                    source,
+                    ranks,
+                    clause.window.reversed,
+                    (next, end),
+                    turn,
+                );
+            }
         }
     }
 
@@ -230,8 +245,10 @@ impl Code<'_, '_> {
     fn bind_entry(&mut self, clause: &Clause, source: &Expr, entry: Reg, roots: &[Root]) {
         let span = source.span;
         let (key, value) = match self.ty(source.ty) {
-            Some(&Type::Map { key, value }) => (key, Some(value)),
-            Some(&Type::Set { element }) => (element, None),
+            Some(&(Type::Map { key, value } | Type::OrderedMap { key, value })) => {
+                (key, Some(value))
+            }
+            Some(&(Type::Set { element } | Type::OrderedSet { element })) => (element, None),
             _ => unreachable!("only maps and sets have entries"),
         };
         let key_width = self.module().types.width(key);
@@ -262,11 +279,11 @@ impl Code<'_, '_> {
         let dst = result.register;
         self.each(clause, &[body], |code| {
             let value = code.value(body);
-            let add = Instruction::Add {
-                dst,
-                left: dst,
-                right: value.register,
+            let operator = match code.ty(body.ty) {
+                Some(Type::Float) => Arithmetic::Float(Native::FloatAdd),
+                _ => Arithmetic::Add,
             };
+            let add = arithmetic_instruction(operator, dst, dst, value.register);
             code.emit(add, body.span);
             code.release(value);
         });

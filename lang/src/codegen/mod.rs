@@ -19,6 +19,7 @@ mod loops;
 mod memory;
 mod message;
 mod operator;
+mod ordered;
 mod parts;
 mod place;
 mod program;

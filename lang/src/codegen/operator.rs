@@ -1,6 +1,6 @@
 //! Arithmetic and comparisons.
 
-use pasc_vm::isa::{Immediate, Instruction, Reg};
+use pasc_vm::isa::{Immediate, Instruction, NativeId, Reg};
 
 use super::code::{Code, Operand};
 use crate::source::Span;
@@ -58,7 +58,7 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
-        let (ty, scalar) = (left.ty, self.is_scalar(left.ty));
+        let (ty, scalar) = (left.ty, self.compares_as_word(left.ty));
         let (a, b) = (self.value(left), self.value(right));
         self.release(a);
         self.release(b);
@@ -105,13 +105,25 @@ impl Code<'_, '_> {
 }
 
 /// The instruction for an operator.
-fn arithmetic_instruction(operator: Arithmetic, dst: Reg, left: Reg, right: Reg) -> Instruction {
+pub(super) fn arithmetic_instruction(
+    operator: Arithmetic,
+    dst: Reg,
+    left: Reg,
+    right: Reg,
+) -> Instruction {
     match operator {
         Arithmetic::Add => Instruction::Add { dst, left, right },
         Arithmetic::Sub => Instruction::Sub { dst, left, right },
         Arithmetic::Mul => Instruction::Mul { dst, left, right },
         Arithmetic::Div => Instruction::Div { dst, left, right },
         Arithmetic::Rem => Instruction::Rem { dst, left, right },
+        Arithmetic::Float(native) => Instruction::Native {
+            dst,
+            first: left,
+            second: right,
+            third: right,
+            which: NativeId(native as u32),
+        },
         Arithmetic::Join => Instruction::Concat { dst, left, right },
         Arithmetic::JoinLists(ty) => Instruction::ListConcat {
             dst,

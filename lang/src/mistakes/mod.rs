@@ -13,8 +13,6 @@ use crate::diagnostics::{Diagnostic, codes};
 use crate::source::SourceFile;
 use around::Around;
 
-pub(crate) use names::NO_FRACTIONS;
-
 /// Adds hints, and drops what only follows from a character that begins nothing.
 pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
     drop_closing_quotes(diagnostics, source);

@@ -1,14 +1,11 @@
 //! Names that other languages have and this one does not.
 
-use super::around::{Around, word_at_end, word_at_start};
+use super::around::{Around, word_at_start};
 use crate::diagnostics::{Diagnostic, codes};
 
 /// What stands for null.
 pub(super) const NO_VALUE: &str =
     "there is no null; use an `option<T>`, which is `none` or `some(x)`";
-
-/// What stands for fractions.
-pub(crate) const NO_FRACTIONS: &str = "numbers are whole; count in a smaller unit, such as cents";
 
 /// Types under other names.
 const TYPES: &[(&[&str], &str)] = &[
@@ -28,8 +25,32 @@ const TYPES: &[(&[&str], &str)] = &[
         "the type for `true` and `false` is `bool`",
     ),
     (
-        &["float", "double", "f32", "f64", "decimal", "real"],
-        NO_FRACTIONS,
+        &["Float", "double", "f32", "f64", "decimal", "real"],
+        "the type for fractions is `float`",
+    ),
+    (
+        &["deque", "Deque", "VecDeque", "queue", "Queue"],
+        "use a `list<T>`, which has `push_front` and `pop_front`",
+    ),
+    (
+        &[
+            "BTreeMap",
+            "TreeMap",
+            "SortedMap",
+            "sorted_map",
+            "OrderedMap",
+        ],
+        "the type for maps in the order of their keys is `ordered_map<K, V>`",
+    ),
+    (
+        &[
+            "BTreeSet",
+            "TreeSet",
+            "SortedSet",
+            "sorted_set",
+            "OrderedSet",
+        ],
+        "the type for sets in ascending order is `ordered_set<T>`",
     ),
     (
         &[
@@ -261,12 +282,6 @@ fn of_state(around: &Around) -> Option<String> {
 
 /// A method without its parentheses, or a variable of the state after `self`.
 fn field(text: &str, around: &Around) -> Option<String> {
-    if text.starts_with(|c: char| c.is_ascii_digit()) {
-        let number = word_at_end(around.before.trim_end_matches('.'));
-        if !number.is_empty() && number.chars().all(|c| c.is_ascii_digit()) {
-            return Some(NO_FRACTIONS.to_string());
-        }
-    }
     if around.before.ends_with("self.") {
         return Some(format!("write `{text}` without a prefix"));
     }

@@ -1,7 +1,7 @@
 //! Habits of writing that have another shape here.
 
 use super::around::{Around, is_word, word_at_end, word_at_start};
-use super::names::{NO_FRACTIONS, NO_VALUE};
+use super::names::NO_VALUE;
 use crate::source::Span;
 
 /// What was probably meant.
@@ -436,7 +436,7 @@ fn calls(around: &Around) -> Option<Guess> {
                 .chars()
                 .all(|c| c.is_ascii_digit()) =>
         {
-            Guess::new(NO_FRACTIONS)
+            Guess::new("write digits on both sides of the point, as in `0.5` or `5.0`")
         }
         _ => None,
     }

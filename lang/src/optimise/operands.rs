@@ -101,6 +101,7 @@ pub(super) fn changes_memory(instruction: Instruction) -> bool {
             | I::MapPut { .. }
             | I::MapRemove { .. }
             | I::ListPush { .. }
+            | I::ListExtend { .. }
             | I::ListInsert { .. }
             | I::ListRemove { .. }
             | I::ListTruncate { .. }

@@ -178,6 +178,7 @@ impl<'a> Names<'a> {
             bytes: basic(Type::Bytes),
             address: basic(Type::Address),
             duration: basic(Type::Duration),
+            float: basic(Type::Float),
         };
         Names {
             types,

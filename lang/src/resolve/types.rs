@@ -11,8 +11,20 @@ use crate::source::Span;
 use crate::syntax::ast;
 
 /// Names of the types that the language gives.
-const TYPE_NAMES: [&str; 10] = [
-    "int", "bool", "text", "bytes", "address", "duration", "list", "set", "map", "option",
+const TYPE_NAMES: [&str; 13] = [
+    "int",
+    "float",
+    "bool",
+    "text",
+    "bytes",
+    "address",
+    "duration",
+    "list",
+    "set",
+    "map",
+    "ordered_set",
+    "ordered_map",
+    "option",
 ];
 
 impl<'a> Names<'a> {
@@ -45,14 +57,15 @@ impl<'a> Names<'a> {
         }
         let simple = match name {
             "int" => basic.int,
+            "float" => basic.float,
             "bool" => basic.bool,
             "text" => basic.text,
             "bytes" => basic.bytes,
             "address" => basic.address,
             "duration" => basic.duration,
             "list" => return self.list_type(ty, level),
-            "set" => return self.set_type(ty, level),
-            "map" => return self.map_type(ty, level),
+            "set" | "ordered_set" => return self.set_type(ty, level),
+            "map" | "ordered_map" => return self.map_type(ty, level),
             "option" => {
                 let value = self.element_type(ty, level)?;
                 return self.intern(Type::Option { value }, ty.span);
@@ -88,9 +101,9 @@ impl<'a> Names<'a> {
     fn unknown_type(&mut self, name: &ast::Name) {
         let records = self.records.keys().copied();
         let hint = self.near(&name.text, TYPE_NAMES.into_iter().chain(records));
-        let fallback = "the types are `int`, `bool`, `text`, `bytes`, `address`, `duration`, \
-                        `list<T>`, `set<T>`, `map<K, V>`, `option<T>`, tuples `(A, B)` and the \
-                        program's records and enums";
+        let fallback = "the types are `int`, `float`, `bool`, `text`, `bytes`, `address`, `duration`, \
+                        `list<T>`, `set<T>`, `map<K, V>`, `ordered_set<T>`, `ordered_map<K, V>`, `option<T>`, \
+                        tuples `(A, B)` and the program's records and enums";
         let message = format!("there is no type `{}`", name.text);
         self.report(
             Diagnostic::new(&codes::UNKNOWN_TYPE, name.span, message)
@@ -179,7 +192,10 @@ impl<'a> Names<'a> {
         if !self.is_key(element, ty.arguments[0].span) {
             return None;
         }
-        self.intern(Type::Set { element }, ty.span)
+        match ty.name.text.as_str() {
+            "set" => self.intern(Type::Set { element }, ty.span),
+            _ => self.intern(Type::OrderedSet { element }, ty.span),
+        }
     }
 
     /// The one type between `<` and `>` of a list or set.
@@ -219,10 +235,12 @@ impl<'a> Names<'a> {
 
     fn map_type(&mut self, ty: &ast::Type, level: u32) -> Option<TypeId> {
         let arguments = self.types_within(&ty.arguments, level);
+        let name = &ty.name.text;
         let [key, value] = arguments[..] else {
-            let message = format!("`map` takes 2 type arguments, not {}", arguments.len());
+            let message = format!("`{name}` takes 2 type arguments, not {}", arguments.len());
             self.report(
-                Diagnostic::new(&codes::WRONG_COUNT, ty.span, message).hint("write `map<K, V>`"),
+                Diagnostic::new(&codes::WRONG_COUNT, ty.span, message)
+                    .hint(format!("write `{name}<K, V>`")),
             );
             return None;
         };
@@ -230,7 +248,10 @@ impl<'a> Names<'a> {
         if !self.is_key(key, ty.arguments[0].span) {
             return None;
         }
-        self.intern(Type::Map { key, value }, ty.span)
+        match name.as_str() {
+            "map" => self.intern(Type::Map { key, value }, ty.span),
+            _ => self.intern(Type::OrderedMap { key, value }, ty.span),
+        }
     }
 
     /// A record as the type of something at `span`.

@@ -540,6 +540,8 @@ pub enum ExprKind {
     Int(u64),
     /// `50ms` and its like, in microseconds up to 2^63.
     Duration(u64),
+    /// `0.5` or `1e-3`
+    Float(pasc_vm::Float),
     /// `true` or `false`
     Bool(bool),
     /// `"…"`

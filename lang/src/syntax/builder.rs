@@ -228,10 +228,28 @@ impl<'s> Builder<'s> {
     pub(crate) fn number(&mut self, text: &str, start: usize, end: usize) -> Expr {
         let number = match literals::duration(text) {
             Some(duration) => duration.map(ExprKind::Duration),
+            None if text.starts_with('b') => literals::byte(text).map(ExprKind::Int),
+            None if literals::is_float(text) => literals::float(text).map(ExprKind::Float),
             None => literals::integer(text).map(ExprKind::Int),
         };
         let kind = number.unwrap_or_else(|problem| self.problem(problem, start));
         self.expr(kind, start, end)
+    }
+
+    /// `base.0`. In `base.0.1`, the lexer takes both indices for one number.
+    pub(crate) fn tuple_part(
+        &mut self,
+        base: Expr,
+        indices: &str,
+        start: usize,
+        mut at: usize,
+    ) -> Expr {
+        indices.split('.').fold(base, |base, index| {
+            let end = at + index.len();
+            let name = self.name(index, at, end);
+            at = end + 1;
+            self.expr(ExprKind::Field(Box::new(base), name), start, end)
+        })
     }
 
     pub(crate) fn text(&mut self, text: &str, start: usize) -> String {
@@ -399,6 +417,7 @@ fn expr_height(kind: &ExprKind) -> u32 {
         ExprKind::Match(value) => match_height(value),
         ExprKind::Int(_)
         | ExprKind::Duration(_)
+        | ExprKind::Float(_)
         | ExprKind::Bool(_)
         | ExprKind::Text(_)
         | ExprKind::Bytes(_)

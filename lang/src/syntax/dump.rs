@@ -460,6 +460,7 @@ fn exprs(list: &[Expr]) -> String {
 fn expr(value: &Expr) -> String {
     match &value.kind {
         ExprKind::Int(value) => value.to_string(),
+        ExprKind::Float(number) => number.to_string(),
         ExprKind::Duration(micros) => format!("{micros}us"),
         ExprKind::Bool(value) => value.to_string(),
         ExprKind::Text(value) => format!("{value:?}"),

@@ -205,7 +205,12 @@ fn interpolated<'s>(
 fn too_deep(tokens: &[Spanned<'_>]) -> Option<Span> {
     let (mut brackets, mut types) = (0u32, 0u32);
     let mut before = Token::Newline;
-    let takes_types = |token| matches!(token, Token::Lower("map" | "list") | Token::Set);
+    let takes_types = |token| {
+        matches!(
+            token,
+            Token::Lower("map" | "list" | "ordered_map" | "ordered_set") | Token::Set
+        )
+    };
     for &(start, token, end) in tokens {
         match token {
             Token::LeftBrace | Token::LeftParen | Token::LeftBracket => brackets += 1,

@@ -1,5 +1,7 @@
 //! Reads literals: from the text of a token to its value.
 
+use pasc_vm::Float;
+
 use crate::diagnostics::codes::{self, Code};
 
 /// What is wrong with a literal: code, sentence, and the range of bytes inside it.
@@ -36,6 +38,56 @@ pub(crate) fn integer(text: &str) -> Result<u64, Problem> {
             &codes::NUMBER_TOO_LARGE,
             format!("`{text}` is too large for `int`"),
         )),
+    }
+}
+
+/// Whether a number has a fraction or an exponent.
+pub(crate) fn is_float(text: &str) -> bool {
+    let rest = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '_');
+    rest.starts_with(['.', 'e', 'E'])
+}
+
+/// The nearest `float` to a number with a fraction or an exponent.
+pub(crate) fn float(text: &str) -> Result<Float, Problem> {
+    let digits = text.replace('_', "");
+    let unit = text.trim_start_matches(|c: char| !c.is_ascii_alphabetic());
+    let (code, message) = match Float::parse(&digits) {
+        Some(number) => return Ok(number),
+        None if digits.parse::<f64>().is_ok() => (
+            &codes::NUMBER_TOO_LARGE,
+            format!("`{text}` is too large for `float`"),
+        ),
+        None if UNITS.iter().any(|known| known.0 == unit) => (
+            &codes::BAD_NUMBER,
+            "a duration is a whole number; use a smaller unit, as in `1500ms`".to_string(),
+        ),
+        None => (
+            &codes::BAD_NUMBER,
+            format!("`{text}` is not a valid number"),
+        ),
+    };
+    Err(Problem {
+        code,
+        message,
+        start: 0,
+        end: text.len(),
+    })
+}
+
+/// The value of a byte literal such as `b'G'`.
+pub(crate) fn byte(token: &str) -> Result<u64, Problem> {
+    if token == r"b'\''" {
+        return Ok(u64::from(b'\''));
+    }
+    match bytes(token)?[..] {
+        [byte] => Ok(u64::from(byte)),
+        _ => Err(Problem {
+            code: &codes::BAD_NUMBER,
+            message: "a byte literal holds exactly one byte; write `b\"…\"` for several"
+                .to_string(),
+            start: 0,
+            end: token.len(),
+        }),
     }
 }
 

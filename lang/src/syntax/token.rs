@@ -37,8 +37,11 @@ pub(crate) enum Token<'s> {
     /// A name with a capital first letter.
     #[regex(r"[A-Z][A-Za-z0-9_]*", |lex| lex.slice())]
     Upper(&'s str),
-    /// A number, not yet read: digits, letters and `_`.
+    /// A number, not yet read: digits, letters and `_`, perhaps with a fraction or an exponent; or a byte in quotes.
     #[regex(r"[0-9][A-Za-z0-9_]*", |lex| lex.slice())]
+    #[regex(r"[0-9][0-9_]*\.[0-9][A-Za-z0-9_]*", |lex| lex.slice())]
+    #[regex(r"[0-9][0-9_]*(\.[0-9][0-9_]*)?[eE][+\-][0-9][A-Za-z0-9_]*", |lex| lex.slice())]
+    #[regex(r"b'([^'\\\n]|\\[^\n])*'", |lex| lex.slice())]
     Number(&'s str),
     /// A text literal with its quotes.
     #[regex(r#""([^"\\\n]|\\[^\n])*""#, |lex| lex.slice())]

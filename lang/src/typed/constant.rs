@@ -5,6 +5,7 @@
 
 use indexmap::{IndexMap, IndexSet};
 use pasc_vm::Value;
+use pasc_vm::native::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use super::tree::*;
@@ -35,7 +36,11 @@ pub(crate) fn size(value: &Value) -> usize {
     let sum = |values: &[Value]| values.iter().map(size).sum();
     PART_BYTES
         + match value {
-            Value::Int(_) | Value::Bool(_) | Value::Duration(_) | Value::Option(None) => 0,
+            Value::Int(_)
+            | Value::Bool(_)
+            | Value::Duration(_)
+            | Value::Float(_)
+            | Value::Option(None) => 0,
             Value::Text(text) | Value::Address(text) => text.len(),
             Value::Bytes(bytes) => bytes.len(),
             Value::List(values)
@@ -58,6 +63,10 @@ pub(crate) fn evaluate(expr: &Expr, types: &TypeTable) -> Result<Value, Diagnost
         Value::Int(value) | Value::Duration(value) => Ok(value),
         _ => Err(not_constant(expr)),
     };
+    let float = |expr: &Expr| match evaluate(expr, types)? {
+        Value::Float(value) => Ok(value),
+        _ => Err(not_constant(expr)),
+    };
     let number = |value: Option<i64>| match (value, types.get(expr.ty)) {
         (Some(micros), Some(Type::Duration)) => Ok(Value::Duration(micros)),
         (Some(value), _) => Ok(Value::Int(value)),
@@ -74,6 +83,12 @@ pub(crate) fn evaluate(expr: &Expr, types: &TypeTable) -> Result<Value, Diagnost
     Ok(match &expr.kind {
         ExprKind::Int(value) => number(Some(*value))?,
         ExprKind::Bool(value) => Value::Bool(*value),
+        ExprKind::Float(value) => Value::Float(*value),
+        ExprKind::Native(Native::FloatNegate, operand) => Value::Float(-float(&operand[0])?),
+        ExprKind::Arithmetic(Arithmetic::Float(operation), left, right) => {
+            let result = float(left)?.calculate(*operation, float(right)?);
+            Value::Float(result.ok_or_else(|| fails("this constant is not a number"))?)
+        }
         ExprKind::Blob(bytes) => blob(bytes, expr, types),
         ExprKind::Negate(operand) => {
             let value = int(operand)?.checked_neg();
@@ -143,7 +158,10 @@ fn fold(operator: Arithmetic, left: i64, right: i64) -> Option<i64> {
         Arithmetic::Mul => left.checked_mul(right),
         Arithmetic::Div => left.checked_div(right),
         Arithmetic::Rem => left.checked_rem(right),
-        Arithmetic::Join | Arithmetic::JoinLists(_) | Arithmetic::JoinItems(_) => None,
+        Arithmetic::Float(_)
+        | Arithmetic::Join
+        | Arithmetic::JoinLists(_)
+        | Arithmetic::JoinItems(_) => None,
     }
 }
 
@@ -194,16 +212,17 @@ pub(crate) fn literal_of(value: &Value, ty: TypeId, types: &TypeTable, span: Spa
     let empty = |ty| Expr::new(ExprKind::Empty, ty, span);
     let kind = match (value, types.get(ty)?) {
         (Value::Int(number) | Value::Duration(number), _) => ExprKind::Int(*number),
+        (Value::Float(number), _) => ExprKind::Float(*number),
         (Value::Bool(truth), _) => ExprKind::Bool(*truth),
         (Value::Text(text) | Value::Address(text), _) => ExprKind::Blob(text.clone().into_bytes()),
         (Value::Bytes(bytes), _) => ExprKind::Blob(bytes.clone()),
         (Value::List(items), Type::List { element }) => {
             ExprKind::List(each(items, &mut std::iter::repeat(*element))?)
         }
-        (Value::Set(items), Type::Set { element }) => {
+        (Value::Set(items), Type::Set { element } | Type::OrderedSet { element }) => {
             ExprKind::Set(each(items, &mut std::iter::repeat(*element))?)
         }
-        (Value::Map(entries), Type::Map { key, value }) => {
+        (Value::Map(entries), Type::Map { key, value } | Type::OrderedMap { key, value }) => {
             let entry = |entry: &(Value, Value)| {
                 let key = literal_of(&entry.0, *key, types, span)?;
                 Some((key, literal_of(&entry.1, *value, types, span)?))
@@ -243,6 +262,7 @@ fn is_unordered(value: &Value) -> bool {
         value,
         Value::Int(_)
             | Value::Duration(_)
+            | Value::Float(_)
             | Value::Bool(_)
             | Value::Text(_)
             | Value::Bytes(_)
@@ -301,6 +321,7 @@ pub(crate) fn constant_bool(expr: &Expr) -> Option<bool> {
 pub(crate) fn is_zero(value: &Expr) -> bool {
     match &value.kind {
         ExprKind::Bool(false) | ExprKind::Empty => true,
+        ExprKind::Float(number) => number.to_bits() == 0,
         ExprKind::Blob(bytes) => bytes.is_empty(),
         ExprKind::List(items) | ExprKind::Set(items) => items.is_empty(),
         ExprKind::Map(entries) => entries.is_empty(),

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use pasc_vm::Value;
 use pasc_vm::native::Native;
 use pasc_vm::packing::{Packing, PackingId};
 use pasc_vm::program::{FieldDefault, MessageId, TimerId};
 use pasc_vm::types::{TypeId, TypeTable};
+use pasc_vm::{Float, Value};
 
 use crate::source::Span;
 
@@ -129,6 +129,7 @@ pub(crate) struct Basic {
     pub(crate) bytes: TypeId,
     pub(crate) address: TypeId,
     pub(crate) duration: TypeId,
+    pub(crate) float: TypeId,
 }
 
 #[derive(Debug)]
@@ -441,6 +442,50 @@ pub(crate) enum Source {
     Range(Box<Expr>, Box<Expr>),
 }
 
+/// A range of an ordered map or set. The default is all of it, in ascending order.
+#[derive(Debug, Default)]
+pub(crate) struct Window {
+    /// Each narrows what those before it left. They are computed before the collection is read.
+    pub(crate) bounds: Vec<Bound>,
+    pub(crate) reversed: bool,
+}
+
+impl Window {
+    /// Whether it is the default.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.bounds.is_empty() && !self.reversed
+    }
+}
+
+/// One limit of a [`Window`].
+#[derive(Debug)]
+pub(crate) struct Bound {
+    pub(crate) kind: BoundKind,
+    /// A key, or for `Skip` and `Limit` a number of entries.
+    pub(crate) value: Expr,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum BoundKind {
+    From,
+    After,
+    Before,
+    UpTo,
+    Skip,
+    Limit,
+}
+
+/// What [`ExprKind::Query`] asks for. A key that it gives is a copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Query {
+    /// The number of keys below a key.
+    Rank,
+    /// The key with a rank.
+    Nth,
+    /// The key that a random number picks.
+    Sample,
+}
+
 /// `for key, value in source if condition`
 #[derive(Debug)]
 pub(crate) struct Clause {
@@ -449,6 +494,8 @@ pub(crate) struct Clause {
     /// A map's value, a list's element.
     pub(crate) value: Option<LocalId>,
     pub(crate) source: Source,
+    /// The part of an ordered map or set that the loop visits.
+    pub(crate) window: Window,
     /// What names the parts of key and value.
     pub(crate) parts: Vec<Statement>,
     pub(crate) condition: Option<Box<Expr>>,
@@ -488,6 +535,8 @@ pub(crate) enum Arithmetic {
     Mul,
     Div,
     Rem,
+    /// An operator on floats, by its native function.
+    Float(Native),
     /// `+` on text or bytes.
     Join,
     /// `+` on lists of this type.
@@ -521,6 +570,7 @@ impl Comparison {
 #[derive(Debug)]
 pub(crate) enum ExprKind {
     Int(i64),
+    Float(Float),
     Bool(bool),
     /// Text, bytes or an address.
     Blob(Vec<u8>),
@@ -549,6 +599,8 @@ pub(crate) enum ExprKind {
     Contains(Box<Expr>, Box<Expr>),
     /// Whether the list (second) has the element (first).
     ListContains(Box<Expr>, Box<Expr>),
+    /// A question to a map or set (first) about a key or number (second).
+    Query(Query, Box<Expr>, Box<Expr>),
     /// Of a map or set.
     MapLen(Box<Expr>),
     ListLen(Box<Expr>),

@@ -145,6 +145,9 @@ fn arms(visitor: &mut dyn Visitor, arms: &[Arm], otherwise: Option<&Block>) {
 }
 
 fn source(visitor: &mut dyn Visitor, clause: &Clause) {
+    for bound in &clause.window.bounds {
+        expr(visitor, &bound.value);
+    }
     match &clause.source {
         Source::Values(values) => expr(visitor, values),
         Source::Range(from, to) => {
@@ -209,6 +212,7 @@ pub(crate) fn expr(visitor: &mut dyn Visitor, root: &Expr) {
         | ExprKind::Or(a, b)
         | ExprKind::Contains(a, b)
         | ExprKind::Get(a, b)
+        | ExprKind::Query(_, a, b)
         | ExprKind::Unpack(_, a, b)
         | ExprKind::ListContains(a, b) => {
             expr(visitor, a);
@@ -249,6 +253,7 @@ pub(crate) fn expr(visitor: &mut dyn Visitor, root: &Expr) {
             self::arguments(visitor, arguments);
         }
         ExprKind::Int(_)
+        | ExprKind::Float(_)
         | ExprKind::Empty
         | ExprKind::Bool(_)
         | ExprKind::Blob(_)

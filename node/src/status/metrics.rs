@@ -141,6 +141,7 @@ impl Families {
             Value::Int(number) | Value::Duration(number) => {
                 self.add(&name, &help, &[own], *number as f64)
             }
+            Value::Float(number) => self.add(&name, &help, &[own], number.get()),
             Value::Bool(is) => self.add(&name, &help, &[own], f64::from(*is)),
             Value::Map(entries) => {
                 for (key, value) in entries {
@@ -149,9 +150,12 @@ impl Families {
                         Value::Int(key) => key.to_string(),
                         _ => continue,
                     };
-                    if let Value::Int(number) = value {
-                        self.add(&name, &help, &[own, ("key", &key)], *number as f64);
-                    }
+                    let number = match value {
+                        Value::Int(number) => *number as f64,
+                        Value::Float(number) => number.get(),
+                        _ => continue,
+                    };
+                    self.add(&name, &help, &[own, ("key", &key)], number);
                 }
             }
             _ => {}

@@ -215,7 +215,8 @@ impl Cluster {
         let Some((ty, Value::Map(entries))) = self.variable(agree.kind, agree.place, state) else {
             return Vec::new();
         };
-        let Some(Type::Map { value: ty, .. }) = types.get(ty) else {
+        let Some(Type::Map { value: ty, .. } | Type::OrderedMap { value: ty, .. }) = types.get(ty)
+        else {
             return Vec::new();
         };
         let text = |value| agree.part.look(types, *ty, value).unwrap_or_default();

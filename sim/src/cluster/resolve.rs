@@ -287,7 +287,9 @@ impl Cluster {
         let (server, client) = (self.kind(process)?, self.kind(&written.client)?);
         let (of_server, of_client) = (&self.kinds[server].program, &self.kinds[client].program);
         let open = Path::within(&of_server.types, of_server.state_record, variable)?;
-        let Some(&Type::Map { key, .. }) = of_server.types.get(open.ty) else {
+        let Some(&(Type::Map { key, .. } | Type::OrderedMap { key, .. })) =
+            of_server.types.get(open.ty)
+        else {
             return Err(format!(
                 "`checks.sessions`: `{variable}` of `{process}` is not a map"
             ));
@@ -317,7 +319,9 @@ impl Cluster {
             let program = &self.kinds[kind].program;
             let types = &program.types;
             let variable = types.fields(program.state_record).get(place);
-            let Some(Type::Map { value, .. }) = variable.and_then(|of| types.get(of.ty)) else {
+            let Some(Type::Map { value, .. } | Type::OrderedMap { value, .. }) =
+                variable.and_then(|of| types.get(of.ty))
+            else {
                 let (process, variable) = (&agree.process, &agree.variable);
                 return Err(format!(
                     "`checks.agree` compares maps, but `{variable}` of `{process}` is none"

@@ -330,7 +330,7 @@ fn text(types: &TypeTable, ty: TypeId, value: &Value) -> String {
             Err(_) => json::hex(bytes),
         },
         (
-            Some(Type::List { element } | Type::Set { element }),
+            Some(Type::List { element } | Type::Set { element } | Type::OrderedSet { element }),
             Value::List(items) | Value::Set(items),
         ) => items
             .iter()

@@ -250,7 +250,9 @@ fn key_text(cluster: &Cluster, agree: &AgreeOf, key: &Value) -> String {
     let program = &cluster.kinds[agree.kind].program;
     let field = program.types.fields(program.state_record).get(agree.place);
     match field.and_then(|field| program.types.get(field.ty)) {
-        Some(Type::Map { key: ty, .. }) => key.display(&program.types, *ty),
+        Some(Type::Map { key: ty, .. } | Type::OrderedMap { key: ty, .. }) => {
+            key.display(&program.types, *ty)
+        }
         _ => String::new(),
     }
 }

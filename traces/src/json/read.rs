@@ -5,7 +5,7 @@ use crate::near::did_you_mean;
 use crate::unusable::brief;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{Type, TypeId, TypeTable};
-use pasc_vm::{Program, Value};
+use pasc_vm::{Float, Program, Value};
 use serde_json::Value as Json;
 use std::cell::Cell;
 
@@ -67,7 +67,7 @@ impl<'p> Context<'p> {
 /// About how many bytes a value takes.
 fn memory(value: &Value) -> usize {
     let parts = match value {
-        Value::Int(_) | Value::Bool(_) | Value::Duration(_) => 0,
+        Value::Int(_) | Value::Bool(_) | Value::Duration(_) | Value::Float(_) => 0,
         Value::Text(text) | Value::Address(text) => text.len(),
         Value::Bytes(bytes) => bytes.len(),
         Value::List(items)
@@ -103,6 +103,14 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Valu
                 None => Err(wrong()),
             }
         }
+        (Some(Type::Float), Json::Number(number)) => number
+            .as_f64()
+            .and_then(Float::new)
+            .map(Value::Float)
+            .ok_or_else(wrong),
+        (Some(Type::Float), Json::String(text)) => {
+            Float::parse(text).map(Value::Float).ok_or_else(wrong)
+        }
         (Some(Type::Bool), Json::Bool(bool)) => Ok(Value::Bool(*bool)),
         (Some(Type::Text), Json::String(text)) => Ok(Value::Text(text.clone())),
         (Some(Type::Address), Json::String(text)) => Ok(Value::Address(text.clone())),
@@ -123,7 +131,7 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Valu
         (Some(Type::List { element }), Json::Array(items)) => {
             Ok(Value::List(read_items(context, *element, items, place)?))
         }
-        (Some(Type::Set { element }), Json::Array(items)) => {
+        (Some(Type::Set { element } | Type::OrderedSet { element }), Json::Array(items)) => {
             let mut items = read_items(context, *element, items, place)?;
             items.sort();
             match items.windows(2).find(|pair| pair[0] == pair[1]) {
@@ -134,7 +142,7 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Valu
                 None => Ok(Value::Set(items)),
             }
         }
-        (Some(Type::Map { key, value }), _) => {
+        (Some(Type::Map { key, value } | Type::OrderedMap { key, value }), _) => {
             read_map(context, (*key, *value), json, place).unwrap_or_else(|| Err(wrong()))
         }
         (Some(Type::Record { fields, .. }), Json::Object(object)) => {

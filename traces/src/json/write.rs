@@ -10,9 +10,13 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
     match value {
         // Writing to a String cannot fail.
         Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
+        Value::Float(float) if float.get().is_finite() => drop(write!(out, "{float}")),
+        Value::Float(infinite) => drop(write!(out, "\"{infinite}\"")),
         Value::List(items) | Value::Set(items) => {
             let element = match types.get(ty) {
-                Some(Type::List { element } | Type::Set { element }) => *element,
+                Some(
+                    Type::List { element } | Type::Set { element } | Type::OrderedSet { element },
+                ) => *element,
                 _ => ty,
             };
             write_array(types, items.iter().map(|item| (&element, item)), out);
@@ -77,7 +81,7 @@ fn write_array<'v>(
 
 fn write_map(types: &TypeTable, ty: TypeId, entries: &[(Value, Value)], out: &mut String) {
     let (key_type, value_type) = match types.get(ty) {
-        Some(Type::Map { key, value }) => (*key, *value),
+        Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => (*key, *value),
         _ => (ty, ty),
     };
     let as_object = has_text_keys(types, key_type);

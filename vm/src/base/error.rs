@@ -56,6 +56,7 @@ codes! {
     17 NotText "the bytes are not valid UTF-8, or the index is inside a character";
     14 CallDepth "the limit `call_depth` was reached";
     18 Assertion "assertion failed";
+    19 NotANumber "the result is not a number";
 }
 
 codes! {

@@ -50,6 +50,7 @@ traps! {
     20 Constant "the program, its parameters or its limits were damaged";
     21 Message "the message or input changed while it was handled";
     22 Stage "a stage of handling the message was skipped or repeated";
+    23 Rounding "the processor does not round floating-point numbers in the standard way";
 }
 
 impl std::fmt::Display for Trap {

@@ -30,14 +30,11 @@ struct Introduced {
 /// The frame by which a process tells another one what its messages look like. A host sends it once for each connection,
 /// before all other frames. The error is a phrase for people.
 pub fn introduction(program: &Program, sender: &str, destination: &str) -> Result<Vec<u8>, String> {
-    let introduced = Introduced {
-        types: program.types.clone(),
-        messages: program
-            .messages
-            .iter()
-            .map(|message| message.record)
-            .collect(),
-    };
+    // Without the types that only the state uses, which an earlier release may not know.
+    let records: Vec<TypeId> = program.messages.iter().map(|it| it.record).collect();
+    let subset = program.types.subset(&records);
+    let (types, messages) = subset.map_err(|error| format!("{error:?}"))?;
+    let introduced = Introduced { types, messages };
     let body = postcard::to_stdvec(&introduced).map_err(|error| error.to_string())?;
     let header = Header {
         fingerprint: INTRODUCTION,

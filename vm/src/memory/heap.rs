@@ -68,6 +68,21 @@ pub(crate) fn alloc(
     Ok((start, size))
 }
 
+/// The same as [`alloc`], but the words are 0 in the state too.
+#[inline]
+pub(crate) fn alloc_zeroed(
+    memory: &mut Memory<impl Role>,
+    near: u64,
+    size: u64,
+) -> Result<(u64, u64), Stop> {
+    if near & LANE != 0 {
+        return Ok((memory.alloc_arena(size)?, size));
+    }
+    let (block, words) = alloc(memory, near, size)?;
+    (block..block + size).try_for_each(|address| memory.write(address, 0))?;
+    Ok((block, words))
+}
+
 /// Whether the place refers to what was made there, and that is empty. Words that went to the other lane's
 /// memory would have emptied what lies there and left this lane's place as it was, empty as well.
 #[cold]

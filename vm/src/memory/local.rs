@@ -134,6 +134,17 @@ impl LocalMemory {
         Ok(block)
     }
 
+    /// The words of a block of the arena.
+    #[inline]
+    pub(super) fn block_mut(&mut self, address: u64, size: u64) -> Result<&mut [u64], Stop> {
+        let start = (address ^ LANE) as usize;
+        let end = start.saturating_add(size as usize);
+        if start < self.arena || end > self.top {
+            return Err(Trap::Address.into());
+        }
+        self.words.get_mut(start..end).ok_or(Trap::Address.into())
+    }
+
     /// Gives back the words of the arena from one on, which become poison.
     pub(crate) fn drop_from(&mut self, start: usize) {
         if let Some(words) = self.words.get_mut(start..self.top) {

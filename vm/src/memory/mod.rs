@@ -22,10 +22,11 @@ pub(crate) use role::{First, Role, Second, Single};
 use crate::base::barrier::opaque;
 use crate::base::check::Check;
 use crate::base::error::{ErrorCode, Stop};
-use crate::base::fill::fill_words;
+use crate::base::fill::{copy_words, fill_words};
 use crate::base::limits::Limits;
 use crate::base::trap::Trap;
 use crate::seam::{keeps, point, seen, tick, touch};
+use delta::Delta;
 use state::{PAGE_WORDS, StateCopy};
 use std::marker::PhantomData;
 use work::Work;
@@ -302,9 +303,8 @@ impl<R: Role> Memory<'_, R> {
 /// state it is seldom in the processor's cache.
 const WRITE_FUEL: u64 = 8;
 
-/// Up to how many words are copied one by one within the state, and how many go at once if there are more.
-const FEW: u64 = 8;
-const MANY: u64 = 1024;
+/// How many words [`Memory::move_words`] takes at once.
+const RUN: usize = 32;
 
 /// Copying runs of words, page by page of the log. Fault injection copies word by word instead, so that a fault can
 /// hit each one.
@@ -338,68 +338,100 @@ impl<R: Role> Memory<'_, R> {
         match (from & LANE, to & LANE) {
             (0, LANE) if !cfg!(pasc_probe) => self.load_words(from, to, count),
             (LANE, 0) if !cfg!(pasc_probe) => self.store_words(from, to, count),
-            (0, 0) if !cfg!(pasc_probe) && count > FEW => {
-                // By way of the arena.
-                let (between, _) = self.take_arena(count.min(MANY))?;
-                for done in (0..count).step_by(MANY as usize) {
-                    let part = MANY.min(count - done);
-                    self.load_words(at(from, done), between, part)?;
-                    self.store_words(between, at(to, done), part)?;
-                }
-                Ok(())
-            }
-            _ => {
-                for index in 0..count {
-                    let word = self.read(at(from, index))?;
-                    self.write(at(to, index), word)?;
-                }
-                Ok(())
-            }
+            _ => self.move_words(from, to, count),
         }
+    }
+
+    /// Copies words that may overlap.
+    #[inline]
+    pub(crate) fn move_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        if count > 2 && !cfg!(pasc_probe) {
+            return self.move_runs(from, to, count);
+        }
+        for step in 0..count {
+            let index = if to > from { count - 1 - step } else { step };
+            let word = self.read(at(from, index))?;
+            self.write(at(to, index), word)?;
+        }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn move_runs(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        let mut buffer = [0; RUN];
+        let mut left = count;
+        while left > 0 {
+            let run = &mut buffer[..left.min(RUN as u64) as usize];
+            let size = run.len() as u64;
+            let offset = if to > from { left - size } else { count - left };
+            let (from, to) = (at(from, offset), at(to, offset));
+            if from & LANE == 0 {
+                load::<R>(self.own, self.other, &self.work.delta, from, run)?;
+            } else {
+                copy_words(run, self.work.local.block(from, size)?);
+            }
+            if to & LANE == 0 {
+                self.prepare_writes(to, size)?;
+                self.work.delta.set_words(to, run);
+            } else {
+                copy_words(self.work.local.block_mut(to, size)?, run);
+            }
+            left -= size;
+        }
+        Ok(())
     }
 
     /// From the state to the lane.
     fn load_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
-        let (own, other, delta) = (self.own, self.other, &self.work.delta);
-        let words = &mut self.work.local;
-        let (start, end) = (
-            (to ^ LANE) as usize,
-            (to ^ LANE).saturating_add(count) as usize,
-        );
-        if start < words.arena || end > words.top {
-            return Err(Trap::Address.into());
+        let places = self.work.local.block_mut(to, count)?;
+        load::<R>(self.own, self.other, &self.work.delta, from, places)
+    }
+
+    /// Checks, notes and charges writes to a run of words of the state.
+    #[inline]
+    fn prepare_writes(&mut self, to: u64, count: u64) -> Result<(), Stop> {
+        if to == 0 || to.saturating_add(count) > self.work.delta.unnoted_end {
+            self.note_writes(to, count)?;
         }
-        let mut places = words.words.get_mut(start..end).ok_or(Trap::Address)?;
-        let mut address = from;
-        while !places.is_empty() {
-            let here = (PAGE_WORDS - address % PAGE_WORDS).min(places.len() as u64);
-            let (run, rest) = places.split_at_mut(here as usize);
-            match delta.page(address) {
-                None => compared::<R>(own, other, address, run)?,
-                Some(page) => {
-                    for (index, place) in (address..).zip(run) {
-                        match page.word(index) {
-                            Some(word) => *place = word,
-                            None => compared::<R>(own, other, index, std::slice::from_mut(place))?,
-                        }
-                    }
-                }
-            }
-            (places, address) = (rest, address + here);
-        }
+        self.charge_writes(count);
         Ok(())
     }
 
     /// From the lane to the log.
     fn store_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
-        if to == 0 || to.saturating_add(count) > self.work.delta.unnoted_end {
-            self.note_writes(to, count)?;
-        }
+        self.prepare_writes(to, count)?;
         let words = self.work.local.block(from, count)?;
         self.work.delta.set_words(to, words);
-        self.charge_writes(count);
         Ok(())
     }
+}
+
+/// Fills `places` with the words of the state from an address on, as the lane sees them.
+#[inline]
+fn load<R: Role>(
+    own: &[u64],
+    other: &[u64],
+    delta: &Delta,
+    mut address: u64,
+    mut places: &mut [u64],
+) -> Result<(), Stop> {
+    while !places.is_empty() {
+        let here = (PAGE_WORDS - address % PAGE_WORDS).min(places.len() as u64);
+        let (run, rest) = places.split_at_mut(here as usize);
+        match delta.page(address) {
+            None => compared::<R>(own, other, address, run)?,
+            Some(page) => {
+                for (index, place) in (address..).zip(run) {
+                    match page.word(index) {
+                        Some(word) => *place = word,
+                        None => compared::<R>(own, other, index, std::slice::from_mut(place))?,
+                    }
+                }
+            }
+        }
+        (places, address) = (rest, address + here);
+    }
+    Ok(())
 }
 
 /// The words of the state from an address on as they were before the message, which both copies agree on.
@@ -436,7 +468,7 @@ fn compared<R: Role>(
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::memory::delta::{Delta, Stamp};
+    use crate::memory::delta::Stamp;
     use crate::memory::local::LocalMemory;
 
     struct Parts {

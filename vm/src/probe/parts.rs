@@ -372,7 +372,9 @@ impl Visit for TypeTable {
                 part += 1;
             };
             match types.get_index_mut2(place) {
-                Some(Type::List { element } | Type::Set { element }) => show(v, &mut element.0),
+                Some(
+                    Type::List { element } | Type::Set { element } | Type::OrderedSet { element },
+                ) => show(v, &mut element.0),
                 Some(Type::Option { value }) => show(v, &mut value.0),
                 Some(Type::Tuple { elements }) => {
                     for ty in elements {
@@ -386,7 +388,7 @@ impl Visit for TypeTable {
                         }
                     }
                 }
-                Some(Type::Map { key, value }) => {
+                Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => {
                     show(v, &mut key.0);
                     show(v, &mut value.0);
                 }
@@ -401,7 +403,8 @@ impl Visit for TypeTable {
                     | Type::Text
                     | Type::Bytes
                     | Type::Address
-                    | Type::Duration,
+                    | Type::Duration
+                    | Type::Float,
                 )
                 | None => {}
             }
@@ -420,6 +423,7 @@ impl Visit for TypeTable {
                 parts,
                 ordered,
                 flat,
+                plain,
                 walk,
                 slots,
                 variants,
@@ -436,6 +440,7 @@ impl Visit for TypeTable {
             v.one_of("type.width", place, width);
             v.one_of("type.stride", place, stride);
             v.one_of("type.scalars", place, scalars);
+            v.one_of("type.plain", place, plain);
             v.one_of("type.depth", place, depth);
             v.one_of("type.parts", place, parts);
             v.one_of("type.ordered", place, ordered);

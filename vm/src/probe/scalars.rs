@@ -87,18 +87,20 @@ impl Scalar for types::Kind {
             3 => types::Kind::Text,
             4 => types::Kind::Address,
             5 => types::Kind::Container,
-            _ => types::Kind::InPlace,
+            6 => types::Kind::InPlace,
+            _ => types::Kind::Float,
         };
     }
 }
 
-const SIMPLE: [Type; 6] = [
+const SIMPLE: [Type; 7] = [
     Type::Int,
     Type::Bool,
     Type::Text,
     Type::Bytes,
     Type::Address,
     Type::Duration,
+    Type::Float,
 ];
 
 /// Where control goes on: two bits say whether to a block, to the end, or with a result.

@@ -74,7 +74,7 @@ pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Ru
         }
         (ErrorCode::MissingKey, Some(Instruction::MapAt { ty, .. })) => {
             let key = match program.types.get(ty) {
-                Some(Type::Map { key, .. }) => *key,
+                Some(Type::Map { key, .. } | Type::OrderedMap { key, .. }) => *key,
                 _ => TypeId(u32::MAX),
             };
             let value = render(lane, copy, key, right);

@@ -43,8 +43,6 @@ pub const ENTRY_KEY: u32 = 2;
 
 /// The distance in words of an entry's value from the entry.
 pub fn entry_value(types: &TypeTable, map: TypeId) -> u32 {
-    match types.get(map) {
-        Some(Type::Map { key, .. } | Type::Set { element: key }) => ENTRY_KEY + types.width(*key),
-        _ => ENTRY_KEY,
-    }
+    let entries = types.get(map).and_then(Type::entries);
+    ENTRY_KEY + entries.map_or(0, |(key, _)| types.width(key))
 }

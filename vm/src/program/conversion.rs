@@ -91,16 +91,25 @@ impl<'t> Comparison<'t> {
             | (Some(Type::Option { value: old }), Some(Type::Option { value: new })) => {
                 Ok(Change::Each(self.change(*old, *new)?))
             }
-            (Some(Type::Set { element: old }), Some(Type::Set { element: new })) => {
+            (
+                Some(Type::Set { element: old } | Type::OrderedSet { element: old }),
+                Some(Type::Set { element: new } | Type::OrderedSet { element: new }),
+            ) => {
                 self.key(*old, *new)?;
                 Ok(Change::Same)
             }
             (
-                Some(Type::Map { key, value }),
-                Some(Type::Map {
-                    key: new_key,
-                    value: new_value,
-                }),
+                Some(Type::Map { key, value } | Type::OrderedMap { key, value }),
+                Some(
+                    Type::Map {
+                        key: new_key,
+                        value: new_value,
+                    }
+                    | Type::OrderedMap {
+                        key: new_key,
+                        value: new_value,
+                    },
+                ),
             ) => {
                 self.key(*key, *new_key)?;
                 Ok(Change::Values(self.change(*value, *new_value)?))

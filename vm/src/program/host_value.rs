@@ -3,6 +3,7 @@
 //! The machine itself never handles these; it works on words. [`crate::codec::wire`] turns them into the
 //! bytes of a frame and back.
 
+use super::float::Float;
 use super::types::{MAX_TYPE_DEPTH, Type, TypeId, TypeTable};
 use serde::{Deserialize, Serialize};
 use std::fmt::Write;
@@ -25,9 +26,9 @@ pub enum Value {
     Duration(i64),
     /// `list`
     List(Vec<Value>),
-    /// `set`: its elements; on the wire sorted, each once
+    /// `set` or `ordered_set`: its elements; on the wire sorted, each once
     Set(Vec<Value>),
-    /// `map`: keys and values; on the wire sorted by key, each key once
+    /// `map` or `ordered_map`: keys and values; on the wire sorted by key, each key once
     Map(Vec<(Value, Value)>),
     /// A record: its fields in the order of declaration
     Record(Vec<Value>),
@@ -37,6 +38,8 @@ pub enum Value {
     Option(Option<Box<Value>>),
     /// A value of an enum: the number of the variant, and what it carries
     Variant(u32, Vec<Value>),
+    /// `float`
+    Float(Float),
 }
 
 impl Value {
@@ -50,8 +53,9 @@ impl Value {
             Some(Type::Address) => Value::Address(String::new()),
             Some(Type::Duration) => Value::Duration(0),
             Some(Type::List { .. }) => Value::List(Vec::new()),
-            Some(Type::Set { .. }) => Value::Set(Vec::new()),
-            Some(Type::Map { .. }) => Value::Map(Vec::new()),
+            Some(Type::Float) => Value::Float(Float::default()),
+            Some(Type::Set { .. } | Type::OrderedSet { .. }) => Value::Set(Vec::new()),
+            Some(Type::Map { .. } | Type::OrderedMap { .. }) => Value::Map(Vec::new()),
             Some(Type::Record { fields, .. }) => Value::Record(
                 fields
                     .iter()
@@ -72,15 +76,19 @@ impl Value {
         match (self, types.get(ty)) {
             (Value::Int(_), Some(Type::Int))
             | (Value::Bool(_), Some(Type::Bool))
+            | (Value::Float(_), Some(Type::Float))
             | (Value::Text(_), Some(Type::Text))
             | (Value::Bytes(_), Some(Type::Bytes))
             | (Value::Address(_), Some(Type::Address))
             | (Value::Duration(_), Some(Type::Duration)) => true,
             (Value::List(items), Some(Type::List { element }))
-            | (Value::Set(items), Some(Type::Set { element })) => {
+            | (Value::Set(items), Some(Type::Set { element } | Type::OrderedSet { element })) => {
                 items.iter().all(|item| item.has_type(types, *element))
             }
-            (Value::Map(entries), Some(Type::Map { key, value })) => entries
+            (
+                Value::Map(entries),
+                Some(Type::Map { key, value } | Type::OrderedMap { key, value }),
+            ) => entries
                 .iter()
                 .all(|entry| entry.0.has_type(types, *key) && entry.1.has_type(types, *value)),
             (Value::Record(values), Some(Type::Record { fields, .. })) => {
@@ -114,13 +122,16 @@ impl Value {
         // Writing to a String cannot fail.
         let _ = match self {
             Value::Int(value) => write!(out, "{value}"),
+            Value::Float(value) => write!(out, "{value}"),
             Value::Bool(value) => write!(out, "{value}"),
             Value::Text(text) | Value::Address(text) => write!(out, "{text:?}"),
             Value::Bytes(bytes) => write!(out, "b\"{}\"", bytes.escape_ascii()),
             Value::Duration(micros) => write!(out, "{micros}us"),
             Value::List(items) | Value::Set(items) => {
                 let (element, ends) = match types.get(ty) {
-                    Some(Type::Set { element }) => (*element, ["{", "}"]),
+                    Some(Type::Set { element } | Type::OrderedSet { element }) => {
+                        (*element, ["{", "}"])
+                    }
                     Some(Type::List { element }) => (*element, ["[", "]"]),
                     _ => (ty, ["[", "]"]),
                 };
@@ -134,7 +145,9 @@ impl Value {
             }
             Value::Map(entries) => {
                 let inner = match types.get(ty) {
-                    Some(Type::Map { key, value }) => (*key, *value),
+                    Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => {
+                        (*key, *value)
+                    }
                     _ => (ty, ty),
                 };
                 out.push('{');
@@ -238,6 +251,8 @@ enum Token {
     Some,
     /// A variant's number; so many values follow.
     Variant(u32, u32),
+    /// Its bits.
+    Float(u64),
 }
 
 impl From<Value> for Vec<Token> {
@@ -251,6 +266,7 @@ impl From<Value> for Vec<Token> {
 fn flatten(value: Value, tokens: &mut Vec<Token>) {
     match value {
         Value::Int(int) => tokens.push(Token::Int(int)),
+        Value::Float(float) => tokens.push(Token::Float(float.to_bits())),
         Value::Bool(bool) => tokens.push(Token::Bool(bool)),
         Value::Text(text) => tokens.push(Token::Text(text)),
         Value::Bytes(bytes) => tokens.push(Token::Bytes(bytes)),
@@ -309,6 +325,7 @@ fn gather(tokens: &mut impl Iterator<Item = Token>, depth: u32) -> Option<Value>
     let inner = depth.checked_sub(1)?;
     Some(match tokens.next()? {
         Token::Int(int) => Value::Int(int),
+        Token::Float(bits) => Value::Float(Float::from_bits(bits)?),
         Token::Bool(bool) => Value::Bool(bool),
         Token::Text(text) => Value::Text(text),
         Token::Bytes(bytes) => Value::Bytes(bytes),

@@ -139,6 +139,11 @@ macro_rules! instruction_table {
             map_len = 0x44, MapLen, Straight, (dst: Reg @ A, map: Reg @ B), "dst = the number of entries";
             map_first = 0x45, MapFirst, Straight, (dst: Reg @ A, map: Reg @ B), "dst = the address of the first entry, 0 if there is none";
             map_next = 0x46, MapNext, Straight, (dst: Reg @ A, entry: Reg @ B), "dst = the address of the next entry, 0 after the last";
+            map_previous = 0x47, MapPrevious, Straight, (dst: Reg @ A, entry: Reg @ B), "dst = the address of the previous entry, 0 before the first";
+            map_rank = 0x70, MapRank, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, inclusive: Short @ D, ty: TypeId @ W), "dst = the number of keys of the ordered map below key, or up to it if inclusive is not 0";
+            map_nth = 0x71, MapNth, Straight, (dst: Reg @ A, map: Reg @ B, rank: Reg @ C, ty: TypeId @ I), "dst = the address of the entry of the ordered map with this rank, or an error";
+            map_sample = 0x72, MapSample, Straight, (dst: Reg @ A, map: Reg @ B, seed: Reg @ C, ty: TypeId @ I), "dst = the address of the entry that the random number seed picks, or an error if there is none";
+            list_extend = 0x4f, ListExtend, Straight, (place: Reg @ A, list: Reg @ B, ty: TypeId @ I), "the list in the place ends with deep copies of the elements of list";
             list_len = 0x48, ListLen, Straight, (dst: Reg @ A, list: Reg @ B), "dst = the number of elements";
             list_at = 0x49, ListAt, Straight, (dst: Reg @ A, list: Reg @ B, index: Reg @ C, ty: TypeId @ I), "dst = the address of the element, or an error";
             list_push = 0x4a, ListPush, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the list in the place ends with a deep copy of value";

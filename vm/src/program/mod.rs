@@ -8,6 +8,7 @@ pub mod assemble;
 pub(crate) mod conversion;
 pub mod disassemble;
 pub mod file;
+pub mod float;
 #[doc(hidden)]
 pub mod host_value;
 pub mod isa;

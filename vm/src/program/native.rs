@@ -18,6 +18,8 @@ pub enum NativeType {
     Str,
     /// `address`
     Address,
+    /// `float`
+    Float,
 }
 
 /// The greatest number of arguments.
@@ -70,6 +72,26 @@ macro_rules! native_table {
             65 Sha256(Bytes) -> Bytes = hash::sha256, "SHA-256 (FIPS 180-4), 32 bytes";
             66 HmacSha256(Bytes, Bytes) -> Bytes = hash::hmac_sha256, "HMAC with SHA-256 (RFC 2104) of a key and a message, 32 bytes";
             67 Sha1(Bytes) -> Bytes = hash::sha1, "SHA-1 (FIPS 180-4), 20 bytes";
+
+            128 FloatAdd(Float, Float) -> Float = float::float_add, "the sum, or an error";
+            129 FloatSub(Float, Float) -> Float = float::float_sub, "the difference, or an error";
+            130 FloatMul(Float, Float) -> Float = float::float_mul, "the product, or an error";
+            131 FloatDiv(Float, Float) -> Float = float::float_div, "the quotient, or an error";
+            132 FloatRem(Float, Float) -> Float = float::float_rem, "the remainder, with the sign of the first, or an error";
+            133 FloatNegate(Float) -> Float = float::float_negate, "the number with the other sign";
+            134 FloatAbs(Float) -> Float = float::float_abs, "the number without its sign";
+            135 FloatSqrt(Float) -> Float = float::float_sqrt, "the square root, or an error";
+            136 FloatFloor(Float) -> Float = float::float_floor, "the greatest whole number that is not above it";
+            137 FloatCeil(Float) -> Float = float::float_ceil, "the least whole number that is not below it";
+            138 FloatRound(Float) -> Float = float::float_round, "the nearest whole number; halves go away from zero";
+            139 FloatIsFinite(Float) -> Bool = float::float_is_finite, "whether it is not infinite";
+            140 FloatToInt(Float) -> Int = float::float_to_int, "the number without its fraction, or an error";
+            141 IntToFloat(Int) -> Float = float::int_to_float, "the nearest float";
+            142 FloatToBits(Float) -> Int = float::float_to_bits, "its 64 bits";
+            143 BitsToFloat(Int) -> Float = float::bits_to_float, "the float with these bits, or an error";
+            144 FloatToText(Float) -> Text = float::float_to_text, "the shortest text that gives the same number";
+            145 IsFloat(Str) -> Bool = float::is_float, "whether the text is a float";
+            146 ParseFloat(Str) -> Float = float::parse_float, "the float that the text is, 0.0 if it is none";
 
             // Only converted programs of format 2 call these; see `legacy/program.rs`.
             96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";

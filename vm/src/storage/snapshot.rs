@@ -33,7 +33,9 @@ use serde::{Deserialize, Serialize};
 pub const SNAPSHOT_MAGIC: [u8; 4] = *b"PSCS";
 pub(crate) const SNAPSHOT_HEADER: usize = 24;
 /// The version of the snapshot format.
-pub const SNAPSHOT_VERSION: u32 = 2;
+pub const SNAPSHOT_VERSION: u32 = 3;
+/// The version before, which is read unchanged: its lists begin in their first slot, and it has fewer types.
+const PREVIOUS_VERSION: u32 = 2;
 
 /// Takes a snapshot, after comparing the copies and the lanes' programs.
 pub(crate) fn take(gate: &impl Gate) -> Result<Vec<u8>, Stop> {
@@ -103,7 +105,8 @@ pub fn snapshot_of(program: &Program, words: &[u64]) -> Vec<u8> {
 pub(crate) fn split_snapshot(bytes: &[u8]) -> Result<(&[u8], &[u8]), RecoveryError> {
     let damaged = RecoveryError::Damaged;
     let content = checked(bytes, SNAPSHOT_MAGIC, SNAPSHOT_HEADER)?;
-    if word_at(content, 0).ok_or(damaged)? >> 32 != u64::from(SNAPSHOT_VERSION) {
+    let version = (word_at(content, 0).ok_or(damaged)? >> 32) as u32;
+    if !(PREVIOUS_VERSION..=SNAPSHOT_VERSION).contains(&version) {
         return Err(RecoveryError::Version);
     }
     let count = usize::try_from(word_at(content, 16).ok_or(damaged)?).map_err(|_| damaged)?;

@@ -1,6 +1,7 @@
 //! Lists and maps keep two 32-bit numbers in a word. Such a short address is relative to the state or to the arena.
 
-use crate::memory::LANE;
+use crate::base::error::Stop;
+use crate::memory::{LANE, Memory, Role};
 
 #[inline]
 pub(super) fn low(word: u64) -> u64 {
@@ -27,4 +28,22 @@ pub(super) fn space(address: u64) -> u64 {
 #[inline]
 pub(super) fn whole(short: u64, space: u64) -> u64 {
     if short == 0 { 0 } else { short | space }
+}
+
+/// Replaces the lower half of the word at an address.
+#[inline]
+pub(super) fn set_low(memory: &mut Memory<impl Role>, address: u64, half: u64) -> Result<(), Stop> {
+    let word = memory.read(address)?;
+    memory.write(address, pair(half, high(word)))
+}
+
+/// Replaces the upper half of the word at an address.
+#[inline]
+pub(super) fn set_high(
+    memory: &mut Memory<impl Role>,
+    address: u64,
+    half: u64,
+) -> Result<(), Stop> {
+    let word = memory.read(address)?;
+    memory.write(address, pair(word, half))
 }

@@ -7,6 +7,7 @@ use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::state::StateCopy;
 use crate::memory::{LANE, Memory, Role, at};
+use crate::program::float::Float;
 use crate::program::host_value::Value;
 use crate::program::types::{Type, TypeId, TypeTable};
 use crate::values;
@@ -18,7 +19,7 @@ pub(crate) fn reading_fuel(types: &TypeTable, copy: &StateCopy) -> u64 {
     words.saturating_mul(2 + u64::from(types.most_parts()))
 }
 
-/// The value for a host to read. Map entries come in the order of insertion.
+/// The value for a host to read. Entries come in the order in which a loop visits them.
 pub(crate) fn read(
     memory: &mut Memory<impl Role>,
     types: &TypeTable,
@@ -27,6 +28,7 @@ pub(crate) fn read(
 ) -> Result<Value, Stop> {
     Ok(match types.get(ty) {
         Some(Type::Int) => Value::Int(value.cast_signed()),
+        Some(Type::Float) => Value::Float(Float::from_bits(value).ok_or(Trap::State)?),
         Some(Type::Bool) => Value::Bool(value != 0),
         Some(string @ (Type::Text | Type::Bytes | Type::Address)) => {
             let mut bytes = Vec::new();
@@ -39,10 +41,7 @@ pub(crate) fn read(
         }
         Some(Type::Duration) => Value::Duration(value.cast_signed()),
         Some(Type::List { element }) => {
-            let ty = ListType {
-                types,
-                element: *element,
-            };
+            let ty = ListType::new(types, *element);
             let mut items = Vec::new();
             for index in 0..list::len(memory, value)? {
                 memory.charge(1)?;
@@ -52,7 +51,7 @@ pub(crate) fn read(
             }
             Value::List(items)
         }
-        Some(Type::Set { element }) => {
+        Some(Type::Set { element } | Type::OrderedSet { element }) => {
             let ty = MapType::of(types, ty)?;
             let mut items = Vec::new();
             let mut entry = map::first_entry(memory, value)?;
@@ -64,7 +63,7 @@ pub(crate) fn read(
             }
             Value::Set(items)
         }
-        Some(Type::Map { value: content, .. }) => {
+        Some(Type::Map { value: content, .. } | Type::OrderedMap { value: content, .. }) => {
             let ty = MapType::of(types, ty)?;
             let mut entries = Vec::new();
             let mut entry = map::first_entry(memory, value)?;
@@ -129,6 +128,7 @@ pub(crate) fn write(
         (Value::Int(int) | Value::Duration(int), Type::Int | Type::Duration) => {
             memory.write(place, int.cast_unsigned())
         }
+        (Value::Float(float), Type::Float) => memory.write(place, float.to_bits()),
         (Value::Bool(bool), Type::Bool) => memory.write(place, u64::from(*bool)),
         (Value::Text(text), Type::Text) | (Value::Address(text), Type::Address) => {
             write_bytes(memory, place, text.as_bytes())
@@ -142,13 +142,13 @@ pub(crate) fn write(
             }
             Ok(())
         }
-        (Value::Set(items), Type::Set { element }) => {
+        (Value::Set(items), Type::Set { element } | Type::OrderedSet { element }) => {
             for item in items {
                 write_entry(memory, types, (ty, *element), place, item)?;
             }
             Ok(())
         }
-        (Value::Map(entries), Type::Map { key, value }) => {
+        (Value::Map(entries), Type::Map { key, value } | Type::OrderedMap { key, value }) => {
             for (entry_key, content) in entries {
                 let at = write_entry(memory, types, (ty, *key), place, entry_key)?;
                 write(memory, types, *value, at, content)?;

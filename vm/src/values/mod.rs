@@ -16,6 +16,7 @@ pub(crate) mod sort;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{LANE, Memory, Role, at};
+use crate::program::float::order_key;
 use crate::program::types::{Kind, Slot, Type, TypeId, TypeTable};
 use crate::seam::touch;
 use list::ListType;
@@ -75,13 +76,13 @@ pub(crate) fn assign(
     value: u64,
 ) -> Result<(), Stop> {
     match types.kind(ty) {
-        Some(Kind::Int | Kind::Bool) => memory.write(place, value),
+        Some(Kind::Int | Kind::Bool | Kind::Float) => memory.write(place, value),
         Some(Kind::Bytes | Kind::Text | Kind::Address) => bytes::assign(memory, place, value),
         Some(Kind::Container) => assign_container(memory, types, ty, place, value),
         Some(Kind::InPlace) => for_parts(memory, types, ty, |memory, slot, offset| {
             let part = part_at(memory, slot, value)?;
             match slot.kind {
-                Kind::Int | Kind::Bool => memory.write(at(place, offset), part),
+                Kind::Int | Kind::Bool | Kind::Float => memory.write(at(place, offset), part),
                 Kind::Bytes | Kind::Text | Kind::Address => {
                     bytes::assign(memory, at(place, offset), part)
                 }
@@ -101,10 +102,7 @@ fn assign_container(
     value: u64,
 ) -> Result<(), Stop> {
     if let Some(Type::List { element }) = types.get(ty) {
-        let ty = ListType {
-            types,
-            element: *element,
-        };
+        let ty = ListType::new(types, *element);
         if memory.read(place)? == value && value & LANE == 0 {
             return Ok(());
         }
@@ -116,27 +114,11 @@ fn assign_container(
         return if value & LANE == 0 {
             Ok(())
         } else {
-            copy_map(memory, ty, place, value)
+            map::copy(memory, ty, place, value)
         };
     }
     map::free(memory, ty, place)?;
-    copy_map(memory, ty, place, value)
-}
-
-/// Makes the place, which holds nothing to free, refer to a copy of the map.
-fn copy_map(memory: &mut Memory<impl Role>, ty: MapType, place: u64, map: u64) -> Result<(), Stop> {
-    memory.write(place, 0)?;
-    let mut entry = map::first_entry(memory, map)?;
-    while entry != 0 {
-        let key = value_at(memory, ty.types, ty.key, ty.key_of(entry))?;
-        let (new, _) = map::find_or_insert(memory, ty, place, key)?;
-        if let Some(content) = ty.value {
-            let value = value_at(memory, ty.types, content, ty.value_of(entry))?;
-            assign(memory, ty.types, content, ty.value_of(new), value)?;
-        }
-        entry = map::next_entry(memory, entry)?;
-    }
-    Ok(())
+    map::copy(memory, ty, place, value)
 }
 
 /// A deep copy of the value in the arena, in a register's representation.
@@ -147,7 +129,7 @@ pub(crate) fn own(
     value: u64,
 ) -> Result<u64, Stop> {
     match types.get(ty) {
-        Some(Type::Int | Type::Bool | Type::Duration) => Ok(value),
+        Some(Type::Int | Type::Bool | Type::Duration | Type::Float) => Ok(value),
         Some(Type::Text | Type::Bytes | Type::Address) => bytes::own(memory, value),
         Some(_) => {
             let place = memory.alloc_arena(u64::from(types.width(ty)))?;
@@ -166,19 +148,12 @@ pub(crate) fn release(
     place: u64,
 ) -> Result<(), Stop> {
     match types.get(ty) {
-        Some(Type::Int | Type::Bool | Type::Duration) => Ok(()),
+        Some(Type::Int | Type::Bool | Type::Duration | Type::Float) => Ok(()),
         Some(Type::Text | Type::Bytes | Type::Address) => bytes::free(memory, place),
-        Some(Type::List { element }) => list::free(
-            memory,
-            ListType {
-                types,
-                element: *element,
-            },
-            place,
-        ),
-        Some(Type::Map { .. } | Type::Set { .. }) => {
-            map::free(memory, MapType::of(types, ty)?, place)
-        }
+        Some(Type::List { element }) => list::free(memory, ListType::new(types, *element), place),
+        Some(
+            Type::Map { .. } | Type::Set { .. } | Type::OrderedMap { .. } | Type::OrderedSet { .. },
+        ) => map::free(memory, MapType::of(types, ty)?, place),
         Some(
             Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. },
         ) => for_parts(memory, types, ty, |memory, slot, offset| {
@@ -198,18 +173,16 @@ pub(crate) fn equal(
 ) -> Result<bool, Stop> {
     match types.get(ty) {
         Some(Type::Int | Type::Bool | Type::Duration) => Ok(left == right),
+        Some(Type::Float) => Ok(order_key(left) == order_key(right)),
         Some(Type::Text | Type::Bytes | Type::Address) => bytes::equal(memory, left, right),
         Some(Type::List { element }) => {
-            let ty = ListType {
-                types,
-                element: *element,
-            };
+            let ty = ListType::new(types, *element);
             Ok(list::len(memory, left)? == list::len(memory, right)?
                 && list::compare(memory, ty, left, right, equal_order)?.is_eq())
         }
-        Some(Type::Map { .. } | Type::Set { .. }) => {
-            maps_equal(memory, MapType::of(types, ty)?, left, right)
-        }
+        Some(
+            Type::Map { .. } | Type::Set { .. } | Type::OrderedMap { .. } | Type::OrderedSet { .. },
+        ) => maps_equal(memory, MapType::of(types, ty)?, left, right),
         Some(
             Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. },
         ) => {
@@ -283,6 +256,7 @@ pub(crate) fn compare(
 ) -> Result<Ordering, Stop> {
     match types.get(ty) {
         Some(Type::Int | Type::Duration) => Ok(left.cast_signed().cmp(&right.cast_signed())),
+        Some(Type::Float) => Ok(order_key(left).cmp(&order_key(right))),
         Some(Type::Bool) => Ok(left.cmp(&right)),
         Some(Type::Text | Type::Bytes | Type::Address) => bytes::compare(memory, left, right),
         Some(
@@ -300,13 +274,13 @@ pub(crate) fn compare(
             Ok(order)
         }
         Some(Type::List { element }) => {
-            let ty = ListType {
-                types,
-                element: *element,
-            };
+            let ty = ListType::new(types, *element);
             list::compare(memory, ty, left, right, compare)
         }
-        Some(Type::Set { .. } | Type::Map { .. }) | None => Err(Trap::Code.into()),
+        Some(
+            Type::Set { .. } | Type::Map { .. } | Type::OrderedSet { .. } | Type::OrderedMap { .. },
+        )
+        | None => Err(Trap::Code.into()),
     }
 }
 
@@ -321,6 +295,7 @@ pub(crate) fn hash(
 ) -> Result<u64, Stop> {
     match types.get(ty) {
         Some(Type::Int | Type::Bool | Type::Duration) => Ok(mix(sum, value, keys[1])),
+        Some(Type::Float) => Ok(mix(sum, order_key(value).cast_unsigned(), keys[1])),
         Some(Type::Text | Type::Bytes | Type::Address) => {
             let length = bytes::len(memory, value)?;
             let mut sum = mix(sum, length, keys[1]);
@@ -342,10 +317,7 @@ pub(crate) fn hash(
             Ok(sum)
         }
         Some(Type::List { element }) => {
-            let ty = ListType {
-                types,
-                element: *element,
-            };
+            let ty = ListType::new(types, *element);
             let length = list::len(memory, value)?;
             let mut sum = mix(sum, length, keys[1]);
             for index in 0..length {
@@ -356,7 +328,10 @@ pub(crate) fn hash(
             }
             Ok(sum)
         }
-        Some(Type::Set { .. } | Type::Map { .. }) | None => Err(Trap::Code.into()),
+        Some(
+            Type::Set { .. } | Type::Map { .. } | Type::OrderedSet { .. } | Type::OrderedMap { .. },
+        )
+        | None => Err(Trap::Code.into()),
     }
 }
 

@@ -168,7 +168,11 @@ fn differ(
                 differ(types, *element, pair, format!("{place}[{index}]"), out);
             }
         }
-        (Some(Type::Map { key, value }), Value::Map(left), Value::Map(right)) => {
+        (
+            Some(Type::Map { key, value } | Type::OrderedMap { key, value }),
+            Value::Map(left),
+            Value::Map(right),
+        ) => {
             let named = |found: &Value| format!("{place}[{}]", found.display(types, *key));
             for (key, wanted) in left {
                 match right.iter().find(|entry| entry.0 == *key) {

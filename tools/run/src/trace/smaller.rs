@@ -72,6 +72,11 @@ pub(super) fn smaller(value: &Value, visit: Visit) -> ControlFlow<()> {
     match value {
         Value::Int(number) => numbers(*number, &mut |n| visit(Value::Int(n))),
         Value::Duration(number) => numbers(*number, &mut |n| visit(Value::Duration(n))),
+        Value::Float(number) => {
+            let simpler = [0.0, number.get().trunc()].map(pasc_vm::Float::new);
+            let mut simpler = simpler.into_iter().flatten().filter(|it| it != number);
+            simpler.try_for_each(|it| visit(Value::Float(it)))
+        }
         Value::Bool(true) => visit(Value::Bool(false)),
         Value::Bool(false) | Value::Option(None) | Value::Address(_) => ControlFlow::Continue(()),
         Value::Text(text) => {
@@ -117,7 +122,7 @@ pub(super) fn smaller(value: &Value, visit: Visit) -> ControlFlow<()> {
 /// Adds the values in a value that have no parts.
 pub(super) fn leaves(value: &Value, found: &mut BTreeMap<Value, usize>) {
     match value {
-        Value::Int(_) | Value::Duration(_) | Value::Text(_) | Value::Bytes(_) => {
+        Value::Int(_) | Value::Duration(_) | Value::Float(_) | Value::Text(_) | Value::Bytes(_) => {
             *found.entry(value.clone()).or_default() += 1;
         }
         Value::Bool(_) | Value::Address(_) | Value::Option(None) => {}

@@ -2,6 +2,7 @@
 
 use crate::codec::frame::is_text;
 use crate::program::abi::MAX_ADDRESS_BYTES;
+use crate::program::float::Float;
 use crate::program::types::{Kind, TypeId, TypeTable};
 use crate::seam::touch;
 
@@ -21,6 +22,10 @@ impl<'b> Cursor<'b> {
 
     pub(super) fn int(&mut self) -> Option<i64> {
         Some(i64::from_le_bytes(self.take(8)?.try_into().ok()?))
+    }
+
+    pub(super) fn float(&mut self) -> Option<Float> {
+        Float::from_bits(self.int()?.cast_unsigned())
     }
 
     #[inline(always)]

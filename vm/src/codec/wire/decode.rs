@@ -53,6 +53,7 @@ fn decode_into(
         Type::Int | Type::Duration => {
             memory.write(place, cursor.int().ok_or(refused)?.cast_unsigned())
         }
+        Type::Float => memory.write(place, cursor.float().ok_or(refused)?.to_bits()),
         Type::Bool => memory.write(place, u64::from(cursor.bool().ok_or(refused)?)),
         string @ (Type::Text | Type::Bytes | Type::Address) => {
             let string = cursor.string(string.kind()).ok_or(refused)?;
@@ -60,35 +61,15 @@ fn decode_into(
             memory.write(place, reference)
         }
         Type::List { element } => {
-            let list = ListType {
-                types,
-                element: *element,
-            };
+            let list = ListType::new(types, *element);
             for _ in 0..cursor.entries().ok_or(refused)? {
                 let item = list::grow(memory, list, place)?;
                 decode_into(memory, types, *element, item, cursor)?;
             }
             Ok(())
         }
-        Type::Map { key, .. } | Type::Set { element: key } => {
-            let map = MapType::of(types, ty)?;
-            let mut last: Option<u64> = None;
-            let scratch = memory.alloc_arena(u64::from(types.width(*key)).max(1))?;
-            for _ in 0..cursor.entries().ok_or(refused)? {
-                decode_into(memory, types, *key, scratch, cursor)?;
-                let entry_key = values::value_at(memory, types, *key, scratch)?;
-                if let Some(last) = last
-                    && values::compare(memory, types, *key, last, entry_key)?.is_ge()
-                {
-                    return Err(refused);
-                }
-                let (entry, _) = map::find_or_insert(memory, map, place, entry_key)?;
-                if let Some(value) = map.value {
-                    decode_into(memory, types, value, map.value_of(entry), cursor)?;
-                }
-                last = Some(values::value_at(memory, types, *key, map.key_of(entry))?);
-            }
-            Ok(())
+        Type::Map { .. } | Type::Set { .. } | Type::OrderedMap { .. } | Type::OrderedSet { .. } => {
+            decode_map(memory, MapType::of(types, ty)?, place, cursor)
         }
         Type::Record { .. } | Type::Tuple { .. } => decode_parts(memory, types, ty, place, cursor),
         // The words of what is not there stay 0, as the place is new.
@@ -113,6 +94,38 @@ fn decode_into(
                 })
         }
     }
+}
+
+/// Decodes a map or set, whose keys must ascend.
+#[inline(never)]
+fn decode_map(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    place: u64,
+    cursor: &mut Cursor,
+) -> Result<(), Stop> {
+    let types = ty.types;
+    let count = cursor.entries().ok_or(REFUSED)? as u64;
+    if count == 0 {
+        return Ok(());
+    }
+    let map = map::new(memory, ty, place, count)?;
+    let mut last: Option<u64> = None;
+    for _ in 0..count {
+        let entry = map::new_entry(memory, ty, map)?;
+        decode_into(memory, types, ty.key, ty.key_of(entry), cursor)?;
+        let key = ty.key_at(memory, entry)?;
+        if let Some(last) = last.replace(key)
+            && values::compare(memory, types, ty.key, last, key)?.is_ge()
+        {
+            return Err(REFUSED);
+        }
+        map::add(memory, ty, map, entry)?;
+        if let Some(value) = ty.value {
+            decode_into(memory, types, value, ty.value_of(entry), cursor)?;
+        }
+    }
+    Ok(())
 }
 
 /// Decodes the parts of a record or tuple at `place`.

@@ -39,13 +39,12 @@ fn encode_other(
     end: u64,
 ) -> Result<(), Stop> {
     match types.get(ty) {
-        Some(Type::Int | Type::Duration) => out.extend_from_slice(&value.to_le_bytes()),
+        Some(Type::Int | Type::Duration | Type::Float) => {
+            out.extend_from_slice(&value.to_le_bytes())
+        }
         Some(Type::Bool) => out.push(value as u8),
         Some(Type::List { element }) => {
-            let list = ListType {
-                types,
-                element: *element,
-            };
+            let list = ListType::new(types, *element);
             let count = list::len(memory, value)?;
             check_room(out, count, end)?;
             memory.charge(count)?;
@@ -59,7 +58,9 @@ fn encode_other(
         Some(Type::Text | Type::Bytes | Type::Address) => {
             encode_string(memory, value, out, end)?;
         }
-        Some(Type::Map { .. } | Type::Set { .. }) => {
+        Some(
+            Type::Map { .. } | Type::Set { .. } | Type::OrderedMap { .. } | Type::OrderedSet { .. },
+        ) => {
             let ty = MapType::of(types, ty)?;
             let count = map::len(memory, value)?;
             check_room(out, count, end)?;

@@ -18,6 +18,7 @@ fn value_from(types: &TypeTable, ty: TypeId, cursor: &mut Cursor) -> Option<Valu
     tick().ok()?;
     Some(match types.get(ty)? {
         Type::Int => Value::Int(cursor.int()?),
+        Type::Float => Value::Float(cursor.float()?),
         Type::Bool => Value::Bool(cursor.bool()?),
         Type::Bytes => Value::Bytes(cursor.string(Kind::Bytes)?.to_vec()),
         Type::Text => Value::Text(String::from_utf8(cursor.string(Kind::Text)?.to_vec()).ok()?),
@@ -26,8 +27,10 @@ fn value_from(types: &TypeTable, ty: TypeId, cursor: &mut Cursor) -> Option<Valu
         }
         Type::Duration => Value::Duration(cursor.int()?),
         Type::List { element } => Value::List(items_from(types, *element, cursor, false)?),
-        Type::Set { element } => Value::Set(items_from(types, *element, cursor, true)?),
-        Type::Map { key, value } => {
+        Type::Set { element } | Type::OrderedSet { element } => {
+            Value::Set(items_from(types, *element, cursor, true)?)
+        }
+        Type::Map { key, value } | Type::OrderedMap { key, value } => {
             let mut entries: Vec<(Value, Value)> = Vec::new();
             for _ in 0..cursor.entries()? {
                 let entry_key = value_from(types, *key, cursor)?;
@@ -88,6 +91,7 @@ pub fn encode_value(
 ) -> Result<(), String> {
     match (value, types.get(ty)) {
         (Value::Int(int), Some(Type::Int)) => out.extend(int.to_le_bytes()),
+        (Value::Float(float), Some(Type::Float)) => out.extend(float.to_bits().to_le_bytes()),
         (Value::Bool(bool), Some(Type::Bool)) => out.push(u8::from(*bool)),
         (Value::Text(text), Some(Type::Text)) => string_bytes(text.as_bytes(), out)?,
         (Value::Bytes(bytes), Some(Type::Bytes)) => string_bytes(bytes, out)?,
@@ -104,7 +108,7 @@ pub fn encode_value(
                 encode_value(types, *element, item, out)?;
             }
         }
-        (Value::Set(items), Some(Type::Set { element })) => {
+        (Value::Set(items), Some(Type::Set { element } | Type::OrderedSet { element })) => {
             let mut sorted: Vec<&Value> = items.iter().collect();
             sorted.sort();
             if let Some(twice) = sorted.windows(2).find(|pair| pair[0] == pair[1]) {
@@ -118,7 +122,7 @@ pub fn encode_value(
                 encode_value(types, *element, item, out)?;
             }
         }
-        (Value::Map(entries), Some(Type::Map { key, value })) => {
+        (Value::Map(entries), Some(Type::Map { key, value } | Type::OrderedMap { key, value })) => {
             let mut sorted: Vec<&(Value, Value)> = entries.iter().collect();
             sorted.sort_by(|left, right| left.0.cmp(&right.0));
             if let Some(twice) = sorted.windows(2).find(|pair| pair[0].0 == pair[1].0) {

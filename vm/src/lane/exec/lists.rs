@@ -54,6 +54,13 @@ impl<R: Role> Step<'_, '_, R> {
         list::push(&mut self.context.memory, ty, place, value)
     }
 
+    #[inline(never)]
+    pub(crate) fn list_extend(self, word: Word) -> Result<(), Stop> {
+        let ty = ListType::of(self.types(), type_of(word))?;
+        let (place, list) = (self.get(word.a()), self.get(word.b()));
+        list::extend(&mut self.context.memory, ty, place, list)
+    }
+
     pub(crate) fn list_insert(self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (place, index) = (self.get(word.a()), self.get(word.b()));

@@ -4,6 +4,7 @@ use super::{Step, type_of};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::Role;
 use crate::program::isa::Word;
+use crate::program::types::TypeId;
 use crate::values;
 use crate::values::map::{self, MapType};
 
@@ -59,6 +60,34 @@ impl<R: Role> Step<'_, '_, R> {
 
     pub(crate) fn map_next(mut self, word: Word) -> Result<(), Stop> {
         let entry = map::next_entry(&self.context.memory, self.get(word.b()))?;
+        self.set(word.a(), entry)
+    }
+
+    pub(crate) fn map_previous(mut self, word: Word) -> Result<(), Stop> {
+        let entry = map::previous_entry(&self.context.memory, self.get(word.b()))?;
+        self.set(word.a(), entry)
+    }
+
+    #[inline(never)]
+    pub(crate) fn map_rank(mut self, word: Word) -> Result<(), Stop> {
+        let ty = MapType::of(self.types(), TypeId(word.wide()))?;
+        let (map, key) = (self.get(word.b()), self.get(word.c()));
+        let rank = map::rank(&mut self.context.memory, ty, map, key, word.d().0 != 0)?;
+        self.set(word.a(), rank)
+    }
+
+    #[inline(never)]
+    pub(crate) fn map_nth(mut self, word: Word) -> Result<(), Stop> {
+        let (map, rank) = (self.get(word.b()), self.get(word.c()));
+        let entry = map::nth(&mut self.context.memory, map, rank)?;
+        self.set(word.a(), entry)
+    }
+
+    #[inline(never)]
+    pub(crate) fn map_sample(mut self, word: Word) -> Result<(), Stop> {
+        let ty = MapType::of(self.types(), type_of(word))?;
+        let (map, seed) = (self.get(word.b()), self.get(word.c()));
+        let entry = map::sample(&mut self.context.memory, ty, map, seed)?;
         self.set(word.a(), entry)
     }
 }

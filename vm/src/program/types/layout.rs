@@ -20,6 +20,19 @@ pub(crate) enum Kind {
     Container,
     /// Parts side by side: a record, tuple, option or enum.
     InPlace,
+    /// The bits of a `float`.
+    Float,
+}
+
+impl Kind {
+    /// Whether the word refers to a block of memory.
+    #[inline]
+    pub(crate) fn is_reference(self) -> bool {
+        matches!(
+            self,
+            Kind::Bytes | Kind::Text | Kind::Address | Kind::Container
+        )
+    }
 }
 
 /// A part of a value in place, as a walk comes by it.
@@ -71,6 +84,8 @@ pub(crate) struct Layout {
     pub(crate) ordered: bool,
     /// Whether the type is a record or tuple with words of its own and without parts inside parts.
     pub(crate) flat: bool,
+    /// Whether a value contains no reference, so that copying its words copies it.
+    pub(crate) plain: bool,
     /// The parts of a value in place, in their order.
     pub(crate) walk: Vec<Slot>,
     /// The parts of a tuple, option or enum, as if it were a record.
@@ -89,7 +104,12 @@ impl Type {
             Type::Bytes => Kind::Bytes,
             Type::Text => Kind::Text,
             Type::Address => Kind::Address,
-            Type::List { .. } | Type::Set { .. } | Type::Map { .. } => Kind::Container,
+            Type::Float => Kind::Float,
+            Type::List { .. }
+            | Type::Set { .. }
+            | Type::Map { .. }
+            | Type::OrderedSet { .. }
+            | Type::OrderedMap { .. } => Kind::Container,
             Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. } => {
                 Kind::InPlace
             }
@@ -104,6 +124,15 @@ impl TypeTable {
         let layout = self.layout(id)?;
         touch(&layout.kind);
         Some(layout.kind)
+    }
+
+    /// Whether a value contains no reference, so that copying its words copies it.
+    #[inline]
+    pub(crate) fn is_plain(&self, id: TypeId) -> bool {
+        self.layout(id).is_some_and(|layout| {
+            touch(&layout.plain);
+            layout.plain
+        })
     }
 
     /// Whether values are encoded as their parts one by one: those of records and tuples.

@@ -73,6 +73,20 @@ pub enum Type {
         /// Its variants in the order of declaration, at most [`MAX_VARIANTS`].
         variants: Vec<Variant>,
     },
+    /// An IEEE 754 double that is not NaN: one word, its bits.
+    Float,
+    /// A set in ascending order: one word, a reference.
+    OrderedSet {
+        /// The type of its elements, which has an order.
+        element: TypeId,
+    },
+    /// A map in the ascending order of its keys: one word, a reference.
+    OrderedMap {
+        /// The type of its keys, which has an order.
+        key: TypeId,
+        /// The type of its values.
+        value: TypeId,
+    },
 }
 
 /// A variant of an enum.
@@ -161,6 +175,7 @@ impl TypeTable {
             kind: ty.kind(),
             ordered: true,
             flat: false,
+            plain: !ty.kind().is_reference(),
             walk: Vec::new(),
             slots: Vec::new(),
             variants: Vec::new(),
@@ -170,34 +185,40 @@ impl TypeTable {
             layout.fingerprint = continue_hash(layout.fingerprint, bytes);
         };
         match ty {
-            Type::Int | Type::Bool | Type::Text | Type::Bytes | Type::Address | Type::Duration => {}
+            Type::Int
+            | Type::Bool
+            | Type::Text
+            | Type::Bytes
+            | Type::Address
+            | Type::Duration
+            | Type::Float => {}
             Type::List { element } => {
                 let inner = known(*element)?;
                 if inner.width == 0 {
                     return Err(TypeError::EmptyElement);
                 }
                 layout.stride = inner.width;
-                layout.scalars = matches!(inner.kind, Kind::Int | Kind::Bool);
-                mark(b"list");
+                layout.scalars = matches!(inner.kind, Kind::Int | Kind::Bool | Kind::Float);
+                mark(ty.container_name().as_bytes());
                 mark(&inner.fingerprint.to_le_bytes());
                 layout.depth = 1 + inner.depth;
                 layout.ordered = inner.ordered;
             }
-            Type::Set { element } => {
+            Type::Set { element } | Type::OrderedSet { element } => {
                 let inner = known(*element)?;
                 if !inner.ordered {
                     return Err(TypeError::UnorderedKey);
                 }
-                mark(b"set");
+                mark(ty.container_name().as_bytes());
                 mark(&inner.fingerprint.to_le_bytes());
                 layout.depth = 1 + inner.depth;
                 layout.ordered = false;
             }
-            Type::Map { key, value } => {
+            Type::Map { key, value } | Type::OrderedMap { key, value } => {
                 if !known(*key)?.ordered {
                     return Err(TypeError::UnorderedKey);
                 }
-                mark(b"map");
+                mark(ty.container_name().as_bytes());
                 mark(&known(*key)?.fingerprint.to_le_bytes());
                 mark(&known(*value)?.fingerprint.to_le_bytes());
                 layout.depth = 1 + known(*key)?.depth.max(known(*value)?.depth);
@@ -275,6 +296,7 @@ impl TypeTable {
             layout.width += inner.width;
             layout.depth = layout.depth.max(1 + inner.depth);
             layout.ordered &= inner.ordered;
+            layout.plain &= inner.plain;
             if layout.width > MAX_WIDTH_WORDS || layout.parts > MAX_PARTS {
                 return Err(TypeError::TooWide);
             }
@@ -396,6 +418,39 @@ impl TypeTable {
         })
     }
 
+    /// A table with only these types and their parts, and the ids that they have in it.
+    pub(crate) fn subset(&self, wanted: &[TypeId]) -> Result<(TypeTable, Vec<TypeId>), TypeError> {
+        let mut types: Vec<Type> = self.types.iter().cloned().collect();
+        // Options and enums need the types of their tags.
+        let is_tag = |ty: &Type| matches!(ty, Type::Int | Type::Bool);
+        let mut needed: Vec<bool> = types.iter().map(is_tag).collect();
+        for id in wanted {
+            *needed
+                .get_mut(id.0 as usize)
+                .ok_or(TypeError::UnknownType)? = true;
+        }
+        for (index, ty) in types.iter_mut().enumerate().rev() {
+            if needed[index] {
+                ty.parts_mut()
+                    .into_iter()
+                    .for_each(|part| needed[part.0 as usize] = true);
+            }
+        }
+        let mut subset = TypeTable::default();
+        let mut ids = vec![TypeId(0); types.len()];
+        for (index, mut ty) in types
+            .into_iter()
+            .enumerate()
+            .filter(|(index, _)| needed[*index])
+        {
+            ty.parts_mut()
+                .into_iter()
+                .for_each(|part| *part = ids[part.0 as usize]);
+            ids[index] = subset.intern(ty)?;
+        }
+        Ok((subset, wanted.iter().map(|id| ids[id.0 as usize]).collect()))
+    }
+
     /// How many types there are.
     pub fn len(&self) -> usize {
         self.types.len()
@@ -409,11 +464,15 @@ impl TypeTable {
     /// The type as it is written in source, for example `map<int, Vote>`.
     pub fn name(&self, id: TypeId) -> String {
         match self.get(id) {
-            Some(Type::Map { key, value }) => {
-                format!("map<{}, {}>", self.name(*key), self.name(*value))
+            Some(map @ (Type::Map { key, value } | Type::OrderedMap { key, value })) => {
+                let (key, value) = (self.name(*key), self.name(*value));
+                format!("{}<{key}, {value}>", map.container_name())
             }
-            Some(Type::List { element }) => format!("list<{}>", self.name(*element)),
-            Some(Type::Set { element }) => format!("set<{}>", self.name(*element)),
+            Some(
+                container @ (Type::List { element }
+                | Type::Set { element }
+                | Type::OrderedSet { element }),
+            ) => format!("{}<{}>", container.container_name(), self.name(*element)),
             Some(Type::Record { name, .. } | Type::Enum { name, .. }) => name.clone(),
             Some(Type::Option { value }) => format!("option<{}>", self.name(*value)),
             Some(Type::Tuple { elements }) => {
@@ -459,9 +518,58 @@ impl Type {
             Type::Bytes => "bytes",
             Type::Address => "address",
             Type::Duration => "duration",
-            Type::List { .. } | Type::Set { .. } | Type::Map { .. } => "",
-            Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. } => {
-                ""
+            Type::Float => "float",
+            _ => "",
+        }
+    }
+
+    /// The name of a list, set or map without its arguments; empty for the other types.
+    pub fn container_name(&self) -> &'static str {
+        match self {
+            Type::List { .. } => "list",
+            Type::Set { .. } => "set",
+            Type::Map { .. } => "map",
+            Type::OrderedSet { .. } => "ordered_set",
+            Type::OrderedMap { .. } => "ordered_map",
+            _ => "",
+        }
+    }
+
+    /// The types of the keys and values of any kind of map. The elements of a set are keys without values.
+    #[inline]
+    pub fn entries(&self) -> Option<(TypeId, Option<TypeId>)> {
+        match *self {
+            Type::Map { key, value } | Type::OrderedMap { key, value } => Some((key, Some(value))),
+            Type::Set { element } | Type::OrderedSet { element } => Some((element, None)),
+            _ => None,
+        }
+    }
+
+    /// Whether it is a set or map that keeps its keys in ascending order.
+    #[inline]
+    pub fn is_sorted(&self) -> bool {
+        matches!(self, Type::OrderedSet { .. } | Type::OrderedMap { .. })
+    }
+
+    /// The types that it is made of.
+    fn parts_mut(&mut self) -> Vec<&mut TypeId> {
+        match self {
+            Type::Int
+            | Type::Bool
+            | Type::Text
+            | Type::Bytes
+            | Type::Address
+            | Type::Duration
+            | Type::Float => Vec::new(),
+            Type::List { element } | Type::Set { element } | Type::OrderedSet { element } => {
+                vec![element]
+            }
+            Type::Map { key, value } | Type::OrderedMap { key, value } => vec![key, value],
+            Type::Option { value } => vec![value],
+            Type::Tuple { elements } => elements.iter_mut().collect(),
+            Type::Record { fields, .. } => fields.iter_mut().map(|field| &mut field.ty).collect(),
+            Type::Enum { variants, .. } => {
+                variants.iter_mut().flat_map(|it| &mut it.fields).collect()
             }
         }
     }

@@ -178,7 +178,7 @@ impl Typing<'_> {
         };
         for (register, ty) in arguments.into_iter().zip(native.arguments()) {
             let (may, name) = match ty {
-                NativeType::Int => {
+                NativeType::Int | NativeType::Float => {
                     self.int(registers, register)?;
                     continue;
                 }
@@ -203,7 +203,7 @@ impl Typing<'_> {
         let roots = Roots::NONE;
         let string = |may| Kind::Str { may, roots };
         Ok(match native.result() {
-            NativeType::Int => Kind::Int,
+            NativeType::Int | NativeType::Float => Kind::Int,
             NativeType::Bool => Kind::Bool,
             // An address is a text too, but what is made of it may be no address.
             NativeType::Str => match self.string(registers, arguments[0])? & !strings::ADDRESS {

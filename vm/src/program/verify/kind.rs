@@ -109,7 +109,7 @@ pub(super) enum Kind {
     Zero,
     /// The constant 1, or 0: a number or a truth value.
     Bit,
-    /// A number or a span of time: constants do not say which.
+    /// An `int`, `float` or `duration`: constants do not say which.
     Int,
     Bool,
     /// A reference to a byte block.
@@ -157,7 +157,7 @@ impl Kind {
     pub(super) fn of_word(types: &TypeTable, ty: TypeId, lies: Lies) -> Kind {
         let roots = lies.roots;
         match types.get(ty) {
-            Some(Type::Int | Type::Duration) => Kind::Int,
+            Some(Type::Int | Type::Duration | Type::Float) => Kind::Int,
             Some(Type::Bool) => Kind::Bool,
             Some(Type::Text) => Kind::Str {
                 may: strings::TEXT,
@@ -171,7 +171,13 @@ impl Kind {
                 may: strings::ADDRESS,
                 roots,
             },
-            Some(Type::List { .. } | Type::Set { .. } | Type::Map { .. }) => Kind::Container {
+            Some(
+                Type::List { .. }
+                | Type::Set { .. }
+                | Type::Map { .. }
+                | Type::OrderedSet { .. }
+                | Type::OrderedMap { .. },
+            ) => Kind::Container {
                 ty,
                 lies: lies.content(),
             },
@@ -186,13 +192,19 @@ impl Kind {
     pub(super) fn is_word(self, types: &TypeTable, ty: TypeId) -> bool {
         match (types.get(ty), self) {
             (_, Kind::Zero) => types.get(ty).is_some() && !types.is_in_place(ty),
-            (Some(Type::Int | Type::Duration), Kind::Int | Kind::Bit) => true,
+            (Some(Type::Int | Type::Duration | Type::Float), Kind::Int | Kind::Bit) => true,
             (Some(Type::Bool), Kind::Bool | Kind::Bit) => true,
             (Some(Type::Text), Kind::Str { may, .. }) => may & strings::TEXT != 0,
             (Some(Type::Bytes), Kind::Str { may, .. }) => may & strings::BYTES != 0,
             (Some(Type::Address), Kind::Str { may, .. }) => may & strings::ADDRESS != 0,
             (
-                Some(Type::List { .. } | Type::Set { .. } | Type::Map { .. }),
+                Some(
+                    Type::List { .. }
+                    | Type::Set { .. }
+                    | Type::Map { .. }
+                    | Type::OrderedSet { .. }
+                    | Type::OrderedMap { .. },
+                ),
                 Kind::Container { ty: known, .. },
             ) => known == ty,
             _ => false,

@@ -121,11 +121,18 @@ impl Typing<'_> {
 
     /// The key and value types of a map; a set has no value type.
     pub(super) fn map_type(&self, ty: TypeId) -> Result<(TypeId, Option<TypeId>), Wrong> {
-        match self.program.types.get(ty) {
-            Some(Type::Map { key, value }) => Ok((*key, Some(*value))),
-            Some(Type::Set { element }) => Ok((*element, None)),
-            _ => wrong("the type is neither a map nor a set"),
+        match self.program.types.get(ty).and_then(Type::entries) {
+            Some(entries) => Ok(entries),
+            None => wrong("the type is neither a map nor a set"),
         }
+    }
+
+    /// The key type of an ordered map or set.
+    pub(super) fn sorted_key(&self, ty: TypeId) -> Result<TypeId, Wrong> {
+        if !self.program.types.get(ty).is_some_and(Type::is_sorted) {
+            return wrong("the type is neither an ordered map nor an ordered set");
+        }
+        Ok(self.map_type(ty)?.0)
     }
 
     pub(super) fn element_type(&self, ty: TypeId) -> Result<TypeId, Wrong> {
@@ -226,9 +233,15 @@ impl Typing<'_> {
     /// Whether values of the type refer to blocks of memory, which a write frees.
     pub(super) fn owns_blocks(&self, ty: TypeId) -> bool {
         match self.program.types.get(ty) {
-            Some(Type::Int | Type::Bool | Type::Duration) => false,
+            Some(Type::Int | Type::Bool | Type::Duration | Type::Float) => false,
             Some(Type::Text | Type::Bytes | Type::Address) => true,
-            Some(Type::List { .. } | Type::Set { .. } | Type::Map { .. }) => true,
+            Some(
+                Type::List { .. }
+                | Type::Set { .. }
+                | Type::Map { .. }
+                | Type::OrderedSet { .. }
+                | Type::OrderedMap { .. },
+            ) => true,
             // Or not; then nothing is lost but the use of a view.
             Some(
                 Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. },

@@ -250,13 +250,35 @@ impl Typing<'_> {
                 };
                 Some((dst, first))
             }
-            I::MapNext { dst, entry } => match self.read(registers, entry)? {
-                Kind::Entry { map, lies } => Some((dst, Kind::Cursor { map, lies })),
-                Kind::Cursor { .. } => {
-                    return wrong(format!("r{} may be 0, it is used as an entry", entry.0));
+            I::MapRank {
+                dst, map, key, ty, ..
+            } => {
+                let key_type = self.sorted_key(ty)?;
+                self.container(registers, map, ty)?;
+                self.value(registers, key, key_type)?;
+                Some((dst, Kind::Int))
+            }
+            I::MapNth { dst, map, rank, ty } => {
+                self.sorted_key(ty)?;
+                self.int(registers, rank)?;
+                let lies = self.container(registers, map, ty)?;
+                Some((dst, Kind::Entry { map: ty, lies }))
+            }
+            I::MapSample { dst, map, seed, ty } => {
+                self.map_type(ty)?;
+                self.int(registers, seed)?;
+                let lies = self.container(registers, map, ty)?;
+                Some((dst, Kind::Entry { map: ty, lies }))
+            }
+            I::MapNext { dst, entry } | I::MapPrevious { dst, entry } => {
+                match self.read(registers, entry)? {
+                    Kind::Entry { map, lies } => Some((dst, Kind::Cursor { map, lies })),
+                    Kind::Cursor { .. } => {
+                        return wrong(format!("r{} may be 0, it is used as an entry", entry.0));
+                    }
+                    _ => return wrong(format!("r{} is not an entry of a map", entry.0)),
                 }
-                _ => return wrong(format!("r{} is not an entry of a map", entry.0)),
-            },
+            }
             I::ListLen { dst, list } => match self.read(registers, list)? {
                 Kind::Container { ty, .. } if self.element_type(ty).is_ok() => {
                     Some((dst, Kind::Int))
@@ -315,6 +337,12 @@ impl Typing<'_> {
                 let element = self.element_type(ty)?;
                 let value = self.value(registers, value, element)?;
                 self.replace(registers, place, ty, value)?;
+                None
+            }
+            I::ListExtend { place, list, ty } => {
+                self.element_type(ty)?;
+                let list = self.value(registers, list, ty)?;
+                self.replace(registers, place, ty, list)?;
                 None
             }
             I::ListInsert {

@@ -1,6 +1,7 @@
 //! Maps against a naive model, on both lanes, through every form of the bucket array.
 
 #![allow(clippy::unwrap_used)]
+use super::hashed::{SEGMENT, USUAL_LINKS};
 use super::*;
 use crate::base::limits::Limits;
 use crate::memory::delta::{Delta, Stamp};
@@ -11,6 +12,8 @@ use crate::memory::{First, Second};
 use crate::program::abi::ROOT;
 use crate::program::host_value::Value;
 use crate::program::types::Field;
+use crate::program::types::{Type, TypeId, TypeTable};
+use crate::values::halves::low;
 use crate::values::{self, bytes, host};
 use indexmap::IndexMap;
 use proptest::prelude::*;
@@ -310,19 +313,18 @@ fn chains_stay_short() {
     }
     let (links, longest) = on_both!(&mut bench, memory, _types => {
         let map = memory.read(PLACE).unwrap();
-        let buckets = high(memory.read(map).unwrap());
-        let block = memory.read(at(map, 2)).unwrap();
         let (mut links, mut longest) = (0, 0);
-        for bucket in 0..buckets {
-            let place = bucket_place(memory, map, block, buckets, bucket).unwrap();
-            let mut entry = low(memory.read(place.word).unwrap() >> place.shift);
-            let mut length = 0;
-            while entry != 0 {
+        let mut entry = first_entry(memory, map).unwrap();
+        while entry != 0 {
+            // The rest of its chain. The lengths add up to the links that finding every key follows.
+            let (mut link, mut length) = (entry, 0);
+            while link != 0 {
                 length += 1;
-                entry = low(memory.read(entry).unwrap());
+                link = low(memory.read(link).unwrap());
             }
-            links += length * (length + 1) / 2;
+            links += length;
             longest = length.max(longest);
+            entry = next_entry(memory, entry).unwrap();
         }
         (links, longest)
     });

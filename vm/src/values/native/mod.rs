@@ -3,6 +3,7 @@
 //! A function takes words as registers hold them, and returns a word or a runtime error. Each lane calls it on its own
 //! memory and pays fuel by the size of what it reads and makes. The result depends on nothing but the arguments.
 
+mod float;
 mod hash;
 mod number;
 mod range;

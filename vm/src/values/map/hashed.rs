@@ -1,0 +1,400 @@
+//! The index of a `map` or `set`: a keyed hash table.
+//!
+//! The table grows by linear hashing: an insertion splits at most two buckets, so no single message pays for a whole rehash.
+//! Reading, inserting and removing cost the same whatever the size.
+//!
+//! | word | content |
+//! | --- | --- |
+//! | header 0, upper half | buckets in use (0 stands for one) |
+//! | header 2 | one bucket: its chain; up to [`SEGMENT`] words of buckets: their block:32, its words:32; more: the directory of segments:32, its words:32 |
+//! | entry 0 | next of the chain:32, hash:32 |
+//!
+//! A bucket is half a word: the address of the first entry of its chain.
+
+use super::entry::{MapType, first_entry, len, link_last, nth_by_walking};
+use crate::base::error::Stop;
+use crate::base::seeded::SplitMix64;
+use crate::memory::state::HASH_KEY;
+use crate::memory::{Memory, Role, at, heap};
+use crate::program::types::Kind;
+use crate::seam::touch;
+use crate::values::halves::{high, low, pair, set_low, space, whole};
+use crate::values::{self, bytes};
+
+/// The size in words of a full segment of buckets.
+pub(super) const SEGMENT: u64 = 512;
+/// How many entries a map may have before it gets a second bucket.
+const ONE_BUCKET: u64 = 8;
+
+/// What it costs in instructions to find a key. Large maps are not in the processor's cache.
+const FIND_FUEL: u64 = 16;
+/// The links of a chain that cost nothing. Chance makes no longer ones: a bucket has 2 entries on average at most.
+pub(super) const USUAL_LINKS: u64 = 32;
+/// Sampling favours no entry among those of chains up to this length.
+const FAIR_CHAIN: u64 = 8;
+
+/// Where a bucket lies.
+#[derive(Clone, Copy)]
+struct Place {
+    /// The address of the word that holds it, and its shift there.
+    word: u64,
+    shift: u64,
+}
+
+/// What a look into a chain gave.
+struct Found {
+    /// The entry with the key, 0 if there is none.
+    entry: u64,
+    /// The entry before it, or the last one; 0 if there is none.
+    before: u64,
+    place: Place,
+}
+
+/// The entry with this key (in a register's representation), 0 if there is none.
+#[inline]
+pub(super) fn find(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    map: u64,
+    key: u64,
+) -> Result<u64, Stop> {
+    let hash = key_hash(memory, ty, key)?;
+    Ok(chain_find(memory, ty, map, key, hash)?.entry)
+}
+
+/// Looks for the entry with this key in the chain of its bucket.
+fn chain_find(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    map: u64,
+    key: u64,
+    hash: u64,
+) -> Result<Found, Stop> {
+    let buckets = high(memory.read(map)?).max(1);
+    let block = memory.read(at(map, 2))?;
+    let place = bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))?;
+    memory.charge(FIND_FUEL)?;
+    let mut before = 0;
+    let mut links = 0;
+    let mut entry = whole(low(memory.read(place.word)? >> place.shift), space(map));
+    while entry != 0 {
+        charge_link(memory, &mut links)?;
+        let link = memory.read(entry)?;
+        if high(link) == hash {
+            let known = ty.key_at(memory, entry)?;
+            if keys_equal(memory, ty, known, key)? {
+                break;
+            }
+        }
+        before = entry;
+        entry = whole(low(link), space(map));
+    }
+    Ok(Found {
+        entry,
+        before,
+        place,
+    })
+}
+
+/// Takes fuel for a link of a chain that is longer than chance makes it. The others cost nothing, so that the
+/// fuel that a handler takes does not depend on the key of the hashes.
+#[inline]
+fn charge_link(memory: &mut Memory<impl Role>, links: &mut u64) -> Result<(), Stop> {
+    *links += 1;
+    if *links > USUAL_LINKS {
+        memory.charge(FIND_FUEL)?;
+    }
+    Ok(())
+}
+
+#[inline]
+fn keys_equal(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    left: u64,
+    right: u64,
+) -> Result<bool, Stop> {
+    match ty.key_kind {
+        Kind::Int | Kind::Bool => Ok(left == right),
+        Kind::Bytes | Kind::Text | Kind::Address => bytes::equal(memory, left, right),
+        _ => values::equal(memory, ty.types, ty.key, left, right),
+    }
+}
+
+/// Where a bucket lies, in a map of which `block` is the word that refers to the buckets.
+#[inline(always)]
+fn bucket_place(
+    memory: &Memory<impl Role>,
+    map: u64,
+    block: u64,
+    buckets: u64,
+    bucket: u64,
+) -> Result<Place, Stop> {
+    if buckets == 1 {
+        return Ok(Place {
+            word: at(map, 2),
+            shift: 0,
+        });
+    }
+    let (word, shift) = (bucket / 2, 32 * (bucket % 2));
+    let base = whole(low(block), space(map));
+    if buckets <= 2 * SEGMENT {
+        let word = at(base, word);
+        return Ok(Place { word, shift });
+    }
+    let segment = memory.read(at(base, word / SEGMENT))?;
+    let word = at(whole(segment, space(map)), word % SEGMENT);
+    Ok(Place { word, shift })
+}
+
+/// Makes the entry the first of the bucket's chain.
+#[inline]
+fn set_bucket(memory: &mut Memory<impl Role>, place: Place, entry: u64) -> Result<(), Stop> {
+    let kept = memory.read(place.word)? & !(0xffff_ffff << place.shift);
+    memory.write(place.word, kept | low(entry) << place.shift)
+}
+
+/// Gives a new map the buckets for this many entries, as far as one block holds them.
+pub(super) fn reserve(memory: &mut Memory<impl Role>, map: u64, entries: u64) -> Result<(), Stop> {
+    if entries <= ONE_BUCKET {
+        return Ok(());
+    }
+    let buckets = entries.min(2 * SEGMENT).next_power_of_two();
+    let (array, size) = heap::alloc_zeroed(memory, map, buckets / 2)?;
+    memory.write(at(map, 2), pair(array, size))?;
+    memory.write(map, pair(0, buckets))
+}
+
+/// The entry with this key, and whether `make` had to make it.
+#[inline]
+pub(super) fn find_or_insert<R: Role>(
+    memory: &mut Memory<R>,
+    ty: MapType,
+    map: u64,
+    key: u64,
+    make: impl FnOnce(&mut Memory<R>) -> Result<u64, Stop>,
+) -> Result<(u64, bool), Stop> {
+    let hash = key_hash(memory, ty, key)?;
+    let found = chain_find(memory, ty, map, key, hash)?;
+    if found.entry != 0 {
+        return Ok((found.entry, false));
+    }
+    let entry = make(memory)?;
+    insert(memory, map, entry, hash)?;
+    Ok((entry, true))
+}
+
+/// The hash that an entry of some map holds.
+pub(super) fn hash_of(memory: &Memory<impl Role>, entry: u64) -> Result<u64, Stop> {
+    Ok(high(memory.read(entry)?))
+}
+
+/// Adds an entry whose key the map does not have.
+#[inline(never)]
+pub(super) fn insert(
+    memory: &mut Memory<impl Role>,
+    map: u64,
+    entry: u64,
+    hash: u64,
+) -> Result<(), Stop> {
+    let counts = memory.read(map)?;
+    let (entries, buckets) = (low(counts) + 1, high(counts).max(1));
+    let block = memory.read(at(map, 2))?;
+    let place = bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))?;
+    let chain = low(memory.read(place.word)? >> place.shift);
+    memory.write(entry, pair(chain, hash))?;
+    set_bucket(memory, place, entry)?;
+    link_last(memory, map, entry)?;
+    memory.write(map, pair(entries, high(counts)))?;
+    if entries > buckets.max(ONE_BUCKET) {
+        grow(memory, map)?;
+        grow(memory, map)?;
+    }
+    Ok(())
+}
+
+/// Takes the entry with this key out of its chain; 0 if there is none.
+pub(super) fn remove(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    map: u64,
+    key: u64,
+) -> Result<u64, Stop> {
+    let hash = key_hash(memory, ty, key)?;
+    let Found {
+        entry,
+        before,
+        place,
+    } = chain_find(memory, ty, map, key, hash)?;
+    if entry == 0 {
+        return Ok(0);
+    }
+    let next = low(memory.read(entry)?);
+    if before == 0 {
+        set_bucket(memory, place, next)?;
+    } else {
+        set_low(memory, before, next)?;
+    }
+    let counts = memory.read(map)?;
+    memory.write(map, pair(low(counts).wrapping_sub(1), high(counts)))?;
+    Ok(entry)
+}
+
+/// A random entry of a map that has some.
+///
+/// It draws a bucket, and accepts it with a probability in proportion to its chain. A table never shrinks, so a map that
+/// lost most of its entries may need many draws; after as many as it has entries, walking them is cheaper.
+pub(super) fn sample(
+    memory: &mut Memory<impl Role>,
+    map: u64,
+    random: &mut SplitMix64,
+) -> Result<u64, Stop> {
+    let (entries, buckets) = (len(memory, map)?, high(memory.read(map)?).max(1));
+    let block = memory.read(at(map, 2))?;
+    for _ in 0..if buckets == 1 { 0 } else { entries } {
+        memory.charge(2)?;
+        let place = bucket_place(memory, map, block, buckets, random.below(buckets))?;
+        let mut entry = whole(low(memory.read(place.word)? >> place.shift), space(map));
+        let (mut chosen, mut length) = (0, 0);
+        while entry != 0 {
+            memory.charge(1)?;
+            length += 1;
+            if random.below(length) == 0 {
+                chosen = entry;
+            }
+            entry = whole(low(memory.read(entry)?), space(map));
+        }
+        if random.below(FAIR_CHAIN) < length {
+            return Ok(chosen);
+        }
+    }
+    let first = first_entry(memory, map)?;
+    nth_by_walking(memory, first, random.below(entries))
+}
+
+/// Frees the buckets of a map of the state.
+pub(super) fn free(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop> {
+    let buckets = high(memory.read(map)?);
+    if buckets <= 1 {
+        return Ok(());
+    }
+    let block = memory.read(at(map, 2))?;
+    if buckets > 2 * SEGMENT {
+        for segment in 0..buckets.div_ceil(2 * SEGMENT) {
+            let address = memory.read(low(block) + segment)?;
+            heap::free(memory, address, SEGMENT)?;
+        }
+    }
+    heap::free(memory, low(block), high(block))
+}
+
+/// Adds a bucket if the map has fewer buckets than entries.
+fn grow(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop> {
+    let counts = memory.read(map)?;
+    let (entries, buckets) = (low(counts), high(counts).max(1));
+    if entries <= ONE_BUCKET || buckets >= entries {
+        return Ok(());
+    }
+    make_room(memory, map, buckets)?;
+    // The new bucket takes its entries from the one that held its hashes so far.
+    let mask = (buckets + 1).next_power_of_two() - 1;
+    let block = memory.read(at(map, 2))?;
+    let from = bucket_place(memory, map, block, buckets + 1, buckets & (mask >> 1))?;
+    let to = bucket_place(memory, map, block, buckets + 1, buckets)?;
+    touch(&memory.work.fuel);
+    let fuel = memory.work.fuel;
+    let mut chains = [0, 0];
+    let mut links = 0;
+    let mut entry = whole(low(memory.read(from.word)? >> from.shift), space(map));
+    while entry != 0 {
+        charge_link(memory, &mut links)?;
+        let link = memory.read(entry)?;
+        let goes = usize::from(high(link) & mask == buckets);
+        memory.write(entry, pair(chains[goes], high(link)))?;
+        chains[goes] = low(entry);
+        entry = whole(low(link), space(map));
+    }
+    if links <= USUAL_LINKS {
+        // How many links were written depends on the key of the hashes.
+        memory.work.fuel = fuel;
+    }
+    set_bucket(memory, from, chains[0])?;
+    set_bucket(memory, to, chains[1])?;
+    memory.write(map, pair(counts, buckets + 1))
+}
+
+/// Makes the bucket array large enough for bucket number `buckets`.
+fn make_room(memory: &mut Memory<impl Role>, map: u64, buckets: u64) -> Result<(), Stop> {
+    let block = memory.read(at(map, 2))?;
+    if buckets == 1 {
+        let (array, size) = heap::alloc(memory, map, 4)?;
+        memory.write(array, low(block))?;
+        (1..size).try_for_each(|word| memory.write(at(array, word), 0))?;
+        return memory.write(at(map, 2), pair(array, size));
+    }
+    let (array, size) = (whole(low(block), space(map)), high(block));
+    if buckets < 2 * SEGMENT {
+        if buckets / 2 < size {
+            return Ok(());
+        }
+        let (larger, room) = heap::alloc(memory, map, (2 * size).min(SEGMENT))?;
+        memory.charge(size)?;
+        memory.copy_words(array, larger, size)?;
+        (size..room).try_for_each(|word| memory.write(at(larger, word), 0))?;
+        heap::free(memory, array, size)?;
+        return memory.write(at(map, 2), pair(larger, room));
+    }
+    let segments = buckets / 2 / SEGMENT;
+    if !buckets.is_multiple_of(2 * SEGMENT) {
+        return Ok(());
+    }
+    let (mut directory, mut room) = (array, size);
+    if buckets == 2 * SEGMENT {
+        (directory, room) = heap::alloc(memory, map, 2)?;
+        memory.write(directory, low(array))?;
+    } else if segments == size {
+        (directory, room) = heap::alloc(memory, map, 2 * size)?;
+        memory.charge(size)?;
+        memory.copy_words(array, directory, size)?;
+        heap::free(memory, array, size)?;
+    }
+    let (segment, _) = heap::alloc_zeroed(memory, map, SEGMENT)?;
+    memory.write(at(directory, segments), low(segment))?;
+    memory.write(at(map, 2), pair(directory, room))
+}
+
+/// The keyed hash of a key, 32 bits.
+#[inline(always)]
+pub(super) fn key_hash(memory: &mut Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
+    // No message changes them: they are in no log.
+    let keys = [
+        memory.read_copies(HASH_KEY)?,
+        memory.read_copies(HASH_KEY + 1)?,
+    ];
+    let hash = match ty.key_kind {
+        Kind::Int | Kind::Bool => mix(keys[0], key, keys[1]),
+        _ => values::hash(memory, ty.types, ty.key, key, keys, keys[0])?,
+    };
+    Ok(low(hash ^ hash >> 32))
+}
+
+/// One step of the keyed hash: the two halves of a 128-bit product, folded. The constant keeps small
+/// keys from being small factors.
+#[inline]
+pub(crate) fn mix(hash: u64, word: u64, key: u64) -> u64 {
+    let factor = (key ^ 0xa076_1d64_78bd_642f) | 1;
+    let product = u128::from(hash ^ word) * u128::from(factor);
+    (product as u64) ^ (product >> 64) as u64
+}
+
+/// The bucket of a hash among `buckets`.
+#[inline]
+fn bucket_of(hash: u64, buckets: u64) -> u64 {
+    let mask = buckets.next_power_of_two() - 1;
+    let bucket = hash & mask;
+    if bucket < buckets {
+        bucket
+    } else {
+        bucket & (mask >> 1)
+    }
+}
