@@ -176,7 +176,7 @@ fn compare<M: Model>(machine: &mut Machine, message: &str, seed: u64) -> usize {
         let found = machine.run(message, &steps, random.below(4) == 0);
         assert!(found == expected, "{message}, seed {seed}, batch {batch}");
     }
-    assert_eq!(machine.run(message, &[M::CLEAR], false), []);
+    assert!(machine.run(message, &[M::CLEAR], false).is_empty());
     most
 }
 

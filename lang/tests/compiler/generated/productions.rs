@@ -384,7 +384,8 @@ impl Productions {
     fn expr(&mut self, expr: &Expr) {
         let one = std::slice::from_ref;
         match &expr.kind {
-            ExprKind::Int(_) => self.saw("expr int"),
+            // Both are the token for numbers.
+            ExprKind::Int(_) | ExprKind::Float(_) => self.saw("expr int"),
             ExprKind::Duration(_) => self.saw("expr duration"),
             ExprKind::Bool(_) => self.saw("expr bool"),
             ExprKind::Text(_) => self.saw("expr text"),

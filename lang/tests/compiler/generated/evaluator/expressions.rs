@@ -136,6 +136,7 @@ impl Evaluator<'_> {
             ExprKind::If(value) => return self.if_value(value),
             ExprKind::Match(value) => return self.match_value(value),
             ExprKind::Attempt(value) => return self.attempt(value),
+            ExprKind::Float(_) => panic!("the generator writes no floats"),
             ExprKind::Error => panic!("an error in the tree"),
         };
         self.spend(value.size() / 16)?;
