@@ -77,7 +77,7 @@ trait Model: Default {
 }
 
 impl Model for VecDeque<i64> {
-    const WEIGHTS: &[u64] = &[900, 900, 700, 700, 30, 30, 100, 100, 1, 2, 1];
+    const WEIGHTS: &[u64] = &[1500, 1500, 900, 900, 30, 30, 100, 100, 1, 4, 1];
     const CLEAR: Step = [10, 0, 0];
 
     fn step(&mut self, kind: i64, random: &mut SplitMix64, out: &mut Vec<i64>) -> Option<Step> {
