@@ -1,7 +1,24 @@
-//! A run that is followed: the points that it passes and how much memory it touches, but not what could be
-//! changed there. A profile needs no more, and this costs a hundredth of a recording.
+//! A run that is followed: an observer sees each point and each touch, and keeps only what it needs. This costs a
+//! hundredth of a recording, and works for runs of any length.
 
+use super::visitor::Group;
+use std::any::Any;
 use std::cell::RefCell;
+
+/// Watches a run without a fault.
+pub trait Observer: Any {
+    /// Called at each point. `position` is the lane and position of the instruction that comes next, if one does.
+    /// `groups` lists what a fault could change here, which is slow.
+    fn point(
+        &mut self,
+        site: &'static str,
+        position: Option<(u8, u32)>,
+        groups: &mut dyn FnMut() -> Vec<Group>,
+    );
+
+    /// Called when the machine reads or writes memory.
+    fn touch(&mut self, _words: u64) {}
+}
 
 /// A point that was passed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -14,29 +31,42 @@ pub struct Followed {
     pub words: u64,
 }
 
-thread_local! {
-    static POINTS: RefCell<Vec<Followed>> = const { RefCell::new(Vec::new()) };
-}
-
-pub(super) fn point(site: &'static str, position: Option<(u8, u32)>) {
-    let words = 0;
-    POINTS.with_borrow_mut(|points| {
-        points.push(Followed {
+/// Keeps every point.
+impl Observer for Vec<Followed> {
+    fn point(
+        &mut self,
+        site: &'static str,
+        position: Option<(u8, u32)>,
+        _: &mut dyn FnMut() -> Vec<Group>,
+    ) {
+        self.push(Followed {
             site,
             position,
-            words,
+            words: 0,
         });
-    });
-}
+    }
 
-pub(super) fn touch(bytes: usize) {
-    POINTS.with_borrow_mut(|points| {
-        if let Some(last) = points.last_mut() {
-            last.words += bytes.div_ceil(8) as u64;
+    fn touch(&mut self, words: u64) {
+        if let Some(last) = self.last_mut() {
+            last.words += words;
         }
-    });
+    }
 }
 
-pub(super) fn take() -> Vec<Followed> {
-    POINTS.take()
+thread_local! {
+    static OBSERVER: RefCell<Option<Box<dyn Observer>>> = const { RefCell::new(None) };
+}
+
+pub(super) fn install(observer: impl Observer) {
+    OBSERVER.set(Some(Box::new(observer)));
+}
+
+pub(super) fn tell(event: impl FnOnce(&mut dyn Observer)) {
+    OBSERVER.with_borrow_mut(|observer| observer.as_deref_mut().map(event));
+}
+
+/// Removes the observer, and returns it if it has this type.
+pub(super) fn take<O: Observer>() -> Option<O> {
+    let observer: Box<dyn Any> = OBSERVER.take()?;
+    observer.downcast().ok().map(|observer| *observer)
 }

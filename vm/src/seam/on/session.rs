@@ -1,6 +1,6 @@
 //! What happens at points and touches, for the thread that runs the machine.
 
-use super::followed::{self, Followed};
+use super::followed::{self, Followed, Observer};
 use super::recording::{Point, Recording, Touch, is_whole};
 use super::visitor::{Change, Fault, Group, Place, Purpose, Visitor};
 use crate::base::check::Check;
@@ -49,6 +49,8 @@ thread_local! {
     static STEP: Cell<u64> = const { Cell::new(0) };
     /// How often fuel was taken since the session began.
     static TICKS: Cell<u64> = const { Cell::new(0) };
+    /// Where the stack ended when the session began.
+    static STACK: Cell<usize> = const { Cell::new(0) };
     /// Below this step nothing happens at a point.
     static QUIET: Cell<u64> = const { Cell::new(u64::MAX) };
     static REMOVED: Cell<u64> = const { Cell::new(0) };
@@ -86,13 +88,30 @@ pub fn recorded() -> Recording {
 
 /// Starts to follow a run: its points alone, which is much faster than recording.
 pub fn follow() {
-    reset();
-    MODE.set(Mode::Follow);
-    QUIET.set(0);
+    start_observing(Vec::<Followed>::new());
 }
 
 /// Ends following and gives the points.
 pub fn followed() -> Vec<Followed> {
+    stop_observing().unwrap_or_default()
+}
+
+/// Shows `observer` what the machine does in `run`, which must not start another session.
+pub fn observe<O: Observer, T>(observer: O, run: impl FnOnce() -> T) -> (O, T) {
+    start_observing(observer);
+    let result = run();
+    let observer = stop_observing().expect("no other session has started");
+    (observer, result)
+}
+
+fn start_observing(observer: impl Observer) {
+    reset();
+    MODE.set(Mode::Follow);
+    QUIET.set(0);
+    followed::install(observer);
+}
+
+fn stop_observing<O: Observer>() -> Option<O> {
     MODE.set(Mode::Off);
     QUIET.set(u64::MAX);
     followed::take()
@@ -141,6 +160,7 @@ pub fn go_on(budget: u64) {
 fn reset() {
     STEP.set(0);
     TICKS.set(0);
+    STACK.set(stack_end());
     JUMP.set(None);
     HUNG.set(false);
     MISSED.set(false);
@@ -178,15 +198,30 @@ pub(crate) fn keeps(check: Check) -> bool {
     REMOVED.get() >> check as u64 & 1 == 0
 }
 
-/// How often a message may take fuel: few enough for the stack, should a walk have no end.
+/// How often any message may take fuel: few enough for the stack, should a walk have no end.
 const MOST_TICKS: u64 = 200_000;
+
+/// No walk over a real type needs this much of the stack.
+const DEEP_STACK_BYTES: usize = 1 << 20;
+
+fn stack_end() -> usize {
+    let local = 0_u8;
+    std::ptr::from_ref(std::hint::black_box(&local)).addr()
+}
+
+/// Whether a message that has taken fuel more than [`MOST_TICKS`] times is stuck, and not just long.
+#[cold]
+fn is_stuck(ticks: u64) -> bool {
+    let budget = PLAN.with_borrow(|plan| plan.budget);
+    ticks > budget || STACK.get().abs_diff(stack_end()) > DEEP_STACK_BYTES
+}
 
 /// Lets the watchdog look at work that writes nothing.
 #[inline]
 pub(crate) fn tick() -> Result<(), Stop> {
     let ticks = TICKS.get() + 1;
     TICKS.set(ticks);
-    if ticks > MOST_TICKS && MODE.get() == Mode::Inject {
+    if ticks > MOST_TICKS && MODE.get() == Mode::Inject && is_stuck(ticks) {
         HUNG.set(true);
         return Err(Stop::Trap(Trap::ControlFlow));
     }
@@ -238,7 +273,13 @@ fn something_happens(
             Ok(())
         }
         Mode::Follow => {
-            followed::point(site, POSITION.take());
+            let mut groups = || {
+                let mut groups = Vec::new();
+                let mut tell = |group| groups.push(group);
+                reach(&mut Visitor::new(Purpose::List(&mut tell)));
+                groups
+            };
+            followed::tell(|observer| observer.point(site, POSITION.take(), &mut groups));
             Ok(())
         }
         Mode::Inject => strike(step, reach),
@@ -436,7 +477,10 @@ pub(crate) fn touch<T: ?Sized>(place: &T) {
             size_of_val(place),
             std::any::type_name::<T>(),
         ),
-        Mode::Follow => followed::touch(size_of_val(place)),
+        Mode::Follow => {
+            let words = size_of_val(place).div_ceil(8) as u64;
+            followed::tell(|observer| observer.touch(words));
+        }
         Mode::Off | Mode::Inject => {}
     }
 }
