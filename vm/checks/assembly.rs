@@ -186,7 +186,7 @@ fn a_hardened_lane_loads_both_copies_and_compares_them() {
 
 #[test]
 fn map_reads_of_a_hardened_lane_load_both_copies_and_compare_them() {
-    let is_read = |name: &str| name.ends_with("values::map::hashed::chain_find");
+    let is_read = |name: &str| name.ends_with("values::map::hashed::find");
     let versions: Vec<bool> = CODE
         .0
         .iter()

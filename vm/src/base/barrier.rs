@@ -59,3 +59,9 @@ pub(crate) fn by_branch(number: u32) -> u32 {
         number
     }
 }
+
+/// Keeps the compiler from turning the loop around it into a call of `memcpy` or `memset`. It costs no instruction.
+#[inline(always)]
+pub(crate) fn keep_loop() {
+    std::sync::atomic::compiler_fence(std::sync::atomic::Ordering::SeqCst);
+}

@@ -13,8 +13,9 @@ pub(crate) fn crc32(bytes: &[u8]) -> u32 {
     #[cfg(target_arch = "x86_64")]
     if (folding::BLOCK..=folding::MOST).contains(&bytes.len())
         && std::arch::is_x86_feature_detected!("pclmulqdq")
+        && std::arch::is_x86_feature_detected!("ssse3")
     {
-        // SAFETY: the processor has the instruction.
+        // SAFETY: the processor has the instructions.
         return unsafe { folding::crc32(bytes) };
     }
     crc32fast::hash(bytes)
@@ -22,9 +23,10 @@ pub(crate) fn crc32(bytes: &[u8]) -> u32 {
 
 #[cfg(target_arch = "x86_64")]
 mod folding {
+    use crate::base::barrier::keep_loop;
     use std::arch::x86_64::{
         __m128i, _mm_and_si128, _mm_clmulepi64_si128, _mm_cvtsi128_si64, _mm_set_epi32,
-        _mm_set_epi64x, _mm_srli_si128, _mm_xor_si128,
+        _mm_set_epi64x, _mm_shuffle_epi8, _mm_srli_si128, _mm_xor_si128,
     };
 
     /// The bytes that are folded at once; no fewer are taken.
@@ -44,26 +46,46 @@ mod folding {
         unsafe { _mm_set_epi64x((block >> 64) as i64, block as i64) }
     }
 
+    /// A block of these, as the control of a shuffle, moves bytes up or down and fills the rest with zeros.
+    static SHIFTS: [u8; 3 * BLOCK] = {
+        let mut shifts = [0x80; 3 * BLOCK];
+        let mut index = 0;
+        while index < BLOCK {
+            shifts[BLOCK + index] = index as u8;
+            index += 1;
+        }
+        shifts
+    };
+
+    fn load(block: &[u8; BLOCK]) -> __m128i {
+        register(u128::from_le_bytes(*block))
+    }
+
     /// The CRC of at least [`BLOCK`] bytes; 0 of fewer.
-    #[target_feature(enable = "pclmulqdq")]
+    #[target_feature(enable = "pclmulqdq,ssse3")]
     pub(super) fn crc32(bytes: &[u8]) -> u32 {
         let remainder = bytes.len() % BLOCK;
         let Some(first) = bytes.first_chunk::<BLOCK>() else {
             return 0;
         };
         // The first four bytes are inverted, wherever they stand in the first one or two blocks.
-        const INVERTED: u128 = 0xffff_ffff;
-        let head = (u128::from_le_bytes(*first) ^ INVERTED) << (8 * (BLOCK - 1 - remainder)) << 8;
-        let mut inverted = register(INVERTED >> (8 * remainder));
+        let inverted = register(0xffff_ffff);
+        let window = |start: usize| SHIFTS[start..].first_chunk().map_or(inverted, load);
+        let head = _mm_shuffle_epi8(_mm_xor_si128(load(first), inverted), window(remainder));
         let factors = _mm_set_epi64x(NEAR, FAR);
-        let mut folded = register(head);
-        let (blocks, _) = bytes[remainder..].as_chunks::<BLOCK>();
-        for block in blocks {
+        let fold = |folded: __m128i, next: __m128i| {
             let low = _mm_clmulepi64_si128(folded, factors, 0x00);
             let high = _mm_clmulepi64_si128(folded, factors, 0x11);
-            let next = _mm_xor_si128(register(u128::from_le_bytes(*block)), inverted);
-            folded = _mm_xor_si128(_mm_xor_si128(low, high), next);
-            inverted = register(0);
+            _mm_xor_si128(_mm_xor_si128(low, high), next)
+        };
+        let Some((second, others)) = bytes[remainder..].as_chunks::<BLOCK>().0.split_first() else {
+            return 0;
+        };
+        let rest_inverted = _mm_shuffle_epi8(inverted, window(BLOCK + remainder));
+        let mut folded = fold(head, _mm_xor_si128(load(second), rest_inverted));
+        for block in others {
+            keep_loop();
+            folded = fold(folded, load(block));
         }
         reduce(folded, factors)
     }

@@ -1,31 +1,58 @@
-//! Filling a few words or bytes, as every message does many times.
+//! Filling and copying words and bytes, as every message does many times.
 //!
-//! A loop that the compiler does not take for a call of `memset`: for the few words that one message
-//! uses the call costs more than the work, and its masked stores make the next read of them wait.
+//! The loops here never become calls of `memset` or `memcpy`. For a few words the call costs more than the work, and a fault
+//! in the one function that serves both lanes could leave out the same bytes in both.
 
-use super::barrier::{black_box, opaque};
+use super::barrier::{black_box, keep_loop, opaque};
+
+/// Sets the elements in groups of `N`, of which the last may overlap the one before. False if there are fewer than `N`.
+#[inline(always)]
+fn fill_groups<T: Copy, const N: usize>(places: &mut [T], value: T) -> bool {
+    let Some(last) = places.last_chunk_mut::<N>() else {
+        return false;
+    };
+    *last = [value; N];
+    let others = places.len() - 1;
+    for group in places[..others].as_chunks_mut::<N>().0 {
+        keep_loop();
+        *group = [value; N];
+    }
+    true
+}
+
+/// The same as [`fill_groups`] for copying. Both slices have the same length.
+#[inline(always)]
+fn copy_groups<T: Copy, const N: usize>(places: &mut [T], from: &[T]) -> bool {
+    let (Some(last), Some(last_from)) = (places.last_chunk_mut::<N>(), from.last_chunk::<N>())
+    else {
+        return false;
+    };
+    *last = *last_from;
+    let others = places.len() - 1;
+    let groups = places[..others].as_chunks_mut::<N>().0;
+    for (group, from) in groups.iter_mut().zip(from.as_chunks::<N>().0) {
+        keep_loop();
+        *group = *from;
+    }
+    true
+}
 
 /// Sets all words.
-#[inline]
+#[inline(always)]
 pub(crate) fn fill_words(words: &mut [u64], value: u64) {
-    if !words.is_empty() {
-        fill_some_words(words, value);
+    match words {
+        [] => {}
+        [only] => *only = value,
+        [first, second] => (*first, *second) = (value, value),
+        [first, second, third] => (*first, *second, *third) = (value, value, value),
+        _ if words.len() <= GROUP => drop(fill_groups::<_, 4>(words, value)),
+        _ => fill_many_words(words, value),
     }
 }
 
 #[inline(never)]
-fn fill_some_words(words: &mut [u64], value: u64) {
-    if words.len() > MANY {
-        words.fill(value);
-        return;
-    }
-    let (groups, rest) = words.as_chunks_mut::<GROUP>();
-    for group in groups {
-        *group = [opaque(value); GROUP];
-    }
-    for word in rest {
-        *word = opaque(value);
-    }
+fn fill_many_words(words: &mut [u64], value: u64) {
+    let _ = fill_groups::<_, 32>(words, value) || fill_groups::<_, GROUP>(words, value);
 }
 
 /// Sets all bytes.
@@ -38,22 +65,46 @@ pub(crate) fn fill_bytes(bytes: &mut [u8], value: u8) {
 
 #[inline(never)]
 fn fill_some_bytes(bytes: &mut [u8], value: u8) {
-    let pattern = u128::from_ne_bytes([value; 16]);
-    let Some(last) = bytes.last_chunk_mut::<16>() else {
-        for byte in bytes {
-            *byte = opaque(u64::from(value)) as u8;
-        }
-        return;
-    };
-    // What no whole piece covers; the pieces may cover a part of it once more.
-    *last = pattern.to_ne_bytes();
-    if bytes.len() > 8 * MANY {
-        bytes.fill(value);
-        return;
+    if bytes.len() > 256 {
+        fill_groups::<_, 256>(bytes, value);
+    } else if !fill_groups::<_, 32>(bytes, value) {
+        fill_groups::<_, 1>(bytes, value);
     }
-    for piece in bytes.as_chunks_mut::<16>().0 {
-        let half = u128::from(opaque(pattern as u64));
-        *piece = (half | half << 64).to_ne_bytes();
+}
+
+/// Copies as many words as both slices have.
+#[inline(always)]
+pub(crate) fn copy_words(places: &mut [u64], words: &[u64]) {
+    let count = words.len().min(places.len());
+    let (places, words) = (&mut places[..count], &words[..count]);
+    let _ = copy_groups::<_, 4>(places, words)
+        || copy_groups::<_, 2>(places, words)
+        || copy_groups::<_, 1>(places, words);
+}
+
+/// Copies as many bytes as both slices have.
+#[inline(never)]
+pub(crate) fn copy_bytes(places: &mut [u8], bytes: &[u8]) {
+    let count = bytes.len().min(places.len());
+    let (places, bytes) = (&mut places[..count], &bytes[..count]);
+    let _ = match count {
+        128.. => copy_groups::<_, 128>(places, bytes),
+        16.. => copy_groups::<_, 16>(places, bytes),
+        8.. => copy_groups::<_, 8>(places, bytes),
+        4.. => copy_groups::<_, 4>(places, bytes),
+        _ => copy_groups::<_, 1>(places, bytes),
+    };
+}
+
+/// Appends many words as little-endian bytes.
+#[inline(never)]
+pub(crate) fn append_many(words: &[u64], out: &mut Vec<u8>) {
+    let (groups, rest) = words.as_chunks::<{ 2 * GROUP }>();
+    for group in groups {
+        out.extend_from_slice(bytemuck::cast_slice(group));
+    }
+    for word in rest {
+        out.extend_from_slice(&word.to_le_bytes());
     }
 }
 
@@ -123,38 +174,8 @@ pub(crate) fn lengthen(table: &mut Vec<u32>, length: usize) {
     }
 }
 
-/// Copies as many words as both slices have. `opaque` keeps the compiler from calling `memcpy` instead.
-#[inline(always)]
-pub(crate) fn copy_words(places: &mut [u64], words: &[u64]) {
-    let count = words.len().min(places.len());
-    let (groups, rest) = places[..count].as_chunks_mut::<GROUP>();
-    let (from_groups, from_rest) = words[..count].as_chunks::<GROUP>();
-    for (group, from) in groups.iter_mut().zip(from_groups) {
-        *group = *from;
-        group[0] = opaque(group[0]);
-    }
-    for (place, word) in rest.iter_mut().zip(from_rest) {
-        *place = opaque(*word);
-    }
-}
-
-/// Appends many words as little-endian bytes.
-#[inline(never)]
-pub(crate) fn append_many(words: &[u64], out: &mut Vec<u8>) {
-    let (groups, rest) = words.as_chunks::<GROUP>();
-    for group in groups {
-        out.extend_from_slice(group.map(u64::to_le_bytes).as_flattened());
-    }
-    for word in rest {
-        out.extend_from_slice(&word.to_le_bytes());
-    }
-}
-
 /// How many words are filled or copied at once.
 pub(crate) const GROUP: usize = 8;
-
-/// From this many words on the call is worth it.
-const MANY: usize = 128;
 
 #[cfg(test)]
 mod tests {
@@ -179,8 +200,21 @@ mod tests {
     }
 
     #[test]
+    fn everything_is_copied_and_nothing_else() {
+        for length in 0..300 {
+            let bytes: Vec<u8> = (0..length).map(|index| (index % 255) as u8).collect();
+            let words: Vec<u64> = bytes.iter().map(|byte| u64::from(*byte)).collect();
+            let (mut byte_places, mut word_places) = (vec![255; length + 1], vec![255; length + 1]);
+            copy_bytes(&mut byte_places, &bytes);
+            copy_words(&mut word_places, &words);
+            assert_eq!(byte_places, [&bytes[..], &[255]].concat());
+            assert_eq!(word_places, [&words[..], &[255]].concat());
+        }
+    }
+
+    #[test]
     fn everything_is_filled_and_nothing_else() {
-        for length in [0, 1, 7, 8, 9, 127, 128, 129, 1025] {
+        for length in (0..70).chain([127, 128, 129, 256, 257, 1025]) {
             let mut words = vec![1; length + 1];
             fill_words(&mut words[..length], 7);
             assert!(words[..length].iter().all(|word| *word == 7) && words[length] == 1);

@@ -82,7 +82,7 @@ impl<'b> Frame<'b> {
     }
 
     /// Whether these are the bytes that one process sent: length, magic and CRC.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn check(bytes: &[u8]) -> Result<(), Refusal> {
         touch(bytes);
         let shortest = HEADER_BYTES + 2 + CRC_BYTES;
@@ -146,9 +146,19 @@ pub(crate) fn is_text(bytes: &[u8]) -> bool {
         return str::from_utf8(bytes).is_ok();
     }
     let (words, rest) = bytes.as_chunks::<8>();
-    let mut all = rest
-        .iter()
-        .fold(0, |all, byte| opaque(all | u64::from(*byte)));
+    // The bytes behind the last whole word are part of the last eight, or of the first and last four.
+    let mut all = match (
+        bytes.last_chunk(),
+        rest.first_chunk().zip(rest.last_chunk()),
+    ) {
+        (Some(last), _) => u64::from_le_bytes(*last),
+        (_, Some((first, last))) => {
+            u64::from(u32::from_le_bytes(*first) | u32::from_le_bytes(*last))
+        }
+        _ => rest
+            .iter()
+            .fold(0, |all, byte| opaque(all | u64::from(*byte))),
+    };
     for word in words {
         all |= opaque(u64::from_le_bytes(*word));
     }
@@ -156,6 +166,7 @@ pub(crate) fn is_text(bytes: &[u8]) -> bool {
 }
 
 /// Appends a header up to the addresses, whose lengths are given; the length field is still 0.
+#[inline(always)]
 pub(crate) fn write_header(
     [fingerprint, incarnation, number]: [u64; 3],
     [sender, destination]: [usize; 2],

@@ -5,7 +5,7 @@ use super::{Emission, Gate, ON, Outcome, Prepare, append_with_crc, phases, recor
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
-use crate::lane::choice::{handler, nth_handler};
+use crate::lane::choice::{handler, next_handler};
 use crate::lane::exec::Next;
 use crate::lane::inspect::{armed_timers, read_state};
 use crate::lane::{Lane, LaneParts};
@@ -63,12 +63,12 @@ impl<D: Dispatcher> PlainGate<D> {
 
     /// The first handler of what was received whose guard holds.
     fn choose(&mut self) -> Result<Option<HandlerId>, Stop> {
-        let mut place = 0;
-        while let Some(id) = nth_handler(&self.lane, place) {
+        let mut tried = None;
+        while let Some(id) = next_handler(&self.lane, tried) {
             if self.guard_holds(id)? {
                 return Ok(Some(id));
             }
-            place += 1;
+            tried = Some(id);
         }
         Ok(None)
     }

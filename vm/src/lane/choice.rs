@@ -4,7 +4,7 @@ use super::Lane;
 use super::progress::{UNGUARDED, guard_step};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
-use crate::program::{Handler, HandlerId, HandlerKind, Program};
+use crate::program::{Handler, HandlerId, Program};
 use crate::seam::touch;
 
 /// The handler with this id.
@@ -14,30 +14,23 @@ pub(crate) fn handler(program: &Program, id: HandlerId) -> Result<&Handler, Stop
     Ok(handler)
 }
 
-/// The handler that a lane tries in this place for what it received.
-#[inline]
-pub(crate) fn nth_handler(lane: &Lane, place: usize) -> Option<HandlerId> {
+/// The handler that a lane tries first for what it received, or after the one that it has tried.
+#[inline(always)]
+pub(crate) fn next_handler(lane: &Lane, tried: Option<HandlerId>) -> Option<HandlerId> {
     touch(&lane.kind);
     let kind = lane.kind?;
-    let start = lane.constants.first_handler(kind)?;
-    let first = lane.constants.program.handlers.get(start)?;
-    touch(&first.kind);
-    if place == 0 && first.kind == kind {
-        Some(HandlerId(start as u32))
-    } else {
-        later_handler(lane, kind, start, place)
+    let mut place = match tried {
+        None => lane.constants.first_handler(kind)?,
+        Some(id) => id.0 as usize + 1,
+    };
+    loop {
+        let handler = lane.constants.program.handlers.get(place)?;
+        touch(&handler.kind);
+        if handler.kind == kind {
+            return Some(HandlerId(place as u32));
+        }
+        place += 1;
     }
-}
-
-#[cold]
-#[inline(never)]
-fn later_handler(lane: &Lane, kind: HandlerKind, start: usize, place: usize) -> Option<HandlerId> {
-    let handlers = lane.constants.program.handlers.get(start..)?;
-    let mut alike = (start..).zip(handlers).filter(|(_, h)| {
-        touch(&h.kind);
-        h.kind == kind
-    });
-    Some(HandlerId(alike.nth(place)?.0 as u32))
 }
 
 /// What a lane's choice says of its way there.
@@ -49,14 +42,17 @@ pub(crate) struct Way {
 }
 
 /// The way to the handler that the lane chose, if it is one for what the lane received.
+#[inline(always)]
 pub(crate) fn way_to_choice(lane: &Lane) -> Option<Way> {
     touch(&lane.start);
     let mut way = Way {
         trail: lane.start,
         borders: 2,
     };
-    for place in 0.. {
-        let id = nth_handler(lane, place)?;
+    let mut tried = None;
+    loop {
+        let id = next_handler(lane, tried)?;
+        tried = Some(id);
         let is_chosen = lane.choice() == Some(id);
         let handler = lane.constants.program.handlers.get(id.0 as usize)?;
         touch(handler);
@@ -65,8 +61,7 @@ pub(crate) fn way_to_choice(lane: &Lane) -> Option<Way> {
         way.trail = guard_step(way.trail, id, if is_chosen { holds } else { 0 });
         way.borders += 2 * u64::from(is_guarded);
         if is_chosen {
-            break;
+            return Some(way);
         }
     }
-    Some(way)
 }

@@ -237,7 +237,7 @@ impl Lane {
         ]
     }
 
-    /// Whether memory that grows belongs to both lanes, without a branch for each part.
+    /// Whether memory that grows belongs to both lanes.
     #[inline]
     pub(crate) fn shares_buffers(&self, other: &Lane) -> bool {
         let places = |lane: &Lane| {
@@ -252,11 +252,12 @@ impl Lane {
                 lane.record.as_ptr().addr(),
             ]
         };
-        let pairs = places(self).into_iter().zip(places(other));
-        pairs.fold(false, |shares, (a, b)| shares | (a == b) & (a > NO_ROOM))
+        let mut pairs = places(self).into_iter().zip(places(other));
+        pairs.any(|(a, b)| a == b && a > NO_ROOM)
     }
 
     /// Step 0: poisons what the last message used and takes a copy of the input.
+    #[inline(never)]
     pub(crate) fn enter(&mut self, input: &Input, own: &StateCopy) {
         self.clear();
         for word in [&self.ordinal, &self.work.time, &self.work.fuel, &self.epoch] {
@@ -280,6 +281,7 @@ impl Lane {
     }
 
     /// Poisons everything that belongs to one message.
+    #[inline(always)]
     pub(crate) fn clear(&mut self) {
         self.touch_passing();
         // The registers behind are poison already; whole groups are faster to fill.

@@ -27,6 +27,7 @@ impl Outbox {
 
     /// Starts a frame with the header's numbers (fingerprint, incarnation, number) and the lengths of
     /// the two addresses, which the caller appends, then the body. Gives where the frame starts.
+    #[inline(always)]
     pub(crate) fn open(&mut self, numbers: [u64; 3], addresses: [usize; 2]) -> usize {
         touch(&self.bytes);
         make_room(&mut self.bytes, ROOM, 0);
@@ -42,7 +43,7 @@ impl Outbox {
     }
 
     /// Ends the frame that starts at `start`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn close(&mut self, start: usize) {
         touch(&self.bytes);
         touch(&self.bytes[start..start + 8]);

@@ -6,7 +6,7 @@
 
 use crate::base::barrier::opaque;
 use crate::base::error::{ErrorCode, Stop};
-use crate::base::fill::fill_words;
+use crate::base::fill::{copy_words, fill_words};
 use crate::base::trap::Trap;
 use crate::program::isa::REGISTERS;
 use crate::seam::touch;
@@ -134,10 +134,7 @@ impl CallStack {
         };
         touch(&registers[..base]);
         touch(&*entry);
-        for (word, register) in entry.iter_mut().zip(&registers[..base]) {
-            // Few words: a call of a copy costs more than the copy.
-            *word = opaque(*register);
-        }
+        copy_words(entry, &registers[..base]);
         if let Some(mark) = entry.last_mut() {
             *mark = u64::from(after) | (base as u64) << 32;
         }
@@ -178,9 +175,7 @@ impl CallStack {
         };
         touch(entry);
         touch(&*place);
-        for (register, word) in place.iter_mut().zip(entry) {
-            *register = opaque(*word);
-        }
+        copy_words(place, entry);
         self.end = start;
         self.depth = depth;
         mark

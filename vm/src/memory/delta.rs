@@ -143,8 +143,23 @@ impl Delta {
         self.find(address)
     }
 
+    /// The same as [`Delta::get`], without a call.
+    #[inline(always)]
+    pub(crate) fn get_inline(&self, address: u64) -> Option<u64> {
+        touch(&self.filter);
+        if self.filter >> (address / PAGE_WORDS % 64) & 1 == 0 {
+            return None;
+        }
+        self.find_inline(address)
+    }
+
     #[inline(never)]
     fn find(&self, address: u64) -> Option<u64> {
+        self.find_inline(address)
+    }
+
+    #[inline(always)]
+    fn find_inline(&self, address: u64) -> Option<u64> {
         touch(&self.table);
         touch(&self.pages);
         touch(&self.used);

@@ -69,7 +69,7 @@ pub(crate) fn alloc(
 }
 
 /// The same as [`alloc`], but the words are 0 in the state too.
-#[inline]
+#[inline(always)]
 pub(crate) fn alloc_zeroed(
     memory: &mut Memory<impl Role>,
     near: u64,

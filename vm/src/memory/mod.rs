@@ -19,7 +19,7 @@ pub use crate::program::abi::LANE;
 pub(crate) use role::Paired;
 pub(crate) use role::{First, Role, Second, Single};
 
-use crate::base::barrier::opaque;
+use crate::base::barrier::{keep_loop, opaque};
 use crate::base::check::Check;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{copy_words, fill_words};
@@ -67,9 +67,27 @@ impl<'m, R: Role> Memory<'m, R> {
     /// The word at an address.
     #[inline]
     pub(crate) fn read(&self, address: u64) -> Result<u64, Stop> {
+        self.read_with(address, Delta::get)
+    }
+
+    /// The same as [`Memory::read`] with more code and no call, for loops that should keep their values in registers.
+    #[inline(always)]
+    pub(crate) fn read_inline(&self, address: u64) -> Result<u64, Stop> {
+        self.read_with(address, Delta::get_inline)
+    }
+
+    #[inline(always)]
+    fn read_with(
+        &self,
+        address: u64,
+        logged: impl Fn(&Delta, u64) -> Option<u64>,
+    ) -> Result<u64, Stop> {
         #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
         let mut word = if address & LANE == 0 {
-            self.read_state(address)?
+            match logged(&self.work.delta, address) {
+                Some(word) => word,
+                None => self.read_copies(address)?,
+            }
         } else {
             self.read_lane(address)?
         };
@@ -80,7 +98,7 @@ impl<'m, R: Role> Memory<'m, R> {
         Ok(word)
     }
 
-    #[inline]
+    #[inline(always)]
     fn read_lane(&self, address: u64) -> Result<u64, Stop> {
         let index = (address ^ LANE) as usize;
         self.work.local.touch_bounds();
@@ -92,16 +110,8 @@ impl<'m, R: Role> Memory<'m, R> {
         Ok(*word)
     }
 
-    #[inline]
-    fn read_state(&self, address: u64) -> Result<u64, Stop> {
-        match self.work.delta.get(address) {
-            Some(word) => Ok(word),
-            None => self.read_copies(address),
-        }
-    }
-
     /// The word of the state at an address as it was before the message.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn read_copies(&self, address: u64) -> Result<u64, Stop> {
         let Some(own) = self.own.get(address as usize) else {
             return Err(Trap::Address.into());
@@ -175,6 +185,7 @@ impl<'m, R: Role> Memory<'m, R> {
     }
 
     /// The address of `size` new words in the arena, all 0.
+    #[inline]
     pub(crate) fn alloc_arena(&mut self, size: u64) -> Result<u64, Stop> {
         let (address, words) = self.take_arena(size)?;
         fill_words(words, 0);
@@ -182,7 +193,7 @@ impl<'m, R: Role> Memory<'m, R> {
     }
 
     /// `size` new words in the arena, which the caller writes all: their address, and they.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn take_arena(&mut self, size: u64) -> Result<(u64, &mut [u64]), Stop> {
         self.charge(1 + size / 8)?;
         touch(&self.limits.temporary_words);
@@ -276,7 +287,7 @@ impl<R: Role> Memory<'_, R> {
             return None;
         }
         let own = *self.own.get(address as usize)?;
-        // The barrier: as in `read_state`.
+        // The barrier: as in `read_copies`.
         if R::HARDENED && own != *self.other.get(opaque(address) as usize)? {
             return None;
         }
@@ -366,7 +377,7 @@ impl<R: Role> Memory<'_, R> {
             let offset = if to > from { left - size } else { count - left };
             let (from, to) = (at(from, offset), at(to, offset));
             if from & LANE == 0 {
-                load::<R>(self.own, self.other, &self.work.delta, from, run)?;
+                self.read_words(from, run)?;
             } else {
                 copy_words(run, self.work.local.block(from, size)?);
             }
@@ -377,6 +388,17 @@ impl<R: Role> Memory<'_, R> {
                 copy_words(self.work.local.block_mut(to, size)?, run);
             }
             left -= size;
+        }
+        Ok(())
+    }
+
+    /// Fills `places` with the words of the state from an address on.
+    pub(crate) fn read_words(&self, from: u64, places: &mut [u64]) -> Result<(), Stop> {
+        if !cfg!(pasc_probe) {
+            return load::<R>(self.own, self.other, &self.work.delta, from, places);
+        }
+        for (place, offset) in places.iter_mut().zip(0..) {
+            *place = self.read(at(from, offset))?;
         }
         Ok(())
     }
@@ -446,18 +468,15 @@ fn compared<R: Role>(
     let run = |start: u64| start as usize..(start as usize).saturating_add(count);
     let own = own.get(run(address)).ok_or(Trap::Address)?;
     if !R::HARDENED {
-        let words = places.iter_mut().zip(own);
-        words.for_each(|(place, own)| *place = opaque(*own));
+        copy_words(places, own);
         return Ok(());
     }
     let other = other.get(run(opaque(address))).ok_or(Trap::State)?;
-    let mut different = 0;
-    for ((place, own), other) in places.iter_mut().zip(own).zip(other) {
-        // The barrier keeps the compiler from taking the compared word for the lane's own.
-        let word = opaque(*own);
-        different |= word ^ other;
-        *place = word;
-    }
+    // The copy is what gets compared, so the compiler cannot take the other lane's words for it.
+    copy_words(places, own);
+    keep_loop();
+    let pairs = places.iter().zip(other);
+    let different = pairs.fold(0, |all, (word, other)| all | word ^ other);
     match different {
         0 => Ok(()),
         _ => Err(Trap::State.into()),

@@ -14,7 +14,7 @@ use crate::memory::local::LocalMemory;
 use crate::memory::state::StateCopy;
 use crate::memory::work::Work;
 use crate::program::packing::{self, Form, Length, Number, Packing, PackingId};
-use crate::program::types::{Field, Layout, Slot, Type, TypeTable, Variant};
+use crate::program::types::{Entries, Field, Layout, Slot, Type, TypeTable, Variant};
 use crate::program::{Handler, MessageSchema, Param, Program, Region, TimerSchema};
 use crate::seam::visitor::{Kind, SHARED, Visit, Visitor};
 use indexmap::set::MutableValues;
@@ -424,6 +424,7 @@ impl Visit for TypeTable {
                 ordered,
                 flat,
                 plain,
+                entries,
                 walk,
                 slots,
                 variants,
@@ -440,6 +441,24 @@ impl Visit for TypeTable {
             v.one_of("type.width", place, width);
             v.one_of("type.stride", place, stride);
             v.one_of("type.scalars", place, scalars);
+            if let Some(Entries {
+                key,
+                value,
+                sorted,
+                key_kind,
+                key_words,
+                value_words,
+            }) = entries
+            {
+                v.one_of("type.entries.key", place, &mut key.0);
+                if let Some(value) = value {
+                    v.one_of("type.entries.value", place, &mut value.0);
+                }
+                v.one_of("type.entries.sorted", place, sorted);
+                v.one_of("type.entries.key_kind", place, key_kind);
+                v.one_of("type.entries.key_words", place, key_words);
+                v.one_of("type.entries.value_words", place, value_words);
+            }
             v.one_of("type.plain", place, plain);
             v.one_of("type.depth", place, depth);
             v.one_of("type.parts", place, parts);

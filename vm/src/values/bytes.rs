@@ -7,7 +7,7 @@
 
 use crate::base::barrier::opaque;
 use crate::base::error::{ErrorCode, Stop};
-use crate::base::fill::{GROUP, append_many, copy_words};
+use crate::base::fill::{GROUP, append_many, copy_bytes};
 use crate::base::trap::Trap;
 use crate::memory::{LANE, Memory, Role, at, heap};
 use crate::program::abi::{MAX_BYTES, header};
@@ -36,8 +36,8 @@ fn short_word(bytes: &[u8]) -> u64 {
 #[inline(always)]
 fn append_words(words: &[u64], length: usize, out: &mut Vec<u8>) {
     let end = out.len() + length;
-    out.reserve(8 * words.len());
     if words.len() > GROUP {
+        out.reserve(8 * words.len());
         append_many(words, out);
     } else {
         for word in words {
@@ -45,54 +45,6 @@ fn append_words(words: &[u64], length: usize, out: &mut Vec<u8>) {
         }
     }
     out.truncate(end);
-}
-
-/// Turns bytes into words. Most strings are a word or two, so `opaque` keeps this loop simple.
-#[inline(always)]
-fn read_few(chunks: &[[u8; 8]], places: &mut [u64]) {
-    for (chunk, place) in chunks.iter().zip(places) {
-        *place = opaque(u64::from_le_bytes(*chunk));
-    }
-}
-
-/// The same as [`read_few`], but faster for long strings.
-#[inline(never)]
-fn read_many(chunks: &[[u8; 8]], places: &mut [u64]) {
-    let (groups, rest) = places.as_chunks_mut::<GROUP>();
-    let (from_groups, from_rest) = chunks.as_chunks::<GROUP>();
-    for (group, from) in groups.iter_mut().zip(from_groups) {
-        *group = from.map(u64::from_le_bytes);
-        group[0] = opaque(group[0]);
-    }
-    read_few(from_rest, rest);
-}
-
-/// Copies words to as many places, or one fewer, each `shift` bits nearer to the beginning.
-#[inline(always)]
-fn shift_words(places: &mut [u64], words: &[u64], shift: u32) {
-    if shift == 0 {
-        return copy_words(places, words);
-    }
-    for (place, pair) in places.iter_mut().zip(words.windows(2)) {
-        *place = pair[0] >> shift | pair[1] << (64 - shift);
-    }
-    if let Some((last, before)) = words.split_last()
-        && let Some(place) = places.get_mut(before.len())
-    {
-        *place = last >> shift;
-    }
-}
-
-/// Moves bytes `shift` bits nearer to the beginning.
-#[inline(always)]
-fn shift_down(words: &mut [u64], shift: u32) {
-    if shift == 0 {
-        return;
-    }
-    for index in 0..words.len() {
-        let next = words.get(index + 1).map_or(0, |next| next << (64 - shift));
-        words[index] = words[index] >> shift | next;
-    }
 }
 
 #[inline]
@@ -165,21 +117,6 @@ pub(crate) fn read(
     read_from_state(memory, reference, length, out)
 }
 
-#[inline(never)]
-fn read_from_state(
-    memory: &mut Memory<impl Role>,
-    reference: u64,
-    length: u64,
-    out: &mut Vec<u8>,
-) -> Result<(), Stop> {
-    for index in 0..words_of(length) {
-        let word = memory.read(at(reference, 1 + index))?.to_le_bytes();
-        let take = (length - 8 * index).min(8) as usize;
-        out.extend_from_slice(&word[..take]);
-    }
-    Ok(())
-}
-
 /// A block in the arena with these bytes.
 #[inline(never)]
 pub(crate) fn new(memory: &mut Memory<impl Role>, bytes: &[u8]) -> Result<u64, Stop> {
@@ -198,23 +135,53 @@ pub(crate) fn new_inline(memory: &mut Memory<impl Role>, bytes: &[u8]) -> Result
         return Err(Trap::Address.into());
     };
     *first = header(bytes.len() as u64, capacity);
-    let (chunks, rest) = bytes.as_chunks::<8>();
-    let (whole, last) = places.split_at_mut(chunks.len().min(places.len()));
-    if chunks.len() > GROUP {
-        read_many(chunks, whole);
-    } else {
-        read_few(chunks, whole);
+    if let Some(last) = places.last_mut() {
+        *last = last_word(bytes);
     }
-    if let Some(place) = last.first_mut() {
-        *place = short_word(rest);
+    if bytes.len() > 8 {
+        copy_bytes(bytemuck::cast_slice_mut(places), bytes);
     }
     Ok(reference)
+}
+
+/// The last word of a block with these bytes, which are not none.
+#[inline(always)]
+fn last_word(bytes: &[u8]) -> u64 {
+    match bytes.last_chunk::<8>() {
+        Some(last) => u64::from_le_bytes(*last) >> (8 * (bytes.len().wrapping_neg() % 8)),
+        None => short_word(bytes),
+    }
+}
+
+#[inline(never)]
+fn read_from_state(
+    memory: &Memory<impl Role>,
+    reference: u64,
+    length: u64,
+    out: &mut Vec<u8>,
+) -> Result<(), Stop> {
+    const RUN: usize = 64;
+    let (end, words) = (out.len() + length as usize, words_of(length));
+    if words <= GROUP as u64 {
+        for word in 0..words {
+            out.extend_from_slice(&memory.read_inline(at(reference, 1 + word))?.to_le_bytes());
+        }
+    } else {
+        let mut buffer = [0; RUN];
+        for done in (0..words).step_by(RUN) {
+            let run = &mut buffer[..RUN.min((words - done) as usize)];
+            memory.read_words(at(reference, 1 + done), run)?;
+            append_many(run, out);
+        }
+    }
+    out.truncate(end);
+    Ok(())
 }
 
 /// The words and the length in bytes of a string of the lane's own memory.
 #[inline(always)]
 #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
-fn lane_string<'m, R: Role>(
+pub(super) fn lane_string<'m, R: Role>(
     memory: &'m Memory<R>,
     reference: u64,
 ) -> Result<(&'m [u64], u64), Stop> {
@@ -249,14 +216,9 @@ pub(crate) fn equals_slice(
     if known != length {
         return Ok(false);
     }
-    let (chunks, rest) = bytes.as_chunks::<8>();
-    let (whole, last) = words.split_at(chunks.len().min(words.len()));
-    let mut different = 0;
-    for (chunk, word) in chunks.iter().zip(whole) {
+    let mut different = words.last().map_or(0, |last| last ^ last_word(bytes));
+    for (chunk, word) in bytes.as_chunks::<8>().0.iter().zip(words) {
         different |= opaque(u64::from_le_bytes(*chunk) ^ word);
-    }
-    if let Some(word) = last.first() {
-        different |= short_word(rest) ^ word;
     }
     memory.charge(words_of(length))?;
     Ok(different == 0)
@@ -338,41 +300,127 @@ pub(crate) fn compare(
     left: u64,
     right: u64,
 ) -> Result<Ordering, Stop> {
-    let (left_length, right_length) = (len(memory, left)?, len(memory, right)?);
-    let shared = left_length.min(right_length);
-    for index in 0..words_of(shared) {
+    let (left_length, right_length) = (len_inline(memory, left)?, len_inline(memory, right)?);
+    // There are zeros behind the last byte, so a prefix is never greater, and the lengths decide a tie.
+    for word in 1..1 + words_of(left_length.min(right_length)) {
         memory.charge(1)?;
-        let mut a = memory.read(at(left, 1 + index))?.swap_bytes();
-        let mut b = memory.read(at(right, 1 + index))?.swap_bytes();
-        if shared - 8 * index < 8 {
-            let unused = 64 - 8 * (shared - 8 * index);
-            (a, b) = (a >> unused, b >> unused);
-        }
+        let (a, b) = (
+            memory.read_inline(at(left, word))?,
+            memory.read_inline(at(right, word))?,
+        );
         if a != b {
-            return Ok(a.cmp(&b));
+            return Ok(a.swap_bytes().cmp(&b.swap_bytes()));
         }
     }
     Ok(left_length.cmp(&right_length))
 }
 
+#[inline(always)]
+fn len_inline(memory: &Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
+    match reference {
+        0 => Ok(0),
+        _ => Ok(memory.read_inline(reference)? & 0xffff_ffff),
+    }
+}
+
 /// Whether two strings are equal.
+#[inline(never)]
 pub(crate) fn equal(memory: &mut Memory<impl Role>, left: u64, right: u64) -> Result<bool, Stop> {
-    let length = len(memory, left)?;
-    if length != len(memory, right)? {
+    equal_inline(memory, left, right)
+}
+
+/// [`equal`] without a call.
+#[inline(always)]
+pub(crate) fn equal_inline(
+    memory: &mut Memory<impl Role>,
+    left: u64,
+    right: u64,
+) -> Result<bool, Stop> {
+    let length = len_inline(memory, left)?;
+    if length != len_inline(memory, right)? {
         return Ok(false);
     }
     memory.charge(words_of(length))?;
-    if left & right & LANE != 0 && length != 0 {
-        let left = memory.lane_block(at(left, 1), words_of(length))?;
-        let right = memory.lane_block(at(right, 1), words_of(length))?;
-        return Ok(left.iter().zip(right).all(|(left, right)| left == right));
-    }
-    for index in 0..words_of(length) {
-        if memory.read(at(left, 1 + index))? != memory.read(at(right, 1 + index))? {
+    for word in 1..1 + words_of(length) {
+        if memory.read_inline(at(left, word))? != memory.read_inline(at(right, word))? {
             return Ok(false);
         }
     }
     Ok(true)
+}
+
+/// A block in the arena with the bytes from one index on, without the other; both are in range.
+pub(crate) fn slice(
+    memory: &mut Memory<impl Role>,
+    reference: u64,
+    from: u64,
+    to: u64,
+) -> Result<u64, Stop> {
+    if to == from {
+        return Ok(0);
+    }
+    let (source, count) = (at(reference, 1 + from / 8), to.div_ceil(8) - from / 8);
+    memory.charge(count)?;
+    if source & LANE != 0 {
+        return joined(memory, [(source, from % 8, to - from)]);
+    }
+    let (slice, _) = memory.take_arena(1 + count)?;
+    memory.copy_words(source, at(slice, 1), count)?;
+    let (_, block) = split_lane(memory, slice)?;
+    let block = block
+        .get_mut(..=count as usize)
+        .and_then(<[u64]>::split_first_mut);
+    let (first, places) = block.ok_or(Trap::Address)?;
+    *first = header(to - from, count);
+    // The words came as they are, so the bytes still have to move to their place.
+    let shift = 8 * (from % 8) as u32;
+    if shift != 0 {
+        let mut next = 0;
+        for word in places.iter_mut().rev() {
+            (*word, next) = (*word >> shift | next, *word << (64 - shift));
+        }
+    }
+    // Zeros behind the last byte. The last word may have none of the bytes.
+    if let Some(last) = places.get_mut(((to - from) / 8) as usize) {
+        *last &= (1 << (8 * ((to - from) % 8))) - 1;
+    }
+    Ok(slice)
+}
+
+/// A block in the arena with pieces of the lane's memory, which are not all empty. A piece is the address of a word, the
+/// bytes to skip there, and its length.
+#[inline(always)]
+fn joined<const N: usize>(
+    memory: &mut Memory<impl Role>,
+    pieces: [(u64, u64, u64); N],
+) -> Result<u64, Stop> {
+    let length: u64 = pieces.iter().map(|piece| piece.2).sum();
+    let (joined, _) = memory.take_arena(1 + words_of(length))?;
+    let (before, block) = split_lane(memory, joined)?;
+    let Some([first, places @ ..]) = block.get_mut(..=words_of(length) as usize) else {
+        return Err(Trap::Address.into());
+    };
+    *first = header(length, words_of(length));
+    if let Some(last) = places.last_mut() {
+        *last = 0;
+    }
+    let before: &[u8] = bytemuck::cast_slice(before);
+    let mut places: &mut [u8] = bytemuck::cast_slice_mut(places);
+    for (word, skipped, length) in pieces {
+        let start = ((word ^ LANE) as usize)
+            .wrapping_mul(8)
+            .wrapping_add(skipped as usize);
+        let bytes = before
+            .get(start..start.wrapping_add(length as usize))
+            .ok_or(Trap::Address)?;
+        touch(bytes);
+        let (here, rest) = places
+            .split_at_mut_checked(bytes.len())
+            .ok_or(Trap::Address)?;
+        copy_bytes(here, bytes);
+        places = rest;
+    }
+    Ok(joined)
 }
 
 /// A block in the arena with the bytes of both.
@@ -389,49 +437,14 @@ pub(crate) fn concat(memory: &mut Memory<impl Role>, left: u64, right: u64) -> R
         return own(memory, left);
     }
     let (left, right) = (own(memory, left)?, own(memory, right)?);
-    concat_lane(memory, (left, left_length), (right, right_length))
-}
-
-/// A block in the arena with the bytes from one index on, without the other; both are in range.
-pub(crate) fn slice(
-    memory: &mut Memory<impl Role>,
-    reference: u64,
-    from: u64,
-    to: u64,
-) -> Result<u64, Stop> {
-    let length = to - from;
-    if length == 0 {
-        return Ok(0);
-    }
-    let source = at(reference, 1 + from / 8);
-    let count = to.div_ceil(8) - from / 8;
-    let shift = 8 * (from % 8) as u32;
-    memory.charge(count)?;
-    // From the state the words come as they are, and move to their place then.
-    let (slice, block) = memory.take_arena(1 + count)?;
-    let size = block.len();
-    if source & LANE == 0 {
-        memory.copy_words(source, at(slice, 1), count)?;
-    }
-    let (before, block) = split_lane(memory, slice)?;
-    let block = block.get_mut(..size).and_then(<[u64]>::split_first_mut);
-    let (first, places) = block.ok_or(Trap::Address)?;
-    *first = header(length, count);
-    if source & LANE == 0 {
-        shift_down(places, shift);
-    } else {
-        let start = (source ^ LANE) as usize;
-        let source = before.get(start..start + count as usize);
-        let source = source.ok_or(Trap::Address)?;
-        touch(source);
-        shift_words(places, source, shift);
-    }
-    // Zeros behind the last byte. The last word may have none of the bytes.
-    let (whole, part) = ((length / 8) as usize, 8 * (length % 8));
-    if let Some(last) = places.get_mut(whole) {
-        *last &= (1 << part) - 1;
-    }
-    Ok(slice)
+    memory.charge(words_of(left_length) + words_of(right_length))?;
+    joined(
+        memory,
+        [
+            (at(left, 1), 0, left_length),
+            (at(right, 1), 0, right_length),
+        ],
+    )
 }
 
 /// The lane's memory before an address and from it on.
@@ -444,43 +457,6 @@ fn split_lane<'m>(
         .split_at_mut_checked((address ^ LANE) as usize)
         .ok_or(Trap::Address)?;
     Ok((before, from))
-}
-
-/// [`concat`] of two strings of the lane's own memory, neither of which is empty.
-fn concat_lane(
-    memory: &mut Memory<impl Role>,
-    (left, left_length): (u64, u64),
-    (right, right_length): (u64, u64),
-) -> Result<u64, Stop> {
-    let length = left_length + right_length;
-    memory.charge(words_of(left_length) + words_of(right_length))?;
-    let (joined, block) = memory.take_arena(1 + words_of(length))?;
-    let size = block.len();
-    let (before, block) = split_lane(memory, joined)?;
-    let words = |reference: u64, length: u64| {
-        let start = (reference ^ LANE) as usize + 1;
-        let words = before.get(start..start + words_of(length) as usize);
-        words.inspect(|words| touch(*words)).ok_or(Trap::Address)
-    };
-    let (left, right) = (words(left, left_length)?, words(right, right_length)?);
-    let Some((first, places)) = block
-        .get_mut(..size)
-        .and_then(|block| block.split_first_mut())
-    else {
-        return Err(Trap::Address.into());
-    };
-    *first = header(length, words_of(length));
-    shift_words(places, left, 0);
-    let (skip, shift) = (left_length / 8, 8 * (left_length % 8) as u32);
-    let places = places.get_mut(skip as usize..).unwrap_or_default();
-    if shift == 0 {
-        shift_words(places, right, 0);
-    } else if let (Some((shared, places)), Some(first)) = (places.split_first_mut(), right.first())
-    {
-        *shared |= first << shift;
-        shift_words(places, right, 64 - shift);
-    }
-    Ok(joined)
 }
 
 /// Makes the string in the place end with the bytes of `value`.

@@ -31,14 +31,14 @@ pub(super) fn whole(short: u64, space: u64) -> u64 {
 }
 
 /// Replaces the lower half of the word at an address.
-#[inline]
+#[inline(always)]
 pub(super) fn set_low(memory: &mut Memory<impl Role>, address: u64, half: u64) -> Result<(), Stop> {
     let word = memory.read(address)?;
     memory.write(address, pair(half, high(word)))
 }
 
 /// Replaces the upper half of the word at an address.
-#[inline]
+#[inline(always)]
 pub(super) fn set_high(
     memory: &mut Memory<impl Role>,
     address: u64,

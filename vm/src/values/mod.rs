@@ -297,13 +297,7 @@ pub(crate) fn hash(
         Some(Type::Int | Type::Bool | Type::Duration) => Ok(mix(sum, value, keys[1])),
         Some(Type::Float) => Ok(mix(sum, order_key(value).cast_unsigned(), keys[1])),
         Some(Type::Text | Type::Bytes | Type::Address) => {
-            let length = bytes::len(memory, value)?;
-            let mut sum = mix(sum, length, keys[1]);
-            for index in 0..length.div_ceil(8) {
-                memory.charge(1)?;
-                sum = mix(sum, memory.read(at(value, 1 + index))?, keys[1]);
-            }
-            Ok(sum)
+            map::hash_string(memory, value, keys[1], sum)
         }
         Some(
             Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. },

@@ -42,7 +42,7 @@ impl<'b> Cursor<'b> {
     }
 
     /// The bytes of a string of the type, if they are what the type allows.
-    #[inline]
+    #[inline(always)]
     pub(super) fn string(&mut self, kind: Kind) -> Option<&'b [u8]> {
         let length = self.count()?;
         let bytes = self.take(length)?;

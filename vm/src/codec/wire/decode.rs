@@ -15,6 +15,7 @@ use crate::values::{self, bytes};
 const REFUSED: Stop = Stop::Refused(Refusal::Body);
 
 /// Decodes a body of type `ty` into the arena: the value in a register's representation.
+#[inline]
 pub(crate) fn decode_body(
     memory: &mut Memory<impl Role>,
     types: &TypeTable,
@@ -129,7 +130,7 @@ fn decode_map(
 }
 
 /// Decodes the parts of a record or tuple at `place`.
-#[inline(never)]
+#[inline(always)]
 fn decode_parts(
     memory: &mut Memory<impl Role>,
     types: &TypeTable,

@@ -12,7 +12,7 @@ use crate::base::check::Check;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
-use crate::lane::choice::{Way, handler, nth_handler, way_to_choice};
+use crate::lane::choice::{Way, handler, next_handler, way_to_choice};
 use crate::lane::exec::{Bases, Next};
 use crate::lane::inspect::{armed_timers, read_state};
 use crate::lane::progress::{Stage, UNGUARDED};
@@ -160,19 +160,23 @@ impl<G: Grain> HardenedGate<G> {
     /// The first handler whose guard holds. Each lane looks for it in its own program by the kind that
     /// it received itself.
     fn choose(&mut self) -> Result<[Option<HandlerId>; 2], Stop> {
-        for place in 0.. {
+        let mut tried = [None, None];
+        loop {
             let [a, b] = &self.lanes;
-            match [nth_handler(a, place), nth_handler(b, black_box(place))] {
-                [None, None] => break,
+            tried = [
+                next_handler(a, tried[0]),
+                next_handler(b, black_box(tried[1])),
+            ];
+            match tried {
+                [None, None] => return Ok(tried),
                 [Some(a), Some(b)] if a == b || !keeps(Check::Choice) => {
                     if self.guard_holds([a, b])? {
-                        return Ok([Some(a), Some(b)]);
+                        return Ok(tried);
                     }
                 }
                 _ => return Err(Trap::Handler.into()),
             }
         }
-        Ok([None, None])
     }
 
     /// Each lane notes the handler that it chose; whether there is one.

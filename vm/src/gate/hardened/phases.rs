@@ -34,20 +34,24 @@ impl<G: Grain> HardenedGate<G> {
         write_record_b apply_a apply_b hand_out_record hand_out
     }
 
+    #[inline(always)]
     fn enter<const SIDE: usize>(&mut self, input: &Input, _: &mut Emission) -> Phase {
         self.lanes[SIDE].enter(black_box(input), &self.copies[SIDE]);
         ON
     }
 
+    #[inline(always)]
     fn enter_a(&mut self, input: &Input, out: &mut Emission) -> Phase {
         self.enter::<0>(input, out)
     }
 
+    #[inline(always)]
     fn enter_b(&mut self, input: &Input, out: &mut Emission) -> Phase {
         self.enter::<1>(input, out)
     }
 
     /// Copies and limits fit together; what never changes is compared now and then.
+    #[inline(always)]
     fn check_entry(&mut self, input: &Input, _: &mut Emission) -> Phase {
         if !self.copies.iter().all(StateCopy::is_a_state) {
             return Err(Trap::State.into());
@@ -69,6 +73,7 @@ impl<G: Grain> HardenedGate<G> {
         ON
     }
 
+    #[inline(always)]
     fn receive_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let ([a, _], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
         a.noted = a.receive::<First>(copy_a, copy_b);
@@ -76,6 +81,7 @@ impl<G: Grain> HardenedGate<G> {
         ON
     }
 
+    #[inline(always)]
     fn receive_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let ([_, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
         let (copy_b, copy_a) = (black_box(copy_b), black_box(copy_a));
@@ -85,6 +91,7 @@ impl<G: Grain> HardenedGate<G> {
     }
 
     /// What the lanes noted, if they agree on it; the notes are used up.
+    #[inline(always)]
     fn agreed(&mut self, otherwise: Trap) -> Result<(), Stop> {
         let [a, b] = self.lanes.each_mut().map(|lane| {
             touch(&lane.noted);
@@ -93,6 +100,7 @@ impl<G: Grain> HardenedGate<G> {
         agree(a, b, otherwise)
     }
 
+    #[inline(always)]
     fn check_received(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.agreed(Trap::Decoded)?;
         let [a, b] = &self.lanes;
@@ -104,6 +112,7 @@ impl<G: Grain> HardenedGate<G> {
         ON
     }
 
+    #[inline(always)]
     fn choose_handler(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let chosen = self.choose()?;
         if self.note_choice(chosen) {
@@ -114,11 +123,13 @@ impl<G: Grain> HardenedGate<G> {
         }
     }
 
+    #[inline(always)]
     fn run_handler(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.run_body()?;
         ON
     }
 
+    #[inline(always)]
     fn note_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let ([a, _], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
         a.noted = a.note_message::<First>(copy_a, copy_b);
@@ -126,6 +137,7 @@ impl<G: Grain> HardenedGate<G> {
         ON
     }
 
+    #[inline(always)]
     fn note_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let ([_, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
         let (copy_b, copy_a) = (black_box(copy_b), black_box(copy_a));
@@ -134,26 +146,31 @@ impl<G: Grain> HardenedGate<G> {
         ON
     }
 
+    #[inline(always)]
     fn check_notes(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.agreed(Trap::Delta)?;
         ON
     }
 
+    #[inline(always)]
     fn compare_lanes(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.compare()?;
         ON
     }
 
+    #[inline(always)]
     fn check_choices(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.check_choice()?;
         ON
     }
 
+    #[inline(always)]
     fn reserve_room(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.reserve()?;
         ON
     }
 
+    #[inline(always)]
     fn write_record<const SIDE: usize>(&mut self) -> Phase {
         let (lane, copy) = (black_box(&mut self.lanes[SIDE]), &self.copies[SIDE]);
         lane.advance();
@@ -167,25 +184,30 @@ impl<G: Grain> HardenedGate<G> {
         ON
     }
 
+    #[inline(always)]
     fn write_record_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.write_record::<0>()
     }
 
+    #[inline(always)]
     fn write_record_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.write_record::<1>()
     }
 
+    #[inline(always)]
     fn apply_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.apply::<0>()?;
         ON
     }
 
+    #[inline(always)]
     fn apply_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.apply::<1>()?;
         ON
     }
 
     /// The redo record, under a CRC that holds only if all phases before were gone through.
+    #[inline(always)]
     fn hand_out_record(&mut self, input: &Input, out: &mut Emission) -> Phase {
         let residue = self.residue(input);
         let [a, b] = &self.lanes;
@@ -216,6 +238,7 @@ impl<G: Grain> HardenedGate<G> {
     }
 
     /// The outputs, under CRCs that hold only if all phases before were gone through.
+    #[inline(always)]
     fn hand_out(&mut self, input: &Input, out: &mut Emission) -> Phase {
         let residue = self.residue(input);
         let [a, b] = &self.lanes;

@@ -10,6 +10,7 @@ use crate::values::map::{self, MapType};
 
 impl<R: Role> Step<'_, '_, R> {
     /// The address of the value under the key, 0 if there is none.
+    #[inline(always)]
     fn value_address(&mut self, word: Word) -> Result<u64, Stop> {
         let ty = MapType::of(self.types(), type_of(word))?;
         let (map, key) = (self.get(word.b()), self.get(word.c()));
@@ -17,11 +18,13 @@ impl<R: Role> Step<'_, '_, R> {
         Ok(if entry == 0 { 0 } else { ty.value_of(entry) })
     }
 
+    #[inline(never)]
     pub(crate) fn map_find(mut self, word: Word) -> Result<(), Stop> {
         let address = self.value_address(word)?;
         self.set(word.a(), address)
     }
 
+    #[inline(never)]
     pub(crate) fn map_at(mut self, word: Word) -> Result<(), Stop> {
         match self.value_address(word)? {
             0 => Err(Stop::Error(ErrorCode::MissingKey)),

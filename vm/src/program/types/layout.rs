@@ -69,6 +69,19 @@ pub(super) fn count_runs(walk: &mut [Slot]) {
     }
 }
 
+/// What the machine needs to know of the entries of a map or set.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Entries {
+    pub(crate) key: TypeId,
+    /// `None` in sets.
+    pub(crate) value: Option<TypeId>,
+    /// Whether they are in the order of their keys, not in that of insertion.
+    pub(crate) sorted: bool,
+    pub(crate) key_kind: Kind,
+    pub(crate) key_words: u32,
+    pub(crate) value_words: u32,
+}
+
 /// Facts about a type that are computed once.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Layout {
@@ -86,6 +99,7 @@ pub(crate) struct Layout {
     pub(crate) flat: bool,
     /// Whether a value contains no reference, so that copying its words copies it.
     pub(crate) plain: bool,
+    pub(crate) entries: Option<Entries>,
     /// The parts of a value in place, in their order.
     pub(crate) walk: Vec<Slot>,
     /// The parts of a tuple, option or enum, as if it were a record.

@@ -6,7 +6,7 @@
 mod layout;
 
 use crate::seam::touch;
-pub(crate) use layout::{Kind, Layout, Slot};
+pub(crate) use layout::{Entries, Kind, Layout, Slot};
 
 use indexmap::IndexSet;
 use layout::{are_flat, count_runs, numbered, share_slots};
@@ -176,6 +176,7 @@ impl TypeTable {
             ordered: true,
             flat: false,
             plain: !ty.kind().is_reference(),
+            entries: None,
             walk: Vec::new(),
             slots: Vec::new(),
             variants: Vec::new(),
@@ -271,8 +272,18 @@ impl TypeTable {
                 self.lay_out(&layout.slots.clone(), &mut layout)?;
             }
         }
-        let is_plain = matches!(ty, Type::Record { .. } | Type::Tuple { .. });
-        layout.flat = is_plain && are_flat(&layout.walk);
+        if let Some((key, value)) = ty.entries() {
+            layout.entries = Some(Entries {
+                key,
+                value,
+                sorted: ty.is_sorted(),
+                key_kind: known(key)?.kind,
+                key_words: known(key)?.width,
+                value_words: value.map_or(0, |value| self.width(value)),
+            });
+        }
+        let is_record = matches!(ty, Type::Record { .. } | Type::Tuple { .. });
+        layout.flat = is_record && are_flat(&layout.walk);
         if layout.depth > MAX_TYPE_DEPTH {
             Err(TypeError::TooDeep)
         } else {

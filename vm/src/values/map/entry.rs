@@ -4,36 +4,35 @@ use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role, at};
 use crate::program::abi::ENTRY_KEY;
-use crate::program::types::{Kind, TypeId, TypeTable};
+use crate::program::types::{Entries, Kind, TypeId, TypeTable};
+use crate::seam::touch;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
+use std::ops::Deref;
 
 /// What an operation needs to know of a map's type.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MapType<'t> {
     pub(crate) types: &'t TypeTable,
-    pub(crate) key: TypeId,
-    /// `None` in sets.
-    pub(crate) value: Option<TypeId>,
-    /// Whether the entries are in the order of their keys, not in that of insertion.
-    pub(super) sorted: bool,
-    pub(super) key_kind: Kind,
-    key_words: u64,
+    entries: &'t Entries,
+}
+
+impl Deref for MapType<'_> {
+    type Target = Entries;
+
+    #[inline]
+    fn deref(&self) -> &Entries {
+        touch(self.entries);
+        self.entries
+    }
 }
 
 impl<'t> MapType<'t> {
     /// The parts of a map or set type.
     #[inline]
     pub(crate) fn of(types: &'t TypeTable, ty: TypeId) -> Result<MapType<'t>, Stop> {
-        let ty = types.get(ty).ok_or(Trap::Code)?;
-        let (key, value) = ty.entries().ok_or(Trap::Code)?;
-        Ok(MapType {
-            types,
-            key,
-            value,
-            sorted: ty.is_sorted(),
-            key_kind: types.kind(key).ok_or(Trap::Code)?,
-            key_words: u64::from(types.width(key)),
-        })
+        let entries = types.layout(ty).and_then(|layout| layout.entries.as_ref());
+        let entries = entries.ok_or(Trap::Code)?;
+        Ok(MapType { types, entries })
     }
 
     /// The address of an entry's key.
@@ -55,14 +54,11 @@ impl<'t> MapType<'t> {
     /// The address of an entry's value.
     #[inline]
     pub(crate) fn value_of(self, entry: u64) -> u64 {
-        at(self.key_of(entry), self.key_words)
+        at(self.key_of(entry), u64::from(self.key_words))
     }
 
     pub(super) fn entry_words(self) -> u64 {
-        self.value_of(0)
-            + self
-                .value
-                .map_or(0, |value| u64::from(self.types.width(value)))
+        self.value_of(0) + u64::from(self.value_words)
     }
 }
 
@@ -136,7 +132,7 @@ pub(super) fn link_after(
 }
 
 /// Links a new entry after all others.
-#[inline]
+#[inline(always)]
 pub(super) fn link_last(memory: &mut Memory<impl Role>, map: u64, entry: u64) -> Result<(), Stop> {
     let ends = memory.read(at(map, 1))?;
     let last = high(ends);

@@ -12,10 +12,11 @@
 //! A bucket is half a word: the address of the first entry of its chain.
 
 use super::entry::{MapType, first_entry, len, link_last, nth_by_walking};
+use crate::base::barrier::keep_loop;
 use crate::base::error::Stop;
 use crate::base::seeded::SplitMix64;
 use crate::memory::state::HASH_KEY;
-use crate::memory::{Memory, Role, at, heap};
+use crate::memory::{LANE, Memory, Role, at, heap};
 use crate::program::types::Kind;
 use crate::seam::touch;
 use crate::values::halves::{high, low, pair, set_low, space, whole};
@@ -48,43 +49,66 @@ struct Found {
     /// The entry before it, or the last one; 0 if there is none.
     before: u64,
     place: Place,
+    hash: u64,
 }
 
 /// The entry with this key (in a register's representation), 0 if there is none.
-#[inline]
+#[inline(never)]
 pub(super) fn find(
     memory: &mut Memory<impl Role>,
     ty: MapType,
     map: u64,
     key: u64,
 ) -> Result<u64, Stop> {
-    let hash = key_hash(memory, ty, key)?;
-    Ok(chain_find(memory, ty, map, key, hash)?.entry)
+    Ok(look_up(memory, ty, map, key)?.entry)
 }
 
-/// Looks for the entry with this key in the chain of its bucket.
-fn chain_find(
-    memory: &mut Memory<impl Role>,
+/// Looks for a key. Numbers and strings, the usual keys, have loops of their own that make no call.
+#[inline(always)]
+fn look_up<R: Role>(
+    memory: &mut Memory<R>,
     ty: MapType,
     map: u64,
     key: u64,
-    hash: u64,
 ) -> Result<Found, Stop> {
-    let buckets = high(memory.read(map)?).max(1);
-    let block = memory.read(at(map, 2))?;
-    let place = bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))?;
+    let hash = key_hash(memory, ty, key)?;
+    match ty.key_kind {
+        Kind::Int | Kind::Bool => follow_chain(memory, map, hash, |memory, entry| {
+            Ok(memory.read_inline(ty.key_of(entry))? == key)
+        }),
+        Kind::Bytes | Kind::Text | Kind::Address => {
+            follow_chain(memory, map, hash, |memory, entry| {
+                let known = memory.read_inline(ty.key_of(entry))?;
+                bytes::equal_inline(memory, known, key)
+            })
+        }
+        _ => follow_chain(memory, map, hash, |memory, entry| {
+            let known = ty.key_at(memory, entry)?;
+            values::equal(memory, ty.types, ty.key, known, key)
+        }),
+    }
+}
+
+/// Follows the chain of a hash to the entry that `has_key` accepts.
+#[inline(always)]
+fn follow_chain<R: Role>(
+    memory: &mut Memory<R>,
+    map: u64,
+    hash: u64,
+    has_key: impl Fn(&mut Memory<R>, u64) -> Result<bool, Stop>,
+) -> Result<Found, Stop> {
     memory.charge(FIND_FUEL)?;
-    let mut before = 0;
-    let mut links = 0;
-    let mut entry = whole(low(memory.read(place.word)? >> place.shift), space(map));
+    let place = place_of(memory, map, hash)?;
+    let (mut before, mut links) = (0, 0);
+    let mut entry = whole(
+        low(memory.read_inline(place.word)? >> place.shift),
+        space(map),
+    );
     while entry != 0 {
         charge_link(memory, &mut links)?;
-        let link = memory.read(entry)?;
-        if high(link) == hash {
-            let known = ty.key_at(memory, entry)?;
-            if keys_equal(memory, ty, known, key)? {
-                break;
-            }
+        let link = memory.read_inline(entry)?;
+        if high(link) == hash && has_key(memory, entry)? {
+            break;
         }
         before = entry;
         entry = whole(low(link), space(map));
@@ -93,32 +117,71 @@ fn chain_find(
         entry,
         before,
         place,
+        hash,
+    })
+}
+
+/// Where the bucket of a hash lies.
+#[inline(always)]
+fn place_of(memory: &Memory<impl Role>, map: u64, hash: u64) -> Result<Place, Stop> {
+    match high(memory.read_inline(map)?) {
+        0 | 1 => bucket_place(memory, map, 0, 1, 0),
+        buckets => {
+            let block = memory.read_inline(at(map, 2))?;
+            bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))
+        }
+    }
+}
+
+/// The keyed hash of a key, 32 bits.
+#[inline(always)]
+pub(super) fn key_hash(memory: &mut Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
+    // No message changes them: they are in no log.
+    let keys = [
+        memory.read_copies(HASH_KEY)?,
+        memory.read_copies(HASH_KEY + 1)?,
+    ];
+    let hash = match ty.key_kind {
+        Kind::Int | Kind::Bool => mix(keys[0], key, keys[1]),
+        Kind::Bytes | Kind::Text | Kind::Address => hash_string(memory, key, keys[1], keys[0])?,
+        _ => values::hash(memory, ty.types, ty.key, key, keys, keys[0])?,
+    };
+    Ok(low(hash ^ hash >> 32))
+}
+
+/// The keyed hash of a string, continued from `sum`.
+#[inline(always)]
+pub(crate) fn hash_string(
+    memory: &mut Memory<impl Role>,
+    string: u64,
+    key: u64,
+    sum: u64,
+) -> Result<u64, Stop> {
+    if string & LANE != 0 {
+        let (words, length) = bytes::lane_string(memory, string)?;
+        let sum = words.iter().fold(mix(sum, length, key), |sum, word| {
+            keep_loop();
+            mix(sum, *word, key)
+        });
+        memory.charge(words.len() as u64)?;
+        return Ok(sum);
+    }
+    let length = bytes::len(memory, string)?;
+    memory.charge(length.div_ceil(8))?;
+    (1..=length.div_ceil(8)).try_fold(mix(sum, length, key), |sum, word| {
+        Ok(mix(sum, memory.read(at(string, word))?, key))
     })
 }
 
 /// Takes fuel for a link of a chain that is longer than chance makes it. The others cost nothing, so that the
 /// fuel that a handler takes does not depend on the key of the hashes.
-#[inline]
+#[inline(always)]
 fn charge_link(memory: &mut Memory<impl Role>, links: &mut u64) -> Result<(), Stop> {
     *links += 1;
     if *links > USUAL_LINKS {
         memory.charge(FIND_FUEL)?;
     }
     Ok(())
-}
-
-#[inline]
-fn keys_equal(
-    memory: &mut Memory<impl Role>,
-    ty: MapType,
-    left: u64,
-    right: u64,
-) -> Result<bool, Stop> {
-    match ty.key_kind {
-        Kind::Int | Kind::Bool => Ok(left == right),
-        Kind::Bytes | Kind::Text | Kind::Address => bytes::equal(memory, left, right),
-        _ => values::equal(memory, ty.types, ty.key, left, right),
-    }
 }
 
 /// Where a bucket lies, in a map of which `block` is the word that refers to the buckets.
@@ -142,16 +205,18 @@ fn bucket_place(
         let word = at(base, word);
         return Ok(Place { word, shift });
     }
-    let segment = memory.read(at(base, word / SEGMENT))?;
+    let segment = memory.read_inline(at(base, word / SEGMENT))?;
     let word = at(whole(segment, space(map)), word % SEGMENT);
     Ok(Place { word, shift })
 }
 
-/// Makes the entry the first of the bucket's chain.
-#[inline]
-fn set_bucket(memory: &mut Memory<impl Role>, place: Place, entry: u64) -> Result<(), Stop> {
-    let kept = memory.read(place.word)? & !(0xffff_ffff << place.shift);
-    memory.write(place.word, kept | low(entry) << place.shift)
+/// Makes the entry the first of the bucket's chain: the one that was first before.
+#[inline(always)]
+fn set_bucket(memory: &mut Memory<impl Role>, place: Place, entry: u64) -> Result<u64, Stop> {
+    let word = memory.read(place.word)?;
+    let kept = word & !(0xffff_ffff << place.shift);
+    memory.write(place.word, kept | low(entry) << place.shift)?;
+    Ok(low(word >> place.shift))
 }
 
 /// Gives a new map the buckets for this many entries, as far as one block holds them.
@@ -174,13 +239,12 @@ pub(super) fn find_or_insert<R: Role>(
     key: u64,
     make: impl FnOnce(&mut Memory<R>) -> Result<u64, Stop>,
 ) -> Result<(u64, bool), Stop> {
-    let hash = key_hash(memory, ty, key)?;
-    let found = chain_find(memory, ty, map, key, hash)?;
+    let found = look_up(memory, ty, map, key)?;
     if found.entry != 0 {
         return Ok((found.entry, false));
     }
     let entry = make(memory)?;
-    insert(memory, map, entry, hash)?;
+    insert(memory, map, entry, found.hash)?;
     Ok((entry, true))
 }
 
@@ -199,11 +263,9 @@ pub(super) fn insert(
 ) -> Result<(), Stop> {
     let counts = memory.read(map)?;
     let (entries, buckets) = (low(counts) + 1, high(counts).max(1));
-    let block = memory.read(at(map, 2))?;
-    let place = bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))?;
-    let chain = low(memory.read(place.word)? >> place.shift);
+    let place = place_of(memory, map, hash)?;
+    let chain = set_bucket(memory, place, entry)?;
     memory.write(entry, pair(chain, hash))?;
-    set_bucket(memory, place, entry)?;
     link_last(memory, map, entry)?;
     memory.write(map, pair(entries, high(counts)))?;
     if entries > buckets.max(ONE_BUCKET) {
@@ -220,12 +282,12 @@ pub(super) fn remove(
     map: u64,
     key: u64,
 ) -> Result<u64, Stop> {
-    let hash = key_hash(memory, ty, key)?;
     let Found {
         entry,
         before,
         place,
-    } = chain_find(memory, ty, map, key, hash)?;
+        ..
+    } = look_up(memory, ty, map, key)?;
     if entry == 0 {
         return Ok(0);
     }
@@ -363,21 +425,6 @@ fn make_room(memory: &mut Memory<impl Role>, map: u64, buckets: u64) -> Result<(
     memory.write(at(map, 2), pair(directory, room))
 }
 
-/// The keyed hash of a key, 32 bits.
-#[inline(always)]
-pub(super) fn key_hash(memory: &mut Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
-    // No message changes them: they are in no log.
-    let keys = [
-        memory.read_copies(HASH_KEY)?,
-        memory.read_copies(HASH_KEY + 1)?,
-    ];
-    let hash = match ty.key_kind {
-        Kind::Int | Kind::Bool => mix(keys[0], key, keys[1]),
-        _ => values::hash(memory, ty.types, ty.key, key, keys, keys[0])?,
-    };
-    Ok(low(hash ^ hash >> 32))
-}
-
 /// One step of the keyed hash: the two halves of a 128-bit product, folded. The constant keeps small
 /// keys from being small factors.
 #[inline]
@@ -387,10 +434,10 @@ pub(crate) fn mix(hash: u64, word: u64, key: u64) -> u64 {
     (product as u64) ^ (product >> 64) as u64
 }
 
-/// The bucket of a hash among `buckets`.
+/// The bucket of a hash among `buckets`, which are at least two.
 #[inline]
 fn bucket_of(hash: u64, buckets: u64) -> u64 {
-    let mask = buckets.next_power_of_two() - 1;
+    let mask = u64::MAX >> (buckets.wrapping_sub(1) | 1).leading_zeros();
     let bucket = hash & mask;
     if bucket < buckets {
         bucket

@@ -22,7 +22,7 @@ mod hashed;
 mod ordered;
 
 pub(crate) use entry::{MapType, first_entry, len, next_entry, previous_entry};
-pub(crate) use hashed::mix;
+pub(crate) use hashed::{hash_string, mix};
 pub(crate) use ordered::rank;
 
 use crate::base::error::{ErrorCode, Stop};
@@ -36,7 +36,7 @@ const HEADER: u64 = 3;
 const INSERT_FUEL: u64 = 32;
 
 /// The entry with this key (in a register's representation), 0 if there is none.
-#[inline]
+#[inline(always)]
 pub(crate) fn find(
     memory: &mut Memory<impl Role>,
     ty: MapType,
@@ -89,7 +89,7 @@ pub(crate) fn new(
 }
 
 /// An entry with an empty key and value, which the map does not hold yet.
-#[inline]
+#[inline(always)]
 pub(crate) fn new_entry(
     memory: &mut Memory<impl Role>,
     ty: MapType,

@@ -20,7 +20,7 @@ pub(super) struct ByteRange {
 
 impl ByteRange {
     /// All bytes of a string.
-    #[inline]
+    #[inline(always)]
     pub(super) fn whole<R: Role>(
         memory: &mut Memory<'_, R>,
         string: u64,
@@ -30,7 +30,7 @@ impl ByteRange {
     }
 
     /// A range that the string has. The cost depends on the length of the range, not of the string.
-    #[inline]
+    #[inline(always)]
     pub(super) fn new<R: Role>(
         memory: &mut Memory<'_, R>,
         string: u64,
@@ -51,6 +51,7 @@ impl ByteRange {
     }
 
     /// The bytes.
+    #[inline(always)]
     pub(super) fn bytes<'m, R: Role>(self, memory: &'m Memory<'_, R>) -> Result<&'m [u8], Stop> {
         if self.length == 0 {
             return Ok(&[]);
