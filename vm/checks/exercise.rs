@@ -464,6 +464,57 @@ pub(crate) fn exercise(opcode: Opcode, types: &Types, code: &mut Assembler) {
             from: ZERO,
             packing: PackingId(0),
         },
+        Opcode::Seal => {
+            let (dst, src, size, ty) = (PLACE, PLACE, Words(1), types.empty);
+            emit(code, I::New { dst, size });
+            I::Seal { dst, src, ty }
+        }
+        Opcode::Detach | Opcode::Adopt | Opcode::Hold => {
+            let (dst, value, slot, ty) = (PLACE, PLACE, Count(0), list);
+            emit(
+                code,
+                I::Detach {
+                    dst,
+                    place,
+                    slot,
+                    ty,
+                },
+            );
+            if opcode == Opcode::Hold {
+                emit(code, I::Hold { dst, value, ty });
+                emit(
+                    code,
+                    I::Detach {
+                        dst,
+                        place: dst,
+                        slot,
+                        ty,
+                    },
+                );
+            }
+            I::Adopt { place, value, ty }
+        }
+        Opcode::AssignKept => {
+            let (dst, size) = (PLACE, Words(1));
+            emit(code, I::New { dst, size });
+            I::AssignKept {
+                place: dst,
+                value: LIST,
+                ty: list,
+            }
+        }
+        Opcode::MapAdopt => I::MapAdopt {
+            place: MAP_PLACE,
+            key: THREE,
+            value: FIVE,
+            ty: map,
+        },
+        Opcode::MapEntry => I::MapEntry {
+            dst: PLACE,
+            map: MAP,
+            key: THREE,
+            ty: map,
+        },
         Opcode::Call | Opcode::Return => call(0),
         Opcode::Leave => call(1),
         Opcode::Jump => return hop(code, |to| I::Jump { to: to.target() }),
@@ -536,10 +587,13 @@ pub(crate) fn exercise(opcode: Opcode, types: &Types, code: &mut Assembler) {
                 to: to.target(),
             });
         }
-        Opcode::Attempt | Opcode::Undo | Opcode::Keep => {
+        Opcode::Attempt | Opcode::Undo | Opcode::Keep | Opcode::Track => {
             let after = code.label();
             let (to, registers) = (after.target(), Count(CALLED.0));
             emit(code, I::Attempt { registers, to });
+            if opcode == Opcode::Track {
+                emit(code, I::Track {});
+            }
             let (value, ty) = (THREE, list);
             emit(code, I::ListPush { place, value, ty });
             if opcode == Opcode::Keep {

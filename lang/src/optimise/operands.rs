@@ -98,6 +98,11 @@ pub(super) fn changes_memory(instruction: Instruction) -> bool {
     matches!(
         instruction,
         I::Assign { .. }
+            | I::Detach { .. }
+            | I::Adopt { .. }
+            | I::Hold { .. }
+            | I::AssignKept { .. }
+            | I::MapAdopt { .. }
             | I::MapPut { .. }
             | I::MapRemove { .. }
             | I::ListPush { .. }

@@ -18,19 +18,21 @@ use crate::program::isa::REGISTERS;
 use crate::seam::touch;
 
 /// The words of a savepoint: end and depth of the call stack, writes that the log noted and the end of its pages, frames in
-/// the outbox.
-const PARTS: usize = 5;
+/// the outbox, and what the lane's own memory saves.
+const PARTS: usize = 8;
 
 impl Work {
     /// Opens an attempt, whose entry is on top of the call stack.
     pub(crate) fn attempt(&mut self, outbox: &Outbox) {
         let [noted, pages_end] = self.delta.begin_notes();
+        let local = self.local.begin_attempt();
         let calls = &self.local.calls;
         touch(&self.attempts);
         touch(&calls.end);
         touch(&calls.depth);
         let (end, depth, sent) = (calls.end as u64, calls.depth, outbox.len() as u64);
         self.attempts.extend([end, depth, noted, pages_end, sent]);
+        self.attempts.extend(local);
     }
 
     /// Closes the last attempt: its savepoint.
@@ -45,7 +47,8 @@ impl Work {
 
     /// The last attempt succeeded: only one around it can undo what it did.
     pub(crate) fn keep(&mut self, state_words: u64) -> Result<(), Stop> {
-        let [end, ..] = self.close_attempt()?;
+        let [end, _, _, _, _, local @ ..] = self.close_attempt()?;
+        self.local.end_attempt(local);
         let calls = &mut self.local.calls;
         touch(&calls.end);
         if calls.end as u64 != end || !calls.forget() {
@@ -69,7 +72,9 @@ impl Work {
         outbox: &mut Outbox,
         state_words: u64,
     ) -> Result<u32, Stop> {
-        let [end, depth, noted, pages_end, sent] = self.close_attempt()?;
+        let [end, depth, noted, pages_end, sent, local @ ..] = self.close_attempt()?;
+        self.local.undo(local);
+        self.local.end_attempt(local);
         let calls = &mut self.local.calls;
         touch(&calls.end);
         touch(&calls.depth);

@@ -247,6 +247,8 @@ impl Lane {
                 lane.work.delta.pages.as_ptr().addr(),
                 lane.work.delta.notes.as_ptr().addr(),
                 lane.work.attempts.as_ptr().addr(),
+                lane.work.local.notes.as_ptr().addr(),
+                lane.work.local.held.words.as_ptr().addr(),
                 lane.outbox.bytes.as_ptr().addr(),
                 lane.frame.as_ptr().addr(),
                 lane.record.as_ptr().addr(),

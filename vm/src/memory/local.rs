@@ -1,6 +1,7 @@
 //! A lane's own memory, which no other lane reads or writes.
 
 use super::call_stack::CallStack;
+use super::held::HeldList;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{GROUP, fill_words, longer};
 use crate::base::trap::Trap;
@@ -20,6 +21,11 @@ pub(crate) struct LocalMemory {
     /// Room for work that is no part of any value; empty between instructions.
     pub(crate) scratch: Vec<u64>,
     pub(crate) calls: CallStack,
+    /// The first word that can be written without a note: that of the arena, unless an attempt tracks it.
+    pub(crate) untracked: usize,
+    /// Pairs of a tracked word's index and what a write replaced there.
+    pub(crate) notes: Vec<u64>,
+    pub(crate) held: HeldList,
 }
 
 impl LocalMemory {
@@ -33,6 +39,9 @@ impl LocalMemory {
             poison,
             scratch: Vec::new(),
             calls: CallStack::new(poison),
+            untracked: arena,
+            notes: Vec::new(),
+            held: HeldList::default(),
         }
     }
 
@@ -50,11 +59,16 @@ impl LocalMemory {
         self.top = self.arena;
         self.scratch.clear();
         self.calls.reset();
+        self.untracked = self.arena;
+        touch(&self.notes);
+        self.notes.clear();
+        self.held.clear();
     }
 
     /// Makes all that the arena holds part of the fixed area.
     pub(crate) fn freeze(&mut self) {
         self.arena = self.top;
+        self.untracked = self.top;
     }
 
     /// The fixed area.
@@ -87,6 +101,7 @@ impl LocalMemory {
     #[inline]
     pub(super) fn touch_bounds(&self) {
         touch(&self.arena);
+        touch(&self.untracked);
         touch(&self.top);
         touch(&self.words);
     }
@@ -134,7 +149,7 @@ impl LocalMemory {
         Ok(block)
     }
 
-    /// The words of a block of the arena.
+    /// The words of a block of the arena. Whoever writes to older words calls `prepare_lane_writes` first.
     #[inline]
     pub(super) fn block_mut(&mut self, address: u64, size: u64) -> Result<&mut [u64], Stop> {
         let start = (address ^ LANE) as usize;

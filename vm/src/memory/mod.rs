@@ -9,9 +9,11 @@
 pub(crate) mod call_stack;
 pub(crate) mod delta;
 pub(crate) mod heap;
+pub(crate) mod held;
 pub(crate) mod local;
 mod role;
 pub(crate) mod state;
+mod tracking;
 pub(crate) mod work;
 
 pub use crate::program::abi::LANE;
@@ -149,8 +151,8 @@ impl<'m, R: Role> Memory<'m, R> {
         }
         let index = (address ^ LANE) as usize;
         self.work.local.touch_bounds();
-        if index < self.work.local.arena || index >= self.work.local.top {
-            return Err(Trap::Address.into());
+        if index < self.work.local.untracked || index >= self.work.local.top {
+            self.note_lane_writes(index, 1)?;
         }
         match self.work.local.words.get_mut(index) {
             Some(place) => {
@@ -288,7 +290,7 @@ impl<R: Role> Memory<'_, R> {
     pub(crate) fn poke_lane(&mut self, address: u64, word: u64) -> bool {
         let words = &mut self.work.local;
         let index = (address ^ LANE) as usize;
-        if index < words.arena || index >= words.top {
+        if index < words.untracked || index >= words.top {
             return false;
         }
         match words.words.get_mut(index) {
@@ -374,6 +376,7 @@ impl<R: Role> Memory<'_, R> {
                 self.prepare_writes(to, size)?;
                 self.work.delta.set_words(to, run);
             } else {
+                self.prepare_lane_writes(to, size)?;
                 copy_words(self.work.local.block_mut(to, size)?, run);
             }
             left -= size;
@@ -383,6 +386,7 @@ impl<R: Role> Memory<'_, R> {
 
     /// From the state to the lane.
     fn load_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        self.prepare_lane_writes(to, count)?;
         let places = self.work.local.block_mut(to, count)?;
         load::<R>(self.own, self.other, &self.work.delta, from, places)
     }

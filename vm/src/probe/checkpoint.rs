@@ -75,6 +75,9 @@ fn copy_work(this: &mut Work, that: &Work) {
     (calls.most, calls.poison) = (other.most, other.poison);
     local.words.clone_from(&that.local.words);
     local.scratch.clone_from(&that.local.scratch);
+    local.untracked = that.local.untracked;
+    local.notes.clone_from(&that.local.notes);
+    local.held.clone_from(&that.local.held);
     (local.arena, local.top, local.poison) = (that.local.arena, that.local.top, that.local.poison);
     delta.table.clone_from(&that.delta.table);
     delta.pages.clone_from(&that.delta.pages);
@@ -115,6 +118,8 @@ fn same_work(a: &Work, b: &Work) -> bool {
         && (a.local.arena, a.local.top, a.local.poison)
             == (b.local.arena, b.local.top, b.local.poison)
         && a.local.scratch == b.local.scratch
+        && (a.local.untracked, &a.local.notes, &a.local.held)
+            == (b.local.untracked, &b.local.notes, &b.local.held)
         && same_calls(&a.local.calls, &b.local.calls)
         && a.delta.table == b.delta.table
         && a.delta.pages.len() == b.delta.pages.len()

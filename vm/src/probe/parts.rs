@@ -129,6 +129,9 @@ impl Visit for LocalMemory {
             poison,
             scratch,
             calls,
+            untracked,
+            notes,
+            held,
         } = self;
         calls.visit(v);
         let fixed = (*arena).min(words.len());
@@ -143,6 +146,12 @@ impl Visit for LocalMemory {
         v.scalar("arena.top", top);
         v.slice("scratch", scratch);
         v.length("scratch.length", scratch, 0);
+        v.scalar("arena.untracked", untracked);
+        v.slice("arena.notes", notes);
+        v.length("arena.notes.length", notes, 0);
+        v.slice("held", &mut held.words);
+        v.length("held.length", &mut held.words, 0);
+        v.scalar("held.before_attempt", &mut held.before_attempt);
     }
 }
 

@@ -12,6 +12,12 @@ pub const MUST_SYNC: u32 = 14;
 /// The address of the first variable of the state.
 pub const ROOT: u32 = 192;
 
+/// Through how many nested containers the verifier tells the fields of a variable apart.
+pub const TRACKED_DEPTH: usize = 5;
+
+/// How many detached values the verifier tells apart, by the slot that `detach` names.
+pub const HELD_SLOTS: u8 = 32;
+
 /// The greatest length of an address in bytes.
 pub const MAX_ADDRESS_BYTES: usize = 63;
 

@@ -131,6 +131,13 @@ macro_rules! instruction_table {
             allocate = 0x36, New, Straight, (dst: Reg @ A, size: Words @ I), "dst = the address of zeroed words in the arena";
             assign = 0x37, Assign, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the place holds a deep copy of value; what it held is freed";
             own = 0x38, Own, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), "dst = a deep copy of value in the arena";
+            seal = 0x39, Seal, Straight, (dst: Reg @ A, src: Reg @ B, ty: TypeId @ I), "dst = src, whose new words are a complete value of the type";
+            detach = 0x3a, Detach, Straight, (dst: Reg @ A, place: Reg @ B, slot: Count @ C, ty: TypeId @ I), "dst = the value in the place, whose strings and containers the lane holds instead";
+            adopt = 0x3b, Adopt, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the place holds value: what the lane or the place held of it moves, the rest is copied";
+            hold = 0x3c, Hold, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), "dst = the address of a new place that adopts value and lasts until the handler ends";
+            assign_kept = 0x3d, AssignKept, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the new words hold a deep copy of value, even after an attempt is undone";
+            map_adopt = 0x3e, MapAdopt, Straight, (place: Reg @ A, key: Reg @ B, value: Reg @ C, ty: TypeId @ I), "the map in the place adopts value under key";
+            map_entry = 0x3f, MapEntry, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), "dst = the address of the key's entry, 0 if there is none";
 
             map_find = 0x40, MapFind, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), "dst = the address of the key's value, 0 if there is none";
             map_at = 0x41, MapAt, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), "dst = the address of the key's value, or a missing-key error";
@@ -174,6 +181,7 @@ macro_rules! instruction_table {
             timer_cancel = 0x62, TimerCancel, Straight, (key: Reg @ A, timer: TimerId @ I), "the timer does not fire for the key";
 
             keep = 0x63, Keep, Straight, (), "the last open attempt has succeeded";
+            track = 0x64, Track, Straight, (), "undoing the last open attempt also takes back its writes to what the arena holds now";
 
             jump = 0x80, Jump, End, (to: Target @ I), "go on at to";
             jump_if = 0x81, JumpIf, End, (condition: Reg @ A, to: Target @ I), "go on at to if condition is true, else after this";

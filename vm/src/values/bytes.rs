@@ -3,8 +3,9 @@
 //! A block is a header word, `length in bytes:32 capacity in words:32` from the least significant
 //! bit up, then the bytes in little-endian words, zeros behind the last byte. A reference is the
 //! block's address; 0 refers to the empty string. Blocks of the arena and the fixed area never
-//! change, so they can be shared; a block of the state has one owner and is reused in place.
+//! change once they are shared (see `growing.rs`); a block of the state has one owner and is reused in place.
 
+use super::growing;
 use crate::base::barrier::opaque;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{GROUP, append_many, copy_words};
@@ -268,7 +269,10 @@ pub(crate) fn own(memory: &mut Memory<impl Role>, reference: u64) -> Result<u64,
     if reference & LANE == 0 && reference != 0 {
         return copy_to_arena(memory, reference);
     }
-    Ok(reference)
+    match reference {
+        0 => Ok(0),
+        _ => growing::share(memory, reference),
+    }
 }
 
 #[inline(never)]
@@ -485,8 +489,11 @@ fn concat_lane(
 
 /// Makes the string in the place end with the bytes of `value`.
 pub(crate) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> Result<(), Stop> {
+    if place & LANE != 0 {
+        return growing::append(memory, place, value);
+    }
     let old = memory.read(place)?;
-    if place & LANE != 0 || old == 0 {
+    if old == 0 {
         let joined = concat(memory, old, value)?;
         return assign(memory, place, joined);
     }

@@ -5,10 +5,12 @@
 //! deeper than [`crate::program::types::MAX_TYPE_DEPTH`].
 
 pub(crate) mod bytes;
+mod growing;
 mod halves;
 pub(crate) mod host;
 pub(crate) mod list;
 pub(crate) mod map;
+pub(crate) mod moves;
 pub(crate) mod native;
 pub(crate) mod random;
 pub(crate) mod sort;

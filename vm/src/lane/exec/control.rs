@@ -189,6 +189,7 @@ impl<R: Role> Step<'_, '_, R> {
     }
 
     pub(crate) fn halt(mut self, _: Word, _: u32) -> Result<Next, Stop> {
+        self.free_held()?;
         self.end_region()?;
         Ok(Next::Halt)
     }

@@ -8,6 +8,7 @@ pub(crate) mod control;
 mod data;
 mod lists;
 mod maps;
+mod moves;
 mod natives;
 mod timers;
 

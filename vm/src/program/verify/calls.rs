@@ -5,15 +5,16 @@
 //! anywhere and may not be changed, places may be. That is sound because a call is refused where one of
 //! them depends on what the function changes by another way.
 
-use super::kind::{Kind, Lies, Roots, strings};
+use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
+use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use crate::program::isa::{Count, NativeId, Reg, Target};
 use crate::program::native::{MAX_NATIVE_ARGUMENTS, Native, NativeType};
 use crate::program::{Function, FunctionParam};
 
-/// The number that stands for the values that a function was given, among those of variables.
-const VALUES: usize = usize::MAX;
+/// The numbers from this one down stand for the places that a function was given, among those of variables.
+const PLACES: usize = usize::MAX;
 
 impl Typing<'_> {
     /// Whether the code may change a variable of the state.
@@ -31,19 +32,13 @@ impl Typing<'_> {
         let Some(function) = self.function else {
             return kinds;
         };
-        let values = self.root(VALUES);
         for (index, param) in function.params.iter().enumerate() {
             let types = &self.program.types;
             let (ty, offset) = (param.ty, 0);
-            let lies = Lies {
-                roots: values,
-                stable: false,
-                lane: false,
-                write: false,
-            };
+            let lies = Lies::read_only(Roots::GIVEN);
             let kind = if param.changeable {
                 let lies = Lies {
-                    roots: self.root(VALUES - 1 - index),
+                    roots: self.root(PLACES - index),
                     stable: true,
                     write: true,
                     ..lies
@@ -73,12 +68,16 @@ impl Typing<'_> {
         }
         let name = register.0;
         let fits = match self.read(registers, register)? {
-            Kind::At { ty, offset, lies } if lies.write => {
+            Kind::At { ty, offset, lies } if lies.write && !lies.roots.is_held() => {
                 let fits = self.sites.is_start(param.ty, ty, offset)
                     || self.program.types.width(param.ty) == 0;
-                fits.then_some(lies.roots)
+                fits.then_some(lies.roots.spanning(self.program.types.width(param.ty)))
             }
-            Kind::Fresh { site, offset, .. } => {
+            Kind::Fresh {
+                site,
+                offset,
+                roots,
+            } if !roots.is_held() => {
                 let fits = self.sites.raise_to(site, offset, param.ty);
                 fits.then_some(Roots::NONE)
             }
@@ -117,38 +116,36 @@ impl Typing<'_> {
         {
             return wrong("the function has effects that are not allowed here");
         }
-        let mut changed = Roots::NONE;
+        let mut changed = Vec::new();
         for variable in &effects.writes {
             if !self.may_write(*variable as usize) {
                 return wrong("the function changes state that cannot be changed here");
             }
-            changed = changed.with(self.root(*variable as usize));
+            changed.push((self.root(*variable as usize), None));
         }
-        let (mut values, mut places) = (Roots::NONE, Vec::new());
-        let written = changed;
+        let is_changed = |changed: &[(Roots, _)], roots| changed.iter().any(|it| it.0.meets(roots));
+        let mut values = Vec::new();
         for (index, param) in function.params.iter().enumerate() {
             let register = Reg((start + index) as u8);
             let roots = self.argument(registers, register, *param)?;
             if param.changeable {
-                if changed.meets(roots) {
+                if is_changed(&changed, roots) {
                     return wrong("the same variable is passed to two changeable parameters");
                 }
-                changed = changed.with(roots);
-                places.push((roots, param.ty));
+                changed.push((roots, Some(param.ty)));
                 // New words may refer into variables without being one.
                 if let Kind::Fresh { roots, .. } = self.read(registers, register)? {
-                    values = values.with(roots);
+                    values.push(roots);
                 }
             } else {
-                values = values.with(roots);
+                values.push(roots);
             }
         }
-        if changed.meets(values) {
+        if values.into_iter().any(|roots| is_changed(&changed, roots)) {
             return wrong("an argument is part of a variable that the function changes");
         }
-        self.change(registers, written, None);
-        for (roots, ty) in places {
-            self.change(registers, roots, Some(ty));
+        for (roots, freed) in changed {
+            self.change(registers, roots, freed);
         }
         for register in &mut registers[start..] {
             *register = Kind::Unset;

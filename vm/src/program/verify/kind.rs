@@ -4,6 +4,7 @@
 //! A kind says what a word is, where what it refers to lies, and which variables of the state must
 //! not change as long as it is used.
 
+use super::roots::Roots;
 use crate::program::types::{Type, TypeId, TypeTable};
 
 /// The kinds of strings that a reference may stand for, as a set.
@@ -11,31 +12,6 @@ pub(super) mod strings {
     pub(in crate::program::verify) const TEXT: u8 = 1;
     pub(in crate::program::verify) const BYTES: u8 = 2;
     pub(in crate::program::verify) const ADDRESS: u8 = 4;
-}
-
-/// A set of variables of the state. A region's first variables have an element each, the others
-/// share one, which can only make the verifier stricter.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Roots(u64);
-
-impl Roots {
-    pub(super) const NONE: Roots = Roots(0);
-
-    /// The set of the region's variable number `index`.
-    pub(super) fn of(index: usize) -> Roots {
-        Roots(1 << index.min(62))
-    }
-
-    /// Something that an attempt wrote, which is gone once the attempt is undone.
-    pub(super) const ATTEMPTED: Roots = Roots(1 << 63);
-
-    pub(super) fn with(self, other: Roots) -> Roots {
-        Roots(self.0 | other.0)
-    }
-
-    pub(super) fn meets(self, other: Roots) -> bool {
-        self.0 & other.0 != 0
-    }
 }
 
 /// Where a value lies, and what may be done there.
@@ -66,6 +42,27 @@ impl Lies {
         ..Lies::OWNED
     };
 
+    /// Anywhere, and not to be changed.
+    pub(super) fn read_only(roots: Roots) -> Lies {
+        Lies {
+            roots,
+            lane: false,
+            ..Lies::FROZEN
+        }
+    }
+
+    /// So many words further on.
+    pub(super) fn plus(self, words: u32) -> Lies {
+        let roots = self.roots.plus(words);
+        Lies { roots, ..self }
+    }
+
+    /// Of an element or entry of a container that lies here.
+    pub(super) fn inside(self) -> Lies {
+        let roots = self.roots.inside();
+        Lies { roots, ..self }
+    }
+
     pub(super) fn join(self, other: Lies) -> Lies {
         Lies {
             roots: self.roots.with(other.roots),
@@ -89,10 +86,6 @@ impl Lies {
             write: false,
             ..self
         }
-    }
-
-    fn is_stale_after(self, changed: Roots) -> bool {
-        !self.stable && self.roots.meets(changed)
     }
 }
 
@@ -188,6 +181,15 @@ impl Kind {
         }
     }
 
+    /// The kind of a register with a value of type `ty` that lies there.
+    pub(super) fn of_value(types: &TypeTable, ty: TypeId, lies: Lies) -> Kind {
+        let offset = 0;
+        match types.is_in_place(ty) {
+            true => Kind::At { ty, offset, lies },
+            false => Kind::of_word(types, ty, lies),
+        }
+    }
+
     /// Whether the word may stand for a value of type `ty`, which is no record.
     pub(super) fn is_word(self, types: &TypeTable, ty: TypeId) -> bool {
         match (types.get(ty), self) {
@@ -212,15 +214,19 @@ impl Kind {
     }
 
     /// The variables whose change makes the register useless.
-    pub(super) fn roots(self) -> Roots {
+    pub(super) fn roots(mut self) -> Roots {
+        self.roots_mut().map_or(Roots::NONE, |roots| *roots)
+    }
+
+    pub(super) fn roots_mut(&mut self) -> Option<&mut Roots> {
         match self {
-            Kind::Str { roots, .. } | Kind::Fresh { roots, .. } => roots,
+            Kind::Str { roots, .. } | Kind::Fresh { roots, .. } => Some(roots),
             Kind::Container { lies, .. }
             | Kind::At { lies, .. }
             | Kind::Found { lies, .. }
             | Kind::Entry { lies, .. }
-            | Kind::Cursor { lies, .. } => lies.roots,
-            _ => Roots::NONE,
+            | Kind::Cursor { lies, .. } => Some(&mut lies.roots),
+            _ => None,
         }
     }
 
@@ -228,13 +234,17 @@ impl Kind {
     /// may have been freed, if that is known.
     pub(super) fn after_change(self, changed: Roots, freed: Option<TypeId>) -> Kind {
         let stale = match self {
-            Kind::Str { roots, .. } | Kind::Fresh { roots, .. } => roots.meets(changed),
-            // Types refer only to types before them, so no later one lies in what was freed.
-            Kind::At { ty, lies, .. } | Kind::Found { ty, lies, .. } => {
-                lies.is_stale_after(changed) && freed.is_none_or(|freed| ty.0 < freed.0)
+            Kind::Str { .. } | Kind::Fresh { .. } | Kind::Container { .. } => {
+                changed.frees_reference(self.roots())
             }
-            Kind::Container { lies, .. } | Kind::Entry { lies, .. } | Kind::Cursor { lies, .. } => {
-                lies.is_stale_after(changed)
+            Kind::At { ty, lies, .. } | Kind::Found { ty, lies, .. } => {
+                // Types refer only to types before them, so no later one lies in what was freed.
+                let is_outside = freed.is_some_and(|freed| ty.0 >= freed.0);
+                let is_safe = lies.stable || is_outside && !lies.roots.is_shared();
+                !is_safe && changed.frees_address(lies.roots)
+            }
+            Kind::Entry { lies, .. } | Kind::Cursor { lies, .. } => {
+                changed.frees_address(lies.roots)
             }
             _ => false,
         };

@@ -13,8 +13,8 @@
 //!   guard or invariant, into the state; only a message's handler and a test's probe send;
 //! - a call gives a function what it asks for, and nothing that it may change is given twice or seen
 //!   otherwise (`calls.rs`);
-//! - a reference gets into the state only as a copy, and what a write to a variable may have freed
-//!   is not used after it.
+//! - a reference gets into the state only as a copy or by a move (`moves.rs`), and what a write may
+//!   have freed is not used after it (`roots.rs`).
 //!
 //! **Nothing runs forever.** Within a block control only goes forward, and a block has finitely many
 //! words; every other way leads over an instruction of kind `end`, where the machine takes at least
@@ -30,11 +30,13 @@ mod calls;
 mod kind;
 mod literals;
 mod live;
+mod moves;
 mod on_strings;
 mod operands;
 mod packings;
 mod places;
 mod region;
+mod roots;
 mod rules;
 mod sites;
 #[cfg(test)]

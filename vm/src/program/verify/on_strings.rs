@@ -1,7 +1,8 @@
 //! Rules of the instructions on texts and bytes.
 
-use super::kind::{Kind, Lies, Roots, strings};
+use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
+use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use crate::program::isa::{Instruction, Reg};
 use crate::program::types::{Type, TypeId};

@@ -3,9 +3,11 @@
 //! In: the kinds of the registers, and what an instruction takes. Out: what is known of the operand,
 //! or a phrase that says what it is not.
 
-use super::kind::{Kind, Lies, Roots, strings};
+use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
+use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
+use crate::program::abi::entry_value;
 use crate::program::isa::{Offset, Reg};
 use crate::program::types::{Type, TypeId};
 
@@ -50,7 +52,7 @@ impl Typing<'_> {
             }
         };
         if fits {
-            Ok(kind.roots())
+            Ok(kind.roots().spanning(types.width(ty)))
         } else {
             wrong(format!("r{} is not of type {}", register.0, types.name(ty)))
         }
@@ -222,6 +224,7 @@ impl Typing<'_> {
     ) -> Result<(TypeId, u32, Lies), Wrong> {
         let (key_type, value) = self.map_type(ty)?;
         let lies = self.container(registers, map, ty)?;
+        let lies = lies.inside().plus(entry_value(&self.program.types, ty));
         self.value(registers, key, key_type)?;
         Ok(match value {
             Some(value) => (value, 0, lies),

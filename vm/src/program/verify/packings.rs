@@ -1,7 +1,8 @@
 //! Packed layouts: what they say of a type is so.
 
-use super::kind::{Kind, Lies, Roots, leaf, starts, strings};
+use super::kind::{Kind, Lies, leaf, starts, strings};
 use super::region::Typing;
+use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use super::{Fault, fault};
 use crate::program::Program;

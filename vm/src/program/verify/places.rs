@@ -3,8 +3,9 @@
 //! In: the kind of an address, and an offset or a value. Out: the kind of what lies there, or a phrase
 //! that says why nothing may.
 
-use super::kind::{Kind, Lies, Roots, field_at, leaf};
+use super::kind::{Kind, Lies, field_at, leaf};
 use super::region::Typing;
+use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use crate::program::FIXED_START;
 use crate::program::abi::{ENTRY_KEY, MUST_SYNC, ROOT, entry_value};
@@ -64,7 +65,7 @@ impl Typing<'_> {
         }
         let (ty, start, lies) = match base {
             Kind::Entry { map, lies } => {
-                let (ty, offset, lies) = self.part_of_entry(map, offset, lies)?;
+                let (ty, offset, lies) = self.part_of_entry(map, offset, lies.plus(offset))?;
                 if offset > self.program.types.width(ty) {
                     return wrong("the offset is outside of the entry");
                 }
@@ -72,6 +73,7 @@ impl Typing<'_> {
             }
             base => self.within(base, register)?,
         };
+        let lies = lies.plus(offset);
         match start.checked_add(offset) {
             Some(offset) if offset <= self.program.types.width(ty) => {
                 Ok(Kind::At { ty, offset, lies })
@@ -181,7 +183,7 @@ impl Typing<'_> {
             } = kind
                 && self.sites.find(*other) == site
             {
-                *roots = roots.with(more);
+                *roots = roots.with(more.shared());
             }
         }
     }
@@ -218,10 +220,11 @@ impl Typing<'_> {
                     ));
                 }
                 if !lies.lane && self.owns_blocks(ty) {
-                    if lies.roots.meets(value) {
+                    let roots = lies.roots.spanning(self.program.types.width(ty));
+                    if roots.meets(value) {
                         return wrong("the value may be part of what the write frees");
                     }
-                    self.change(registers, lies.roots, Some(ty));
+                    self.change(registers, roots, Some(ty));
                 }
                 Ok(())
             }
@@ -262,7 +265,7 @@ impl Typing<'_> {
             return wrong("no variable of the state lies there");
         };
         let lies = Lies {
-            roots: self.root(index),
+            roots: self.root(index).plus(rest),
             stable: true,
             lane: false,
             write: self.may_write(index),

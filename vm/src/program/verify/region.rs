@@ -5,8 +5,9 @@
 //! when that rises, and all are when a block of new memory rises ([`super::sites`]). Kinds only rise,
 //! so it ends; [`VISITS_PER_BLOCK`] and [`WORK_PER_WORD`] bound how soon it must.
 
-use super::kind::{Kind, Roots};
+use super::kind::Kind;
 use super::live::{RegisterSet, live};
+use super::roots::Roots;
 use super::sites::Sites;
 use super::{Fault, Part, attempts, fault};
 use crate::program::isa::{Instruction, Kind as End, Narrow, Reg, Word};

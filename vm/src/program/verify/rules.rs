@@ -4,8 +4,9 @@
 //! what is wrong. The `match` over instructions has no wildcard: an instruction that is new in the
 //! table does not compile before it has a rule here.
 
-use super::kind::{Kind, Lies, Roots, strings};
+use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
+use super::roots::Roots;
 use crate::program::isa::{Instruction, Offset, Reg, Short};
 use crate::program::types::TypeId;
 use crate::program::{MessageId, TimerId};
@@ -81,7 +82,7 @@ impl Typing<'_> {
     ) -> Result<Kind, Wrong> {
         let ty = self.element_type(list)?;
         self.int(registers, index)?;
-        let offset = 0;
+        let (offset, lies) = (0, lies.inside());
         Ok(Kind::At { ty, offset, lies })
     }
 
@@ -245,7 +246,10 @@ impl Typing<'_> {
             }
             I::MapFirst { dst, map } => {
                 let first = match self.any_map(registers, map)? {
-                    Some((map, lies)) => Kind::Cursor { map, lies },
+                    Some((map, lies)) => Kind::Cursor {
+                        map,
+                        lies: lies.inside(),
+                    },
                     None => Kind::Zero,
                 };
                 Some((dst, first))
@@ -261,13 +265,13 @@ impl Typing<'_> {
             I::MapNth { dst, map, rank, ty } => {
                 self.sorted_key(ty)?;
                 self.int(registers, rank)?;
-                let lies = self.container(registers, map, ty)?;
+                let lies = self.container(registers, map, ty)?.inside();
                 Some((dst, Kind::Entry { map: ty, lies }))
             }
             I::MapSample { dst, map, seed, ty } => {
                 self.map_type(ty)?;
                 self.int(registers, seed)?;
-                let lies = self.container(registers, map, ty)?;
+                let lies = self.container(registers, map, ty)?.inside();
                 Some((dst, Kind::Entry { map: ty, lies }))
             }
             I::MapNext { dst, entry } | I::MapPrevious { dst, entry } => {
@@ -440,6 +444,14 @@ impl Typing<'_> {
             | I::Append { .. }
             | I::DropFront { .. }
             | I::ListJoin { .. } => self.on_strings(registers, instruction)?,
+            I::Seal { .. }
+            | I::Detach { .. }
+            | I::Adopt { .. }
+            | I::Hold { .. }
+            | I::AssignKept { .. }
+            | I::MapAdopt { .. }
+            | I::MapEntry { .. } => self.on_moves(registers, instruction, position)?,
+            I::Track {} => None,
             I::Send { to, body, message } => {
                 self.send(registers, to, body, message)?;
                 None

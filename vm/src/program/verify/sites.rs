@@ -6,7 +6,8 @@
 //! and the flow analysis goes over the code again until none rises; so they hold at any time.
 //! Blocks that the same register may refer to are one.
 
-use super::kind::{Kind, Lies, Roots, join_plain, leaf, starts};
+use super::kind::{Kind, Lies, join_plain, leaf, starts};
+use super::roots::Roots;
 use crate::program::isa::Count;
 use crate::program::types::{MAX_WIDTH_WORDS, TypeId, TypeTable};
 use std::collections::BTreeMap;
@@ -125,7 +126,7 @@ impl<'p> Sites<'p> {
             },
             other => other,
         };
-        let mut more = kind.roots();
+        let mut more = kind.roots().shared();
         if more != Roots::NONE && self.attempts > self.sites[site].attempts {
             more = more.with(Roots::ATTEMPTED);
         }
@@ -205,16 +206,28 @@ impl<'p> Sites<'p> {
             },
             (
                 Kind::Fresh {
-                    site, offset: 0, ..
+                    site,
+                    offset: 0,
+                    roots,
                 },
                 Kind::At { ty, offset, lies },
             )
             | (
                 Kind::At { ty, offset, lies },
                 Kind::Fresh {
-                    site, offset: 0, ..
+                    site,
+                    offset: 0,
+                    roots,
                 },
-            ) => self.bind(site, ty, offset, lies),
+            ) => self.bind(
+                site,
+                ty,
+                offset,
+                Lies {
+                    roots: lies.roots.with(roots),
+                    ..lies
+                },
+            ),
             (
                 Kind::At { ty, offset, lies },
                 Kind::At {

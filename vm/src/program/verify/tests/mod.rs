@@ -7,6 +7,7 @@
 mod attempts;
 mod calls;
 mod memory;
+mod moves;
 mod packings;
 mod strings;
 mod structure;
