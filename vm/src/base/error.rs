@@ -4,6 +4,7 @@
 //! refusal no handler has run.
 
 use super::trap::Trap;
+use std::num::NonZeroU64;
 
 macro_rules! codes {
     ($(#[doc = $doc:literal])* $type:ident $prefix:literal: $($code:literal $name:ident $text:literal;)+) => {
@@ -77,9 +78,86 @@ codes! {
     11 Fuel "decoding the frame reached the limit `instructions` or `temporary_words`";
 }
 
-/// Why one lane stopped. Small, so that results that carry it stay in registers.
+/// Why one lane stopped: a [`Cause`] as one word, so that a result that carries it is returned in registers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Stop(NonZeroU64);
+
+/// The bits of a [`Stop`] that say which table its code is from.
+const TRAP: u64 = 0x100;
+const ERROR: u64 = 0x200;
+const REFUSED: u64 = 0x400;
+
+impl Stop {
+    pub(crate) const fn trap(trap: Trap) -> Stop {
+        Stop::from_word(TRAP | trap as u64)
+    }
+
+    pub(crate) const fn error(code: ErrorCode) -> Stop {
+        Stop::from_word(ERROR | code as u64)
+    }
+
+    pub(crate) const fn refused(refusal: Refusal) -> Stop {
+        Stop::from_word(REFUSED | refusal as u64)
+    }
+
+    /// Any word gives a stop. One that has no cause is a trap.
+    pub(crate) const fn from_word(word: u64) -> Stop {
+        match NonZeroU64::new(word) {
+            Some(word) => Stop(word),
+            None => Stop(NonZeroU64::MAX),
+        }
+    }
+
+    pub(crate) const fn word(self) -> u64 {
+        self.0.get()
+    }
+
+    #[cold]
+    pub(crate) fn cause(self) -> Cause {
+        let is_it = |table: u64, code: u8| self.word() == table | u64::from(code);
+        let trap = || {
+            Trap::ALL
+                .iter()
+                .copied()
+                .find(|trap| is_it(TRAP, *trap as u8))
+        };
+        let error = || {
+            ErrorCode::ALL
+                .iter()
+                .copied()
+                .find(|code| is_it(ERROR, *code as u8))
+        };
+        let refusal = || {
+            Refusal::ALL
+                .iter()
+                .copied()
+                .find(|refusal| is_it(REFUSED, *refusal as u8))
+        };
+        (error().map(Cause::Error))
+            .or_else(|| refusal().map(Cause::Refused))
+            .unwrap_or_else(|| Cause::Trap(trap().unwrap_or(Trap::ControlFlow)))
+    }
+
+    /// Whether it is an error of the handler.
+    pub(crate) fn is_error(self) -> bool {
+        matches!(self.cause(), Cause::Error(_))
+    }
+
+    /// Whether it is detected corruption.
+    pub(crate) fn is_trap(self) -> bool {
+        matches!(self.cause(), Cause::Trap(_))
+    }
+}
+
+impl std::fmt::Debug for Stop {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.cause().fmt(f)
+    }
+}
+
+/// What a [`Stop`] stands for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Stop {
+pub(crate) enum Cause {
     /// Detected corruption.
     Trap(Trap),
     /// An error of the handler; [`ErrorPlace`] tells where.
@@ -100,20 +178,26 @@ pub(crate) struct ErrorPlace {
 }
 
 impl From<ErrorCode> for Stop {
+    #[inline(always)]
     fn from(code: ErrorCode) -> Stop {
-        Stop::Error(code)
+        std::hint::cold_path();
+        Stop::error(code)
     }
 }
 
 impl From<Trap> for Stop {
+    #[inline(always)]
     fn from(trap: Trap) -> Stop {
-        Stop::Trap(trap)
+        std::hint::cold_path();
+        Stop::trap(trap)
     }
 }
 
 impl From<Refusal> for Stop {
+    #[inline(always)]
     fn from(refusal: Refusal) -> Stop {
-        Stop::Refused(refusal)
+        std::hint::cold_path();
+        Stop::refused(refusal)
     }
 }
 

@@ -40,19 +40,44 @@ fn copy_groups<T: Copy, const N: usize>(places: &mut [T], from: &[T]) -> bool {
 /// Sets all words.
 #[inline(always)]
 pub(crate) fn fill_words(words: &mut [u64], value: u64) {
-    match words {
-        [] => {}
-        [only] => *only = value,
-        [first, second] => (*first, *second) = (value, value),
-        [first, second, third] => (*first, *second, *third) = (value, value, value),
-        _ if words.len() <= GROUP => drop(fill_groups::<_, 4>(words, value)),
-        _ => fill_many_words(words, value),
+    if !fill_few_words(words, value) {
+        fill_many_words(words, value);
+    }
+}
+
+/// Sets all words without a loop, if there are few enough.
+#[inline(always)]
+pub(crate) fn fill_few_words(words: &mut [u64], value: u64) -> bool {
+    let length = words.len();
+    match length {
+        17.. => return false,
+        8.. => fill_ends::<8>(words, value),
+        4.. => fill_ends::<4>(words, value),
+        2.. => fill_ends::<2>(words, value),
+        _ => fill_ends::<1>(words, value),
+    }
+    true
+}
+
+/// Sets the first and the last `N` words.
+#[inline(always)]
+fn fill_ends<const N: usize>(words: &mut [u64], value: u64) {
+    if let Some(first) = words.first_chunk_mut::<N>() {
+        *first = [value; N];
+    }
+    if let Some(last) = words.last_chunk_mut::<N>() {
+        *last = [value; N];
     }
 }
 
 #[inline(never)]
 fn fill_many_words(words: &mut [u64], value: u64) {
-    let _ = fill_groups::<_, 32>(words, value) || fill_groups::<_, GROUP>(words, value);
+    // Zero and poison repeat one byte, which takes half as many stores.
+    if value == u64::from_ne_bytes([value as u8; 8]) {
+        fill_some_bytes(bytemuck::cast_slice_mut(words), value as u8);
+    } else {
+        fill_groups::<_, 1>(words, value);
+    }
 }
 
 /// Sets all bytes.

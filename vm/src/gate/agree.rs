@@ -16,7 +16,7 @@ pub(crate) fn agree<T: PartialEq>(
         (Ok(first), Ok(second)) if first == second => Ok(first),
         (Err(first), Err(second)) if first == second => Err(first),
         (first, _) if !keeps(Check::Ends) => first,
-        (Err(Stop::Trap(trap)), _) | (_, Err(Stop::Trap(trap))) => Err(trap.into()),
+        (Err(stop), _) | (_, Err(stop)) if stop.is_trap() => Err(stop),
         (Ok(_), Ok(_)) => Err(otherwise.into()),
         _ => Err(Trap::Error.into()),
     }

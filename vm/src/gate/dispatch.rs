@@ -71,7 +71,7 @@ pub(super) fn agree_as_a_whole(a: Whole, b: Whole, apart: &Bases) -> Result<Next
         return Err(Trap::Base.into());
     }
     let end = agree(a.end, b.end, Trap::ControlFlow);
-    if a.way != b.way && !matches!(end, Err(Stop::Trap(_))) && keeps(Check::Decision) {
+    if a.way != b.way && !end.is_err_and(Stop::is_trap) && keeps(Check::Decision) {
         return Err(Trap::ControlFlow.into());
     }
     end

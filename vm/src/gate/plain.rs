@@ -34,7 +34,7 @@ impl<D: Dispatcher> PlainGate<D> {
         let mut start = region.start.0;
         loop {
             let end = D::plain(&mut self.lane, &mut self.copy, start);
-            if !matches!(end, Err(Stop::Error(_))) {
+            if !end.is_err_and(Stop::is_error) {
                 return end;
             }
             match self.lane.undo_failed_attempt()? {
@@ -75,7 +75,7 @@ impl<D: Dispatcher> PlainGate<D> {
 
     fn commit(&mut self) -> Result<(), Stop> {
         if !self.copy.reserve(words_needed(&self.lane, &self.copy)?) {
-            return Err(Stop::Error(ErrorCode::OutOfMemory));
+            return Err(Stop::error(ErrorCode::OutOfMemory));
         }
         let stamp = self.lane.stamp();
         self.lane.work.delta.apply(stamp, &mut self.copy)

@@ -4,6 +4,7 @@ use super::agree::agree;
 use super::dispatch::{Dispatcher, NOWHERE, Whole, agree_as_a_whole, lie_apart};
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
+use crate::base::error::Cause;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::lane::Lane;
@@ -149,7 +150,7 @@ impl<'m, R: Role> Cpu<'m, R> {
     #[inline(never)]
     fn located(&mut self, stop: Stop, word: Word, position: u32) -> Stop {
         // A lane that trapped may hold what is the other's: nothing is written by it any more.
-        if let Stop::Error(code) = stop {
+        if let Cause::Error(code) = stop.cause() {
             self.step().note_place(code, word, position);
         }
         stop

@@ -36,7 +36,7 @@ struct Held {
 /// lane's.
 type Wires = [bool; 7];
 
-const NO_END: Result<Next, Stop> = Err(Stop::Trap(Trap::ControlFlow));
+const NO_END: Result<Next, Stop> = Err(Stop::trap(Trap::ControlFlow));
 
 impl Held {
     fn new(positions: [u32; 2], apart: &Bases) -> Held {

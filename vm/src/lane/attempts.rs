@@ -42,7 +42,7 @@ impl Work {
         let parts = self.attempts.last_chunk::<PARTS>().copied();
         self.attempts
             .truncate(self.attempts.len().saturating_sub(PARTS));
-        parts.ok_or(Trap::ControlFlow.into())
+        parts.ok_or(Stop::trap(Trap::ControlFlow))
     }
 
     /// The last attempt succeeded: only one around it can undo what it did.
@@ -74,6 +74,7 @@ impl Work {
     ) -> Result<u32, Stop> {
         let [end, depth, noted, pages_end, sent, local @ ..] = self.close_attempt()?;
         self.local.undo(local);
+        self.local.recent.clear();
         self.local.end_attempt(local);
         let calls = &mut self.local.calls;
         touch(&calls.end);

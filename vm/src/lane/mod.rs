@@ -34,7 +34,7 @@ use outbox::Outbox;
 use progress::mark;
 
 /// What stands in for the end of a stage that the lane has not come to.
-pub(crate) const NOTHING: Result<(), Stop> = Err(Stop::Trap(Trap::ControlFlow));
+pub(crate) const NOTHING: Result<(), Stop> = Err(Stop::trap(Trap::ControlFlow));
 
 /// What a lane holds of the program and the host's choices. It never changes.
 #[cfg_attr(pasc_probe, derive(Clone))]
@@ -142,7 +142,7 @@ impl Lane {
     /// and snapshots vouch for the [`Program::identity`] alone. All that it takes over of the host's options is from a copy
     /// of its own, for which their digest vouches: what is hit before is hit for both lanes.
     pub(crate) fn new(parts: &LaneParts, poison: u64) -> Result<(Lane, StateCopy), Stop> {
-        let damaged = Stop::Trap(Trap::Constant);
+        let damaged = Stop::trap(Trap::Constant);
         let options = black_box(black_box(parts.options).clone());
         let program = black_box(parts.program).rebuilt().ok_or(damaged)?;
         let state = StateCopy::new(

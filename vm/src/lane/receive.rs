@@ -39,7 +39,7 @@ impl Lane {
         self.frame = bytes;
         match received {
             // What would be an error of a handler is here the fault of the sender.
-            Err(Stop::Error(_)) => return Err(Refusal::Fuel.into()),
+            Err(stop) if stop.is_error() => return Err(Refusal::Fuel.into()),
             received => received?,
         }
         self.decoded_words = self.work.local.arena().len();

@@ -100,7 +100,7 @@ impl CallStack {
     #[inline(never)]
     pub(crate) fn make_room(&mut self, base: u8, limit: u64) -> Result<(), Stop> {
         if self.depth >= limit {
-            return Err(Stop::Error(ErrorCode::CallDepth));
+            return Err(Stop::error(ErrorCode::CallDepth));
         }
         // A counter that was hit must not ask the host for gigabytes.
         if self.end > self.words.len() {
@@ -111,7 +111,7 @@ impl CallStack {
             .max(64);
         let more = length - self.words.len();
         if self.words.try_reserve_exact(more).is_err() {
-            return Err(Stop::Error(ErrorCode::OutOfMemory));
+            return Err(Stop::error(ErrorCode::OutOfMemory));
         }
         touch(&self.poison);
         self.words.resize(length, self.poison);
@@ -228,7 +228,7 @@ mod tests {
         let mut calls = CallStack::new(7);
         let mut registers = [5; REGISTERS];
         let none = calls.call(&mut registers, (2, 0), 1);
-        assert_eq!(none, Err(Stop::Trap(Trap::Address)));
+        assert_eq!(none, Err(Stop::trap(Trap::Address)));
         calls.make_room(2, 9).unwrap();
         calls.call(&mut registers, (2, 0), 1).unwrap();
         assert_eq!(calls.returns(), [1]);
@@ -244,7 +244,7 @@ mod tests {
         calls.call(&mut registers, (0, 0), 1).unwrap();
         assert!(!calls.has_room(0, 1));
         let over = calls.make_room(0, 1);
-        assert_eq!(over, Err(Stop::Error(ErrorCode::CallDepth)));
+        assert_eq!(over, Err(Stop::error(ErrorCode::CallDepth)));
         assert_ne!(calls.leave(&mut registers), NO_CALL);
         assert_eq!(calls.leave(&mut registers), NO_CALL);
     }

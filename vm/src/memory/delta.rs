@@ -136,21 +136,21 @@ impl Delta {
     /// The word that was written to the address, if one was.
     #[inline]
     pub(crate) fn get(&self, address: u64) -> Option<u64> {
-        touch(&self.filter);
-        if self.filter >> (address / PAGE_WORDS % 64) & 1 == 0 {
-            return None;
-        }
-        self.find(address)
+        self.look_up::<false>(address)
     }
 
-    /// The same as [`Delta::get`], without a call.
+    /// The same as [`Delta::get`]. With `INLINE` it makes no call.
     #[inline(always)]
-    pub(crate) fn get_inline(&self, address: u64) -> Option<u64> {
+    pub(crate) fn look_up<const INLINE: bool>(&self, address: u64) -> Option<u64> {
         touch(&self.filter);
         if self.filter >> (address / PAGE_WORDS % 64) & 1 == 0 {
             return None;
         }
-        self.find_inline(address)
+        if INLINE {
+            self.find_inline(address)
+        } else {
+            self.find(address)
+        }
     }
 
     #[inline(never)]

@@ -48,7 +48,7 @@ pub(crate) fn alloc(
         return Ok((memory.alloc_arena(size)?, size));
     }
     if size >= 1 << 32 {
-        return Err(Stop::Error(ErrorCode::StateFull));
+        return Err(Stop::error(ErrorCode::StateFull));
     }
     memory.charge(1)?;
     let (class, size) = class_of(size);
@@ -60,9 +60,9 @@ pub(crate) fn alloc(
         return Ok((head, size));
     }
     let start = memory.read(TOP)?;
-    let end = start.checked_add(size).ok_or(Stop::Trap(Trap::Heap))?;
+    let end = start.checked_add(size).ok_or(Stop::trap(Trap::Heap))?;
     if end > memory.limits().state_words {
-        return Err(Stop::Error(ErrorCode::StateFull));
+        return Err(Stop::error(ErrorCode::StateFull));
     }
     memory.write(TOP, end)?;
     Ok((start, size))

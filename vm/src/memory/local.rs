@@ -2,6 +2,7 @@
 
 use super::call_stack::CallStack;
 use super::held::HeldList;
+use super::recent::RecentLookups;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{GROUP, fill_words, longer};
 use crate::base::trap::Trap;
@@ -26,6 +27,7 @@ pub(crate) struct LocalMemory {
     /// Pairs of a tracked word's index and what a write replaced there.
     pub(crate) notes: Vec<u64>,
     pub(crate) held: HeldList,
+    pub(crate) recent: RecentLookups,
 }
 
 impl LocalMemory {
@@ -42,10 +44,12 @@ impl LocalMemory {
             untracked: arena,
             notes: Vec::new(),
             held: HeldList::default(),
+            recent: RecentLookups::default(),
         }
     }
 
     /// Drops the arena: every word that the last message used becomes poison.
+    #[inline(always)]
     pub(crate) fn reset(&mut self) {
         self.touch_bounds();
         touch(&self.poison);
@@ -63,6 +67,7 @@ impl LocalMemory {
         touch(&self.notes);
         self.notes.clear();
         self.held.clear();
+        self.recent.clear();
     }
 
     /// Makes all that the arena holds part of the fixed area.
@@ -117,7 +122,7 @@ impl LocalMemory {
             return Err(Trap::Address.into());
         }
         if size > limit.saturating_sub(taken) {
-            return Err(Stop::Error(ErrorCode::ArenaFull));
+            return Err(Stop::error(ErrorCode::ArenaFull));
         }
         let end = start + size as usize;
         if end > self.words.len() {
@@ -133,7 +138,7 @@ impl LocalMemory {
         let length = end.max(2 * self.words.len());
         touch(&self.poison);
         let longer = longer(&self.words, length, self.poison);
-        self.words = longer.ok_or(Stop::Error(ErrorCode::OutOfMemory))?;
+        self.words = longer.ok_or(Stop::error(ErrorCode::OutOfMemory))?;
         Ok(())
     }
 
@@ -144,7 +149,7 @@ impl LocalMemory {
         let start = (address ^ LANE) as usize;
         let used = &self.words[..self.top.min(self.words.len())];
         let block = used.get(start..start.saturating_add(size as usize));
-        let block = block.ok_or(Stop::Trap(Trap::Address))?;
+        let block = block.ok_or(Stop::trap(Trap::Address))?;
         touch(block);
         Ok(block)
     }
@@ -157,7 +162,9 @@ impl LocalMemory {
         if start < self.arena || end > self.top {
             return Err(Trap::Address.into());
         }
-        self.words.get_mut(start..end).ok_or(Trap::Address.into())
+        self.words
+            .get_mut(start..end)
+            .ok_or(Stop::trap(Trap::Address))
     }
 
     /// Gives back the words of the arena from one on, which become poison.

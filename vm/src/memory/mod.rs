@@ -11,6 +11,7 @@ pub(crate) mod delta;
 pub(crate) mod heap;
 pub(crate) mod held;
 pub(crate) mod local;
+pub(crate) mod recent;
 mod role;
 pub(crate) mod state;
 mod tracking;
@@ -69,24 +70,20 @@ impl<'m, R: Role> Memory<'m, R> {
     /// The word at an address.
     #[inline]
     pub(crate) fn read(&self, address: u64) -> Result<u64, Stop> {
-        self.read_with(address, Delta::get)
+        self.read_with::<false>(address)
     }
 
     /// The same as [`Memory::read`] with more code and no call, for loops that should keep their values in registers.
     #[inline(always)]
     pub(crate) fn read_inline(&self, address: u64) -> Result<u64, Stop> {
-        self.read_with(address, Delta::get_inline)
+        self.read_with::<true>(address)
     }
 
     #[inline(always)]
-    fn read_with(
-        &self,
-        address: u64,
-        logged: impl Fn(&Delta, u64) -> Option<u64>,
-    ) -> Result<u64, Stop> {
+    fn read_with<const INLINE: bool>(&self, address: u64) -> Result<u64, Stop> {
         #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
         let mut word = if address & LANE == 0 {
-            match logged(&self.work.delta, address) {
+            match self.work.delta.look_up::<INLINE>(address) {
                 Some(word) => word,
                 None => self.read_copies(address)?,
             }
@@ -181,7 +178,7 @@ impl<'m, R: Role> Memory<'m, R> {
         touch(&self.work.fuel);
         match self.work.fuel.checked_sub(steps) {
             Some(rest) => self.work.fuel = rest,
-            None => return Err(Stop::Error(ErrorCode::OutOfFuel)),
+            None => return Err(ErrorCode::OutOfFuel.into()),
         }
         Ok(())
     }
@@ -214,7 +211,7 @@ impl<'m, R: Role> Memory<'m, R> {
         let block = words
             .words
             .get_mut(start..start.wrapping_add(size as usize));
-        let block = block.ok_or(Stop::Trap(Trap::Address))?;
+        let block = block.ok_or(Stop::trap(Trap::Address))?;
         touch(block);
         Ok((LANE | start as u64, block))
     }
@@ -296,6 +293,21 @@ impl<R: Role> Memory<'_, R> {
         Some(own)
     }
 
+    /// A few new words in the arena, all 0, if it has room and there is fuel: what [`Memory::alloc_arena`] would give.
+    #[inline(always)]
+    pub(crate) fn quick_alloc(&mut self, size: u64) -> Option<u64> {
+        let work = &mut *self.work;
+        let fuel = work.fuel.checked_sub(1 + size / 8)?;
+        let start = work.local.top;
+        let end = start.checked_add(size as usize)?;
+        if end.checked_sub(work.local.arena)? as u64 > self.limits.temporary_words {
+            return None;
+        }
+        crate::base::fill::fill_few_words(work.local.words.get_mut(start..end)?, 0).then_some(())?;
+        (work.local.top, work.fuel) = (end, fuel);
+        Some(LANE | start as u64)
+    }
+
     /// Changes a word of the lane's own memory at once, as [`Memory::write`] does; whether it could.
     #[inline(always)]
     pub(crate) fn poke_lane(&mut self, address: u64, word: u64) -> bool {
@@ -371,6 +383,11 @@ impl<R: Role> Memory<'_, R> {
 
     #[inline(never)]
     fn move_runs(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
+        if from & to & LANE != 0 && from.abs_diff(to) >= count {
+            let (words, places) = self.lane_words_mut(from, count, to, count)?;
+            copy_words(places, words);
+            return Ok(());
+        }
         let mut buffer = [0; RUN];
         let mut left = count;
         while left > 0 {
@@ -530,7 +547,7 @@ mod tests {
     #[test]
     fn a_lane_traps_on_a_word_that_differs_between_the_copies() {
         let (own, other) = (state(&[0, 5, 6]), state(&[0, 5, 7]));
-        let trap = Err(Stop::Trap(Trap::State));
+        let trap = Err(Stop::trap(Trap::State));
         assert_eq!(parts().memory::<First>(&own, &other).read(1), Ok(5));
         assert_eq!(parts().memory::<First>(&own, &other).read(2), trap);
         assert_eq!(parts().memory::<Second>(&other, &own).read(1), Ok(5));
@@ -552,7 +569,7 @@ mod tests {
         let mut parts = parts();
         let own = state(&[0; 3]);
         let mut memory = parts.memory::<First>(&own, &own);
-        let trap = Stop::Trap(Trap::Address);
+        let trap = Stop::trap(Trap::Address);
         assert_eq!(memory.read(64), Err(trap));
         assert_eq!(memory.read(LANE - 1), Err(trap));
         assert_eq!(memory.read(LANE | 2), Err(trap));
@@ -570,7 +587,7 @@ mod tests {
         assert_eq!(memory.alloc_arena(4), Ok(LANE | 2));
         assert_eq!(
             memory.alloc_arena(1),
-            Err(Stop::Error(ErrorCode::ArenaFull))
+            Err(Stop::error(ErrorCode::ArenaFull))
         );
     }
 

@@ -74,6 +74,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     (calls.end, calls.depth) = (other.end, other.depth);
     (calls.most, calls.poison) = (other.most, other.poison);
     local.words.clone_from(&that.local.words);
+    local.recent.clone_from(&that.local.recent);
     local.scratch.clone_from(&that.local.scratch);
     local.untracked = that.local.untracked;
     local.notes.clone_from(&that.local.notes);
@@ -118,6 +119,7 @@ fn same_work(a: &Work, b: &Work) -> bool {
         && (a.local.arena, a.local.top, a.local.poison)
             == (b.local.arena, b.local.top, b.local.poison)
         && a.local.scratch == b.local.scratch
+        && a.local.recent.maps == b.local.recent.maps
         && (a.local.untracked, &a.local.notes, &a.local.held)
             == (b.local.untracked, &b.local.notes, &b.local.held)
         && same_calls(&a.local.calls, &b.local.calls)

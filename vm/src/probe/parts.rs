@@ -132,6 +132,7 @@ impl Visit for LocalMemory {
             untracked,
             notes,
             held,
+            recent,
         } = self;
         calls.visit(v);
         let fixed = (*arena).min(words.len());
@@ -144,6 +145,9 @@ impl Visit for LocalMemory {
         v.slice("arena", rest);
         v.length("arena.length", words, 0);
         v.scalar("arena.top", top);
+        v.slice("recent.map", &mut recent.maps);
+        v.slice("recent.key", &mut recent.keys);
+        v.slice("recent.entry", &mut recent.entries);
         v.slice("scratch", scratch);
         v.length("scratch.length", scratch, 0);
         v.scalar("arena.untracked", untracked);

@@ -119,7 +119,7 @@ impl Scalar for Result<Next, Stop> {
             0 => Ok(Next::Block((value >> 2) as u32)),
             1 => Ok(Next::Halt),
             2 => Ok(Next::Result(value >> 2)),
-            _ => Err(Stop::Trap(Trap::ControlFlow)),
+            _ => Err(Stop::trap(Trap::ControlFlow)),
         };
     }
 }

@@ -249,7 +249,10 @@ impl ErrorCode {
             ErrorCode::CallDepth => matches!(instruction, Some(I::Call { .. } | I::Attempt { .. })),
             ErrorCode::BadAddress => matches!(instruction, Some(I::Send { .. } | I::Native { .. })),
             ErrorCode::DoesNotFit => matches!(instruction, Some(I::Native { .. } | I::Pack { .. })),
-            ErrorCode::BadArgument | ErrorCode::NotText | ErrorCode::Assertion => {
+            ErrorCode::BadArgument
+            | ErrorCode::NotText
+            | ErrorCode::Assertion
+            | ErrorCode::NotANumber => {
                 matches!(instruction, Some(I::Native { .. }))
             }
             ErrorCode::DivisionByZero => matches!(

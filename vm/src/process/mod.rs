@@ -11,6 +11,7 @@ mod describe;
 mod extents;
 pub mod recovery;
 
+use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};
 use crate::base::trap::Trap;
 pub use crate::codec::input::Input;
@@ -220,8 +221,8 @@ impl<M: Mode> Process<M> {
             program,
             options: sealed,
         };
-        let gate = M::Gate::new(&parts).map_err(|stop| match stop {
-            Stop::Trap(trap) => StartError::Init(Failure::Trap(trap)),
+        let gate = M::Gate::new(&parts).map_err(|stop| match stop.cause() {
+            Cause::Trap(trap) => StartError::Init(Failure::Trap(trap)),
             _ => StartError::Param("the parameters exceed the limits".to_owned()),
         })?;
         Ok(Process {
@@ -319,7 +320,7 @@ impl<M: Mode> Process<M> {
             Ok(Outcome::Handled(None) | Outcome::Unhandled(None)) => {
                 Err(self.fail(Trap::Handler.into()))
             }
-            Err(Stop::Refused(refusal)) => {
+            Err(stop) if let Cause::Refused(refusal) = stop.cause() => {
                 self.statistics.refused += 1;
                 Ok(Handled::Refused(refusal))
             }
@@ -416,16 +417,16 @@ impl<M: Mode> Process<M> {
 
     /// Notes a failure: a trap stops the process.
     pub(crate) fn fail(&mut self, stop: Stop) -> Failure {
-        match stop {
-            Stop::Trap(trap) => {
+        match stop.cause() {
+            Cause::Trap(trap) => {
                 self.stopped = true;
                 Failure::Trap(trap)
             }
             // The code is one word that both lanes agreed on, so a later fault can change it.
-            Stop::Error(code) if self.gate.parts_mut().0.len() > 1 && !self.can_raise(code) => {
+            Cause::Error(code) if self.gate.parts_mut().0.len() > 1 && !self.can_raise(code) => {
                 self.fail(Trap::Error.into())
             }
-            Stop::Error(code) => {
+            Cause::Error(code) => {
                 self.statistics.failed += 1;
                 let (lane, copy) = self.gate.first();
                 let described = describe(code, lane, copy);
@@ -433,7 +434,7 @@ impl<M: Mode> Process<M> {
                 Failure::Error(Box::new(described))
             }
             // Only messages can be refused.
-            Stop::Refused(_) => {
+            Cause::Refused(_) => {
                 self.stopped = true;
                 Failure::Trap(Trap::Input)
             }

@@ -122,7 +122,7 @@ pub(crate) fn convert_variables(
     old: &StateCopy,
     schema: &[u8],
 ) -> Result<(), Stop> {
-    let damaged = Stop::Trap(Trap::Constant);
+    let damaged = Stop::trap(Trap::Constant);
     let schema = Schema::from_bytes(schema).ok_or(damaged)?;
     let plan = Plan::new(&schema, &lane.constants.program).map_err(|_| damaged)?;
     for (place, index, change) in plan.takes {
@@ -141,7 +141,7 @@ pub(crate) fn convert_variables(
         values::release(&mut memory, &program.types, ty, place)?;
         host::write(&mut memory, &program.types, ty, place, &value)?;
         if !copy.reserve(words_needed(lane, copy)?) {
-            return Err(Stop::Error(ErrorCode::OutOfMemory));
+            return Err(Stop::error(ErrorCode::OutOfMemory));
         }
         let stamp = lane.stamp();
         lane.work.delta.apply(stamp, copy)?;
@@ -157,7 +157,7 @@ pub(crate) fn pass_old_state(
     old: &StateCopy,
     schema: &[u8],
 ) -> Result<(), Stop> {
-    let damaged = Stop::Trap(Trap::Constant);
+    let damaged = Stop::trap(Trap::Constant);
     let schema = Schema::from_bytes(schema).ok_or(damaged)?;
     let plan = Plan::new(&schema, &lane.constants.program).map_err(|_| damaged)?;
     let record = lane.constants.program.lifetime.old;

@@ -83,7 +83,7 @@ pub(crate) fn byte(memory: &Memory<impl Role>, reference: u64, index: u64) -> Re
 /// The byte at an index, or an error.
 pub(crate) fn byte_at(memory: &Memory<impl Role>, reference: u64, index: u64) -> Result<u64, Stop> {
     if index >= len(memory, reference)? {
-        return Err(Stop::Error(ErrorCode::IndexOutOfRange));
+        return Err(Stop::error(ErrorCode::IndexOutOfRange));
     }
     byte(memory, reference, index)
 }
@@ -432,7 +432,7 @@ pub(crate) fn concat(memory: &mut Memory<impl Role>, left: u64, right: u64) -> R
     let (left_length, right_length) = (len(memory, left)?, len(memory, right)?);
     let length = left_length + right_length;
     if length > MAX_BYTES {
-        return Err(Stop::Error(ErrorCode::ArenaFull));
+        return Err(Stop::error(ErrorCode::ArenaFull));
     }
     if left_length == 0 {
         return own(memory, right);
@@ -477,7 +477,7 @@ pub(crate) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
     let (length, capacity) = (first & 0xffff_ffff, first >> 32);
     let total = length + len(memory, value)?;
     if total > MAX_BYTES {
-        return Err(Stop::Error(ErrorCode::StateFull));
+        return Err(Stop::error(ErrorCode::StateFull));
     }
     // The bytes of the last word come along, so that what is written are whole words.
     let rest = slice(memory, old, length - length % 8, length)?;
@@ -511,7 +511,7 @@ pub(crate) fn drop_front(
     let old = memory.read(place)?;
     let length = len(memory, old)?;
     if count > length {
-        return Err(Stop::Error(ErrorCode::IndexOutOfRange));
+        return Err(Stop::error(ErrorCode::IndexOutOfRange));
     }
     if count == 0 {
         return Ok(());

@@ -12,6 +12,12 @@ use crate::program::abi::{MAX_BYTES, header};
 /// The mark in a block's header. No capacity is large enough to reach it.
 const GROWING: u64 = 1 << 63;
 
+/// Whether a reference stands for the same bytes until the message ends.
+#[inline(always)]
+pub(crate) fn is_settled(memory: &Memory<impl Role>, reference: u64) -> Result<bool, Stop> {
+    Ok(reference & LANE != 0 && memory.read(reference)? & GROWING == 0)
+}
+
 /// A reference to the bytes of a block in the lane's memory that no later append changes.
 #[inline]
 pub(super) fn share(memory: &mut Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
@@ -50,7 +56,7 @@ pub(super) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
     }
     let total = length + added;
     if total > MAX_BYTES {
-        return Err(Stop::Error(ErrorCode::ArenaFull));
+        return Err(Stop::error(ErrorCode::ArenaFull));
     }
     let (words, mut capacity) = (total.div_ceil(8), (first & !GROWING) >> 32);
     if words > capacity {

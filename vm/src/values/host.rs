@@ -123,7 +123,7 @@ pub(crate) fn write(
     place: u64,
     value: &Value,
 ) -> Result<(), Stop> {
-    let wrong = Stop::Trap(Trap::Code);
+    let wrong = Stop::trap(Trap::Code);
     match (value, types.get(ty).ok_or(wrong)?) {
         (Value::Int(int) | Value::Duration(int), Type::Int | Type::Duration) => {
             memory.write(place, int.cast_unsigned())
@@ -214,7 +214,7 @@ fn write_slots(
     (slots, values): (&[usize], &[Value]),
 ) -> Result<(), Stop> {
     for (slot, value) in slots.iter().zip(values) {
-        let slot = types.walk(ty).get(*slot).ok_or(Stop::Trap(Trap::Code))?;
+        let slot = types.walk(ty).get(*slot).ok_or(Stop::trap(Trap::Code))?;
         write(
             memory,
             types,

@@ -5,7 +5,7 @@
 //! deeper than [`crate::program::types::MAX_TYPE_DEPTH`].
 
 pub(crate) mod bytes;
-mod growing;
+pub(crate) mod growing;
 mod halves;
 pub(crate) mod host;
 pub(crate) mod list;
@@ -81,6 +81,11 @@ pub(crate) fn assign(
         Some(Kind::Int | Kind::Bool | Kind::Float) => memory.write(place, value),
         Some(Kind::Bytes | Kind::Text | Kind::Address) => bytes::assign(memory, place, value),
         Some(Kind::Container) => assign_container(memory, types, ty, place, value),
+        Some(Kind::InPlace) if types.is_plain(ty) => {
+            let width = u64::from(types.width(ty));
+            memory.charge(width)?;
+            memory.move_words(value, place, width)
+        }
         Some(Kind::InPlace) => for_parts(memory, types, ty, |memory, slot, offset| {
             let part = part_at(memory, slot, value)?;
             match slot.kind {

@@ -12,7 +12,7 @@ use crate::values::bytes;
 use crate::values::list::{self, ListType};
 
 /// The value has no form in its packing.
-const UNFIT: Stop = Stop::Error(ErrorCode::DoesNotFit);
+const UNFIT: Stop = Stop::error(ErrorCode::DoesNotFit);
 
 /// Where bytes are written one after the other, as indices of bytes in the lane's memory.
 struct Writer {
@@ -54,7 +54,7 @@ pub(crate) fn pack(
     let packing = find(program, id, None)?;
     let length = packed_length(memory, program, id, packing, value)?;
     if length > MAX_BYTES {
-        return Err(Stop::Error(ErrorCode::ArenaFull));
+        return Err(Stop::error(ErrorCode::ArenaFull));
     }
     if length == 0 {
         return Ok(0);

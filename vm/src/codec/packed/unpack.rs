@@ -10,7 +10,7 @@ use crate::values::bytes;
 use crate::values::list::{self, ListType};
 
 /// The bytes hold no such value. Nothing but [`unpack`] ever sees it.
-const BAD: Stop = Stop::Refused(Refusal::Body);
+const BAD: Stop = Stop::refused(Refusal::Body);
 
 /// Reads a range of a string from its beginning on.
 #[derive(Clone, Copy)]

@@ -12,7 +12,7 @@ use crate::values::map::{self, MapType};
 use crate::values::{self, bytes};
 
 /// The bytes are none of the type.
-const REFUSED: Stop = Stop::Refused(Refusal::Body);
+const REFUSED: Stop = Stop::refused(Refusal::Body);
 
 /// Decodes a body of type `ty` into the arena: the value in a register's representation.
 #[inline]
@@ -50,7 +50,7 @@ fn decode_into(
 ) -> Result<(), Stop> {
     let refused = REFUSED;
     memory.charge(1)?;
-    match types.get(ty).ok_or(Stop::Trap(Trap::Code))? {
+    match types.get(ty).ok_or(Stop::trap(Trap::Code))? {
         Type::Int | Type::Duration => {
             memory.write(place, cursor.int().ok_or(refused)?.cast_unsigned())
         }
@@ -78,7 +78,7 @@ fn decode_into(
             let is_some = cursor.bool().ok_or(refused)?;
             memory.write(place, u64::from(is_some))?;
             if is_some {
-                let content = types.walk(ty).get(1).ok_or(Stop::Trap(Trap::Code))?;
+                let content = types.walk(ty).get(1).ok_or(Stop::trap(Trap::Code))?;
                 decode_slot(memory, types, content, place, cursor)?;
             }
             Ok(())
@@ -90,7 +90,7 @@ fn decode_into(
                 .variant_slots(ty, variant)
                 .iter()
                 .try_for_each(|slot| {
-                    let slot = types.walk(ty).get(*slot).ok_or(Stop::Trap(Trap::Code))?;
+                    let slot = types.walk(ty).get(*slot).ok_or(Stop::trap(Trap::Code))?;
                     decode_slot(memory, types, slot, place, cursor)
                 })
         }

@@ -84,7 +84,7 @@ fn encode_other(
             let is_some = memory.read(value)? != 0;
             out.push(u8::from(is_some));
             if is_some {
-                let content = types.walk(ty).get(1).ok_or(Stop::Trap(Trap::Code))?;
+                let content = types.walk(ty).get(1).ok_or(Stop::trap(Trap::Code))?;
                 encode_slot(memory, types, content, value, out, end)?;
             }
         }
@@ -92,7 +92,7 @@ fn encode_other(
             let variant = values::variant_of(memory, types, ty, value)?;
             out.push(variant as u8);
             for slot in types.variant_slots(ty, variant) {
-                let slot = types.walk(ty).get(*slot).ok_or(Stop::Trap(Trap::Code))?;
+                let slot = types.walk(ty).get(*slot).ok_or(Stop::trap(Trap::Code))?;
                 encode_slot(memory, types, slot, value, out, end)?;
             }
         }
@@ -205,7 +205,7 @@ fn sort_entries(memory: &mut Memory<impl Role>, ty: MapType, map: u64) -> Result
 /// Whether `more` bytes behind `out` end before `end`.
 fn check_room(out: &[u8], more: u64, end: u64) -> Result<(), Stop> {
     if out.len() as u64 + more > end {
-        return Err(Stop::Error(ErrorCode::MessageTooLarge));
+        return Err(Stop::error(ErrorCode::MessageTooLarge));
     }
     Ok(())
 }

@@ -48,7 +48,7 @@ impl<G: Grain> HardenedGate<G> {
         let mut starts = regions.map(|region| region.start.0);
         loop {
             let end = G::run(&mut self.lanes, &mut self.copies, starts, &apart);
-            if !matches!(end, Err(Stop::Error(_))) {
+            if !end.is_err_and(Stop::is_error) {
                 return end;
             }
             let [a, b] = &mut self.lanes;
@@ -274,7 +274,7 @@ impl<G: Grain> HardenedGate<G> {
             return Err(Trap::Delta.into());
         }
         if !copy_a.reserve(room_a) || !copy_b.reserve(room_b) {
-            return Err(Stop::Error(ErrorCode::OutOfMemory));
+            return Err(Stop::error(ErrorCode::OutOfMemory));
         }
         Ok(())
     }

@@ -209,9 +209,9 @@ impl<G: Grain> HardenedGate<G> {
     /// The redo record, under a CRC that holds only if all phases before were gone through.
     #[inline(always)]
     fn hand_out_record(&mut self, input: &Input, out: &mut Emission) -> Phase {
-        let residue = self.residue(input);
         let [a, b] = &self.lanes;
         if a.makes_records() {
+            let residue = self.residue(input);
             touch(&out.record);
             if !out.record.is_empty() {
                 return Err(Trap::Output.into());

@@ -58,7 +58,7 @@ macro_rules! left {
         let left = unsafe { leave::<Lane>($ip, $registers, $machine, $sum, $places) };
         if let Err(stop) = left {
             // SAFETY: as before. No operands: the word is none.
-            return unsafe { stopped::<Lane>($ip, $registers, $machine, pack(stop), 0, $places) };
+            return unsafe { stopped::<Lane>($ip, $registers, $machine, stop.word(), 0, $places) };
         }
     };
 }
@@ -101,7 +101,7 @@ macro_rules! count {
         // SAFETY: 2 and 3.
         let step = unsafe { step::<Lane>($registers, $machine) };
         let Some(taken) = step.quick_next(Word($word)) else {
-            let stop = pack(Stop::Error(ErrorCode::Overflow));
+            let stop = Stop::error(ErrorCode::Overflow).word();
             // SAFETY: the arguments are this function's.
             return unsafe { stopped::<Lane>($ip, $registers, $machine, stop, $word, $places) };
         };
@@ -129,7 +129,7 @@ macro_rules! open {
             }),
             // SAFETY: the arguments are this function's.
             Err(stop) => unsafe {
-                stopped::<Lane>($ip, $registers, $machine, pack(stop), $word, $places)
+                stopped::<Lane>($ip, $registers, $machine, stop.word(), $word, $places)
             },
         }
     }};
@@ -141,6 +141,7 @@ macro_rules! body {
     (load_state, $kind:ident, $($rest:tt)*) => { quick!(quick_load_state, load_state, $($rest)*) };
     (fixed, $kind:ident, $($rest:tt)*) => { quick!(quick_fixed, fixed, $($rest)*) };
     (store, $kind:ident, $($rest:tt)*) => { quick!(quick_store, store, $($rest)*) };
+    (allocate, $kind:ident, $($rest:tt)*) => { quick!(quick_allocate, allocate, $($rest)*) };
     (bytes_len, $kind:ident, $($rest:tt)*) => { quick!(quick_bytes_len, bytes_len, $($rest)*) };
     (byte_at, $kind:ident, $($rest:tt)*) => { quick!(quick_byte_at, byte_at, $($rest)*) };
     (list_len, $kind:ident, $($rest:tt)*) => { quick!(quick_list_len, list_len, $($rest)*) };
@@ -181,7 +182,7 @@ macro_rules! whole {
             ),
             // SAFETY: the arguments are this function's.
             Err(stop) => unsafe {
-                stopped::<Lane>($ip, $registers, $machine, pack(stop), $word, $places)
+                stopped::<Lane>($ip, $registers, $machine, stop.word(), $word, $places)
             },
         }
     }};
@@ -199,7 +200,7 @@ macro_rules! whole {
             }
             // SAFETY: the arguments are this function's.
             Err(stop) => unsafe {
-                stopped::<Lane>($ip, $registers, $machine, pack(stop), $word, $places)
+                stopped::<Lane>($ip, $registers, $machine, stop.word(), $word, $places)
             },
             end => {
                 // SAFETY: the arguments are this function's.

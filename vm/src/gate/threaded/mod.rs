@@ -50,7 +50,8 @@ mod turn;
 use super::agree::agree;
 use super::dispatch::{Dispatcher, Whole, agree_as_a_whole, lie_apart};
 use crate::base::barrier::{black_box, by_branch};
-use crate::base::error::{ErrorCode, Refusal, Stop};
+use crate::base::error::Cause;
+use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::lane::Lane;
 use crate::lane::exec::control::Condition;
@@ -91,7 +92,7 @@ macro_rules! functions {
                     if Word(word).opcode() != $code {
                         // SAFETY: the arguments are this function's.
                         return unsafe {
-                            stopped::<Lane>(ip, registers, machine, pack(Trap::Opcode.into()), 0, places)
+                            stopped::<Lane>(ip, registers, machine, Stop::trap(Trap::Opcode).word(), 0, places)
                         };
                     }
                     sum = signature::step(sum, word);
@@ -127,7 +128,7 @@ macro_rules! slow {
                     if <Lane as Turn>::Role::HARDENED && Word(word).opcode() != $code as u8 {
                         // SAFETY: the arguments are this function's.
                         return unsafe {
-                            stopped::<Lane>(ip, registers, machine, pack(Trap::Opcode.into()), 0, places)
+                            stopped::<Lane>(ip, registers, machine, Stop::trap(Trap::Opcode).word(), 0, places)
                         };
                     }
                     whole!($method, $kind, ip, registers, machine, sum, word, places)
@@ -149,6 +150,7 @@ macro_rules! turns {
                 load_state = Opcode::LoadState, Straight;
                 fixed = Opcode::Fixed, Straight;
                 store = Opcode::Store, Straight;
+                allocate = Opcode::New, Straight;
                 bytes_len = Opcode::BytesLen, Straight;
                 byte_at = Opcode::ByteAt, Straight;
                 list_len = Opcode::ListLen, Straight;
@@ -243,7 +245,16 @@ unsafe extern "sysv64" fn unknown<L: Turn>(
     places: u64,
 ) {
     // SAFETY: the arguments are this function's.
-    unsafe { stopped::<L>(ip, registers, machine, pack(Trap::Code.into()), 0, places) }
+    unsafe {
+        stopped::<L>(
+            ip,
+            registers,
+            machine,
+            Stop::trap(Trap::Code).word(),
+            0,
+            places,
+        )
+    }
 }
 
 /// The lane stopped with an error or a trap, which comes in the place of the signature. Notes where an
@@ -258,9 +269,9 @@ unsafe extern "sysv64" fn stopped<L: Turn>(
     word: u64,
     places: u64,
 ) {
-    let stop = unpack(stop);
+    let stop = Stop::from_word(stop);
     // A lane that trapped may hold what is the other's: nothing is written by it any more.
-    if let Stop::Error(code) = stop {
+    if let Cause::Error(code) = stop.cause() {
         // SAFETY: 2 and 3.
         let step = unsafe { step::<L>(registers, machine) };
         let position = step.context.code.position(ip);
@@ -268,25 +279,6 @@ unsafe extern "sysv64" fn stopped<L: Turn>(
     }
     // SAFETY: 3.
     enter!(L, machine, unsafe { L::end(machine, places, Err(stop)) })
-}
-
-/// A stop as a number. A stop that has no number yet must not be lost on the way.
-fn pack(stop: Stop) -> u64 {
-    match stop {
-        Stop::Trap(trap) => trap as u64,
-        Stop::Error(code) => 0x100 | code as u64,
-        Stop::Refused(refusal) => 0x200 | refusal as u64,
-    }
-}
-
-/// The stop with this number; a trap if there is none.
-fn unpack(number: u64) -> Stop {
-    let traps = Trap::ALL.iter().map(|trap| Stop::Trap(*trap));
-    let errors = ErrorCode::ALL.iter().map(|code| Stop::Error(*code));
-    let refusals = Refusal::ALL.iter().map(|refusal| Stop::Refused(*refusal));
-    let mut all = errors.chain(traps).chain(refusals);
-    all.find(|stop| pack(*stop) == number)
-        .unwrap_or(Stop::Trap(Trap::ControlFlow))
 }
 
 /// Runs from an entry until a function returns: a lane ended, and no other goes on.

@@ -47,6 +47,15 @@ impl<R: Role> Step<'_, '_, R> {
     }
 
     #[inline(always)]
+    pub(super) fn quick_allocate(self, word: Word) -> Option<()> {
+        let address = self
+            .context
+            .memory
+            .quick_alloc(u64::from(word.immediate()))?;
+        self.put(word, address)
+    }
+
+    #[inline(always)]
     pub(super) fn quick_bytes_len(self, word: Word) -> Option<()> {
         let header = self.context.memory.peek(self.get(word.b()))?;
         self.put(word, header & 0xffff_ffff)

@@ -25,7 +25,7 @@ pub(super) struct Pair<'m> {
 }
 
 /// What stands in for an end until there is one.
-pub(super) const NO_END: Result<Next, Stop> = Err(Stop::Trap(Trap::ControlFlow));
+pub(super) const NO_END: Result<Next, Stop> = Err(Stop::trap(Trap::ControlFlow));
 
 /// In `places` for the block at which the waiting lane goes on: nowhere, it has ended. No code is
 /// that long.

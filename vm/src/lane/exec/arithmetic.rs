@@ -10,7 +10,7 @@ use crate::values;
 fn checked(result: Option<i64>) -> Result<u64, Stop> {
     result
         .map(i64::cast_unsigned)
-        .ok_or(Stop::Error(ErrorCode::Overflow))
+        .ok_or(Stop::error(ErrorCode::Overflow))
 }
 
 /// The constant in an instruction.
@@ -21,7 +21,7 @@ fn immediate(word: Word) -> i64 {
 /// The divisor, if it is one.
 fn nonzero(divisor: i64) -> Result<i64, Stop> {
     match divisor {
-        0 => Err(Stop::Error(ErrorCode::DivisionByZero)),
+        0 => Err(Stop::error(ErrorCode::DivisionByZero)),
         divisor => Ok(divisor),
     }
 }

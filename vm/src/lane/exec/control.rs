@@ -118,7 +118,7 @@ impl<R: Role> Step<'_, '_, R> {
 
     pub(crate) fn jump_next_less(mut self, word: Word, after: u32) -> Result<Next, Stop> {
         let Some(next) = self.int(word.b()).checked_add(1) else {
-            return Err(Stop::Error(ErrorCode::Overflow));
+            return Err(Stop::error(ErrorCode::Overflow));
         };
         // Read before the write: the bound may stand in the register that is written.
         let bound = self.int(word.c());

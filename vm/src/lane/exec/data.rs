@@ -58,7 +58,7 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn random(mut self, word: Word) -> Result<(), Stop> {
         let bound = self.int(word.b());
         if bound <= 0 {
-            return Err(Stop::Error(ErrorCode::BadBound));
+            return Err(Stop::error(ErrorCode::BadBound));
         }
         let number = random::draw(&mut self.context.memory, bound.cast_unsigned())?;
         self.set(word.a(), number)
@@ -66,7 +66,7 @@ impl<R: Role> Step<'_, '_, R> {
 
     pub(crate) fn load(mut self, word: Word) -> Result<(), Stop> {
         let address = at(self.get(word.b()), u64::from(word.immediate()));
-        let value = self.context.memory.read(address)?;
+        let value = self.context.memory.read_inline(address)?;
         self.set(word.a(), value)
     }
 
@@ -76,7 +76,10 @@ impl<R: Role> Step<'_, '_, R> {
     }
 
     pub(crate) fn load_state(mut self, word: Word) -> Result<(), Stop> {
-        let value = self.context.memory.read(u64::from(word.immediate()))?;
+        let value = self
+            .context
+            .memory
+            .read_inline(u64::from(word.immediate()))?;
         self.set(word.a(), value)
     }
 
@@ -170,19 +173,19 @@ impl<R: Role> Step<'_, '_, R> {
             ..
         } = self.context;
         if outbox.len() as u64 >= memory.limits().outputs {
-            return Err(Stop::Error(ErrorCode::TooManyOutputs));
+            return Err(Stop::error(ErrorCode::TooManyOutputs));
         }
         // What is sent takes memory until the message is handled.
         let words = outbox.bytes().len() as u64 / 8;
         if words > memory.limits().temporary_words {
-            return Err(Stop::Error(ErrorCode::ArenaFull));
+            return Err(Stop::error(ErrorCode::ArenaFull));
         }
         let lengths = [
             bytes::len(memory, constants.own_address)?,
             bytes::len(memory, to)?,
         ];
         if !(1..=MAX_ADDRESS_BYTES as u64).contains(&lengths[1]) {
-            return Err(Stop::Error(ErrorCode::BadAddress));
+            return Err(Stop::error(ErrorCode::BadAddress));
         }
         let number = memory.read(SENT)?.wrapping_add(outbox.len() as u64 + 1);
         let numbers = [types.fingerprint(record), constants.incarnation, number];

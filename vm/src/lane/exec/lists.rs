@@ -78,7 +78,7 @@ impl<R: Role> Step<'_, '_, R> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let length = self.int(word.b());
         if length < 0 {
-            return Err(Stop::Error(ErrorCode::IndexOutOfRange));
+            return Err(Stop::error(ErrorCode::IndexOutOfRange));
         }
         let place = self.get(word.a());
         list::truncate(&mut self.context.memory, ty, place, length.cast_unsigned())

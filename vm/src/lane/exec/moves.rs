@@ -30,7 +30,7 @@ impl<R: Role> Step<'_, '_, R> {
         self.set(word.a(), place)
     }
 
-    pub(crate) fn map_adopt(self, word: Word) -> Result<(), Stop> {
+    pub(crate) fn map_adopt(mut self, word: Word) -> Result<(), Stop> {
         let ty = MapType::of(self.types(), type_of(word))?;
         let (place, key, value) = (self.get(word.a()), self.get(word.b()), self.get(word.c()));
         let memory = &mut self.context.memory;
@@ -39,14 +39,19 @@ impl<R: Role> Step<'_, '_, R> {
         };
         // The value may lie in an entry of this map.
         let value = moves::shallow_copy(memory, ty.types, content, value)?;
-        let (entry, _) = map::find_or_insert(memory, ty, place, key)?;
-        moves::adopt(memory, ty.types, content, ty.value_of(entry), value)
+        let entry = self.entry_for(type_of(word), place, key)?;
+        moves::adopt(
+            &mut self.context.memory,
+            ty.types,
+            content,
+            ty.value_of(entry),
+            value,
+        )
     }
 
     pub(crate) fn map_entry(mut self, word: Word) -> Result<(), Stop> {
-        let ty = MapType::of(self.types(), type_of(word))?;
         let (map, key) = (self.get(word.b()), self.get(word.c()));
-        let entry = map::find(&mut self.context.memory, ty, map, key)?;
+        let entry = self.find_entry(type_of(word), map, key)?;
         self.set(word.a(), entry)
     }
 

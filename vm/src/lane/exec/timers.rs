@@ -16,13 +16,13 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn timer_set(mut self, word: Word) -> Result<(), Stop> {
         let delay = self.int(word.b());
         if delay < 0 {
-            return Err(Stop::Error(ErrorCode::BadDelay));
+            return Err(Stop::error(ErrorCode::BadDelay));
         }
         let time = &self.context.memory.work.time;
         touch(time);
         let deadline = time.checked_add(delay.cast_unsigned());
         let deadline = deadline.filter(|deadline| i64::try_from(*deadline).is_ok());
-        let deadline = deadline.ok_or(Stop::Error(ErrorCode::Overflow))?;
+        let deadline = deadline.ok_or(Stop::error(ErrorCode::Overflow))?;
         let timer = TimerId(word.immediate());
         let (map, place) = self.program().timer_place(timer).ok_or(Trap::Code)?;
         let ty = MapType::of(self.types(), map)?;
@@ -65,7 +65,7 @@ impl<R: Role> Step<'_, '_, R> {
     /// Puts an order to the host into the outbox.
     fn order(&mut self, order: Order, key: u64) -> Result<(), Stop> {
         if self.context.outbox.len() as u64 >= self.context.memory.limits().outputs {
-            return Err(Stop::Error(ErrorCode::TooManyOutputs));
+            return Err(Stop::error(ErrorCode::TooManyOutputs));
         }
         let schema = self
             .program()

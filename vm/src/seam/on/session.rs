@@ -223,7 +223,7 @@ pub(crate) fn tick() -> Result<(), Stop> {
     TICKS.set(ticks);
     if ticks > MOST_TICKS && MODE.get() == Mode::Inject && is_stuck(ticks) {
         HUNG.set(true);
-        return Err(Stop::Trap(Trap::ControlFlow));
+        return Err(Stop::trap(Trap::ControlFlow));
     }
     Ok(())
 }
@@ -359,7 +359,7 @@ fn strike(step: u64, reach: &mut dyn FnMut(&mut Visitor)) -> Result<(), Stop> {
     });
     if step >= budget {
         HUNG.set(true);
-        return Err(Stop::Trap(Trap::ControlFlow));
+        return Err(Stop::trap(Trap::ControlFlow));
     }
     QUIET.set(next.min(budget));
     for fault in faults {
@@ -376,14 +376,14 @@ fn strike(step: u64, reach: &mut dyn FnMut(&mut Visitor)) -> Result<(), Stop> {
             }
             Fault::Jump(phase) => {
                 JUMP.set(Some(phase));
-                return Err(Stop::Trap(Trap::ControlFlow));
+                return Err(Stop::trap(Trap::ControlFlow));
             }
             Fault::Turn(turn) => {
                 JUMP.set(Some(IS_TURN | turn));
-                return Err(Stop::Trap(Trap::ControlFlow));
+                return Err(Stop::trap(Trap::ControlFlow));
             }
-            Fault::Trap | Fault::Drawn { .. } => return Err(Stop::Trap(Trap::ControlFlow)),
-            Fault::Error => return Err(Stop::Error(ErrorCode::OutOfMemory)),
+            Fault::Trap | Fault::Drawn { .. } => return Err(Stop::trap(Trap::ControlFlow)),
+            Fault::Error => return Err(Stop::error(ErrorCode::OutOfMemory)),
         }
     }
     Ok(())

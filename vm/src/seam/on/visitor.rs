@@ -146,7 +146,7 @@ impl Scalar for Result<(), Stop> {
         *self = if value & 1 == 0 {
             Ok(())
         } else {
-            Err(Stop::Trap(Trap::ControlFlow))
+            Err(Stop::trap(Trap::ControlFlow))
         };
     }
 }

@@ -248,7 +248,7 @@ impl Header {
     #[inline(never)]
     fn new_segment(&self, memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
         if self.segments >= MAX_SEGMENTS {
-            return Err(Stop::Error(ErrorCode::StateFull));
+            return Err(Stop::error(ErrorCode::StateFull));
         }
         let (segment, words) = heap::alloc(memory, self.address, SEGMENT * self.stride)?;
         Ok(pair(segment, words))

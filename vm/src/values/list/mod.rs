@@ -21,7 +21,7 @@ use std::cmp::Ordering;
 /// What a comparison costs in instructions while a list is sorted.
 pub(crate) const COMPARE_FUEL: u64 = 2;
 
-const OUT_OF_RANGE: Stop = Stop::Error(ErrorCode::IndexOutOfRange);
+const OUT_OF_RANGE: Stop = Stop::error(ErrorCode::IndexOutOfRange);
 
 /// What an operation needs to know of a list's type.
 #[derive(Clone, Copy, Debug)]
@@ -365,7 +365,7 @@ pub(crate) fn join(
         let item = memory.read(element(memory, ty, list, index)?)?;
         bytes::read(memory, item, &mut joined)?;
         if joined.len() as u64 / 8 > memory.limits().temporary_words {
-            return Err(Stop::Error(ErrorCode::ArenaFull));
+            return Err(Stop::error(ErrorCode::ArenaFull));
         }
     }
     bytes::new(memory, &joined)

@@ -73,19 +73,33 @@ fn look_up<R: Role>(
 ) -> Result<Found, Stop> {
     let hash = key_hash(memory, ty, key)?;
     match ty.key_kind {
-        Kind::Int | Kind::Bool => follow_chain(memory, map, hash, |memory, entry| {
-            Ok(memory.read_inline(ty.key_of(entry))? == key)
-        }),
-        Kind::Bytes | Kind::Text | Kind::Address => {
-            follow_chain(memory, map, hash, |memory, entry| {
+        Kind::Int | Kind::Bool => follow_chain(
+            memory,
+            map,
+            hash,
+            #[inline(always)]
+            |memory, entry| Ok(memory.read_inline(ty.key_of(entry))? == key),
+        ),
+        Kind::Bytes | Kind::Text | Kind::Address => follow_chain(
+            memory,
+            map,
+            hash,
+            #[inline(always)]
+            |memory, entry| {
                 let known = memory.read_inline(ty.key_of(entry))?;
                 bytes::equal_inline(memory, known, key)
-            })
-        }
-        _ => follow_chain(memory, map, hash, |memory, entry| {
-            let known = ty.key_at(memory, entry)?;
-            values::equal(memory, ty.types, ty.key, known, key)
-        }),
+            },
+        ),
+        _ => follow_chain(
+            memory,
+            map,
+            hash,
+            #[inline(always)]
+            |memory, entry| {
+                let known = ty.key_at(memory, entry)?;
+                values::equal(memory, ty.types, ty.key, known, key)
+            },
+        ),
     }
 }
 

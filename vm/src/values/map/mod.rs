@@ -159,7 +159,7 @@ pub(crate) fn copy(
 /// The entry of an ordered map with this rank, or an error.
 pub(crate) fn nth(memory: &mut Memory<impl Role>, map: u64, rank: u64) -> Result<u64, Stop> {
     if rank >= len(memory, map)? {
-        return Err(Stop::Error(ErrorCode::IndexOutOfRange));
+        return Err(Stop::error(ErrorCode::IndexOutOfRange));
     }
     ordered::nth(memory, map, rank)
 }
@@ -174,7 +174,7 @@ pub(crate) fn sample(
 ) -> Result<u64, Stop> {
     let mut random = SplitMix64(seed);
     match (len(memory, map)?, ty.sorted) {
-        (0, _) => Err(Stop::Error(ErrorCode::IndexOutOfRange)),
+        (0, _) => Err(Stop::error(ErrorCode::IndexOutOfRange)),
         (_, false) => hashed::sample(memory, map, &mut random),
         (count, true) => ordered::nth(memory, map, random.below(count)),
     }
@@ -194,6 +194,7 @@ pub(crate) fn remove(
         (_, true) => ordered::remove(memory, ty, map, key)?,
     };
     if entry != 0 {
+        memory.work.local.recent.clear();
         entry::unlink(memory, map, entry)?;
         free_entry(memory, ty, entry)?;
     }
@@ -218,6 +219,7 @@ pub(crate) fn free(memory: &mut Memory<impl Role>, ty: MapType, place: u64) -> R
     if map & LANE != 0 {
         return Ok(());
     }
+    memory.work.local.recent.clear();
     let mut entry = first_entry(memory, map)?;
     while entry != 0 {
         memory.charge(1)?;

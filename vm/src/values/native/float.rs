@@ -9,7 +9,7 @@ use crate::program::float::Float;
 use crate::program::native::Native;
 use crate::values::bytes;
 
-const NOT_A_NUMBER: Stop = Stop::Error(ErrorCode::NotANumber);
+const NOT_A_NUMBER: Stop = Stop::error(ErrorCode::NotANumber);
 
 /// What printing or parsing a number costs in instructions, besides reading its text.
 const TEXT_FUEL: u64 = 16;
@@ -88,7 +88,7 @@ pub(super) fn float_is_finite<R: Role>(_: &mut Memory<'_, R>, [a, ..]: Words) ->
 pub(super) fn float_to_int<R: Role>(_: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
     let (number, least) = (operand(a)?.get(), i64::MIN as f64);
     if !(least..-least).contains(&number) {
-        return Err(Stop::Error(ErrorCode::Overflow));
+        return Err(Stop::error(ErrorCode::Overflow));
     }
     Ok((number as i64).cast_unsigned())
 }

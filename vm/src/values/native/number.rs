@@ -22,7 +22,7 @@ on_words! {
 }
 
 pub(super) fn fail<R: Role>(_: &mut Memory<'_, R>, _: Words) -> Result<u64, Stop> {
-    Err(Stop::Error(ErrorCode::Assertion))
+    Err(Stop::error(ErrorCode::Assertion))
 }
 
 /// The number of places of a shift.
@@ -30,7 +30,7 @@ fn places(by: u64) -> Result<u32, Stop> {
     if by < 64 {
         Ok(by as u32)
     } else {
-        Err(Stop::Error(ErrorCode::BadArgument))
+        Err(Stop::error(ErrorCode::BadArgument))
     }
 }
 
@@ -70,7 +70,7 @@ const MAX_DIGITS: u64 = 64;
 /// Checks that a string has a range.
 fn in_range<R: Role>(memory: &Memory<'_, R>, [string, from, to]: Words) -> Result<(), Stop> {
     if from > to || to > bytes::len(memory, string)? {
-        return Err(Stop::Error(ErrorCode::IndexOutOfRange));
+        return Err(Stop::error(ErrorCode::IndexOutOfRange));
     }
     Ok(())
 }
@@ -136,13 +136,13 @@ pub(super) fn parse_whole_int<R: Role>(
 /// Checks that a number fits into `width` bytes, 1 to 8, with sign or without.
 fn fits(number: u64, width: u64) -> Result<(), Stop> {
     if !(1..=8).contains(&width) {
-        return Err(Stop::Error(ErrorCode::BadArgument));
+        return Err(Stop::error(ErrorCode::BadArgument));
     }
     let bits = 8 * width as u32;
     let signed = number.cast_signed();
     let fits = bits == 64 || (-1i64 << (bits - 1)..1i64 << bits).contains(&signed);
     if !fits {
-        return Err(Stop::Error(ErrorCode::DoesNotFit));
+        return Err(Stop::error(ErrorCode::DoesNotFit));
     }
     Ok(())
 }
@@ -168,7 +168,7 @@ fn range<R: Role>(memory: &mut Memory<'_, R>, words: Words, big: bool) -> Result
     in_range(memory, words)?;
     let [bytes, from, to] = words;
     if !(1..=8).contains(&(to - from)) {
-        return Err(Stop::Error(ErrorCode::BadArgument));
+        return Err(Stop::error(ErrorCode::BadArgument));
     }
     let (first, shift) = (from / 8, 8 * (from % 8));
     let mut number = memory.read(at(bytes, 1 + first))? >> shift;
@@ -188,7 +188,7 @@ fn unsigned((number, _): (u64, u32)) -> Result<u64, Stop> {
     if i64::try_from(number).is_ok() {
         Ok(number)
     } else {
-        Err(Stop::Error(ErrorCode::DoesNotFit))
+        Err(Stop::error(ErrorCode::DoesNotFit))
     }
 }
 

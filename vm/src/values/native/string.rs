@@ -11,13 +11,13 @@ use std::ops::Range;
 fn text<R: Role>(memory: &mut Memory<'_, R>, reference: u64) -> Result<String, Stop> {
     let bytes = read(memory, reference)?;
     let text = String::from_utf8(bytes.into_vec());
-    text.map_err(|_| Stop::Error(ErrorCode::NotText))
+    text.map_err(|_| Stop::error(ErrorCode::NotText))
 }
 
 /// The bytes of a range. It costs what the range holds, whatever the length of the string.
 fn sliced<R: Role>(memory: &mut Memory<'_, R>, [string, from, to]: Words) -> Result<u64, Stop> {
     if from > to || to > bytes::len(memory, string)? {
-        return Err(Stop::Error(ErrorCode::IndexOutOfRange));
+        return Err(Stop::error(ErrorCode::IndexOutOfRange));
     }
     bytes::slice(memory, string, from, to)
 }
@@ -33,7 +33,7 @@ pub(super) fn slice_text<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> R
     for end in [from, to] {
         // No character begins with a byte that goes on with one.
         if end < length && bytes::byte(memory, text, end)? & 0xc0 == 0x80 {
-            return Err(Stop::Error(ErrorCode::NotText));
+            return Err(Stop::error(ErrorCode::NotText));
         }
     }
     Ok(part)
@@ -211,7 +211,7 @@ pub(super) fn is_text<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Re
 
 pub(super) fn to_text<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, Stop> {
     match is_text(memory, words)? {
-        0 => Err(Stop::Error(ErrorCode::NotText)),
+        0 => Err(Stop::error(ErrorCode::NotText)),
         _ => bytes::own(memory, words[0]),
     }
 }
@@ -257,7 +257,7 @@ pub(super) fn is_address<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) ->
 pub(super) fn to_address<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
     let bytes = read(memory, a)?;
     if !(1..=MAX_ADDRESS_BYTES).contains(&bytes.len()) {
-        return Err(Stop::Error(ErrorCode::BadAddress));
+        return Err(Stop::error(ErrorCode::BadAddress));
     }
     bytes::new(memory, &bytes)
 }
