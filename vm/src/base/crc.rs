@@ -8,16 +8,18 @@
 #![cfg_attr(target_arch = "x86_64", allow(unsafe_code))]
 
 /// The CRC of the bytes.
-#[inline]
+#[inline(always)]
 pub(crate) fn crc32(bytes: &[u8]) -> u32 {
     #[cfg(target_arch = "x86_64")]
-    if (folding::BLOCK..=folding::MOST).contains(&bytes.len())
-        && std::arch::is_x86_feature_detected!("pclmulqdq")
-        && std::arch::is_x86_feature_detected!("ssse3")
-    {
+    if (folding::BLOCK..=folding::MOST).contains(&bytes.len()) && *folding::IS_AVAILABLE {
         // SAFETY: the processor has the instructions.
         return unsafe { folding::crc32(bytes) };
     }
+    by_library(bytes)
+}
+
+#[inline(never)]
+fn by_library(bytes: &[u8]) -> u32 {
     crc32fast::hash(bytes)
 }
 
@@ -28,6 +30,12 @@ mod folding {
         __m128i, _mm_and_si128, _mm_clmulepi64_si128, _mm_cvtsi128_si64, _mm_set_epi32,
         _mm_set_epi64x, _mm_shuffle_epi8, _mm_srli_si128, _mm_xor_si128,
     };
+    use std::sync::LazyLock;
+
+    /// Whether the processor has the instructions.
+    pub(super) static IS_AVAILABLE: LazyLock<bool> = LazyLock::new(|| {
+        is_x86_feature_detected!("pclmulqdq") && is_x86_feature_detected!("ssse3")
+    });
 
     /// The bytes that are folded at once; no fewer are taken.
     pub(super) const BLOCK: usize = 16;

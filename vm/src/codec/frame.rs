@@ -183,6 +183,7 @@ pub(crate) fn write_header(
 }
 
 /// Writes the length of a frame that starts at `start` and ends, but for its CRC, with `out`.
+#[inline(always)]
 pub(crate) fn write_length(out: &mut [u8], start: usize) {
     let length = (out.len() - start + CRC_BYTES) as u32;
     out[start + 4..start + 8].copy_from_slice(&length.to_le_bytes());

@@ -376,11 +376,12 @@ impl Lane {
         touch(&self.work.time);
         let (ordinal, time, sent) = (self.ordinal, self.work.time, self.outbox.len() as u64);
         let mut memory = self.memory::<R>(own, other);
-        memory.write(ORDINAL, ordinal)?;
-        memory.write(TIME, time)?;
-        if sent != 0 {
-            let before = memory.read(SENT)?;
-            memory.write(SENT, before.wrapping_add(sent))?;
+        const { assert!(TIME == ORDINAL + 1 && SENT == ORDINAL + 2) };
+        if sent == 0 {
+            memory.write_words(ORDINAL, &[ordinal, time])?;
+        } else {
+            let sent = memory.read(SENT)?.wrapping_add(sent);
+            memory.write_words(ORDINAL, &[ordinal, time, sent])?;
         }
         if R::HARDENED {
             self.advance();

@@ -422,23 +422,47 @@ impl Delta {
     }
 
     /// Logs writes to words that follow each other, as [`Delta::set`] does one by one.
-    pub(crate) fn set_words(&mut self, mut address: u64, mut words: &[u64]) {
+    #[inline(always)]
+    pub(crate) fn set_words(&mut self, address: u64, words: &[u64]) {
+        if (address % PAGE_WORDS) as usize + words.len() <= PAGE_WORDS as usize {
+            self.set_run(address, words);
+        } else {
+            self.set_runs(address, words);
+        }
+    }
+
+    #[inline(never)]
+    fn set_runs(&mut self, mut address: u64, mut words: &[u64]) {
         let pages = self.used + words.len() / PAGE_WORDS as usize;
         if pages > self.pages.capacity() {
             self.pages = moved(&self.pages, pages.max(2 * self.pages.len()), Page::moved);
         }
-        while let Some(first) = words.first() {
-            self.set(address, *first);
-            let start = (address % PAGE_WORDS) as usize;
-            let (run, rest) = words.split_at(words.len().min(PAGE_WORDS as usize - start));
-            let index = self.table.get((address / PAGE_WORDS) as usize);
-            let index = index.map_or(0, |index| *index as usize).wrapping_sub(1);
-            let used = self.used;
-            if let Some(page) = self.pages.get_mut(index).filter(|_| index < used) {
-                page.written |= u64::MAX >> (PAGE_WORDS as usize - run.len()) << start;
-                copy_words(&mut page.words[start..], run);
-            }
+        while !words.is_empty() {
+            let (run, rest) = words.split_at(
+                words
+                    .len()
+                    .min((PAGE_WORDS - address % PAGE_WORDS) as usize),
+            );
+            self.set_run(address, run);
             (address, words) = (address + run.len() as u64, rest);
+        }
+    }
+
+    /// Logs writes to words of one page.
+    #[inline(always)]
+    fn set_run(&mut self, address: u64, run: &[u64]) {
+        let [first, rest @ ..] = run else { return };
+        self.set(address, *first);
+        if rest.is_empty() {
+            return;
+        }
+        let start = (address % PAGE_WORDS) as usize;
+        let index = self.table.get((address / PAGE_WORDS) as usize);
+        let index = index.map_or(0, |index| *index as usize).wrapping_sub(1);
+        let used = self.used;
+        if let Some(page) = self.pages.get_mut(index).filter(|_| index < used) {
+            page.written |= u64::MAX >> (PAGE_WORDS as usize - run.len()) << start;
+            copy_words(&mut page.words[start..], run);
         }
     }
 }

@@ -112,7 +112,7 @@ impl LocalMemory {
     }
 
     /// Takes `size` words from the arena, which hold poison: where they start.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take(&mut self, size: u64, limit: u64) -> Result<usize, Stop> {
         self.touch_bounds();
         let start = self.top;

@@ -131,7 +131,7 @@ impl<'m, R: Role> Memory<'m, R> {
     }
 
     /// Changes the word at an address: of the state in the log, of the lane at once.
-    #[inline]
+    #[inline(always)]
     #[cfg_attr(
         not(pasc_probe),
         expect(unused_mut, reason = "a fault can change them")
@@ -297,7 +297,10 @@ impl<R: Role> Memory<'_, R> {
     #[inline(always)]
     pub(crate) fn quick_alloc(&mut self, size: u64) -> Option<u64> {
         let work = &mut *self.work;
-        let fuel = work.fuel.checked_sub(1 + size / 8)?;
+        if size >= 8 {
+            return None;
+        }
+        let fuel = work.fuel.checked_sub(1)?;
         let start = work.local.top;
         let end = start.checked_add(size as usize)?;
         if end.checked_sub(work.local.arena)? as u64 > self.limits.temporary_words {
@@ -358,7 +361,7 @@ impl<R: Role> Memory<'_, R> {
     }
 
     /// Copies words that do not overlap.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn copy_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
         match (from & LANE, to & LANE) {
             (0, LANE) if !cfg!(pasc_probe) => self.load_words(from, to, count),
@@ -401,14 +404,26 @@ impl<R: Role> Memory<'_, R> {
                 copy_words(run, self.work.local.block(from, size)?);
             }
             if to & LANE == 0 {
-                self.prepare_writes(to, size)?;
-                self.work.delta.set_words(to, run);
+                self.write_words(to, run)?;
             } else {
                 self.prepare_lane_writes(to, size)?;
                 copy_words(self.work.local.block_mut(to, size)?, run);
             }
             left -= size;
         }
+        Ok(())
+    }
+
+    /// Changes words of the state from an address on.
+    #[inline]
+    pub(crate) fn write_words(&mut self, to: u64, words: &[u64]) -> Result<(), Stop> {
+        if cfg!(pasc_probe) {
+            return (to..)
+                .zip(words)
+                .try_for_each(|(address, word)| self.write(address, *word));
+        }
+        self.prepare_writes(to, words.len() as u64)?;
+        self.work.delta.set_words(to, words);
         Ok(())
     }
 

@@ -337,7 +337,7 @@ impl Program {
     }
 
     /// The message with this fingerprint.
-    #[inline]
+    #[inline(always)]
     pub fn find_fingerprint(&self, fingerprint: u64) -> Option<MessageId> {
         touch(self.messages.as_slice());
         let matches = |m: &MessageSchema| self.types.fingerprint(m.record) == fingerprint;

@@ -48,9 +48,10 @@ fn append_words(words: &[u64], length: usize, out: &mut Vec<u8>) {
     out.truncate(end);
 }
 
-#[inline]
+/// The words for so many bytes, which are fewer than 2^32.
+#[inline(always)]
 fn words_of(length: u64) -> u64 {
-    length.div_ceil(8)
+    length.wrapping_add(7) / 8
 }
 
 /// The byte at an index of a block that lies where `word` reads.
@@ -65,7 +66,7 @@ fn quick_byte_by(word: impl Fn(u64) -> Option<u64>, block: u64, index: u64) -> O
 }
 
 /// The length in bytes.
-#[inline]
+#[inline(always)]
 pub(crate) fn len(memory: &Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
     if reference == 0 {
         Ok(0)
@@ -108,14 +109,28 @@ pub(crate) fn read(
     reference: u64,
     out: &mut Vec<u8>,
 ) -> Result<(), Stop> {
-    if reference & LANE != 0 {
-        let (words, length) = lane_string(memory, reference)?;
-        append_words(words, length as usize, out);
-        return memory.charge(words_of(length));
-    }
     let length = len(memory, reference)?;
+    read_known(memory, reference, length, out)
+}
+
+/// The same as [`read`] for a caller that has asked for the length.
+#[inline(always)]
+pub(crate) fn read_known(
+    memory: &mut Memory<impl Role>,
+    reference: u64,
+    length: u64,
+    out: &mut Vec<u8>,
+) -> Result<(), Stop> {
     memory.charge(words_of(length))?;
-    read_from_state(memory, reference, length, out)
+    if reference & LANE == 0 {
+        return read_from_state(memory, reference, length, out);
+    }
+    append_words(
+        memory.lane_block(at(reference, 1), words_of(length))?,
+        length as usize,
+        out,
+    );
+    Ok(())
 }
 
 /// A block in the arena with these bytes.
@@ -139,8 +154,10 @@ pub(crate) fn new_inline(memory: &mut Memory<impl Role>, bytes: &[u8]) -> Result
     if let Some(last) = places.last_mut() {
         *last = last_word(bytes);
     }
-    if bytes.len() > 8 {
-        copy_bytes(bytemuck::cast_slice_mut(places), bytes);
+    match (places, bytes.first_chunk()) {
+        ([_], _) => {}
+        ([first, _], Some(chunk)) => *first = u64::from_le_bytes(*chunk),
+        (places, _) => copy_bytes(bytemuck::cast_slice_mut(places), bytes),
     }
     Ok(reference)
 }
@@ -217,7 +234,10 @@ pub(crate) fn equals_slice(
     if known != length {
         return Ok(false);
     }
-    let mut different = words.last().map_or(0, |last| last ^ last_word(bytes));
+    let mut different = match words.last() {
+        Some(last) => last ^ last_word(bytes),
+        None => 0,
+    };
     for (chunk, word) in bytes.as_chunks::<8>().0.iter().zip(words) {
         different |= opaque(u64::from_le_bytes(*chunk) ^ word);
     }
@@ -249,7 +269,7 @@ fn copy_to_arena(memory: &mut Memory<impl Role>, reference: u64) -> Result<u64, 
 }
 
 /// Writes header and words of a block of `capacity` words.
-#[inline]
+#[inline(always)]
 fn copy_block(
     memory: &mut Memory<impl Role>,
     from: u64,

@@ -41,6 +41,26 @@ pub(crate) fn decode_body(
     values::value_at(memory, types, ty, place)
 }
 
+/// Decodes a value at `place`. Numbers and strings, which most are, need no call.
+#[inline(always)]
+fn decode_value(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    ty: TypeId,
+    place: u64,
+    cursor: &mut Cursor,
+) -> Result<(), Stop> {
+    let word = match types.kind(ty).ok_or(Trap::Code)? {
+        Kind::Int => cursor.int().ok_or(REFUSED)?.cast_unsigned(),
+        kind @ (Kind::Bytes | Kind::Text | Kind::Address) => {
+            bytes::new(memory, cursor.string(kind).ok_or(REFUSED)?)?
+        }
+        _ => return decode_into(memory, types, ty, place, cursor),
+    };
+    memory.charge(1)?;
+    memory.write(place, word)
+}
+
 fn decode_into(
     memory: &mut Memory<impl Role>,
     types: &TypeTable,
@@ -65,7 +85,7 @@ fn decode_into(
             let list = ListType::new(types, *element);
             for _ in 0..cursor.entries().ok_or(refused)? {
                 let item = list::grow(memory, list, place)?;
-                decode_into(memory, types, *element, item, cursor)?;
+                decode_value(memory, types, *element, item, cursor)?;
             }
             Ok(())
         }
@@ -114,16 +134,16 @@ fn decode_map(
     let mut last: Option<u64> = None;
     for _ in 0..count {
         let entry = map::new_entry(memory, ty, map)?;
-        decode_into(memory, types, ty.key, ty.key_of(entry), cursor)?;
+        decode_value(memory, types, ty.key, ty.key_of(entry), cursor)?;
         let key = ty.key_at(memory, entry)?;
         if let Some(last) = last.replace(key)
-            && values::compare(memory, types, ty.key, last, key)?.is_ge()
+            && ty.compare_keys(memory, last, key)?.is_ge()
         {
             return Err(REFUSED);
         }
         map::add(memory, ty, map, entry)?;
         if let Some(value) = ty.value {
-            decode_into(memory, types, value, ty.value_of(entry), cursor)?;
+            decode_value(memory, types, value, ty.value_of(entry), cursor)?;
         }
     }
     Ok(())

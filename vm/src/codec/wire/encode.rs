@@ -165,7 +165,7 @@ fn encode_string(
     let length = bytes::len(memory, string)?;
     check_room(out, 4 + length, end)?;
     out.extend_from_slice(&(length as u32).to_le_bytes());
-    bytes::read(memory, string, out)
+    bytes::read_known(memory, string, length, out)
 }
 
 /// A fault can change what is collected.

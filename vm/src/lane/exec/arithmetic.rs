@@ -4,7 +4,8 @@ use super::{Step, type_of};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::Role;
 use crate::program::isa::Word;
-use crate::values;
+use crate::program::types::Kind;
+use crate::values::{self, bytes};
 
 /// The result of checked arithmetic, or the overflow error.
 fn checked(result: Option<i64>) -> Result<u64, Stop> {
@@ -112,7 +113,11 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn equal_value(mut self, word: Word) -> Result<(), Stop> {
         let (left, right) = (self.get(word.b()), self.get(word.c()));
         let types = self.types();
-        let equal = values::equal(&mut self.context.memory, types, type_of(word), left, right)?;
+        let memory = &mut self.context.memory;
+        let equal = match types.kind(type_of(word)) {
+            Some(Kind::Bytes | Kind::Text | Kind::Address) => bytes::equal(memory, left, right)?,
+            _ => values::equal(memory, types, type_of(word), left, right)?,
+        };
         self.set_bool(word.a(), equal)
     }
 

@@ -190,8 +190,13 @@ impl<R: Role> Step<'_, '_, R> {
         let number = memory.read(SENT)?.wrapping_add(outbox.len() as u64 + 1);
         let numbers = [types.fingerprint(record), constants.incarnation, number];
         let start = outbox.open(numbers, lengths.map(|length| length as usize));
-        bytes::read(memory, constants.own_address, outbox.bytes_mut())?;
-        bytes::read(memory, to, outbox.bytes_mut())?;
+        bytes::read_known(
+            memory,
+            constants.own_address,
+            lengths[0],
+            outbox.bytes_mut(),
+        )?;
+        bytes::read_known(memory, to, lengths[1], outbox.bytes_mut())?;
         let end = start as u64 + memory.limits().message_bytes - 4;
         wire::encode_body(memory, types, record, body, outbox.bytes_mut(), end)?;
         outbox.close(start);

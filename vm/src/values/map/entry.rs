@@ -7,6 +7,8 @@ use crate::program::abi::ENTRY_KEY;
 use crate::program::types::{Entries, Kind, TypeId, TypeTable};
 use crate::seam::touch;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
+use crate::values::{self, bytes};
+use std::cmp::Ordering;
 use std::ops::Deref;
 
 /// What an operation needs to know of a map's type.
@@ -48,6 +50,21 @@ impl<'t> MapType<'t> {
             Ok(self.key_of(entry))
         } else {
             memory.read(self.key_of(entry))
+        }
+    }
+
+    /// The order of two keys.
+    #[inline(always)]
+    pub(crate) fn compare_keys(
+        self,
+        memory: &mut Memory<impl Role>,
+        left: u64,
+        right: u64,
+    ) -> Result<Ordering, Stop> {
+        match self.key_kind {
+            Kind::Int => Ok(left.cast_signed().cmp(&right.cast_signed())),
+            Kind::Bytes | Kind::Text | Kind::Address => bytes::compare(memory, left, right),
+            _ => values::compare(memory, self.types, self.key, left, right),
         }
     }
 

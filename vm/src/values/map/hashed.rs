@@ -151,10 +151,8 @@ fn place_of(memory: &Memory<impl Role>, map: u64, hash: u64) -> Result<Place, St
 #[inline(always)]
 pub(super) fn key_hash(memory: &mut Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
     // No message changes them: they are in no log.
-    let keys = [
-        memory.read_copies(HASH_KEY)?,
-        memory.read_copies(HASH_KEY + 1)?,
-    ];
+    let second = memory.read_copies(HASH_KEY + 1)?;
+    let keys = [memory.read_copies(HASH_KEY)?, second];
     let hash = match ty.key_kind {
         Kind::Int | Kind::Bool => mix(keys[0], key, keys[1]),
         Kind::Bytes | Kind::Text | Kind::Address => hash_string(memory, key, keys[1], keys[0])?,

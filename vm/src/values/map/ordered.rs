@@ -17,7 +17,6 @@ use super::entry::{MapType, first_entry, len, link_after, next_entry, nth_by_wal
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role, at, heap};
-use crate::values;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
 use std::cmp::Ordering;
 
@@ -97,7 +96,7 @@ impl Search {
         let compare = |memory: &mut Memory<R>, entry: u64| {
             memory.charge(STEP_FUEL)?;
             let known = ty.key_at(memory, entry)?;
-            values::compare(memory, ty.types, ty.key, known, key)
+            ty.compare_keys(memory, known, key)
         };
         let mut span = map;
         loop {
