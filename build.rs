@@ -17,13 +17,30 @@ fn main() -> Result<(), Box<dyn Error>> {
 
     let mut sources = Vec::new();
     for server in SERVERS {
-        for (name, path) in files(&root.join("examples").join(server), &["pasc", "toml"])? {
+        let folder = root.join("examples").join(server);
+        for (name, path) in [files(&folder, &["toml"])?, programs(&folder)?].concat() {
             // Watching the folder would rebuild pasc whenever an example saves its state there.
             println!("cargo::rerun-if-changed={}", path.display());
             sources.push((format!("{server}/{name}"), path));
         }
     }
     write_table("SOURCES", sources.into_iter())
+}
+
+/// The relative and full paths of the source files in a folder and below, without tests and hidden folders.
+fn programs(folder: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
+    let mut found = files(folder, &["pasc"])?;
+    found.retain(|(name, _)| !name.ends_with("_test.pasc"));
+    for entry in std::fs::read_dir(folder)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if entry.file_type()?.is_dir() && name != "tests" && !name.starts_with('.') {
+            let inside = programs(&entry.path())?.into_iter();
+            found.extend(inside.map(|(file, path)| (format!("{name}/{file}"), path)));
+        }
+    }
+    found.sort();
+    Ok(found)
 }
 
 /// The names and paths of a folder's files with these extensions, sorted.

@@ -1,4 +1,7 @@
 //! Source text and places in it.
+//!
+//! A place is one number, even in a program of many files. Offsets count through the main file, and then through each
+//! of its [modules](SourceFile::modules) in turn, with one byte between two files.
 
 use std::fmt;
 
@@ -60,26 +63,119 @@ impl SourceFile {
         self
     }
 
+    /// How the name of a test file ends. The first file that a test file uses is the program that it tests.
+    pub const TEST_ENDING: &str = "_test.pasc";
+
+    /// Whether this is a [test file](SourceFile::TEST_ENDING).
+    pub fn is_test_file(&self) -> bool {
+        self.name.ends_with(Self::TEST_ENDING)
+    }
+
+    /// This file and its modules, each with the offset at which it starts.
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&SourceFile, usize)> {
+        let files = std::iter::once(self).chain(&self.modules);
+        files.scan(0, |next, file| {
+            let start = *next;
+            *next += file.text.len() + 1;
+            Some((file, start))
+        })
+    }
+
+    /// The file that a span lies in, and the span within that file.
+    pub(crate) fn find(&self, span: Span) -> (&SourceFile, Span) {
+        let mut files = self.files();
+        let found = files.find(|(file, start)| span.start as usize <= start + file.text.len());
+        let (file, start) = found.unwrap_or((self, 0));
+        let [start, end] = [span.start, span.end].map(|at| at.saturating_sub(start as u32));
+        (file, Span { start, end })
+    }
+
+    /// Where a span of a diagnostic lies: in this file, or in one of its modules.
+    pub fn locate(&self, span: Span) -> Location<'_> {
+        let (file, span) = self.find(span);
+        let name = match std::ptr::eq(file, self) {
+            true => self.name.clone(),
+            false => self.path_of(&file.name),
+        };
+        Location { name, file, span }
+    }
+
+    /// The path of a module, written from the same folder as the name of this file.
+    pub fn path_of(&self, module: &str) -> String {
+        // Some names start with a scheme such as `builtin:`, which `..` must not remove.
+        let scheme = self
+            .name
+            .split_once(':')
+            .filter(|(scheme, _)| !scheme.contains('/'));
+        let (scheme, name) = self.name.split_at(scheme.map_or(0, |(it, _)| it.len() + 1));
+        let root = if name.starts_with(['/', '\\']) {
+            "/"
+        } else {
+            ""
+        };
+        format!(
+            "{scheme}{root}{}",
+            resolved(&name.replace('\\', "/"), module)
+        )
+    }
+
+    /// Makes the runtime errors of a program that was compiled from this file name its files as diagnostics do.
+    pub fn name_files(&self, program: &mut pasc_vm::Program) {
+        program.debug.source_name.clone_from(&self.name);
+        for module in &mut program.debug.modules {
+            if self.modules.iter().any(|file| file.name == module.name) {
+                module.name = self.path_of(&module.name);
+            }
+        }
+    }
+
     /// The text between the two ends of `span`.
     pub fn slice(&self, span: Span) -> &str {
-        self.text
+        let (file, span) = self.find(span);
+        file.text
             .get(span.start as usize..span.end as usize)
             .unwrap_or("")
     }
 
-    /// Line and column of a byte offset, both from 1; a column counts characters.
+    /// Line and column of a byte offset within its file, both from 1; a column counts characters.
     pub fn position(&self, offset: u32) -> Position {
-        let mut end = (offset as usize).min(self.text.len());
-        while !self.text.is_char_boundary(end) {
+        let (file, span) = self.find(Span::new(offset as usize, offset as usize));
+        let mut end = (span.start as usize).min(file.text.len());
+        while !file.text.is_char_boundary(end) {
             end -= 1;
         }
-        let before = &self.text[..end];
+        let before = &file.text[..end];
         let line_start = before.rfind('\n').map_or(0, |at| at + 1);
         Position {
             line: before.bytes().filter(|&byte| byte == b'\n').count() as u32 + 1,
             column: before[line_start..].chars().count() as u32 + 1,
         }
     }
+}
+
+/// A range of bytes in one of the files of a program.
+#[derive(Clone, Debug)]
+pub struct Location<'s> {
+    /// The path of the file, as diagnostics show it.
+    pub name: String,
+    /// The file.
+    pub file: &'s SourceFile,
+    /// The range, counted from the start of that file.
+    pub span: Span,
+}
+
+/// A path from the folder of the file `base`, without `.`, and with `..` only at its start.
+pub(crate) fn resolved(base: &str, path: &str) -> String {
+    let folder = base.rsplit_once('/').map_or("", |(folder, _)| folder);
+    let mut steps: Vec<&str> = Vec::new();
+    for step in folder.split('/').chain(path.split('/')) {
+        match step {
+            "" | "." => {}
+            ".." if steps.last().is_some_and(|last| *last != "..") => drop(steps.pop()),
+            step => steps.push(step),
+        }
+    }
+    steps.join("/")
 }
 
 /// Where the lines of a text begin, for many questions about one text.
@@ -111,7 +207,7 @@ pub struct Position {
     pub column: u32,
 }
 
-/// A range of bytes of one source file; `end` is the first byte after it.
+/// A range of bytes in the files of a program; `end` is the first byte after it. See [`SourceFile::locate`].
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Span {
     /// First byte.

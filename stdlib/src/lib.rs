@@ -10,13 +10,22 @@ macro_rules! modules {
     };
 }
 modules! {
-    "ballot" "bytes" "checkpoint" "clock" "list" "lww" "map" "merkle" "quorum" "random" "ring" "service" "text" "window"
+    "ballot" "bytes" "checkpoint" "clock" "list" "lww" "map" "merkle" "port" "quorum" "random" "ring" "service"
+    "text" "window"
 }
 
 /// The text of a module.
 pub fn module(name: &str) -> Option<&'static str> {
     let found = MODULES.iter().find(|module| module.0 == name)?;
     Some(found.1)
+}
+
+/// What a module needs from the program that uses it, as a hint for the errors that follow if it is missing.
+pub fn needs(name: &str) -> Option<&'static str> {
+    (name == "service").then_some(
+        "`std.service` needs `record State` with a default for each field, and \
+        `fn execute(var data: State, command: list<text>) -> Outcome`",
+    )
 }
 
 /// The names of all modules.

@@ -51,9 +51,13 @@ fn check(folder: &str, program: &str, extension: Extension) -> Result<(), String
 
 /// The program of a file; `name` is for messages.
 pub(crate) fn compile(path: &Path, name: &str) -> Result<Program, String> {
-    let text = read_text(path, MAX_SOURCE_BYTES, "a source file");
-    let text = text.map_err(|error| format!("{name}: {error}"))?;
-    let source = SourceFile::new(name, text);
+    let read = |path: &Path| read_text(path, MAX_SOURCE_BYTES, "a source file");
+    let text = read(path).map_err(|error| format!("{name}: {error}"))?;
+    let source = SourceFile::new(name, text).with_used_files(|key| {
+        let module = path.parent()?.join(key);
+        let is_source = module.is_file() && key.ends_with(".pasc");
+        is_source.then(|| read(&module).ok())?
+    });
     match pasc_lang::compile(&source) {
         Ok(compiled) => Ok(compiled.program),
         Err(diagnostics) => {

@@ -210,6 +210,8 @@ fn handler(part: &str, title: &str, time: u32, out: &mut String) {
             let _ = writeln!(out, "{:<48} {rest}", format!("{title}, number {time}"));
         } else if let Some(at) = block(line) {
             let _ = writeln!(out, "b{}:", at - first);
+        } else if line.starts_with("      in ") {
+            // The name of a source file. Moving code to another file does not change the program.
         } else if let Some((_, source)) = source(line) {
             let _ = writeln!(out, "      | {source}");
         } else {

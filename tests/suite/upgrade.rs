@@ -406,3 +406,92 @@ fn the_command_says_in_advance_what_an_upgrade_does() {
     let ran = pasc(&["check", "--upgrade", &path("old.pasc")]);
     assert_eq!(ran.code, 2, "{}", ran.err);
 }
+
+/// A program from its main file and its modules.
+fn in_files(main: &str, modules: &[(&str, &str)]) -> Result<Program, String> {
+    let read = |key: &str| Some(modules.iter().find(|it| it.0 == key)?.1.to_owned());
+    let source = SourceFile::new("bank.pasc", main).with_used_files(read);
+    let compiled = pasc_lang::compile(&source);
+    let compiled = compiled.map_err(|found| pasc_lang::render(&found[0], &source))?;
+    Ok(compiled.program)
+}
+
+const BANK: &str = r#"
+    message Rang { timer: text }
+    timer first
+    timer second(int)
+    timer gone
+    state { a: int = 0, b: list<int>, coins: list<int>, note: text }
+    on start {
+        a = 1
+        b = [2]
+        coins = [3, 4]
+        note = "old"
+        set first in 1s
+        set second(7) in 2s
+        set gone in 1s
+    }
+    on timer first { send "ann", Rang { timer: "first" } }
+    on timer second(key) { send "ann", Rang { timer: "second {key}" } }
+    on timer gone {}
+"#;
+
+#[test]
+fn variables_and_timers_keep_their_values_when_they_move_between_files() {
+    let first = r#"
+        timer first
+        state { a: int = 0 }
+        on timer first { send "ann", Rang { timer: "first" } }
+    "#;
+    let second = r#"
+        timer second(int)
+        state { b: list<int>, note: text, coins: list<int> }
+        drop timer gone
+        on timer second(key) { send "ann", Rang { timer: "second {key}" } }
+    "#;
+    let main = "use \"./x.pasc\"\nuse \"./parts/y.pasc\"\nmessage Rang { timer: text }";
+    let mut cluster = Cluster::default();
+    cluster.add("bank", &in_files(BANK, &[]).unwrap());
+    for [x, y] in [[second, first], [first, second], [second, first]] {
+        let split = in_files(main, &[("x.pasc", x), ("parts/y.pasc", y)]);
+        cluster.upgrade("bank", &split.unwrap());
+        let values = ["a", "b", "coins"].map(|name| cluster.member("bank").variable(name));
+        assert_eq!(values, ["1", "[2]", "[3, 4]"]);
+    }
+    cluster.run(SECOND);
+    assert_eq!(cluster.answers, [r#"Rang { timer: "first" }"#]);
+    cluster.run(SECOND);
+    assert_eq!(cluster.answers[1..], [r#"Rang { timer: "second 7" }"#]);
+}
+
+#[test]
+fn the_upgrade_handlers_of_all_files_run_in_order() {
+    let money = "
+        record OldMoney { coins: list<int>, a: int, bonus: int = 5 }
+        state { cents: int = 0 }
+        proc add(n: int) { cents += n }
+        on upgrade(old: OldMoney) {
+            add(sum(old.coins) * 100 + old.a + old.bonus)
+            if cents > 0 { return }
+            cents = -1
+        }";
+    let unused = "drop b\ndrop timer first\ndrop timer second\ndrop timer gone\non upgrade { money.cents += 1 }";
+    let main = r#"
+        use "./money.pasc"
+        use "./unused.pasc"
+        record Old { note: text, a: int }
+        state { report: text }
+        on upgrade(old: Old) { report = "{old.note} {old.a} {money.cents}" }
+    "#;
+    let modules = [("money.pasc", money), ("unused.pasc", unused)];
+    let mut cluster = Cluster::default();
+    cluster.add("bank", &in_files(BANK, &[]).unwrap());
+    cluster.upgrade("bank", &in_files(main, &modules).unwrap());
+    assert_eq!(cluster.member("bank").variable("report"), r#""old 1 707""#);
+
+    let error = in_files(&main.replace("a: int", "a: bool"), &modules).unwrap_err();
+    assert!(
+        error.contains("disagree about the old variable `a`"),
+        "{error}"
+    );
+}

@@ -161,11 +161,12 @@ impl Checker<'_> {
 
     pub(super) fn unknown_function(&mut self, name: &ast::Name) {
         let own = OWN_FUNCTIONS.into_iter();
-        let known = self.names.functions.keys().map(String::as_str);
-        let end = format!(".{}", name.text);
-        let elsewhere = self.names.functions.keys().find(|key| key.ends_with(&end));
+        let functions = || self.names.functions.values();
+        let elsewhere = functions().find(|row| row.declared.name.text == name.text);
+        let known = functions().filter(|row| row.module == self.functions.module);
+        let known = known.map(|row| row.declared.name.text.as_str());
         let hint = match elsewhere {
-            Some(key) if !key.starts_with(PRELUDE) => Some(format!("write `{key}`")),
+            Some(row) if row.module != PRELUDE => Some(self.how_to_write(row.module, &name.text)),
             _ => self.names.near(&name.text, own.chain(known)),
         };
         let message = format!("there is no function `{}`", name.text);

@@ -72,13 +72,8 @@ impl<'a> Checker<'a> {
     }
 
     /// The function `module.name`, if the base is the name of a module.
-    fn module_function(&mut self, base: &ast::Expr, name: &ast::Name) -> Option<usize> {
-        let ast::ExprKind::Name(module) = &base.kind else {
-            return None;
-        };
-        if self.scope.find(module).is_some() {
-            return None;
-        }
+    pub(super) fn module_function(&self, base: &ast::Expr, name: &ast::Name) -> Option<usize> {
+        let (_, module) = self.module_before(base)?;
         self.names.function(module, &name.text)
     }
 

@@ -20,6 +20,10 @@ pub(super) struct Checker<'a> {
     pub(super) functions: Functions,
     /// The size of all uses of constants so far, see [`crate::typed::constant::MAX_USED_BYTES`].
     pub(super) used_bytes: usize,
+    /// The module whose constant is being computed.
+    pub(super) computing: &'a str,
+    /// Whether that constant needs one of another module that has no value yet.
+    pub(super) is_waiting: bool,
     /// Defaults by record and number of the field.
     pub(super) defaults: BTreeMap<(TypeId, usize), DefaultValue<'a>>,
 }
@@ -40,6 +44,8 @@ impl<'a> Checker<'a> {
             scope: Scope::new(Region::Constant),
             functions: Functions::default(),
             used_bytes: 0,
+            computing: "",
+            is_waiting: false,
             defaults: BTreeMap::new(),
         }
     }

@@ -1,39 +1,28 @@
 //! The whole program: its constants, parameters, state and invariants, in the order in which they are checked.
 
+use std::collections::VecDeque;
+
 use pasc_vm::Value;
-use pasc_vm::types::{Field, Type, TypeId};
+use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 
 use super::checker::{Checker, all};
 use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::constant::{Constant, evaluate, size};
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
-    pub(super) fn program(
-        &mut self,
-        program: &'a ast::Program,
-        modules: &[resolve::Module<'a>],
-    ) -> Option<Module> {
+    pub(super) fn program(&mut self) -> Option<Module> {
         self.constants();
         let params = self.params();
         let mut state = self.state();
         let timers = self.timers(&mut state);
-        let dropped = self.dropped(program);
+        let dropped = self.dropped();
         let defaults = self.all_defaults();
-        let handlers = self.handlers(modules);
-        let mut invariants = Vec::new();
-        let mut tests = Vec::new();
-        for item in &program.items {
-            match &item.kind {
-                ast::ItemKind::Invariant(invariant) => invariants.push(self.invariant(invariant)),
-                ast::ItemKind::Test(test) => tests.push(self.test(test, item.span)),
-                _ => {}
-            }
-        }
+        let handlers = self.handlers();
+        let (invariants, tests) = self.invariants_and_tests();
         let functions = self.functions();
         let messages: Vec<Option<Message>> = self
             .names
@@ -48,8 +37,8 @@ impl<'a> Checker<'a> {
         let (params, state) = (all(params)?, all(state)?);
         let params_record = self.record("params", params.iter().map(|p| (&p.name, p.ty)))?;
         let state_record = self.record("state", state.iter().map(|v| (&v.name, v.ty)))?;
-        self.unused_declarations(program);
-        Some(Module {
+        self.unused_declarations();
+        let mut module = Module {
             params_record,
             params,
             state_record,
@@ -58,13 +47,32 @@ impl<'a> Checker<'a> {
             timers: all(timers)?,
             defaults,
             dropped,
-            handlers: handlers?,
+            handlers: Vec::new(),
             functions: functions?,
             packings: std::mem::take(&mut self.names.packed.list),
             invariants: all(invariants)?,
             tests: all(tests)?,
-            types: std::mem::take(&mut self.names.types),
-        })
+            types: TypeTable::default(),
+        };
+        self.add_handlers(handlers?, &mut module)?;
+        module.types = std::mem::take(&mut self.names.types);
+        Some(module)
+    }
+
+    /// The invariants of all files, and the tests of the main file.
+    fn invariants_and_tests(&mut self) -> (Vec<Option<Probe>>, Vec<Option<Test>>) {
+        let (mut invariants, mut tests) = (Vec::new(), Vec::new());
+        for (module, item) in self.names.items() {
+            self.in_module(module, |checker| match &item.kind {
+                ast::ItemKind::Invariant(it) => invariants.push(checker.invariant(it)),
+                ast::ItemKind::Test(test) if checker.names.module(module).is_checked_whole() => {
+                    let test = checker.test(test, item.span);
+                    tests.extend(module.is_empty().then_some(test));
+                }
+                _ => {}
+            });
+        }
+        (invariants, tests)
     }
 
     /// The record that holds all parameters or the whole state.
@@ -88,43 +96,66 @@ impl<'a> Checker<'a> {
         )
     }
 
-    /// The values of all constants, each of which may use those before it.
+    /// The values of all constants. Each may use those before it in its file, and those of other files. A file whose
+    /// next constant needs one without a value waits for its next turn.
     fn constants(&mut self) {
-        for index in 0..self.names.constants.len() {
-            let row = &self.names.constants[index];
-            let (declared, ty, module) = (row.declared, row.ty, row.module.to_string());
-            let Some(value) = &declared.value else {
-                let message = format!("the constant `{}` needs a value", declared.name.text);
-                let span = declared.name.span;
-                self.report(Diagnostic::new(&codes::NO_INITIAL_VALUE, span, message));
-                self.names.constants[index].value = Constant::Wrong;
-                continue;
-            };
-            self.functions.module = module;
-            let value = self.constant(value, ty);
-            self.functions.module.clear();
-            self.names.constants[index].value = match value {
-                Some(value) => Constant::Known {
-                    bytes: size(&value),
-                    value,
-                },
-                None => Constant::Wrong,
-            };
+        let indices: Vec<usize> = (0..self.names.constants.len()).collect();
+        let module = |index: &usize| self.names.constants[*index].module;
+        let files = indices.chunk_by(|a, b| module(a) == module(b));
+        let mut files: VecDeque<&[usize]> = files.collect();
+        // Once all files wait, their constants depend on each other.
+        let mut waiting = 0;
+        while let Some(mut file) = files.pop_front() {
+            while let [index, rest @ ..] = file
+                && self.compute_constant(*index, waiting <= files.len())
+            {
+                (file, waiting) = (rest, 0);
+            }
+            if !file.is_empty() {
+                waiting += 1;
+                files.push_back(file);
+            }
         }
     }
 
+    /// Gives a constant its value. Returns false, and reports nothing, if it can wait and has to.
+    fn compute_constant(&mut self, index: usize, can_wait: bool) -> bool {
+        let row = &self.names.constants[index];
+        let (declared, ty, module) = (row.declared, row.ty, row.module);
+        let Some(value) = &declared.value else {
+            let message = format!("the constant `{}` needs a value", declared.name.text);
+            let span = declared.name.span;
+            self.report(Diagnostic::new(&codes::NO_INITIAL_VALUE, span, message));
+            self.names.constants[index].value = Constant::Wrong;
+            return true;
+        };
+        self.computing = module;
+        let (reported, used_bytes) = (self.names.diagnostics.len(), self.used_bytes);
+        let value = self.in_module(module, |checker| checker.constant(value, ty));
+        if std::mem::take(&mut self.is_waiting) && can_wait {
+            self.names.diagnostics.truncate(reported);
+            self.used_bytes = used_bytes;
+            return false;
+        }
+        self.names.constants[index].value = match value {
+            Some(value) => Constant::Known {
+                bytes: size(&value),
+                value,
+            },
+            None => Constant::Wrong,
+        };
+        true
+    }
+
     fn params(&mut self) -> Vec<Option<Param>> {
-        let declared: Vec<(Option<TypeId>, &'a ast::Variable)> = self
-            .names
-            .params
-            .values()
-            .map(|row| (row.ty, row.declared))
-            .collect();
+        let declared = self.names.params.values();
+        let declared = declared.map(|row| (row.ty, row.declared, row.module));
+        let declared: Vec<_> = declared.collect();
         declared
             .into_iter()
-            .map(|(ty, variable)| {
+            .map(|(ty, variable, module)| {
                 let default = match &variable.value {
-                    Some(value) => Some(self.constant(value, ty)?),
+                    Some(value) => Some(self.in_module(module, |it| it.constant(value, ty))?),
                     None => None,
                 };
                 Some(Param {
@@ -137,15 +168,14 @@ impl<'a> Checker<'a> {
     }
 
     fn state(&mut self) -> Vec<Option<StateVariable>> {
-        let declared: Vec<(Option<TypeId>, &'a ast::Variable)> = self
-            .names
-            .state
-            .values()
-            .map(|row| (row.ty, row.declared))
-            .collect();
+        let declared = self.names.state.values();
+        let declared = declared.map(|row| (row.ty, row.declared, row.module));
+        let declared: Vec<_> = declared.collect();
         declared
             .into_iter()
-            .map(|(ty, variable)| self.state_variable(ty, variable))
+            .map(|(ty, variable, module)| {
+                self.in_module(module, |checker| checker.state_variable(ty, variable))
+            })
             .collect()
     }
 
@@ -235,21 +265,24 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Warns of functions and constants that are of no use. A file without handlers is a module.
-    fn unused_declarations(&mut self, program: &ast::Program) {
-        let is_handler = |item: &ast::Item| matches!(item.kind, ast::ItemKind::Handler(_));
-        let has_errors = self.names.diagnostics.iter().any(Diagnostic::is_error);
-        if has_errors || !program.items.iter().any(is_handler) {
+    /// Warns of functions and constants that are of no use. A file without handlers may serve other programs too.
+    fn unused_declarations(&mut self) {
+        if self.names.diagnostics.iter().any(Diagnostic::is_error) {
             return;
         }
+        let modules = self.names.modules.iter();
+        let modules = modules.filter(|module| !module.is_library && module.has_handlers());
+        let modules: Vec<&str> = modules.map(|module| module.name).collect();
         let functions = self.names.functions.values().enumerate();
         let functions = functions
-            .filter(|(index, row)| row.module.is_empty() && !self.functions.used.contains(index))
+            .filter(|(index, row)| {
+                modules.contains(&row.module) && !self.functions.used.contains(index)
+            })
             .map(|(_, row)| &row.declared.name);
         let constants = self.names.constants.values().enumerate();
         let constants = constants
             .filter(|(index, row)| {
-                row.module.is_empty() && !self.functions.used_constants.contains(index)
+                modules.contains(&row.module) && !self.functions.used_constants.contains(index)
             })
             .map(|(_, row)| &row.declared.name);
         let unused: Vec<ast::Name> = functions

@@ -7,7 +7,6 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve::qualified;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -222,15 +221,10 @@ impl Checker<'_> {
     }
 
     fn field(&mut self, base: &ast::Expr, name: &ast::Name, span: Span) -> Option<Expr> {
-        if let ast::ExprKind::Name(module) = &base.kind
-            && self.scope.find(module).is_none()
-            && let Some(index) = self
-                .names
-                .constants
-                .get_index_of(&qualified(module, &name.text))
-        {
-            return self.constant_value(index, span);
+        if let Some(member) = self.member(base, name) {
+            return self.name(&member, span);
         }
+        self.check_member(base, name)?;
         let base = self.expr(base, None)?;
         let (index, ty) = self.field_of(base.ty, name)?;
         Some(Expr::new(ExprKind::Field(base.into(), index), ty, span))

@@ -25,10 +25,12 @@ impl<'a> Checker<'a> {
             let FunctionName { declared, module } = self.names.functions[index];
             let takes_function = declared.parameters.iter().any(|it| is_function(&it.ty));
             let is_generic = takes_function || !declared.type_parameters.is_empty();
-            // Functions of modules are made when they are called.
-            if module.is_empty() && is_generic {
+            if !self.names.module(module).is_checked_whole() {
+                continue;
+            }
+            if is_generic {
                 self.check_generic(index, declared);
-            } else if module.is_empty() {
+            } else {
                 self.instance(index, Vec::new(), Vec::new(), declared.name.span);
             }
         }

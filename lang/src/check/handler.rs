@@ -1,15 +1,17 @@
 //! Handlers of messages, timers, the start and upgrades, and the timers themselves.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use pasc_vm::Value;
 use pasc_vm::program::{MessageId, TimerId};
 use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::{Checker, all};
+use super::modules::unqualified;
 use super::scope::{Region, Scope};
+use super::startup::Checked;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve::{self, declared_twice};
+use crate::resolve::declared_twice;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::constant::evaluate;
@@ -64,17 +66,14 @@ impl<'a> Checker<'a> {
         })
     }
 
-    /// All handlers, in the order of the text. Those of modules come first, so that the program cannot hide them.
-    pub(super) fn handlers(&mut self, modules: &[resolve::Module<'a>]) -> Option<Vec<Handler>> {
+    /// All handlers in the order of the text, where the handlers of a module come before those of the file that uses it.
+    pub(super) fn handlers(&mut self) -> Option<Vec<Checked>> {
         let mut handlers = Vec::new();
-        // Messages that are taken whatever they hold.
-        let mut taken: BTreeSet<MessageId> = BTreeSet::new();
-        let (mut start, mut upgrade) = (None, None);
-        let mut fired: BTreeMap<&str, Span> = BTreeMap::new();
-        let extensions = modules.iter().filter(|module| module.extends);
-        let files = extensions.chain(modules.first());
-        let items = files.flat_map(|file| file.program.items.iter().map(|item| (file.name, item)));
-        for (module, item) in items {
+        // Messages that are taken whatever they hold, and by which handler.
+        let mut taken: BTreeMap<MessageId, (&str, Span)> = BTreeMap::new();
+        let (mut start, mut upgrade) = (BTreeMap::new(), BTreeMap::new());
+        let mut fired: BTreeMap<(&str, &str), Span> = BTreeMap::new();
+        for (module, item) in self.names.items() {
             let ast::ItemKind::Handler(handler) = &item.kind else {
                 continue;
             };
@@ -84,25 +83,26 @@ impl<'a> Checker<'a> {
                     for name in names {
                         let typed = self.message_handler(handler, name, item.span);
                         if let Some(typed) = &typed {
-                            self.check_reachable(typed, item.span, &mut taken);
+                            self.check_reachable(typed, (module, item.span), &mut taken);
                         }
-                        handlers.push(typed);
+                        handlers.push(typed.map(Checked::Ready));
                     }
                     continue;
                 }
                 ast::Event::Timer(name) => {
-                    if let Some(&first) = fired.get(name.text.as_str()) {
+                    if let Some(&first) = fired.get(&(module, name.text.as_str())) {
                         self.report(declared_twice(name, first));
                     }
-                    fired.entry(&name.text).or_insert(name.span);
+                    fired.entry((module, &name.text)).or_insert(name.span);
                     self.timer_handler(handler, name, item.span)
+                        .map(Checked::Ready)
                 }
                 ast::Event::Start(span) => {
-                    self.is_first("start", start.replace(*span), *span);
+                    self.is_first("start", start.insert(module, *span), *span);
                     self.start_handler(handler, item.span)
                 }
                 ast::Event::Upgrade(span, old) => {
-                    self.is_first("upgrade", upgrade.replace(*span), *span);
+                    self.is_first("upgrade", upgrade.insert(module, *span), *span);
                     self.upgrade_handler(handler, old.as_ref(), item.span)
                 }
             };
@@ -113,7 +113,7 @@ impl<'a> Checker<'a> {
         all(handlers)
     }
 
-    /// Reports the second handler of a kind that there is one of.
+    /// Reports the second handler of a kind that each file can have one of.
     fn is_first(&mut self, name: &str, first: Option<Span>, span: Span) {
         if let Some(first) = first {
             let message = format!("`on {name}` is declared twice");
@@ -125,10 +125,10 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports timers without handler.
-    fn check_fired(&mut self, fired: &BTreeMap<&str, Span>) {
+    fn check_fired(&mut self, fired: &BTreeMap<(&str, &str), Span>) {
         let timers = self.names.timers.iter();
         let missing: Vec<(&str, Span)> = timers
-            .filter(|(name, _)| !fired.contains_key(*name))
+            .filter(|(name, timer)| !fired.contains_key(&(timer.module, name)))
             .map(|(name, timer)| (*name, timer.declared.name.span))
             .collect();
         for (name, span) in missing {
@@ -187,6 +187,15 @@ impl<'a> Checker<'a> {
         name: &ast::Name,
         span: Span,
     ) -> Option<Handler> {
+        let declared = self.names.timers.get(name.text.as_str());
+        if let Some(timer) = declared.filter(|timer| timer.module != self.functions.module) {
+            let message = format!("the timer `{}` belongs to another file", name.text);
+            return self.reject(
+                Diagnostic::new(&codes::UNKNOWN_TIMER, name.span, message)
+                    .label(timer.declared.name.span, "declared here")
+                    .hint("put a timer and its handler in the same file"),
+            );
+        }
         let timer = self.timer_name(name);
         let key = timer.and_then(|(_, key, _)| key);
         if let (Some((_, _, false)), Some(binding)) = (timer, &handler.binding) {
@@ -213,7 +222,7 @@ impl<'a> Checker<'a> {
         })
     }
 
-    fn start_handler(&mut self, handler: &ast::Handler, span: Span) -> Option<Handler> {
+    fn start_handler(&mut self, handler: &ast::Handler, span: Span) -> Option<Checked> {
         if let Some(binding) = &handler.binding {
             let message = "`on start` takes no parameter";
             self.report(Diagnostic::new(&codes::WRONG_COUNT, binding.span, message));
@@ -222,17 +231,8 @@ impl<'a> Checker<'a> {
         self.scope = Scope::new(Region::Alone);
         self.bind(handler, None);
         let block = self.block(&handler.body);
-        let body = self.finish(block, span);
-        if handler.binding.is_some() {
-            return None;
-        }
-        Some(Handler {
-            name: "start".to_string(),
-            event: Event::Start,
-            binding: None,
-            guard: None,
-            body: body?,
-        })
+        let checked = self.finish_startup(Event::Start, None, block, span);
+        checked.filter(|_| handler.binding.is_none())
     }
 
     fn no_guard(&mut self, handler: &ast::Handler, place: &str) {
@@ -256,33 +256,48 @@ impl<'a> Checker<'a> {
     }
 
     /// Warns of a handler after one for the same message that takes everything.
-    fn check_reachable(&mut self, handler: &Handler, span: Span, taken: &mut BTreeSet<MessageId>) {
+    fn check_reachable(
+        &mut self,
+        handler: &Handler,
+        (module, span): (&'a str, Span),
+        taken: &mut BTreeMap<MessageId, (&'a str, Span)>,
+    ) {
         let Event::Message(message) = handler.event else {
             return;
         };
-        if taken.contains(&message) {
+        let head = span.keyword("on");
+        if let Some(&(owner, first)) = taken.get(&message) {
             let message = format!(
                 "this handler never runs, because an earlier one without a guard handles every `{}`",
                 handler.name
             );
-            let head = span.keyword("on");
-            self.report(Diagnostic::new(&codes::HANDLER_UNREACHABLE, head, message));
+            let mut warning = Diagnostic::new(&codes::HANDLER_UNREACHABLE, head, message);
+            if owner != module {
+                warning = warning.label(first, "this handler comes first").hint(
+                    "handlers are tried in the order of the main file's `use` lines, and its own come last",
+                );
+            }
+            self.report(warning);
         }
         if handler.guard.is_none() {
-            taken.insert(message);
+            taken.entry(message).or_insert((module, head));
         }
     }
 
     /// The timer with this name, the type of its keys, and whether it has keys.
     fn timer_name(&mut self, name: &ast::Name) -> Option<(TimerId, Option<TypeId>, bool)> {
-        if let Some((index, _, timer)) = self.names.timers.get_full(name.text.as_str()) {
+        if let Some((index, timer)) = self.timer_named(&name.text) {
             let keyed = timer.declared.key.is_some();
             return Some((TimerId(index as u32), timer.key, keyed));
         }
-        let hint = self
-            .names
-            .near(&name.text, self.names.timers.keys().copied())
-            .unwrap_or_else(|| format!("declare it: `timer {}`", name.text));
+        let plain = unqualified(&name.text);
+        let hint = match self.names.timers.get(plain) {
+            Some(timer) => self.how_to_write(timer.module, plain),
+            None => self
+                .names
+                .near(plain, self.names.timers.keys().copied())
+                .unwrap_or_else(|| format!("declare it: `timer {plain}`")),
+        };
         let message = format!("there is no timer `{}`", name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_TIMER, name.span, message).hint(hint))
     }
@@ -319,7 +334,7 @@ impl<'a> Checker<'a> {
         handler: &ast::Handler,
         old: Option<&ast::Type>,
         span: Span,
-    ) -> Option<Handler> {
+    ) -> Option<Checked> {
         let ty = old.map(|old| (self.names.ty(old), old.span));
         if let Some((Some(ty), span)) = ty
             && !matches!(self.types().get(ty), Some(Type::Record { .. }))
@@ -332,16 +347,7 @@ impl<'a> Checker<'a> {
         let record = ty.and_then(|(ty, _)| ty);
         let binding = self.bind(handler, record);
         let block = self.block(&handler.body);
-        let body = self.finish(block, span);
-        if ty.is_some() {
-            record?;
-        }
-        Some(Handler {
-            name: "upgrade".to_string(),
-            event: Event::Upgrade,
-            binding: binding.zip(record),
-            guard: None,
-            body: body?,
-        })
+        let checked = self.finish_startup(Event::Upgrade, binding.zip(record), block, span);
+        checked.filter(|_| ty.is_none() || record.is_some())
     }
 }

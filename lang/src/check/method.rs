@@ -17,12 +17,13 @@ impl Checker<'_> {
         Receiver::of(ty, self.types())
     }
 
-    fn unknown_in_module(&mut self, module: &str, name: &ast::Name) {
-        let prefix = format!("{module}.");
-        let functions = self.names.functions.keys();
-        let known = functions.filter_map(|key| key.strip_prefix(&prefix));
+    fn unknown_in_module(&mut self, prefix: &str, module: &str, name: &ast::Name) {
+        let functions = self.names.functions.values();
+        let known = functions.filter(|row| row.module == module);
+        let known = known.map(|row| row.declared.name.text.as_str());
         let hint = self.names.near(&name.text, known);
-        let message = format!("the module `{module}` has no function `{}`", name.text);
+        let hint = hint.or_else(|| self.value_elsewhere(prefix));
+        let message = format!("the module `{prefix}` has no function `{}`", name.text);
         self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
     }
 
@@ -49,11 +50,11 @@ impl Checker<'_> {
         hint: Option<TypeId>,
         span: Span,
     ) -> Option<Expr> {
-        if let ast::ExprKind::Name(module) = &base.kind
-            && self.scope.find(module).is_none()
-            && self.names.has_module(module)
+        if let Some((prefix, module)) = self.module_before(base)
+            && !self.is_value(prefix)
+            && self.names.record(prefix).is_none()
         {
-            self.unknown_in_module(module, name);
+            self.unknown_in_module(prefix, module, name);
             return None;
         }
         if let Some(place) = self.changed_place(base, name) {
@@ -296,6 +297,13 @@ impl Checker<'_> {
             "pop_front",
         ];
         if !known.contains(&name.text.as_str()) {
+            return None;
+        }
+        // A module without state cannot hide these methods of a variable that has its name.
+        if let Some((prefix, module)) = self.module_before(base)
+            && self.names.function(module, &name.text).is_some()
+            && (!self.is_value(prefix) || self.names.module(module).is_stateful())
+        {
             return None;
         }
         let Some(place) = self.changed_place(base, name)? else {

@@ -21,6 +21,7 @@ mod lambda;
 mod literal;
 mod method;
 mod method_table;
+mod modules;
 mod operator;
 mod order;
 mod ordered;
@@ -30,6 +31,7 @@ mod pattern;
 mod place;
 mod scope;
 mod shape;
+mod startup;
 mod statement;
 mod test;
 mod upgrade;
@@ -53,16 +55,15 @@ pub(crate) fn check(files: &Files) -> (Option<Module>, Vec<Diagnostic>) {
     let prelude = resolve::Module {
         name: PRELUDE,
         program: &prelude.program,
-        extends: false,
+        prefix: None,
+        is_library: true,
+        user: None,
+        rank: usize::MAX,
     };
-    let parts = files.parts.iter().map(|part| resolve::Module {
-        name: &part.module,
-        program: &part.program,
-        extends: part.extends,
-    });
-    let modules: Vec<resolve::Module> = parts.chain([prelude]).collect();
+    let mut modules = files.modules();
+    modules.push(prelude);
     let mut checker = Checker::new(resolve(&modules));
     checker.declare_defaults(&modules);
-    let module = checker.program(modules[0].program, &modules);
+    let module = checker.program();
     (module, checker.names.diagnostics)
 }

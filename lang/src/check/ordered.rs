@@ -94,8 +94,8 @@ impl Checker<'_> {
 
     /// Whether the expression is the name of a module that has a function `reversed`.
     fn is_module(&self, base: &ast::Expr) -> bool {
-        matches!(&base.kind, ast::ExprKind::Name(name)
-            if self.scope.find(name).is_none() && self.names.function(name, "reversed").is_some())
+        let module = self.module_before(base);
+        module.is_some_and(|(_, module)| self.names.function(module, "reversed").is_some())
     }
 
     pub(super) fn misplaced_reversed(&mut self, name: &ast::Name) -> Option<Expr> {

@@ -191,12 +191,10 @@ impl<'a> Checker<'a> {
                 let (text, span) = (text.clone(), argument.span);
                 Some((self.functions.module.clone(), ast::Name { text, span }))
             }
-            ast::ExprKind::Field(base, name) => match &base.kind {
-                ast::ExprKind::Name(module) if self.scope.find(module).is_none() => {
-                    Some((module.clone(), name.clone()))
-                }
-                _ => None,
-            },
+            ast::ExprKind::Field(base, name) => {
+                let (_, module) = self.module_before(base)?;
+                Some((module.to_string(), name.clone()))
+            }
             _ => None,
         }
     }

@@ -224,6 +224,11 @@ impl Checker<'_> {
     ) -> Option<Shape> {
         let (ty, span) = (part.ty(), literal.span);
         let value = self.expr_of(literal, ty)?;
+        if let ExprKind::State(_) | ExprKind::Param(_) = value.kind {
+            let message = "a pattern can name a constant, but not a state variable or parameter";
+            let hint = "compare it in a condition: `x if x == …`";
+            return self.reject(Diagnostic::new(&codes::BAD_PATTERN, span, message).hint(hint));
+        }
         if let ExprKind::Bool(value) = value.kind {
             let test = part.expr(ty, span);
             taken.tests.push(if value { test } else { self.not(test) });

@@ -35,6 +35,10 @@ impl Checker<'_> {
         match &expr.kind {
             ast::ExprKind::Name(name) => self.root(name, expr.span),
             ast::ExprKind::Field(base, name) => {
+                if let Some(member) = self.member(base, name) {
+                    return self.root(&member, expr.span);
+                }
+                self.check_member(base, name)?;
                 let mut place = self.part_of_variable(base, change)?;
                 let (index, ty) = self.field_of(place.ty, name)?;
                 place.path.push(PathStep::Field {
@@ -103,8 +107,7 @@ impl Checker<'_> {
             self.scope.effects.acts = true;
             self.scope.effects.writes.insert(StateId(index));
             (Root::State(StateId(index)), ty?)
-        } else if self.names.params.contains_key(name) || crate::resolve::OWN_NAMES.contains(&name)
-        {
+        } else if self.param_named(name).is_some() || crate::resolve::OWN_NAMES.contains(&name) {
             let message = format!("`{name}` cannot be changed");
             return self.reject(Diagnostic::new(&codes::NOT_CHANGEABLE, span, message));
         } else if let Some(index) = self.constant_named(name) {

@@ -4,6 +4,7 @@ use pasc_vm::Value;
 use pasc_vm::program::MessageId;
 
 use super::checker::{Checker, all};
+use super::modules::unqualified;
 use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
@@ -44,7 +45,10 @@ impl Checker<'_> {
 
     /// `with` gives no name a second value.
     fn given_once(&mut self, name: &ast::Name, before: &[(ast::Name, ast::Expr)]) {
-        if let Some((first, _)) = before.iter().find(|(first, _)| first.text == name.text) {
+        if let Some((first, _)) = before
+            .iter()
+            .find(|(first, _)| unqualified(&first.text) == unqualified(&name.text))
+        {
             let message = format!("`{}` is set twice", name.text);
             self.report(
                 Diagnostic::new(&codes::GIVEN_TWICE, name.span, message)
@@ -55,7 +59,9 @@ impl Checker<'_> {
 
     /// A value that `with` gives to a parameter.
     fn setting(&mut self, name: &ast::Name, value: &ast::Expr) -> Option<(String, Value)> {
-        let Some(param) = self.names.params.get(name.text.as_str()) else {
+        // As on the command line, the module can be left out.
+        let param = self.names.params.get(name.text.as_str());
+        let Some(param) = param.or_else(|| Some(self.param_named(&name.text)?.1)) else {
             let hint = self
                 .names
                 .near(&name.text, self.names.params.keys().copied());
@@ -64,8 +70,8 @@ impl Checker<'_> {
                 Diagnostic::new(&codes::UNKNOWN_PARAMETER, name.span, message).maybe_hint(hint),
             );
         };
-        let ty = param.ty;
-        Some((name.text.clone(), self.constant(value, ty)?))
+        let (name, ty) = (param.declared.name.text.clone(), param.ty);
+        Some((name, self.constant(value, ty)?))
     }
 
     /// Begins the scope of something that a test computes. Its `let`s are computed anew each time, which

@@ -23,6 +23,9 @@ impl<'a> Checker<'a> {
                 else {
                     continue;
                 };
+                if self.names.is_replaced(module, &declared.name) {
+                    continue;
+                }
                 let fields = declared.fields.iter().enumerate();
                 for (index, field) in fields {
                     let Some(value) = &field.value else { continue };
@@ -55,6 +58,9 @@ impl<'a> Checker<'a> {
     }
 
     fn default_value(&mut self, record: TypeId, index: usize) -> Option<Value> {
+        if self.is_waiting {
+            return None;
+        }
         let ty = self.types().fields(record).get(index)?.ty;
         let place = self.defaults.get_mut(&(record, index))?;
         match std::mem::replace(place, DefaultValue::Wrong) {
@@ -65,9 +71,14 @@ impl<'a> Checker<'a> {
             }
             DefaultValue::Declared(value, module) => {
                 let scope = std::mem::replace(&mut self.scope, Scope::new(Region::Constant));
-                let module = std::mem::replace(&mut self.functions.module, module);
-                let value = self.constant(value, Some(ty));
-                (self.scope, self.functions.module) = (scope, module);
+                let written = value;
+                let value = self.in_module(&module, |checker| checker.constant(value, Some(ty)));
+                self.scope = scope;
+                // A constant that the default needs may still get its value.
+                if self.is_waiting {
+                    let declared = DefaultValue::Declared(written, module);
+                    self.defaults.insert((record, index), declared);
+                }
                 let known = DefaultValue::Known(value.clone()?);
                 self.defaults.insert((record, index), known);
                 value
@@ -93,9 +104,9 @@ impl<'a> Checker<'a> {
     }
 
     /// The variables of earlier versions that are given up, by their names in the state.
-    pub(super) fn dropped(&mut self, program: &'a ast::Program) -> Vec<String> {
+    pub(super) fn dropped(&mut self) -> Vec<String> {
         let mut dropped: Vec<String> = Vec::new();
-        for item in &program.items {
+        for (_, item) in self.names.items() {
             let ast::ItemKind::Drop(gone) = &item.kind else {
                 continue;
             };

@@ -3,32 +3,16 @@
 use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
+use super::modules::how_to_use;
 use super::scope::{End, Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve::{OWN_NAMES, VariableName, declared_twice, qualified, reserved};
+use crate::resolve::{OWN_NAMES, declared_twice, reserved};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::constant::{Constant, MAX_USED_BYTES, literal_of};
 use crate::typed::*;
 
-impl<'a> Checker<'a> {
-    /// The program sees all variables, and a module only its own.
-    fn sees(&self, variable: &VariableName<'_>) -> bool {
-        self.functions.module.is_empty() || self.functions.module == variable.module
-    }
-
-    /// The variable of the state with this name.
-    pub(super) fn state_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
-        let (index, _, row) = self.names.state.get_full(name)?;
-        self.sees(row).then_some((index, row))
-    }
-
-    /// The parameter with this name.
-    pub(super) fn param_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
-        let (index, _, row) = self.names.params.get_full(name)?;
-        self.sees(row).then_some((index, row))
-    }
-
+impl Checker<'_> {
     /// Declares a local; nothing is declared for `_`, nor after an error in the name.
     pub(super) fn declare(
         &mut self,
@@ -49,13 +33,12 @@ impl<'a> Checker<'a> {
             .scope
             .find(text)
             .map(|local| self.scope.locals[local.0].span);
-        let global = self.state_named(text).or(self.param_named(text));
-        let global = global.map(|(_, row)| row);
+        let global = self.variable_named(text);
+        let global = global.filter(|row| row.module == self.functions.module);
         // A `fn` does not see these.
         let global = global.filter(|_| self.scope.region != Region::Pure);
-        let key = qualified(&self.functions.module, text);
-        let constant = self.names.constants.get(&key);
-        let constant = constant.map(|row| row.declared.name.span);
+        let constant = self.constant_named(text);
+        let constant = constant.map(|index| self.names.constants[index].declared.name.span);
         let global = global.map(|row| row.declared.name.span);
         if let Some(first) = local.or(global).or(constant) {
             self.report(declared_twice(name, first).hint("choose another name"));
@@ -166,24 +149,14 @@ impl<'a> Checker<'a> {
         let hint = {
             let locals = self.scope.visible.iter().rev();
             let locals = locals.map(|local| self.scope.locals[local.0].name.as_str());
-            let globals = self
-                .names
-                .state
-                .keys()
-                .chain(self.names.params.keys())
-                .copied();
-            let constants = self.names.constants.keys().map(String::as_str);
-            let globals = globals.chain(constants);
+            let globals = self.values().map(|(_, name)| name);
+            let globals = globals.filter(|name| self.is_value(name));
             self.names
                 .near(name, locals.chain(globals).chain(OWN_NAMES))
         };
-        let member = format!("{name}.");
-        let functions = self.names.functions.keys();
-        let mut members = functions.chain(self.names.constants.keys());
         let hint = match pasc_stdlib::module(name) {
-            _ if members.any(|key| key.starts_with(&member)) => Some(format!(
-                "`{name}` is a module; call its functions as `{name}.function(…)`"
-            )),
+            _ if self.value_elsewhere(name).is_some() => self.value_elsewhere(name),
+            _ if self.names.module_named(name).is_some() => Some(how_to_use(name)),
             Some(_) => Some(format!("add `use std.{name}` at the top of the file")),
             None => hint,
         };
@@ -222,12 +195,6 @@ impl<'a> Checker<'a> {
         ))
     }
 
-    /// The number of the constant with this name that the code sees.
-    pub(super) fn constant_named(&self, name: &str) -> Option<usize> {
-        let key = qualified(&self.functions.module, name);
-        self.names.constants.get_index_of(&key)
-    }
-
     pub(super) fn constant_value(&mut self, index: usize, span: Span) -> Option<Expr> {
         self.functions.used_constants.insert(index);
         let row = &self.names.constants[index];
@@ -236,6 +203,7 @@ impl<'a> Checker<'a> {
             Constant::Known { value, bytes } => (value, *bytes),
             Constant::Wrong => return None,
             Constant::Later => {
+                self.is_waiting |= row.module != self.computing;
                 let message = format!(
                     "`{}` must be declared before it is used in a constant",
                     row.declared.name.text

@@ -197,7 +197,7 @@ impl<'m> Generator<'m> {
     pub(super) fn finish(mut self, files: &Files) -> Result<Program, Vec<Diagnostic>> {
         self.called_functions();
         if !self.diagnostics.is_empty() {
-            return Err(self.diagnostics);
+            return Err(files.shown(self.diagnostics));
         }
         self.share_registers();
         let source = &files.source;
@@ -205,6 +205,8 @@ impl<'m> Generator<'m> {
             name: part.name.clone(),
             start: part.span.start,
         });
+        let mut modules: Vec<DebugModule> = modules.collect();
+        modules.sort_by_key(|module| module.start);
         let code = self.assemble();
         let module = self.module;
         let source_name = source
@@ -268,7 +270,7 @@ impl<'m> Generator<'m> {
             debug: Debug {
                 source_name,
                 source_text: source.text.clone(),
-                modules: modules.collect(),
+                modules,
                 spans: code.spans,
                 names: self.names,
             },

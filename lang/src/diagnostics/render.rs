@@ -6,11 +6,11 @@
 //! its form is one that many readers know. (miette and ariadne bring error traits or colour crates of
 //! their own; codespan-reporting had long pauses between releases.)
 
-use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
+use annotate_snippets::{Annotation, AnnotationKind, Level, Renderer, Snippet};
 
 use super::codes::Severity;
 use super::diagnostic::Diagnostic;
-use crate::source::{SourceFile, Span};
+use crate::source::{Location, SourceFile, Span};
 
 /// The most columns of a source line that are shown; of longer lines the part around the place is.
 pub const MAX_LINE_WIDTH: usize = 160;
@@ -33,29 +33,47 @@ fn lay_out(diagnostic: &Diagnostic, source: &SourceFile, renderer: &Renderer) ->
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
     };
-    let spans = || std::iter::once(diagnostic.span).chain(diagnostic.labels.iter().map(|l| l.span));
-    let window = Window::around(source, spans());
-    let primary = AnnotationKind::Primary.span(window.range(diagnostic.span));
-    let labels = diagnostic.labels.iter().map(|label| {
-        let range = window.range(label.span);
-        AnnotationKind::Context
-            .span(range)
-            .label(label.text.as_str())
-    });
-    let snippet = Snippet::source(window.text)
-        .path(source.name.as_str())
-        .line_start(window.line)
-        .annotation(primary)
-        .annotations(labels);
+    // The places in each file, starting with the file of the diagnostic itself.
+    let mut files: Vec<(Location<'_>, Vec<Mark<'_>>)> = Vec::new();
+    let labels = diagnostic.labels.iter();
+    let labels = labels.map(|label| (label.span, Some(label.text.as_str())));
+    for (span, label) in std::iter::once((diagnostic.span, None)).chain(labels) {
+        let location = source.locate(span);
+        let mark = (location.span, label);
+        let is_same = |file: &SourceFile| std::ptr::eq(file, location.file);
+        match files.iter_mut().find(|(known, _)| is_same(known.file)) {
+            Some((_, marks)) => marks.push(mark),
+            None => files.push((location, vec![mark])),
+        }
+    }
+    let snippets = files.iter().map(|(file, marks)| snippet(file, marks));
     let mut group = level
         .primary_title(diagnostic.message.as_str())
         .id(diagnostic.code.number)
-        .element(snippet);
+        .elements(snippets);
     if let Some(hint) = &diagnostic.hint {
         group = group.element(Level::HELP.with_name("hint").message(hint.as_str()));
     }
     let renderer = renderer.clone().term_width(MAX_LINE_WIDTH);
     renderer.render(&[group]) + "\n"
+}
+
+/// A span within a file, with the text of its label. The diagnostic's own span has none.
+type Mark<'d> = (Span, Option<&'d str>);
+
+/// The lines of one file, with the spans underlined.
+fn snippet<'s>(location: &'s Location<'s>, marks: &[Mark<'s>]) -> Snippet<'s, Annotation<'s>> {
+    let window = Window::around(location.file, marks.iter().map(|(span, _)| *span));
+    let annotations = marks.iter().map(|&(span, label)| match label {
+        Some(label) => AnnotationKind::Context
+            .span(window.range(span))
+            .label(label),
+        None => AnnotationKind::Primary.span(window.range(span)),
+    });
+    Snippet::source(window.text)
+        .path(location.name.as_str())
+        .line_start(window.line)
+        .annotations(annotations)
 }
 
 /// The part of a source that matters: laying a whole file out for each diagnostic takes long.

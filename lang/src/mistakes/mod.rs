@@ -17,31 +17,49 @@ use around::Around;
 pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
     drop_closing_quotes(diagnostics, source);
     for diagnostic in diagnostics {
-        let text = source.slice(diagnostic.span);
-        let around = Around::of(source, diagnostic.span);
-        let hint = if diagnostic.code == &codes::UNBALANCED && text == "{" {
-            let (span, hint) = brackets::unclosed(source, diagnostic.span)
-                .unwrap_or((diagnostic.span, "add the missing `}`".to_string()));
-            diagnostic.span = span;
-            Some(hint)
-        } else if diagnostic.code == &codes::SYNTAX {
-            let expected = diagnostic.message.split_once(", expected ");
-            let expected = expected.map_or("", |(_, expected)| expected);
-            let Some(guess) = syntax::guess(&around, expected) else {
-                continue;
-            };
-            if let Some((span, message)) = guess.instead {
-                diagnostic.span = span;
-                diagnostic.message = message;
-            }
-            Some(guess.hint)
-        } else if diagnostic.code == &codes::BAD_CHARACTER {
-            syntax::character(text, &around).map(str::to_string)
-        } else {
-            names::hint(diagnostic, text, &around)
-        };
-        diagnostic.hint = hint.or(diagnostic.hint.take());
+        let (file, span) = source.find(diagnostic.span);
+        let offset = diagnostic.span.start - span.start;
+        diagnostic.span = span;
+        add_hint(diagnostic, file);
+        diagnostic.span.start += offset;
+        diagnostic.span.end += offset;
     }
+}
+
+/// Adds the hint to a diagnostic whose span counts from the start of `source`.
+fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
+    let text = source.slice(diagnostic.span);
+    let around = Around::of(source, diagnostic.span);
+    let hint = if diagnostic.code == &codes::UNBALANCED && text == "{" {
+        let (span, hint) = brackets::unclosed(source, diagnostic.span)
+            .unwrap_or((diagnostic.span, "add the missing `}`".to_string()));
+        diagnostic.span = span;
+        Some(hint)
+    } else if diagnostic.code == &codes::SYNTAX {
+        let expected = diagnostic.message.split_once(", expected ");
+        let expected = expected.map_or("", |(_, expected)| expected);
+        let Some(guess) = syntax::guess(&around, expected) else {
+            return;
+        };
+        if let Some((span, message)) = guess.instead {
+            diagnostic.span = span;
+            diagnostic.message = message;
+        }
+        Some(guess.hint)
+    } else if diagnostic.code == &codes::BAD_CHARACTER {
+        syntax::character(text, &around).map(str::to_string)
+    } else if is_declared_elsewhere(diagnostic, text) {
+        None
+    } else {
+        names::hint(diagnostic, text, &around)
+    };
+    diagnostic.hint = hint.or(diagnostic.hint.take());
+}
+
+/// Whether the hint shows that another file declares this name, which is then no habit.
+fn is_declared_elsewhere(diagnostic: &Diagnostic, name: &str) -> bool {
+    let hint = diagnostic.hint.as_deref().unwrap_or("");
+    hint.contains(&format!(".{name}`")) || hint.contains(&format!("declares `{name}`"))
 }
 
 /// A text in single quotes is one mistake, not one for each quote.

@@ -1,7 +1,7 @@
 //! Collects the declarations of all files into [`Names`].
 //!
-//! Functions and constants belong to their module. Types, parameters, state variables and timers have the
-//! same name everywhere, also in saved state, whichever file declares them.
+//! Functions and constants belong to their module. Types have one name in the whole program. So do parameters, state
+//! variables and timers: hosts and saved state know them without their module, so they can move between files.
 
 use pasc_vm::program::MessageId;
 
@@ -16,12 +16,17 @@ pub const MAX_DECLARATIONS: usize = 1000;
 /// How many fields a record or message, or variables the state may have.
 pub const MAX_FIELDS: usize = 200;
 
+const SHARED_TYPES: &str =
+    "types and messages of a module are visible in the whole program, so rename one of them";
+const SHARED_NAMES: &str = "saved state and settings name variables, parameters and timers without their module, \
+    so rename one of them";
+
 /// Collects the declarations of a program and of the modules that it uses.
 pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
-    let mut names = Names::new();
+    let mut names = Names::new(modules);
     for module in modules {
         names.check_counts(module.program);
-        names.types_of(module.program);
+        names.types_of(module);
     }
     // Messages come last, so that the order of types does not depend on where they are declared.
     let (messages, records): (Vec<usize>, Vec<usize>) =
@@ -35,25 +40,19 @@ pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
     for module in modules {
         names.functions(module);
         names.constants(module);
-        names
-            .extensions
-            .extend(module.extends.then_some(module.name));
-        if module.name.is_empty() || module.extends {
-            names.variables(module);
-            names.timers(module.program);
-        } else {
-            names.check_module(module.program);
-        }
+        names.variables(module);
+        names.timers(module);
     }
     names
 }
 
 impl<'a> Names<'a> {
     /// The records, enums and messages of a file.
-    fn types_of(&mut self, program: &'a ast::Program) {
-        for item in &program.items {
+    fn types_of(&mut self, module: &Module<'a>) {
+        for item in &module.program.items {
             match &item.kind {
-                ast::ItemKind::Record(fields) if self.declare_type(&fields.name) => {
+                ast::ItemKind::Message(fields) if self.is_replaced(module, &fields.name) => {}
+                ast::ItemKind::Record(fields) if self.declare_type(module, &fields.name) => {
                     if fields.type_parameters.is_empty() {
                         let row = Record::Declared(Declared::Record(fields));
                         let row = (row, fields.name.span);
@@ -62,12 +61,12 @@ impl<'a> Names<'a> {
                         self.generic.insert(&fields.name.text, fields);
                     }
                 }
-                ast::ItemKind::Enum(declared) if self.declare_type(&declared.name) => {
+                ast::ItemKind::Enum(declared) if self.declare_type(module, &declared.name) => {
                     let row = Record::Declared(Declared::Enum(declared));
                     let row = (row, declared.name.span);
                     self.records.insert(&declared.name.text, row);
                 }
-                ast::ItemKind::Message(fields) if self.declare_type(&fields.name) => {
+                ast::ItemKind::Message(fields) if self.declare_type(module, &fields.name) => {
                     let row = MessageName {
                         id: MessageId(self.messages.len() as u32),
                         record: None,
@@ -80,6 +79,15 @@ impl<'a> Names<'a> {
                 _ => {}
             }
         }
+    }
+
+    /// Whether the program declares its own version of a message of the standard library, such as `Close`.
+    pub(crate) fn is_replaced(&self, module: &Module<'a>, name: &ast::Name) -> bool {
+        let own = self.modules.iter().filter(|module| !module.is_library);
+        let mut items = own.flat_map(|module| &module.program.items);
+        module.is_library
+            && !module.has_handlers()
+            && items.any(|item| matches!(&item.kind, ast::ItemKind::Message(own) if own.name.text == name.text))
     }
 
     /// Whether the record with this number is that of a message.
@@ -117,12 +125,15 @@ impl<'a> Names<'a> {
     }
 
     /// Whether the name of a record or message is new; reports it if not.
-    fn declare_type(&mut self, name: &'a ast::Name) -> bool {
+    fn declare_type(&mut self, module: &Module<'a>, name: &'a ast::Name) -> bool {
         let text = name.text.as_str();
         let first = self.records.get(text).map(|row| row.1);
         let first = first.or(self.generic.get(text).map(|fields| fields.name.span));
         if let Some(first) = first {
-            self.report(declared_twice(name, first));
+            let mut items = module.program.items.iter();
+            let is_here = items.any(|item| (item.span.start..item.span.end).contains(&first.start));
+            let hint = (!is_here).then(|| SHARED_TYPES.to_string());
+            self.report(declared_twice(name, first).maybe_hint(hint));
         }
         first.is_none()
     }
@@ -174,26 +185,6 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Reports what no module declares.
-    fn check_module(&mut self, program: &'a ast::Program) {
-        for item in &program.items {
-            let what = match &item.kind {
-                ast::ItemKind::Param(_) => "parameters",
-                ast::ItemKind::State(_) => "state",
-                ast::ItemKind::Timer(_) => "timers",
-                ast::ItemKind::Drop(_) => "dropped variables",
-                ast::ItemKind::Handler(_) => "handlers",
-                ast::ItemKind::Invariant(_) => "invariants",
-                _ => continue,
-            };
-            let message = format!("a module cannot declare {what}");
-            let hint =
-                "declare it in the program, and pass values to the module's functions as arguments";
-            let code = &codes::UNKNOWN_MODULE;
-            self.report(Diagnostic::new(code, item.span, message).hint(hint));
-        }
-    }
-
     /// The parameters and the variables of the state.
     fn variables(&mut self, module: &Module<'a>) {
         let mut state_block: Option<Span> = None;
@@ -227,11 +218,12 @@ impl<'a> Names<'a> {
             .params
             .get(name.text.as_str())
             .or(self.state.get(name.text.as_str()));
-        let known = known.map(|row| row.declared.name.span);
-        let constant = self.constants.get(&name.text);
-        let known = known.or(constant.map(|row| row.declared.name.span));
-        if let Some(first) = known {
-            self.report(declared_twice(name, first));
+        let known = known.map(|row| (row.declared.name.span, row.module));
+        let constant = self.constants.get(&qualified(module, &name.text));
+        let known = known.or(constant.map(|row| (row.declared.name.span, module)));
+        if let Some((first, owner)) = known {
+            let hint = (owner != module).then(|| SHARED_NAMES.to_string());
+            self.report(declared_twice(name, first).maybe_hint(hint));
         } else if is_reserved(name) {
             self.report(reserved(name));
         } else {
@@ -250,8 +242,8 @@ impl<'a> Names<'a> {
     }
 
     /// The timers.
-    fn timers(&mut self, program: &'a ast::Program) {
-        for item in &program.items {
+    fn timers(&mut self, module: &Module<'a>) {
+        for item in &module.program.items {
             let ast::ItemKind::Timer(declared) = &item.kind else {
                 continue;
             };
@@ -261,12 +253,21 @@ impl<'a> Names<'a> {
                 None => self.no_key(name.span),
             };
             if let Some(first) = self.timers.get(name.text.as_str()) {
+                let hint = (first.module != module.name).then(|| SHARED_NAMES.to_string());
                 let first = first.declared.name.span;
-                self.report(declared_twice(name, first));
+                self.report(declared_twice(name, first).maybe_hint(hint));
             } else if is_reserved(name) {
                 self.report(reserved(name));
             } else {
-                self.timers.insert(&name.text, TimerName { declared, key });
+                let module = module.name;
+                self.timers.insert(
+                    &name.text,
+                    TimerName {
+                        declared,
+                        module,
+                        key,
+                    },
+                );
             }
         }
     }

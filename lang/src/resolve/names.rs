@@ -37,12 +37,43 @@ pub(crate) const OWN_FUNCTIONS: [&str; 13] = [
 pub(crate) const PRELUDE: &str = "std prelude";
 
 /// A file that the program consists of.
+#[derive(Clone, Copy)]
 pub(crate) struct Module<'a> {
-    /// Its name; empty for the program itself.
+    /// Its name; empty for the main file.
     pub(crate) name: &'a str,
+    /// What other files write before its names, if they can use them.
+    pub(crate) prefix: Option<&'a str>,
     pub(crate) program: &'a ast::Program,
-    /// Whether its parameters, state, timers and handlers become part of the program.
-    pub(crate) extends: bool,
+    /// Whether it comes with the compiler.
+    pub(crate) is_library: bool,
+    /// The index of the module that uses it; of several, the one nearest to the main file.
+    pub(crate) user: Option<usize>,
+    /// Its place in the order of handlers: before its user, and otherwise in the order of the `use`s.
+    pub(crate) rank: usize,
+}
+
+impl Module<'_> {
+    pub(crate) fn has_handlers(&self) -> bool {
+        let mut items = self.program.items.iter();
+        items.any(|item| matches!(item.kind, ast::ItemKind::Handler(_)))
+    }
+
+    /// Whether it adds to the process, and is not just a collection of types, constants and functions.
+    pub(crate) fn is_stateful(&self) -> bool {
+        use ast::ItemKind::{Handler, Invariant, Param, State, Timer};
+        let mut kinds = self.program.items.iter().map(|item| &item.kind);
+        kinds.any(|kind| {
+            matches!(
+                kind,
+                Param(_) | State(_) | Timer(_) | Handler(_) | Invariant(_)
+            )
+        })
+    }
+
+    /// Whether all of it is checked. In other modules, a function is checked only if something calls it.
+    pub(crate) fn is_checked_whole(&self) -> bool {
+        self.name.is_empty() || !self.is_library && self.is_stateful()
+    }
 }
 
 /// The name by which a function of a module is known.
@@ -90,6 +121,7 @@ pub(crate) struct VariableName<'a> {
 #[derive(Debug)]
 pub(crate) struct TimerName<'a> {
     pub(crate) declared: &'a ast::Timer,
+    pub(crate) module: &'a str,
     /// The type of its keys; that of an empty record if it has none, `None` after an
     /// error.
     pub(crate) key: Option<TypeId>,
@@ -162,13 +194,13 @@ pub(crate) struct Names<'a> {
     pub(crate) timers: IndexMap<&'a str, TimerName<'a>>,
     pub(crate) functions: IndexMap<String, FunctionName<'a>>,
     pub(crate) constants: IndexMap<String, ConstantName<'a>>,
-    /// The modules that extend the program.
-    pub(super) extensions: Vec<&'a str>,
+    /// The main file first.
+    pub(crate) modules: Vec<Module<'a>>,
     pub(crate) diagnostics: Vec<Diagnostic>,
 }
 
 impl<'a> Names<'a> {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(modules: &[Module<'a>]) -> Self {
         let mut types = TypeTable::default();
         let mut basic = |ty| types.intern(ty).unwrap_or(TypeId(0));
         let basic = Basic {
@@ -194,7 +226,7 @@ impl<'a> Names<'a> {
             timers: IndexMap::new(),
             functions: IndexMap::new(),
             constants: IndexMap::new(),
-            extensions: Vec::new(),
+            modules: modules.to_vec(),
             diagnostics: Vec::new(),
         }
     }
@@ -216,11 +248,24 @@ impl<'a> Names<'a> {
         did_you_mean(name, candidates)
     }
 
-    /// Whether a file that the program uses has this name.
-    pub(crate) fn has_module(&self, name: &str) -> bool {
-        self.functions
-            .values()
-            .any(|function| function.module == name && !name.is_empty())
+    /// The name of the module that a prefix stands for.
+    pub(crate) fn module_named(&self, prefix: &str) -> Option<&'a str> {
+        let mut modules = self.modules.iter();
+        Some(modules.find(|it| it.prefix == Some(prefix))?.name)
+    }
+
+    /// The module with this name.
+    pub(crate) fn module(&self, name: &str) -> &Module<'a> {
+        let found = self.modules.iter().find(|module| module.name == name);
+        found.unwrap_or(&self.modules[0])
+    }
+
+    /// The declarations of all files with their modules, in the order of handlers.
+    pub(crate) fn items(&self) -> Vec<(&'a str, &'a ast::Item)> {
+        let mut modules = self.modules.clone();
+        modules.sort_by_key(|module| module.rank);
+        let items = |it: Module<'a>| it.program.items.iter().map(move |item| (it.name, item));
+        modules.into_iter().flat_map(items).collect()
     }
 
     /// The number of a function with this name that a module sees.
@@ -228,13 +273,14 @@ impl<'a> Names<'a> {
         self.functions.get_index_of(&qualified(module, name))
     }
 
-    /// The function that a call names without a module. A module that extends the program can call the program's.
+    /// The function that a call names without a module. A standard module with handlers cannot name the files that
+    /// use it, so it finds their functions without a prefix, starting with the main file.
     pub(crate) fn callee(&self, module: &str, name: &str) -> Option<usize> {
-        let of_program = || {
-            self.function("", name)
-                .filter(|_| self.extensions.contains(&module))
-        };
-        self.function(module, name).or_else(of_program)
+        self.function(module, name).or_else(|| {
+            let caller = Some(self.module(module)).filter(|it| it.is_library && it.has_handlers());
+            let chain = std::iter::successors(caller, |it| self.modules.get(it.user?));
+            chain.filter_map(|it| self.function(it.name, name)).last()
+        })
     }
 
     /// The types for which an instance of a generic record stands; none for other types.

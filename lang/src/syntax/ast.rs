@@ -473,7 +473,7 @@ pub struct Arm {
 /// A timer as statements name it.
 #[derive(Clone, Debug)]
 pub struct TimerName {
-    /// The timer's name.
+    /// The timer's name; `module.name` for a timer of another file.
     pub name: Name,
     /// The key in parentheses.
     pub key: Option<Expr>,

@@ -59,7 +59,7 @@ pub(crate) fn parse_part(source: &SourceFile, part: Range<usize>) -> Parsed {
             format!("the file has {size} bytes, more than the {MAX_SOURCE_BYTES} allowed");
         return Parsed::refused(Diagnostic::new(
             &codes::SOURCE_TOO_LONG,
-            Span::default(),
+            Span::new(part.start, part.start),
             message,
         ));
     }

@@ -10,9 +10,7 @@ use crate::support::{diagnostics, example, rendered};
 
 /// Everything that the compiler says about a text.
 fn all(text: &str) -> Vec<Diagnostic> {
-    let stateful = SourceFile::new("stateful.pasc", "state { n: int = 0 }");
-    let source = SourceFile::new("case.pasc", text).with_modules(vec![stateful]);
-    diagnostics(&source)
+    diagnostics(&SourceFile::new("case.pasc", text))
 }
 
 /// Programs with one mistake each, with the code that it has.
@@ -56,7 +54,7 @@ fn cases() -> Vec<(&'static str, String)> {
             body("enum Role { Leader }\nparam r: Role = Role.Leadr"),
         ),
         ("E0114", body("use std.quorums")),
-        ("E0114", body("use \"./stateful.pasc\"")),
+        ("E0114", body("use \"./missing.pasc\"")),
         ("E0200", on("total = \"x\"")),
         ("E0201", on("total = total + (votes < votes)")),
         ("E0202", "state { on: bool }".into()),

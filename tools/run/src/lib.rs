@@ -3,6 +3,7 @@
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
 pub mod process;
+pub mod project;
 pub mod run;
 pub mod test;
 pub mod trace;

@@ -1,0 +1,158 @@
+//! Which names of other files the code sees, and how it writes them.
+//!
+//! A file uses its own names as they are, and those of another file as `module.name`. The lookups here accept both
+//! forms, so the rest of the checker treats a qualified name like any other.
+
+use super::checker::Checker;
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::{OWN_NAMES, TimerName, VariableName, qualified};
+use crate::syntax::ast;
+
+impl<'a> Checker<'a> {
+    /// Runs `check` on code of this module.
+    pub(super) fn in_module<T>(&mut self, module: &str, check: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = std::mem::replace(&mut self.functions.module, module.to_string());
+        let result = check(self);
+        self.functions.module = outer;
+        result
+    }
+
+    /// Whether a name, as it is written, means a variable or timer of the module `owner`. Those of the standard
+    /// library need no prefix.
+    fn sees(&self, written: &str, owner: &str) -> bool {
+        let current = &self.functions.module;
+        match written.split_once('.') {
+            Some((prefix, _)) => self.names.module_named(prefix) == Some(owner),
+            None if owner == current => true,
+            None => self.names.module(owner).is_library && !self.names.module(current).is_library,
+        }
+    }
+
+    /// The variable of the state with this name.
+    pub(super) fn state_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
+        let (index, _, row) = self.names.state.get_full(unqualified(name))?;
+        let is_seen = self.sees(name, row.module) && self.constant_named(name).is_none();
+        is_seen.then_some((index, row))
+    }
+
+    /// The parameter with this name.
+    pub(super) fn param_named(&self, name: &str) -> Option<(usize, &VariableName<'a>)> {
+        let (index, _, row) = self.names.params.get_full(unqualified(name))?;
+        let is_seen = self.sees(name, row.module) && self.constant_named(name).is_none();
+        is_seen.then_some((index, row))
+    }
+
+    /// The state variable or parameter with this name.
+    pub(super) fn variable_named(&self, name: &str) -> Option<&VariableName<'a>> {
+        Some(self.state_named(name).or_else(|| self.param_named(name))?.1)
+    }
+
+    /// The timer with this name.
+    pub(super) fn timer_named(&self, name: &str) -> Option<(usize, &TimerName<'a>)> {
+        let (index, _, row) = self.names.timers.get_full(unqualified(name))?;
+        self.sees(name, row.module).then_some((index, row))
+    }
+
+    /// The number of the constant with this name.
+    pub(super) fn constant_named(&self, name: &str) -> Option<usize> {
+        let key = match name.split_once('.') {
+            Some((prefix, name)) => qualified(self.names.module_named(prefix)?, name),
+            None => qualified(&self.functions.module, name),
+        };
+        self.names.constants.get_index_of(&key)
+    }
+
+    /// The prefix and the name of the module that the expression before a dot stands for. A local variable hides a
+    /// module. So does a state variable or parameter that is named after its own file.
+    pub(super) fn module_before<'e>(&self, base: &'e ast::Expr) -> Option<(&'e str, &'a str)> {
+        let ast::ExprKind::Name(prefix) = &base.kind else {
+            return None;
+        };
+        let module = self.names.module_named(prefix)?;
+        let is_namesake = module == self.functions.module && self.variable_named(prefix).is_some();
+        (self.scope.find(prefix).is_none() && !is_namesake).then_some((prefix, module))
+    }
+
+    /// Whether the code sees a value with this name, other than a local variable.
+    pub(super) fn is_value(&self, name: &str) -> bool {
+        OWN_NAMES.contains(&name)
+            || self.variable_named(name).is_some()
+            || self.constant_named(name).is_some()
+    }
+
+    /// `module.name` as one name, if it is a state variable, parameter or constant of a module.
+    pub(super) fn member(&self, base: &ast::Expr, name: &ast::Name) -> Option<String> {
+        let (prefix, module) = self.module_before(base)?;
+        let member = format!("{prefix}.{}", name.text);
+        // The variables of the standard library are also there without a prefix, so they give way to a field.
+        let gives_way = self.names.module(module).is_library && self.is_value(prefix);
+        let is_variable = self.variable_named(&member).is_some() && !gives_way;
+        (is_variable || self.constant_named(&member).is_some()).then_some(member)
+    }
+
+    /// Reports `module.name` if the module has no such value, and the prefix has no other meaning.
+    pub(super) fn check_member(&mut self, base: &ast::Expr, name: &ast::Name) -> Option<()> {
+        let found = self.module_before(base);
+        let Some((prefix, module)) = found.filter(|(prefix, _)| !self.is_value(prefix)) else {
+            return Some(());
+        };
+        let values = self.values().filter(|(owner, _)| *owner == module);
+        let near = self.names.near(&name.text, values.map(|(_, name)| name));
+        let hint = match self.names.function(module, &name.text) {
+            Some(_) => Some(format!(
+                "it is a function; call it: `{prefix}.{}(…)`",
+                name.text
+            )),
+            None => near,
+        };
+        let hint = hint.or_else(|| self.value_elsewhere(&name.text));
+        let message = format!(
+            "the module `{prefix}` has no variable or constant `{}`",
+            name.text
+        );
+        let hint = hint.unwrap_or_else(|| how_to_use(prefix));
+        let span = base.span.to(name.span);
+        self.reject(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).hint(hint))
+    }
+
+    /// The module and name of every state variable, parameter and constant.
+    pub(super) fn values(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let variables = self.names.state.values().chain(self.names.params.values());
+        let variables = variables.map(|row| (row.module, row.declared));
+        let constants = self.names.constants.values();
+        let all = variables.chain(constants.map(|row| (row.module, row.declared)));
+        all.map(|(module, declared)| (module, declared.name.text.as_str()))
+    }
+
+    /// The hint for a value that is not found because another file declares it.
+    pub(super) fn value_elsewhere(&self, name: &str) -> Option<String> {
+        let (owner, _) = self.values().find(|(_, known)| *known == name)?;
+        Some(self.how_to_write(owner, name))
+    }
+
+    /// The hint that says how the code has to write a name of the module `owner`.
+    pub(super) fn how_to_write(&self, owner: &str, name: &str) -> String {
+        match self.names.module(owner).prefix {
+            _ if owner == self.functions.module => format!("write `{name}`"),
+            Some(prefix) if self.scope.find(prefix).is_some() => {
+                format!(
+                    "write `{prefix}.{name}`, and rename the variable `{prefix}`, which hides the module"
+                )
+            }
+            Some(prefix) => format!("write `{prefix}.{name}`"),
+            None => format!(
+                "the main file declares `{name}`; `use` that file, and write its name as a prefix"
+            ),
+        }
+    }
+}
+
+/// A name without its prefix.
+pub(super) fn unqualified(name: &str) -> &str {
+    name.split_once('.').map_or(name, |(_, name)| name)
+}
+
+/// The hint for a module that stands where a value is needed.
+pub(super) fn how_to_use(prefix: &str) -> String {
+    format!("`{prefix}` is a module; call its functions as `{prefix}.function(…)`")
+}
