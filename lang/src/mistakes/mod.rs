@@ -59,7 +59,8 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
 /// Whether the hint shows that another file declares this name, which is then no habit.
 fn is_declared_elsewhere(diagnostic: &Diagnostic, name: &str) -> bool {
     let hint = diagnostic.hint.as_deref().unwrap_or("");
-    hint.contains(&format!(".{name}`")) || hint.contains(&format!("declares `{name}`"))
+    hint.starts_with("write `") && hint.contains(&format!(".{name}`"))
+        || hint.contains(&format!("declares `{name}`"))
 }
 
 /// A text in single quotes is one mistake, not one for each quote.
