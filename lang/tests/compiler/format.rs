@@ -64,7 +64,9 @@ fn compiled(path: &Path, text: &str) -> Option<Program> {
         true => SERVICE,
         false => "",
     };
-    let source = SourceFile::new("p.pasc", format!("{text}{user}")).with_modules(modules);
+    // A module may use this file by its name.
+    let name = path.file_name().unwrap().to_string_lossy();
+    let source = SourceFile::new(name, format!("{text}{user}")).with_modules(modules);
     let compiled = pasc_lang::compile_tests(&source).ok()?;
     Some(without_debug(compiled.program))
 }
