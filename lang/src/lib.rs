@@ -36,7 +36,7 @@ pub use diagnostics::{
 };
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
-pub use source::{MAX_SOURCE_BYTES, Position, SourceFile, Span};
+pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
 pub use syntax::{Parsed, ast, dump_tokens, dump_tree, parse};
 pub use typed::MAX_REGISTERS;
 

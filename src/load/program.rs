@@ -72,7 +72,7 @@ pub(crate) fn program(path: &Path) -> Result<Program, Failed> {
 pub(crate) fn runnable(path: &Path) -> Result<Program, Failed> {
     let (mut program, source) = program_and_source(path)?;
     if let Some(source) = source {
-        program.debug.source_name = source.name;
+        source.name_files(&mut program);
     }
     Ok(program)
 }

@@ -10,6 +10,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{count, say};
 use pasc_lang::SourceFile;
+use pasc_run::project::Shown;
 use std::path::{Path, PathBuf};
 
 #[derive(Args)]
@@ -33,8 +34,9 @@ pub(crate) fn check(args: &CheckArgs) -> Result<Code, Failed> {
     let mut out = Standard::new();
     let files = folders::programs(&args.files)?;
     let mut code = Code::Done;
+    let mut shown = Shown::default();
     for file in &files {
-        if let Err(failed) = check_file(file, args.json.then_some(&mut out)) {
+        if let Err(failed) = check_file(file, args.json.then_some(&mut out), &mut shown) {
             code = code.max(failed.report());
         }
     }
@@ -46,7 +48,7 @@ pub(crate) fn check(args: &CheckArgs) -> Result<Code, Failed> {
 }
 
 /// Checks a file; findings go to `json` as objects, or to people.
-fn check_file(path: &Path, json: Option<&mut Standard>) -> Result<(), Failed> {
+fn check_file(path: &Path, json: Option<&mut Standard>, shown: &mut Shown) -> Result<(), Failed> {
     if path.extension().is_some_and(|ending| ending == "toml") {
         return load::cluster::check(path);
     }
@@ -62,6 +64,7 @@ fn check_file(path: &Path, json: Option<&mut Standard>) -> Result<(), Failed> {
     };
     let checked = pasc_lang::check(&source);
     let (Ok(found) | Err(found)) = &checked;
+    let found = &shown.select(path, &source, found);
     match json {
         Some(out) => diagnostics::write(found, &source, out)?,
         None => load::show(found, &source),

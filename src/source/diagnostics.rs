@@ -53,7 +53,7 @@ fn place(span: Span, source: &SourceFile) -> Json {
     let start = source.position(span.start);
     let end = source.position(span.end);
     json!({
-        "file": source.name,
+        "file": source.locate(span).name,
         "line": start.line,
         "column": start.column,
         "end": {"line": end.line, "column": end.column},

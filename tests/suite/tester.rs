@@ -178,3 +178,46 @@ fn without_arguments_the_programs_here_and_below_are_taken() {
         );
     }
 }
+
+const SHOP: &str = "tests/language/modules/shop";
+
+#[test]
+fn each_test_file_of_a_program_runs_once() {
+    let (program, tests) = (format!("{SHOP}/shop.pasc"), format!("{SHOP}/tests"));
+    for (paths, passed) in [
+        (vec![&*program], 5),
+        (vec![SHOP], 5),
+        (vec![&tests, &program], 5),
+        (vec![&tests], 3),
+    ] {
+        let ran = pasc(&[&["test"], &paths[..]].concat());
+        assert_eq!(
+            ran.summary(),
+            format!("{passed} tests passed, 0 failed"),
+            "{paths:?}"
+        );
+        assert!(!ran.err.contains("warning"), "{}", ran.err);
+    }
+}
+
+#[test]
+fn a_warning_in_a_module_is_shown_once_and_only_if_it_holds_for_the_program() {
+    let folder = folder("warnings_in_modules");
+    file(
+        &folder,
+        "server.pasc",
+        "use \"./part.pasc\"\non start { part.used() }",
+    );
+    let part = file(
+        &folder,
+        "part.pasc",
+        "on start { let spare = 1 }\nproc used() {}\nproc idle() {}",
+    );
+    let ran = pasc(&["check", "--json", &text(&folder)]);
+    let found = ran.out.lines().map(|line| {
+        let found: serde_json::Value = serde_json::from_str(line).unwrap();
+        assert_eq!(found["file"], part);
+        format!("{} {}", found["line"], found["code"])
+    });
+    assert_eq!(found.collect::<Vec<_>>(), [r#"1 "W0003""#, r#"3 "W0004""#]);
+}

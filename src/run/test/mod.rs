@@ -8,6 +8,7 @@ use crate::load::{self, Loaded, folders};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_run::project::{self, Shown};
 use report::{Report, Tested};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -23,7 +24,7 @@ Examples:
 #[derive(Args)]
 #[command(after_help = TEST_EXAMPLES)]
 pub(crate) struct TestArgs {
-    /// Programs, or directories to search for programs
+    /// Programs, test files, or directories to search for both
     #[arg(default_value = ".", value_name = "PATH")]
     files: Vec<PathBuf>,
     /// Run only the tests whose names contain this text
@@ -54,11 +55,12 @@ pub(crate) fn test(args: &TestArgs) -> Result<Code, Failed> {
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
 fn run_all(args: &TestArgs) -> Result<Code, Failed> {
     let modes = args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
-    let files = folders::programs(&args.files)?;
+    let files = project::with_test_files(folders::programs(&args.files)?);
+    let mut shown = Shown::default();
     let mut report = Report::open(args.json, args.junit.as_deref())?;
     let mut code = Code::Done;
     for file in &files {
-        match test_file(file, args, &modes, &mut report) {
+        match test_file(file, args, &modes, &mut report, &mut shown) {
             Ok(found) => code = code.max(found),
             Err(failed) => {
                 code = code.max(failed.report());
@@ -75,6 +77,7 @@ fn test_file(
     args: &TestArgs,
     modes: &[ModeName],
     report: &mut Report,
+    shown: &mut Shown,
 ) -> Result<Code, Failed> {
     let Loaded::Source(source) = load::load(path)? else {
         let text = format!(
@@ -83,15 +86,18 @@ fn test_file(
         );
         return Err(Failed::usage(text));
     };
-    let mut compiled = pasc_lang::compile_tests(&source)
-        .map_err(|diagnostics| load::refused(&diagnostics, &source))?;
-    compiled.program.debug.source_name = source.name.clone();
-    load::show(&compiled.warnings, &source);
+    let mut compiled = pasc_lang::compile_tests(&source).map_err(|found| {
+        load::show(&shown.select(path, &source, &found), &source);
+        load::failure(&found, &source)
+    })?;
+    source.name_files(&mut compiled.program);
+    load::show(&shown.select(path, &source, &compiled.warnings), &source);
     load::intact(&compiled.program, path)?;
-    if compiled.tests.is_empty() {
+    if compiled.tests.is_empty() && project::test_files(path).is_empty() {
         say(format!("{}: no tests", source.name));
     }
-    let own = load::own_address(None, path).unwrap_or_else(|_| "process".to_owned());
+    let program = project::tested_program(path, &source);
+    let own = load::own_address(None, &program).unwrap_or_else(|_| "process".to_owned());
     let mut code = Code::Done;
     for test in &compiled.tests {
         if args

@@ -7,6 +7,7 @@
 use crate::load::folders::Found;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_run::project;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -60,14 +61,15 @@ fn end_of_input() -> Receiver<()> {
     receiver
 }
 
-/// The named files and those of named folders, and the programs beside them, from which they may take
-/// modules.
+/// The named files and those of named folders, their test files and modules, and the programs beside them, which may
+/// become modules.
 fn stamps(files: &[PathBuf]) -> BTreeMap<PathBuf, Stamp> {
     let mut stamps = BTreeMap::new();
     let mut folders = BTreeSet::new();
     for path in files {
         // A folder without programs may get some.
-        for file in Found::below(path).map_or(vec![], |found| found.programs) {
+        let named = Found::below(path).map_or(vec![], |found| found.programs);
+        for file in project::with_modules(project::with_test_files(named)) {
             let folder = file.parent().unwrap_or(Path::new(""));
             folders.insert(folder.to_owned());
             stamps.insert(file.clone(), stamp(&file));

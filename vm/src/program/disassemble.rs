@@ -130,7 +130,7 @@ impl<'p> Listing<'p> {
         self.line(&format!("{title}:"));
         let mut position = region.start.0;
         let mut at_start = true;
-        let mut last_line = 0;
+        let mut last_line = (self.program.debug.source_name.as_str(), 0);
         let mut last_excerpt = "";
         while position < region.end.0 {
             let Some(word) = self.program.code.get(position as usize).copied() else {
@@ -215,17 +215,20 @@ impl<'p> Listing<'p> {
         0
     }
 
-    /// Shows the source line of the instruction, unless it was the last one shown.
-    fn source_line(&mut self, position: u32, last: u32) -> u32 {
+    /// Shows the file and the source line of the instruction, unless they were the last ones shown.
+    fn source_line(&mut self, position: u32, last: (&'p str, u32)) -> (&'p str, u32) {
         let debug = &self.program.debug;
         let Some((start, _)) = debug.span_at(position) else {
             return last;
         };
-        let (line, _) = debug.line_and_column(start);
-        if line != last {
+        let (file, line) = (debug.file_at(start), debug.line_and_column(start).0);
+        if file != last.0 {
+            self.line(&format!("      in {file}"));
+        }
+        if (file, line) != last {
             self.line(&format!("{line:>5} | {}", debug.line_at(start).trim()));
         }
-        line
+        (file, line)
     }
 
     fn register(&self, register: Reg, position: u32) -> String {
