@@ -123,6 +123,7 @@ fn is_word(token: Token) -> bool {
             | Volatile
             | Drop
             | Upgrade
+            | By
             | Set
             | Cancel
             | Advance
