@@ -3,6 +3,8 @@
 //! The mix of operations changes with every batch, so that the containers grow large, shrink to nothing and drift to either
 //! side. Every seed runs twice on one process, and the second run must not need more memory.
 
+mod growth;
+
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::{Handled, Input, Lockstep, Options, Process};
