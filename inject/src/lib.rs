@@ -24,7 +24,7 @@ mod report;
 mod setup;
 
 pub use campaigns::class_check::{CheckedClasses, check_classes};
-pub use campaigns::machine::{replay, run};
+pub use campaigns::machine::{count_steps, replay, run};
 pub use campaigns::messages::run_messages;
 pub use campaigns::mutation::{Mutation, mutate};
 pub use campaigns::recovery::{parse_damage, replay_recovery, run_recovery};

@@ -87,7 +87,7 @@ fn campaign(args: &InjectArgs, workload: &Workload, settings: &Settings) -> Resu
     let command = command(args);
     say(format!("\n{}\n", table(&reports)));
     for report in &reports {
-        say_silent(report, &command);
+        say_silent(workload, report, &command);
     }
     reports.iter().for_each(say_verdict);
     write_reports(args, &reports)?;
@@ -192,11 +192,12 @@ fn table(reports: &[Report]) -> String {
 }
 
 /// Prints the first silent corruptions, each with the command that repeats it.
-fn say_silent(report: &Report, command: &str) {
+fn say_silent(workload: &Workload, report: &Report, command: &str) {
     for shown in report.sdc_list.iter().take(LISTED) {
-        let line = match shown.line {
-            0 => String::new(),
-            line => format!(", line {line}"),
+        let line = match (shown.line, workload.module_line(shown.line)) {
+            (0, _) => String::new(),
+            (_, Some(place)) => format!(", {place}"),
+            (line, None) => format!(", line {line}"),
         };
         say(format!(
             "silent corruption in mode {}: input {}{line}\n  {}",
@@ -213,6 +214,11 @@ fn say_silent(report: &Report, command: &str) {
 fn say_verdict(report: &Report) {
     let mode = &report.mode;
     say(format!("{} ({mode})", report.verdict()));
+    if report.stratified {
+        say(
+            "note: this run is too large to list all faults, so they were spread evenly over inputs and kinds of places",
+        );
+    }
     for gap in report.gaps() {
         say(format!(
             "warning: the campaign in mode {mode} is incomplete: {gap}"

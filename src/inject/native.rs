@@ -98,6 +98,16 @@ fn campaign(target: &Target, settings: &Settings) -> Result<Vec<Report>, Failed>
             report.seconds
         ));
     }
+    if let Some(report) = reports
+        .first()
+        .filter(|report| !report.skipped_inputs.is_empty())
+    {
+        say(format!(
+            "note: {} of {} got no faults, to save time; more samples cover more inputs, and `--json` lists them",
+            report.skipped_inputs.len(),
+            count_grouped(report.inputs, "input")
+        ));
+    }
     Ok(reports)
 }
 

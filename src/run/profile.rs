@@ -20,6 +20,9 @@ pub(crate) struct ProfileArgs {
     /// Whether to detect corruption
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: ModeName,
+    /// Run the first COUNT inputs without measuring them; `on start` counts as an input
+    #[arg(long, default_value_t = 0, value_name = "COUNT")]
+    skip: usize,
     /// Number of source lines and instructions to show
     #[arg(long, default_value_t = 20, value_name = "COUNT")]
     top: usize,
@@ -40,7 +43,7 @@ pub(crate) struct ProfileArgs {
 pub(crate) fn profile(args: &ProfileArgs) -> Result<Code, Failed> {
     let program = load::program(&args.file)?;
     let subject = args.process.subject(&args.file, program)?;
-    let profile = Profile::measure(&subject, &args.trace, args.mode)?;
+    let profile = Profile::measure_after(&subject, &args.trace, args.mode, args.skip)?;
     print(profile.tables(args.top))?;
     if let Some(path) = &args.json {
         whole_file(path, profile.json().as_bytes())?;

@@ -257,7 +257,7 @@ fn a_silent_corruption_is_listed_with_a_command_that_shows_it_again() {
 }
 
 #[test]
-fn a_run_that_takes_more_steps_than_are_kept_says_what_to_do() {
+fn a_run_that_is_too_long_to_record_can_still_be_sampled() {
     let program = "
 message Go { times: int }
 state { sum: int = 0 }
@@ -279,20 +279,106 @@ on Go(m) {
         "long.jsonl",
         &(short.clone() + &long),
     ));
-    for more in [&["--samples", "1"][..], &["--campaign", "recovery"]] {
-        let ran = pasc(&[&["inject", &program, "--trace", &trace], more].concat());
-        assert_eq!(ran.code, 6, "{}", ran.err);
+    let inject = |more: &[&str]| pasc(&[&["inject", &program, "--trace", &trace], more].concat());
+    let ran = inject(&[]);
+    assert_eq!(ran.code, 6, "{}", ran.err);
+    let says = "the reference run takes more than 300,000 steps, which is the maximum, at input 2; use a shorter \
+        trace or smaller inputs, or inject random faults with `--samples`";
+    assert!(ran.err.contains(says), "{}", ran.err);
+
+    let json = text(&folder("inject_long_report").join("report.json"));
+    for (more, places) in [
+        (&[][..], ""),
+        (&["--only", "emit"], "emit"),
+        (&["--campaign", "state"], "state"),
+    ] {
+        let ran = inject(&[&["--samples", "40", "--json", &json], more].concat());
+        assert_eq!(ran.code, 0, "{}", ran.err);
         assert!(
-            ran.err.contains(
-                "the reference run takes more than 300,000 steps, which is the maximum, at input 2"
-            ) && ran.err.contains("use a shorter trace or smaller inputs"),
+            ran.err.contains("No silent corruption in 40 random faults"),
+            "{}",
+            ran.err
+        );
+        let report: serde_json::Value =
+            serde_json::from_str(&std::fs::read_to_string(&json).unwrap()).unwrap();
+        assert_eq!(report["stratified"], true);
+        let mut names = report["by_place"].as_object().unwrap().keys();
+        assert!(names.all(|name| name.contains(places)), "{report}");
+    }
+    let ran = inject(&["--samples", "1", "--only", "nowhere"]);
+    assert!(
+        ran.code == 2 && ran.err.contains("no place with `nowhere`"),
+        "{}",
+        ran.err
+    );
+    let ran = inject(&["--samples", "30", "--campaign", "recovery"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+
+    let ran = inject(&["--samples", "200", "--mode", "plain"]);
+    let fault = ran
+        .err
+        .split("--replay '")
+        .nth(1)
+        .and_then(|rest| rest.split('\'').next());
+    let again = inject(&["--mode", "plain", "--replay", fault.expect(&ran.err)]);
+    assert!(again.err.contains("plain: silent"), "{}", again.err);
+
+    let trace = text(&file("inject_short_trace", "short.jsonl", &short));
+    let ran = pasc(&["inject", &program, "--trace", &trace, "--samples", "1"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+fn both_servers_can_be_sampled() {
+    for server in ["zookeeper", "simplekv"] {
+        let (program, trace) = (
+            format!("examples/{server}/{server}.pasc"),
+            format!("examples/{server}/trace.jsonl"),
+        );
+        let ran = pasc(&["inject", &program, "--trace", &trace, "--samples", "30"]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert!(
+            ran.err.contains("No silent corruption in 30 random faults"),
             "{}",
             ran.err
         );
     }
-    let trace = text(&file("inject_short_trace", "short.jsonl", &short));
-    let ran = pasc(&["inject", &program, "--trace", &trace, "--samples", "1"]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+fn a_fault_in_a_module_is_listed_at_its_own_line() {
+    let folder = folder("inject_module");
+    let module =
+        "// Doubles.\nfn twice(n: int) -> int { if n == 0 { 0 } else { 2 + twice(n - 1) } }\n";
+    crate::common::file(&folder, "sums.pasc", module);
+    let main = "use \"./sums.pasc\"\nmessage Go { n: int }\non Go(m) { reply Go { n: sums.twice(m.n) } }\n";
+    let program = crate::common::file(&folder, "main.pasc", main);
+    let line = "{\"from\": \"a\", \"type\": \"Go\", \"body\": {\"n\": 9}}\n";
+    let trace = crate::common::file(&folder, "trace.jsonl", line);
+    let html = text(&folder.join("report.html"));
+    let options = [
+        "--samples",
+        "500",
+        "--mode",
+        "plain",
+        "--only",
+        "register",
+        "--html",
+        &html,
+    ];
+    let ran = pasc(&[&["inject", &program, "--trace", &trace][..], &options].concat());
+    assert_eq!(ran.code, 1, "{}", ran.err);
+    let page = std::fs::read_to_string(html).unwrap();
+    let row = page
+        .split(">sums.pasc:2</th>")
+        .nth(1)
+        .expect("a row for the function");
+    assert!(
+        row.trim_start()
+            .starts_with("<td class=\"text\"><code>fn twice"),
+        "{row}"
+    );
+    assert!(page.contains(">sums.pasc:2</a>"));
 }
 
 /// Starts a campaign from its beginning and interrupts it once some pieces are done; whether more were

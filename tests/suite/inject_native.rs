@@ -430,3 +430,22 @@ mod campaigns {
         }
     }
 }
+
+#[test]
+fn an_input_that_is_too_long_to_step_through_gets_no_faults() {
+    let folder = folder("native_long");
+    let source = "message Go { n: int }\nstate { sum: int = 0 }\non Go(m) { for i in 0..m.n { sum += i } }\n";
+    let program = crate::common::file(&folder, "long.pasc", source);
+    let line =
+        |n: u32| format!("{{\"from\": \"a\", \"type\": \"Go\", \"body\": {{\"n\": {n}}}}}\n");
+    let trace = crate::common::file(&folder, "trace.jsonl", &(line(100_000) + &line(1)));
+    if let Some(ran) = allowed(pasc_at(&program, &trace, &["--samples", "10"])) {
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert!(ran.err.contains("injected 10 faults"), "{}", ran.err);
+        assert!(
+            ran.err.contains("1 of 2 inputs got no faults"),
+            "{}",
+            ran.err
+        );
+    }
+}

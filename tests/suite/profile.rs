@@ -195,17 +195,38 @@ fn what_cannot_be_profiled_is_said() {
     let ran = pasc(&["profile", ACCEPTOR, "--trace", &empty]);
     assert_eq!(ran.code, 5);
     assert!(ran.err.contains("no inputs"), "{}", ran.err);
+}
 
-    let (program, _) = adder("profile_refused_long");
-    let long = "{\"from\": \"p\", \"type\": \"Add\", \"body\": {\"n\": 1000000}}\n";
-    let long = file(&folder, "long.jsonl", long);
-    let ran = pasc(&["profile", &program, "--trace", &long, "--mode", "plain"]);
-    assert_eq!(ran.code, 6, "{}", ran.err);
-    assert!(
-        ran.err.contains("input 1 executes more than"),
-        "{}",
-        ran.err
+#[test]
+fn an_input_of_millions_of_instructions_is_counted_exactly() {
+    let (program, _) = adder("profile_millions");
+    let long = "{\"from\": \"p\", \"type\": \"Add\", \"body\": {\"n\": 200000}}\n";
+    let long = file(&folder("profile_millions_trace"), "long.jsonl", long);
+    let (data, _) = profile(
+        "profile_millions_data",
+        &[&program, "--trace", &long, "--mode", "plain"],
     );
+    assert!(data["instructions"].as_u64().unwrap() > 1_000_000);
+    assert_eq!(row(&data["opcodes"], "call")["instructions"], 200_000);
+}
+
+#[test]
+fn both_servers_can_be_profiled_without_their_start() {
+    for server in ["zookeeper", "simplekv"] {
+        let (program, trace) = (
+            format!("examples/{server}/{server}.pasc"),
+            format!("examples/{server}/trace.jsonl"),
+        );
+        let (data, out) = profile(
+            "profile_server",
+            &[&program, "--trace", &trace, "--skip", "1"],
+        );
+        assert!(
+            out.contains("on Received") && !out.contains("on start"),
+            "{out}"
+        );
+        assert_eq!(sum(&data["lines"], "ns"), data["ns"]);
+    }
 }
 
 #[test]

@@ -60,6 +60,9 @@ pub struct Report {
     pub program: String,
     /// How many inputs the trace has.
     pub inputs: u64,
+    /// The inputs that ran without faults, because stepping through them would take too long; 1 for the first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub skipped_inputs: Vec<u32>,
     /// Never: faults are drawn.
     pub exhaustive: bool,
     /// How many faults were drawn.
@@ -146,6 +149,7 @@ pub(crate) struct Head<'h> {
     pub(crate) mode: ModeName,
     pub(crate) program: &'h str,
     pub(crate) inputs: usize,
+    pub(crate) skipped: &'h [usize],
     pub(crate) recovery: bool,
     pub(crate) part: &'h Part,
     pub(crate) steps: u64,
@@ -205,6 +209,7 @@ impl Report {
             mode: head.mode.label().to_owned(),
             program: head.program.to_owned(),
             inputs: head.inputs as u64,
+            skipped_inputs: head.skipped.iter().map(|input| *input as u32 + 1).collect(),
             exhaustive: false,
             samples: rows.len() as u64,
             only: (head.part.only.iter())
@@ -266,6 +271,7 @@ impl Report {
             mode: self.mode.clone(),
             program: self.program.clone(),
             inputs: self.inputs,
+            skipped_inputs: self.skipped_inputs.clone(),
             samples: Some(self.samples),
             part: self.options(),
             weighted: Some(self.sdc_weighted),

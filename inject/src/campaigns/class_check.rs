@@ -9,6 +9,7 @@ use crate::injector::worker::{in_mode, on_worker};
 use crate::setup::error::CampaignError;
 use crate::setup::settings::{Happening, ModeName};
 use crate::setup::workload::Workload;
+use pasc_vm_probed::probe::Recording;
 use pasc_vm_probed::process::Mode;
 
 /// What was checked.
@@ -32,7 +33,8 @@ pub fn check_classes(
 fn check_in<M: Mode>(workload: &Workload, only: &str) -> Result<CheckedClasses, CampaignError> {
     let reference = Reference::<M>::new(workload)?;
     let mut subject = Subject::new(&reference)?;
-    let faults = Faults::of(&reference, &mut subject.machine);
+    let recordings = reference.record()?;
+    let faults = Faults::of(&reference, &recordings, &mut subject.machine);
     let mut run_fault =
         |class: &Class, run| subject.run(&class.placed(run), Happening::Once, class.lasting);
     let mut checked = CheckedClasses::default();
@@ -40,7 +42,7 @@ fn check_in<M: Mode>(workload: &Workload, only: &str) -> Result<CheckedClasses, 
         class.place.name.contains(only) && matches!(class.sort, Sort::Bits(_)) && class.weight > 1
     });
     for class in classes {
-        let points = points_of(&reference, class);
+        let points = points_of(&recordings, class);
         for run in 0..class.runs(workload) {
             let right = run_fault(class, run);
             for &(input, point) in &points {
@@ -75,7 +77,7 @@ fn is_same_kind(a: Outcome, b: Outcome) -> bool {
 }
 
 /// The points that a class stands for and that show its place.
-fn points_of<M: Mode>(reference: &Reference<M>, class: &Class) -> Vec<(u32, u32)> {
+fn points_of(recordings: &[Recording], class: &Class) -> Vec<(u32, u32)> {
     let mut all = Vec::new();
     let (mut input, mut point) = (class.input, i64::from(class.until));
     for _ in 0..class.weight {
@@ -84,9 +86,9 @@ fn points_of<M: Mode>(reference: &Reference<M>, class: &Class) -> Vec<(u32, u32)
                 break;
             };
             input = before;
-            point = reference.recordings[before as usize].points.len() as i64 - 1;
+            point = recordings[before as usize].points.len() as i64 - 1;
         }
-        let recording = &reference.recordings[input as usize];
+        let recording = &recordings[input as usize];
         if recording.group(point as u32, class.place).is_some() {
             all.push((input, point as u32));
         }

@@ -8,7 +8,7 @@ use crate::framework::workers::BLOCK_SIZE;
 use crate::injector::classes::{Class, Faults};
 use crate::injector::fault::OneFault;
 use crate::injector::judge::Subject;
-use crate::injector::reference::Reference;
+use crate::injector::reference::{Reference, handle_without_fault};
 use crate::injector::selection::{SecondFaults, select};
 use crate::injector::worker::{in_mode, on_worker, workers};
 use crate::report::{FORMAT, Report, Shown, stranger};
@@ -109,10 +109,9 @@ fn run_block<M: Mode>(
     let reference = subject.reference;
     let mut tally = Tally::default();
     for class in classes {
-        let input = class.input as usize;
-        let point = &reference.recordings[input].points[class.point as usize];
-        let position = point.position.map(|(_, position)| position);
-        let line = position.map_or(0, |position| reference.workload.line(position));
+        let line = class
+            .position
+            .map_or(0, |position| reference.workload.listed_line(position));
         let mut counts = Counts::default();
         let mut by_bit: BTreeMap<u8, Sparse> = BTreeMap::new();
         for run in 0..class.runs(&reference.workload) {
@@ -132,7 +131,7 @@ fn run_block<M: Mode>(
                 tally.sdc.push(Shown {
                     input: class.input + 1,
                     step: class.point,
-                    site: point.site.to_owned(),
+                    site: class.site.to_owned(),
                     line,
                     fault: fault.to_string(),
                     weight: class.weight,
@@ -140,7 +139,7 @@ fn run_block<M: Mode>(
                 });
             }
         }
-        tally.add_class(line, point.site, class.place.name, &counts, &by_bit);
+        tally.add_class(line, class.site, class.place.name, &counts, &by_bit);
     }
     tally.missed = std::mem::take(&mut subject.missed);
     tally
@@ -218,6 +217,8 @@ fn report(
         exhaustive: settings.samples.is_none() && settings.takes_all_places(),
         without: settings.without.map(|check| check.label().to_owned()),
         samples: settings.samples,
+        stratified: faults.is_stratified,
+        skipped_inputs: Vec::new(),
         only: settings.only.clone(),
         growing: settings.growing,
         happening: settings.happening,
@@ -242,6 +243,15 @@ fn report(
     }
 }
 
+/// How many steps of the virtual machine each input takes without a fault.
+pub fn count_steps(workload: &Workload, mode: ModeName) -> Result<Vec<u64>, CampaignError> {
+    in_mode!(mode, M => {
+        let mut machine = workload.start::<M>()?;
+        let steps = |input| Ok(handle_without_fault(&mut machine, workload, input)?.1);
+        (0..workload.inputs()).map(steps).collect()
+    })
+}
+
 /// Injects one fault into a machine that lacks the checks in `without`.
 pub fn replay(
     workload: &Workload,
@@ -260,10 +270,9 @@ fn replay_in<M: Mode>(
     happening: Happening,
 ) -> Result<Outcome, CampaignError> {
     let reference = Reference::<M>::new(workload)?;
-    let recording = reference.recordings.get(fault.input);
-    let points = recording.map_or(0, |recording| recording.points.len());
+    let points = reference.steps.get(fault.input).copied().unwrap_or(0);
     let (input, step) = (fault.input + 1, fault.step);
-    if fault.last_step() >= points as u64 {
+    if fault.last_step() >= points {
         let why = format!("input {input} has only {points} steps");
         return Err(CampaignError::NoFaults(why));
     }

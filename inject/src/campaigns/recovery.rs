@@ -16,9 +16,10 @@ use crate::setup::settings::{ModeName, Progress, Settings};
 use crate::setup::workload::Workload;
 use pasc_vm::seeded::SplitMix64;
 use pasc_vm_probed::probe::session::{self, Plan};
-use pasc_vm_probed::probe::{Change, Check, Fault, Judged, Machine, Place};
+use pasc_vm_probed::probe::{Change, Check, Fault, Group, Judged, Machine, Observer, Place};
 use pasc_vm_probed::process::Mode;
 use pasc_vm_probed::recovery::{RecoverError, Recovery, Released};
+use std::ops::Range;
 
 /// A piece of bytes that is kept while the process is down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -107,18 +108,20 @@ fn run_in<M: Mode>(
     for cut in 0..=inputs {
         let site = Site::new(&reference, cut)?;
         let damages = site.damages()?;
-        report.steps += site.steps;
+        report.steps += damages.steps;
         report.locations += 8 * site.kept_bytes() as u64;
-        let numbers: Vec<usize> = match settings.samples {
-            None => (0..damages.len()).collect(),
-            Some(samples) => {
-                let all = damages.len() as u64;
-                let share = samples.div_ceil(inputs as u64 + 1);
-                (0..share).map(|_| draw.scaled(all) as usize).collect()
-            }
+        let all = match settings.samples {
+            None => damages.len() as u64,
+            Some(samples) => samples.div_ceil(inputs as u64 + 1),
         };
-        for (done, number) in numbers.iter().enumerate() {
-            let damage = damages[*number];
+        for done in 0..all {
+            let number = match settings.samples {
+                None => done,
+                Some(_) => draw.scaled(damages.len() as u64),
+            };
+            let Some(damage) = damages.get(number as usize) else {
+                continue;
+            };
             let outcome = site.judge(damage, &mut subject)?;
             report.count(damage.name(), outcome, |name| {
                 format!(
@@ -127,8 +130,7 @@ fn run_in<M: Mode>(
                     damage.place()
                 )
             });
-            let all = numbers.len() as u64;
-            progress(cut as u64 * all + done as u64, (inputs as u64 + 1) * all);
+            progress(cut as u64 * all + done, (inputs as u64 + 1) * all);
         }
     }
     Ok(report)
@@ -182,7 +184,7 @@ fn replay_in<M: Mode>(
         return Err(CampaignError::NoFaults(why));
     };
     let what = format!("{}: {}", damage.name(), damage.place());
-    Ok((what, site.judge(*damage, &mut subject)?))
+    Ok((what, site.judge(damage, &mut subject)?))
 }
 
 /// One recovery: where the process was taken down, and how far the records go.
@@ -193,11 +195,80 @@ struct Site<'r, M: Mode> {
     snapshot: Vec<u8>,
     /// The records from the cut to the end; inputs that committed nothing have none.
     records: Vec<Vec<u8>>,
+}
+
+/// The numbered list of all damages to a recovery. A large state has billions, so each is computed when needed.
+#[derive(Default)]
+struct Damages {
+    /// Each stretch of the list: where it ends, and the damage at an index within it.
+    stretches: Vec<(usize, Stretch)>,
+    /// The steps of making the snapshot and of restoring the process.
     steps: u64,
 }
 
-/// A step, and which places with how many bits exist there.
-type Shown = (u64, Vec<(Place, u8)>);
+type Stretch = Box<dyn Fn(usize) -> Damage>;
+
+impl Damages {
+    fn add(&mut self, count: usize, damage: impl Fn(usize) -> Damage + 'static) {
+        self.stretches.push((self.len() + count, Box::new(damage)));
+    }
+
+    fn len(&self) -> usize {
+        self.stretches.last().map_or(0, |(end, _)| *end)
+    }
+
+    fn get(&self, number: usize) -> Option<Damage> {
+        let index = self.stretches.partition_point(|(end, _)| *end <= number);
+        let start = self.stretches[..index].last().map_or(0, |(end, _)| *end);
+        Some(self.stretches.get(index)?.1(number - start))
+    }
+}
+
+/// Consecutive steps at the same site, and the faults that can happen at each of them.
+struct Steps {
+    site: &'static str,
+    range: Range<u64>,
+    faults: Vec<Fault>,
+}
+
+/// Collects the steps at some sites. A site has the same places each time.
+struct StepsAt {
+    sites: &'static [&'static str],
+    step: u64,
+    found: Vec<Steps>,
+}
+
+impl Observer for StepsAt {
+    fn point(
+        &mut self,
+        site: &'static str,
+        _: Option<(u8, u32)>,
+        groups: &mut dyn FnMut() -> Vec<Group>,
+    ) {
+        match self.found.last_mut() {
+            Some(last) if last.range.end == self.step && last.site == site => last.range.end += 1,
+            _ if self.sites.contains(&site) => self.found.push(Steps {
+                site,
+                range: self.step..self.step + 1,
+                faults: groups().iter().flat_map(flips).collect(),
+            }),
+            _ => {}
+        }
+        self.step += 1;
+    }
+}
+
+/// A flip of each bit of a group.
+fn flips(group: &Group) -> impl Iterator<Item = Fault> {
+    (0..group.count as u32).flat_map(move |index| {
+        let place = Place {
+            side: group.side,
+            name: group.name,
+            index: group.first + index,
+        };
+        (0..group.bits).map(move |bit| Fault::At(place, Change::Flip(bit)))
+    })
+}
 
 impl<'r, M: Mode> Site<'r, M> {
     /// Half of what is left after the cut is replayed, the other half handled.
@@ -209,87 +280,83 @@ impl<'r, M: Mode> Site<'r, M> {
             Judged::Done { record, .. } => Some(record.clone()),
             _ => None,
         });
-        let mut site = Site {
+        Ok(Site {
             reference,
             cut,
             end,
             snapshot: machine.snapshot().ok_or_else(refused)?,
             records: records.collect(),
-            steps: 0,
-        };
-        site.steps = (site.points(true)?.len() + site.points(false)?.len()) as u64;
-        Ok(site)
+        })
     }
 
     fn kept_bytes(&self) -> usize {
         self.snapshot.len() + self.records.iter().map(Vec::len).sum::<usize>()
     }
 
-    /// The points while the snapshot is made, or else while the process is restored: step and what
-    /// exists there.
-    fn points(&self, making: bool) -> Result<Vec<Shown>, CampaignError> {
+    /// The steps of making the snapshot, or else of restoring the process.
+    fn steps(&self, making: bool) -> Result<Vec<Steps>, CampaignError> {
         let workload = &self.reference.workload;
         let mut machine = workload.copy(&self.reference.checkpoints[self.cut])?;
-        session::record();
-        let right = if making {
-            machine.snapshot().is_some()
-        } else {
-            self.restore(&self.snapshot, &self.records).is_some()
+        let observer = StepsAt {
+            sites: if making { MAKING } else { RESTORING },
+            step: 0,
+            found: Vec::new(),
         };
-        let recording = session::recorded();
+        let (observer, right) = session::observe(observer, || match making {
+            true => machine.snapshot().is_some(),
+            false => self.restore(&self.snapshot, &self.records).is_some(),
+        });
         if !right {
             let what = "the process is not restored without a fault".to_owned();
             return Err(CampaignError::NotRight(self.cut, what));
         }
-        let points = (0..).zip(recording.points);
-        let sites = if making { MAKING } else { RESTORING };
-        let inside = points.filter(|(_, point)| sites.contains(&point.site));
-        Ok(inside.map(|(step, point)| (step, point.locals)).collect())
+        Ok(observer.found)
     }
 
-    fn damages(&self) -> Result<Vec<Damage>, CampaignError> {
-        let mut damages = Vec::new();
+    fn damages(&self) -> Result<Damages, CampaignError> {
+        let mut damages = Damages::default();
         let records = self.records.iter().enumerate();
         let records = records.map(|(index, record)| (Kept::Record(index), record.len()));
         for (kept, length) in std::iter::once((Kept::Snapshot, self.snapshot.len())).chain(records)
         {
-            damages.extend((0..8 * length).map(|bit| Damage::Flip(kept, bit)));
-            damages.extend((0..length).map(|length| Damage::Cut(kept, length)));
+            damages.add(8 * length, move |bit| Damage::Flip(kept, bit));
+            damages.add(length, move |length| Damage::Cut(kept, length));
         }
-        for record in 0..self.records.len() {
-            damages.extend([Damage::Missing(record), Damage::Twice(record)]);
-        }
+        damages.add(2 * self.records.len(), |index| {
+            [Damage::Missing, Damage::Twice][index % 2](index / 2)
+        });
         for making in [true, false] {
-            for (step, locals) in self.points(making)? {
-                for (place, bits) in locals {
-                    damages.extend((0..bits).map(|bit| {
-                        let fault = Fault::At(place, Change::Flip(bit));
-                        if making {
-                            Damage::Making(step, fault)
-                        } else {
-                            Damage::Restoring(step, fault)
-                        }
-                    }));
-                }
+            let damage = if making {
+                Damage::Making
+            } else {
+                Damage::Restoring
+            };
+            for Steps { range, faults, .. } in self.steps(making)? {
+                let steps = range.end - range.start;
+                damages.steps += steps;
+                damages.add(steps as usize * faults.len(), move |index| {
+                    let step = range.start + (index / faults.len()) as u64;
+                    damage(step, faults[index % faults.len()])
+                });
             }
         }
-        let words = |checkpoint: usize| {
-            let copies = self.reference.checkpoints[checkpoint].copies();
-            let sides = (0..).zip(copies.iter().map(|copy| copy.len() as u32));
-            let places: Vec<Place> = sides
-                .flat_map(|(side, words)| (0..words).map(move |index| (side, index)))
-                .map(|(side, index)| Place {
-                    side,
-                    name: "state",
-                    index,
-                })
-                .collect();
-            places
-                .into_iter()
-                .flat_map(|place| (0..64).map(move |bit| (place, bit)))
-        };
-        damages.extend(words(self.cut).map(|(place, bit)| Damage::Before(place, bit)));
-        damages.extend(words(self.end).map(|(place, bit)| Damage::After(place, bit)));
+        for (checkpoint, is_before) in [(self.cut, true), (self.end, false)] {
+            let damage = if is_before {
+                Damage::Before
+            } else {
+                Damage::After
+            };
+            for (side, copy) in (0..).zip(self.reference.checkpoints[checkpoint].copies()) {
+                damages.add(64 * copy.len(), move |bit| {
+                    let place = Place {
+                        side,
+                        name: "state",
+                        index: (bit / 64) as u32,
+                    };
+                    damage(place, (bit % 64) as u8)
+                });
+            }
+        }
         Ok(damages)
     }
 

@@ -34,13 +34,14 @@ pub fn force_stops(workload: &Workload, mode: ModeName) -> Result<Vec<ForcedStop
 fn force_in<M: Mode>(workload: &Workload) -> Result<Vec<ForcedStop>, CampaignError> {
     let reference = Reference::<M>::new(workload)?;
     let mut machine = workload.copy(&reference.checkpoints[0])?;
+    let recordings = reference.record()?;
     let mut stops = Vec::new();
     for (input, given) in workload.inputs.iter().enumerate() {
-        let recording = &reference.recordings[input];
+        let recording = &recordings[input];
         for (point, at) in recording.points.iter().enumerate() {
             for fault in [Fault::Trap, Fault::Error] {
                 machine.take_back(&reference.checkpoints[input], false);
-                let budget = budget(recording.points.len());
+                let budget = budget(reference.steps[input]);
                 session::inject(Plan::once(point as u64, fault, budget));
                 let end = machine.handle(&given.input());
                 session::injected();

@@ -9,7 +9,7 @@ use super::reference::Reference;
 use crate::setup::workload::Workload;
 use pasc_vm_probed::probe::session::TURNS;
 use pasc_vm_probed::probe::visitor::{Kind, SHARED};
-use pasc_vm_probed::probe::{Change, Fault, Machine, Place};
+use pasc_vm_probed::probe::{Change, Fault, Machine, Place, Recording};
 use pasc_vm_probed::process::Mode;
 use std::collections::{BTreeMap, HashMap};
 
@@ -37,6 +37,9 @@ pub(crate) enum Sort {
 pub(crate) struct Class {
     pub(crate) input: u32,
     pub(crate) point: u32,
+    /// The site of the point, and the position of the instruction that comes next, if one does.
+    pub(crate) site: &'static str,
+    pub(crate) position: Option<u32>,
     pub(crate) place: Place,
     pub(crate) sort: Sort,
     /// The point before the touch: the last of those that the class stands for.
@@ -46,10 +49,10 @@ pub(crate) struct Class {
 }
 
 /// The name of the place of jumps.
-const PHASE: &str = "phase";
+pub(super) const PHASE: &str = "phase";
 
 /// The name of the place of jumps between the turns of a region.
-const REGION: &str = "region";
+pub(super) const REGION: &str = "region";
 
 impl Class {
     /// How many runs it takes.
@@ -108,6 +111,8 @@ pub(crate) struct Faults {
     pub(crate) locations: u64,
     /// Touches of memory that no place names, by the site before.
     pub(crate) strangers: Vec<(&'static str, &'static str)>,
+    /// Whether the faults were drawn without a list of all faults.
+    pub(crate) is_stratified: bool,
 }
 
 /// What is known of a place while classes are made.
@@ -120,16 +125,21 @@ struct Known {
 
 impl Faults {
     /// All faults of a reference run. Overwrites `machine`, to look into the checkpoints.
-    pub(crate) fn of<M: Mode>(reference: &Reference<M>, machine: &mut Machine<M>) -> Faults {
+    pub(crate) fn of<M: Mode>(
+        reference: &Reference<M>,
+        recordings: &[Recording],
+        machine: &mut Machine<M>,
+    ) -> Faults {
         let mut faults = Faults::default();
         let mut known: HashMap<Place, Known> = HashMap::new();
         let mut base = 0_i64;
-        for (input, recording) in reference.recordings.iter().enumerate() {
+        for (input, recording) in recordings.iter().enumerate() {
             faults.strangers.extend(&recording.strangers);
             machine.take_back(&reference.checkpoints[input], true);
-            faults.learn(&mut known, reference, input, base);
-            faults.touched(&mut known, reference, input, base, machine);
-            faults.at_points(reference, input);
+            let doubled = machine.copies().len() == 2;
+            faults.learn(&mut known, recording, base);
+            faults.touched(&mut known, recording, input, base, machine);
+            faults.at_points(recording, input, Machine::<M>::phases(), doubled);
             base += recording.points.len() as i64;
         }
         for place in known.values() {
@@ -150,14 +160,7 @@ impl Faults {
     }
 
     /// Notes the places that exist when an input enters.
-    fn learn<M: Mode>(
-        &mut self,
-        known: &mut HashMap<Place, Known>,
-        reference: &Reference<M>,
-        input: usize,
-        base: i64,
-    ) {
-        let recording = &reference.recordings[input];
+    fn learn(&mut self, known: &mut HashMap<Place, Known>, recording: &Recording, base: i64) {
         let Some(first) = recording.points.first() else {
             return;
         };
@@ -181,12 +184,12 @@ impl Faults {
     fn touched<M: Mode>(
         &mut self,
         known: &mut HashMap<Place, Known>,
-        reference: &Reference<M>,
+        recording: &Recording,
         input: usize,
         base: i64,
         machine: &mut Machine<M>,
     ) {
-        let recording = &reference.recordings[input];
+        let doubled = machine.copies().len() == 2;
         for &(point, place) in &recording.touches {
             let here = base + i64::from(point);
             let Some(about) = known.get_mut(&place) else {
@@ -230,9 +233,12 @@ impl Faults {
                 }
                 continue;
             };
+            let at = &recording.points[reachable as usize];
             let class = Class {
                 input: input as u32,
                 point: reachable,
+                site: at.site,
+                position: at.position.map(|(_, position)| position),
                 place,
                 sort: Sort::Bits(bits),
                 until: point,
@@ -240,7 +246,7 @@ impl Faults {
                 lasting,
             };
             self.classes.push(class);
-            if place.side != SHARED && reference.checkpoints[input].copies().len() == 2 {
+            if place.side != SHARED && doubled {
                 self.classes.push(Class {
                     sort: Sort::Twin,
                     weight: 1,
@@ -258,15 +264,14 @@ impl Faults {
     }
 
     /// What exists at one point only, and jumps from it.
-    fn at_points<M: Mode>(&mut self, reference: &Reference<M>, input: usize) {
-        let recording = &reference.recordings[input];
-        let phases = Machine::<M>::phases();
-        let doubled = reference.checkpoints[input].copies().len() == 2;
+    fn at_points(&mut self, recording: &Recording, input: usize, phases: &[&str], doubled: bool) {
         let mut runs = false;
         for (index, point) in recording.points.iter().enumerate() {
             let class = |place, sort| Class {
                 input: input as u32,
                 point: index as u32,
+                site: point.site,
+                position: point.position.map(|(_, position)| position),
                 place,
                 sort,
                 until: index as u32,

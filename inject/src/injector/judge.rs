@@ -4,7 +4,7 @@
 //! that a dormant fault is followed to the end of the trace.
 
 use super::fault::OneFault;
-use super::reference::{Reference, budget, start_watchdog};
+use super::reference::{self, Reference, budget, start_watchdog};
 use super::worker::catch_quietly;
 use crate::framework::outcome::Outcome;
 use crate::framework::outputs::{Outputs, compare, compare_record, frames, is_intact};
@@ -13,9 +13,6 @@ use crate::setup::settings::Happening;
 use pasc_vm_probed::Value;
 use pasc_vm_probed::probe::{Judged, Machine, session};
 use pasc_vm_probed::process::Mode;
-
-/// Steps enough to read the state of any workload, and few enough for the stack of a worker.
-const MOST_STEPS_OF_READING: u64 = 100_000;
 
 /// The word of a copy that counts its commits.
 const EPOCH: usize = 1;
@@ -58,7 +55,7 @@ impl<'r, M: Mode> Subject<'r, M> {
         let checkpoint = &reference.checkpoints[input];
         self.machine.take_back(checkpoint, self.dirty);
         self.dirty = changes_constants;
-        let budget = budget(reference.recordings[input].points.len());
+        let budget = budget(reference.steps[input]);
         session::inject(fault.plan(happening, budget));
         let end = self.handle(input);
         let (hung, missed) = session::injected();
@@ -76,7 +73,7 @@ impl<'r, M: Mode> Subject<'r, M> {
     pub(crate) fn go_on(&mut self, machine: Machine<M>, first: usize) -> Outcome {
         self.machine = machine;
         self.dirty = true;
-        let budget = budget(self.reference.points() as usize);
+        let budget = budget(self.reference.points());
         let outcome = self.later(first, Outcome::Masked, budget);
         if outcome == Outcome::Masked && !self.copies_are_equal() {
             return Outcome::Latent;
@@ -279,7 +276,7 @@ impl<'r, M: Mode> Subject<'r, M> {
             outcome => outcome,
         };
         for (index, expected) in (first..).zip(ends) {
-            start_watchdog(budget);
+            start_watchdog(budget.max(reference::budget(self.reference.steps[index])));
             let end = self.handle(index);
             let (hung, _) = session::injected();
             let End::Judged(judged) = end else {
@@ -343,7 +340,8 @@ impl<'r, M: Mode> Subject<'r, M> {
     /// The state as a value, if it can be read before the watchdog looks: a type that a fault made a
     /// part of itself has no end.
     fn state(&mut self) -> Option<Value> {
-        start_watchdog(MOST_STEPS_OF_READING);
+        let right = self.reference.checkpoints[self.reference.ends.len()].copies();
+        start_watchdog(budget(right[0].len() as u64));
         let state = catch_quietly(|| self.machine.state());
         session::injected();
         state.flatten()

@@ -9,4 +9,5 @@ pub(crate) mod fault;
 pub(crate) mod judge;
 pub(crate) mod reference;
 pub(crate) mod selection;
+mod stratified;
 pub(crate) mod worker;

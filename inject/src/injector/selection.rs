@@ -3,6 +3,7 @@
 
 use super::classes::{Class, Faults, Sort};
 use super::reference::Reference;
+use super::stratified;
 use crate::setup::error::CampaignError;
 use crate::setup::settings::{Happening, Settings};
 use crate::setup::workload::Workload;
@@ -16,27 +17,37 @@ pub(crate) fn select<M: Mode>(
     machine: &mut Machine<M>,
     settings: &Settings,
 ) -> Result<Faults, CampaignError> {
-    let mut faults = Faults::of(reference, machine);
-    if !settings.takes_all_places() {
-        (faults.untouched_passing, faults.untouched_lasting) = (0, 0);
-    }
-    if !settings.only.is_empty() {
-        let is_wanted = |name: &str| settings.only.iter().any(|part| name.contains(&**part));
-        faults.classes.retain(|class| is_wanted(class.place.name));
-        if faults.classes.is_empty() {
-            let parts = settings.only.join("` or `");
-            let why = format!("the program uses no place with `{parts}` in its name");
-            return Err(CampaignError::NoFaults(why));
-        }
-    }
+    let mut inputs = vec![true; reference.ends.len()];
     if settings.growing {
-        let grows = reference.growing();
-        if !grows.contains(&true) {
+        inputs = reference.growing();
+        if !inputs.contains(&true) {
             let why = "no message of the trace makes the state grow, so there is nothing to inject faults into";
             return Err(CampaignError::NoFaults(why.to_owned()));
         }
-        faults.classes.retain(|class| grows[class.input as usize]);
     }
+    let no_such_place = || {
+        let parts = settings.only.join("` or `");
+        CampaignError::NoFaults(format!(
+            "the program uses no place with `{parts}` in its name"
+        ))
+    };
+    if let Some(samples) = settings.samples
+        && !reference.is_quick_to_record(machine)
+    {
+        return stratified::draw(reference, machine, &inputs, settings, samples)
+            .ok_or_else(no_such_place);
+    }
+    let mut faults = Faults::of(reference, &reference.record()?, machine);
+    if !settings.takes_all_places() {
+        (faults.untouched_passing, faults.untouched_lasting) = (0, 0);
+    }
+    faults
+        .classes
+        .retain(|class| settings.takes_place(class.place.name));
+    if faults.classes.is_empty() {
+        return Err(no_such_place());
+    }
+    faults.classes.retain(|class| inputs[class.input as usize]);
     if let Some(samples) = settings.samples {
         sample(&mut faults, &reference.workload, samples, settings.seed);
     }

@@ -21,10 +21,10 @@ const VISIBLE_SHARE: f64 = 0.005;
 /// Renders reports of the same workload side by side. `command` is the command that started the campaigns,
 /// without modes and samples.
 pub fn page(workload: &Workload, reports: &[Report], command: &str) -> String {
-    let (name, source) = workload.source();
+    let (name, _) = workload.source();
     let groups = places::groups(reports.iter().flat_map(|report| report.by_place.keys()));
     let columns = reports.iter().map(|report| {
-        context! { map => places::map(report, &groups), ..summary(report, command) }
+        context! { map => places::map(report, &groups), ..summary(workload, report, command) }
     });
     let outcomes = Outcome::ALL.iter().map(|outcome| {
         context! { label => outcome.label(), name => outcome.name(), text => outcome.text() }
@@ -36,7 +36,7 @@ pub fn page(workload: &Workload, reports: &[Report], command: &str) -> String {
         reports => Value::from_iter(columns),
         decades => decades(reports),
         most => reports.iter().map(|report| report.injected).max(),
-        lines => tables::lines(source, reports),
+        lines => tables::lines(workload, reports),
         sites => tables::rows(reports, |report| &report.by_site),
         bits => tables::rows(reports, |report| &report.by_bit),
         style => Value::from_safe_string(include_str!("page.css").to_owned()),
@@ -47,12 +47,13 @@ pub fn page(workload: &Workload, reports: &[Report], command: &str) -> String {
 }
 
 /// The fields of a report, and what follows from them.
-fn summary(report: &Report, command: &str) -> Value {
+fn summary(workload: &Workload, report: &Report, command: &str) -> Value {
     let counts = report.counts.excluding_parts();
     let silent = |shown: &Shown| {
         context! {
             // The page shows input and step separately.
             change => shown.fault.splitn(3, ':').last(),
+            place => workload.module_line(shown.line).unwrap_or_else(|| format!("line {}", shown.line)),
             command => report.replay_command(command, &shown.fault),
             ..Value::from_serialize(shown)
         }

@@ -2,6 +2,7 @@
 
 use crate::framework::outcome::{Counts, Outcome};
 use crate::report::Report;
+use crate::setup::workload::Workload;
 use minijinja::{Value, context};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,21 +40,26 @@ fn row<K: Ord + Serialize>(reports: &[Report], table: Table<K>, key: &K) -> Valu
 }
 
 /// The rows of the source listing, from line 0 on. A folded row has only `first` and `last`.
-pub(super) fn lines(source: &str, reports: &[Report]) -> Vec<Value> {
+pub(super) fn lines(workload: &Workload, reports: &[Report]) -> Vec<Value> {
     let table: Table<u32> = |report| &report.by_line;
     let has_faults = |line: u32| {
         let mut counts = reports.iter().filter_map(|report| table(report).get(&line));
         counts.any(|counts| counts.total() > 0)
     };
-    let lines: Vec<(u32, &str)> = (1..).zip(source.lines()).collect();
+    let lines: Vec<(u32, &str)> = (1..).zip(workload.source().1.lines()).collect();
+    let label = |line: u32| {
+        workload
+            .module_line(line)
+            .unwrap_or_else(|| line.to_string())
+    };
     let mut rows = vec![row(reports, table, &0)];
     for run in lines.chunk_by(|a, b| !has_faults(a.0) && !has_faults(b.0)) {
         if run.len() >= FOLDED {
-            rows.push(context! { first => run[0].0, last => run[run.len() - 1].0 });
+            rows.push(context! { first => label(run[0].0), last => label(run[run.len() - 1].0) });
             continue;
         }
         for (line, text) in run {
-            rows.push(context! { text, ..row(reports, table, line) });
+            rows.push(context! { text, label => label(*line), ..row(reports, table, line) });
         }
     }
     rows

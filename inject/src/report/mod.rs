@@ -61,6 +61,13 @@ pub struct Report {
     /// How many faults were drawn; none if it was no sample.
     #[serde(default)]
     pub samples: Option<u64>,
+    /// Whether the run was too large to list all faults. Each input, and each name of a place at a step, was then
+    /// equally likely, instead of each fault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stratified: bool,
+    /// At the level of the processor: the inputs that ran without faults, 1 for the first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped_inputs: Vec<u32>,
     /// What the names of the places had to contain, one of these; all places were taken if empty.
     #[serde(default)]
     pub only: Vec<String>,
@@ -96,7 +103,8 @@ pub struct Report {
     /// Outcomes; `omitted` contains `runtime_error`.
     #[serde(flatten)]
     pub counts: Counts,
-    /// Outcomes by line of the source; 0 stands for the machine between instructions.
+    /// Outcomes by line of the source; 0 stands for the machine between instructions. The lines of modules follow
+    /// those of the main file.
     pub by_line: BTreeMap<u32, Counts>,
     /// Outcomes by name of the place.
     pub by_place: BTreeMap<String, Counts>,

@@ -35,7 +35,7 @@ impl fmt::Display for CampaignError {
             CampaignError::TooLong(input, most) => write!(
                 f,
                 "the reference run takes more than {} steps, which is the maximum, at input {}; use a shorter trace \
-                 or smaller inputs",
+                 or smaller inputs, or inject random faults with `--samples`",
                 grouped(*most),
                 input + 1
             ),

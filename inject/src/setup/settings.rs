@@ -55,6 +55,11 @@ impl Settings {
     pub(crate) fn takes_all_places(&self) -> bool {
         self.only.is_empty() && !self.growing
     }
+
+    /// Whether faults may hit places with this name.
+    pub(crate) fn takes_place(&self, name: &str) -> bool {
+        self.only.is_empty() || self.only.iter().any(|part| name.contains(part))
+    }
 }
 
 /// How a fault happens. Only `Once` is within the fault model; the others are for information.

@@ -40,9 +40,11 @@ pub struct Workload {
     pub(crate) inputs: Vec<WorkloadInput>,
     /// How many steps the run without a fault may take.
     pub(crate) most_steps: u64,
+    /// The first byte of each line of the source text.
+    line_starts: Vec<u32>,
 }
 
-/// How many steps the run without a fault may take, all inputs together. Each is kept with what exists
+/// How many steps a campaign of all faults may record, all inputs together. Each is kept with what exists
 /// there and what it touches, some 3 KB; and each run with a fault in an input takes the input's steps.
 pub const MOST_STEPS: u64 = 300_000;
 
@@ -73,7 +75,12 @@ impl Workload {
             let value = options.limits.get(name).unwrap_or(1);
             own.limits.set(name, value).map_err(CampaignError::Start)?;
         }
+        let newlines = program.debug.source_text.match_indices('\n');
+        let line_starts = [0]
+            .into_iter()
+            .chain(newlines.map(|(byte, _)| byte as u32 + 1));
         let mut workload = Workload {
+            line_starts: line_starts.collect(),
             program,
             options: own,
             inputs,
@@ -147,6 +154,22 @@ impl Workload {
         debug
             .span_at(position)
             .map_or(0, |(start, _)| debug.line_and_column(start).0)
+    }
+
+    /// Like [`Workload::line`], but counts the lines of [`Workload::source`], where modules follow the main file.
+    pub(crate) fn listed_line(&self, position: u32) -> u32 {
+        let span = self.program.debug.span_at(position);
+        span.map_or(0, |(byte, _)| {
+            self.line_starts.partition_point(|start| *start <= byte) as u32
+        })
+    }
+
+    /// For a line of a report that lies in a module: the module's file, and the line in it.
+    pub fn module_line(&self, line: u32) -> Option<String> {
+        let debug = &self.program.debug;
+        let byte = *self.line_starts.get(line.checked_sub(1)? as usize)?;
+        let is_in_module = debug.modules.first()?.start <= byte;
+        is_in_module.then(|| format!("{}:{}", debug.file_at(byte), debug.line_and_column(byte).0))
     }
 
     /// The text of the source.

@@ -6,11 +6,10 @@ use pasc_vm::Program;
 use pasc_vm::process::Options;
 use pasc_vm_probed as probed;
 use probed::probe::session;
-use probed::probe::{Followed, Judged, Machine};
+use probed::probe::{Group, Judged, Machine, Observer};
 use probed::process::{Input, Mode};
-
-/// The most instructions of an input, of one lane: what is recorded of each takes memory.
-const MOST_INSTRUCTIONS: u64 = 1_000_000;
+use std::collections::HashMap;
+use std::rc::Rc;
 
 /// Sites within an instruction, or within a phase.
 const INNER: [&str; 6] = [
@@ -27,25 +26,107 @@ const INNER: [&str; 6] = [
 pub(crate) enum At {
     /// Around the instructions: the phase.
     Phase(&'static str),
-    /// The instruction at this position, in this lane.
-    Instruction(u8, u32),
+    /// The instruction at this position, in either lane.
+    Instruction(u32),
 }
 
-/// A stretch of work between two places.
+/// All the work that one input does at one place.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Step {
+    /// The index of the handler that the work is for; 0 for a phase.
+    pub(crate) handler: usize,
     pub(crate) at: At,
+    /// How often the input came here.
+    pub(crate) visits: u64,
     /// How much work it was: what it wrote and touched.
     pub(crate) weight: u64,
 }
 
-/// Hands over the steps of each input, with its index.
+/// Adds up the work of one input while it runs, so that memory does not grow with the instructions.
+struct Counter {
+    /// For each position in the code, the handler whose body or guard holds it.
+    owners: Rc<[Option<usize>]>,
+    /// The handler whose code each lane was last in: functions run for it.
+    handlers: [usize; 2],
+    steps: Vec<Step>,
+    indices: HashMap<(usize, At), usize>,
+    /// The index of the step that is under way.
+    current: Option<usize>,
+}
+
+impl Counter {
+    fn new(owners: Rc<[Option<usize>]>) -> Counter {
+        Counter {
+            owners,
+            handlers: [0; 2],
+            steps: Vec::new(),
+            indices: HashMap::new(),
+            current: None,
+        }
+    }
+
+    fn enter(&mut self, handler: usize, at: At) {
+        let index = *self.indices.entry((handler, at)).or_insert_with(|| {
+            self.steps.push(Step {
+                handler,
+                at,
+                visits: 0,
+                weight: 0,
+            });
+            self.steps.len() - 1
+        });
+        self.steps[index].visits += 1;
+        self.current = Some(index);
+    }
+}
+
+impl Observer for Counter {
+    fn point(
+        &mut self,
+        site: &'static str,
+        position: Option<(u8, u32)>,
+        _: &mut dyn FnMut() -> Vec<Group>,
+    ) {
+        match position {
+            Some((lane, position)) => {
+                let owner = self.owners.get(position as usize).copied().flatten();
+                let last = &mut self.handlers[usize::from(lane) % 2];
+                *last = owner.unwrap_or(*last);
+                let handler = *last;
+                self.enter(handler, At::Instruction(position));
+            }
+            None if INNER.contains(&site) && self.current.is_some() => {}
+            None => self.enter(0, At::Phase(site)),
+        }
+        self.touch(1);
+    }
+
+    fn touch(&mut self, words: u64) {
+        if let Some(index) = self.current {
+            self.steps[index].weight += words;
+        }
+    }
+}
+
+/// See [`Counter::owners`].
+fn owners(program: &Program) -> Rc<[Option<usize>]> {
+    let mut owners = vec![None; program.code.len()];
+    for (index, handler) in program.handlers.iter().enumerate() {
+        for region in handler.guard.into_iter().chain([handler.body]) {
+            owners[region.start.0 as usize..region.end.0 as usize].fill(Some(index));
+        }
+    }
+    owners.into()
+}
+
+/// Hands over the steps of each input, with its index. The program must be verified.
 pub(crate) fn count<M: Mode>(
     program: &Program,
     options: &Options,
     inputs: &[Record],
     take: &mut dyn FnMut(usize, &[Step]),
 ) -> Result<(), Failed> {
+    let owners = owners(program);
     let (program, options) = probed_of(program, options).map_err(broken)?;
     let started = Machine::<M>::start(&program, &options);
     let mut machine = started.map_err(|error| broken(error.to_string()))?;
@@ -56,22 +137,12 @@ pub(crate) fn count<M: Mode>(
             frame: &given.frame,
             crc: given.crc,
         };
-        session::follow();
-        let end = machine.handle(&input);
-        let points = session::followed();
-        match end {
-            Judged::Error(code) if code == "R04" => {
-                let text = format!(
-                    "input {} executes more than {} instructions, the limit of a profile; \
-                     give it less to do",
-                    index + 1,
-                    options.limits.instructions
-                );
-                return Err(Failed::new(Code::Undecided, text));
-            }
-            Judged::Trap(trap) => return Err(broken(trap.to_string())),
-            _ => take(index, &steps_of(&points)),
+        let counter = Counter::new(owners.clone());
+        let (counter, end) = session::observe(counter, || machine.handle(&input));
+        if let Judged::Trap(trap) = end {
+            return Err(broken(trap.to_string()));
         }
+        take(index, &counter.steps);
     }
     Ok(())
 }
@@ -100,23 +171,5 @@ fn probed_of(
         let value = options.limits.get(name).unwrap_or(1);
         own.limits.set(name, value)?;
     }
-    own.limits.instructions = own.limits.instructions.min(MOST_INSTRUCTIONS);
     Ok((program, own))
-}
-
-/// The points of a run as steps.
-fn steps_of(points: &[Followed]) -> Vec<Step> {
-    let mut steps: Vec<Step> = Vec::new();
-    for point in points {
-        let at = match point.position {
-            Some((lane, position)) => Some(At::Instruction(lane, position)),
-            None if INNER.contains(&point.site) && !steps.is_empty() => None,
-            None => Some(At::Phase(point.site)),
-        };
-        steps.extend(at.map(|at| Step { at, weight: 0 }));
-        if let Some(step) = steps.last_mut() {
-            step.weight += 1 + point.words;
-        }
-    }
-    steps
 }

@@ -29,20 +29,34 @@ pub struct Profile<'p> {
 impl<'p> Profile<'p> {
     /// Runs the trace several times.
     pub fn measure(subject: &'p Subject, trace: &Path, mode: ModeName) -> Result<Self, Failed> {
+        Profile::measure_after(subject, trace, mode, 0)
+    }
+
+    /// Like [`Profile::measure`], but the first `skipped` inputs only prepare the state.
+    pub fn measure_after(
+        subject: &'p Subject,
+        trace: &Path,
+        mode: ModeName,
+        skipped: usize,
+    ) -> Result<Self, Failed> {
         let (program, options) = (&subject.program, &subject.options);
         let inputs = subject.inputs(trace)?;
-        if inputs.is_empty() {
+        if inputs.len() <= skipped {
             let problem = "the trace has no inputs to profile";
             return Err(Failed::file(trace.display(), problem));
         }
         let times = in_mode!(mode, pasc_vm::M => time::measure::<M>(program, options, &inputs))?;
         let mut adding = shares::Adding::new(program);
-        let add = &mut |index: usize, steps: &[count::Step]| adding.add(steps, times[index]);
+        let add = &mut |index: usize, steps: &[count::Step]| {
+            if index >= skipped {
+                adding.add(steps, times[index]);
+            }
+        };
         in_mode!(mode, pasc_vm_probed::M => count::count::<M>(program, options, &inputs, add))?;
         Ok(Profile {
             program,
             shares: adding.finish(),
-            inputs: inputs.len(),
+            inputs: inputs.len() - skipped,
         })
     }
 

@@ -65,8 +65,6 @@ impl<'p> Adding<'p> {
 
     /// Shares out the time of an input among its steps. No nanosecond is lost.
     pub(crate) fn add(&mut self, steps: &[Step], nanos: u64) {
-        // The handler whose code each lane was last in: functions run for it.
-        let mut handlers = [0; 2];
         let all: u64 = steps.iter().map(|step| step.weight).sum();
         let (mut weight, mut given) = (0, 0);
         for step in steps {
@@ -74,20 +72,15 @@ impl<'p> Adding<'p> {
             let due = u128::from(nanos) * u128::from(weight) / u128::from(all.max(1));
             // It is at most the time of the input.
             let due = due as u64;
-            let handler = match step.at {
-                At::Phase(_) => 0,
-                At::Instruction(lane, position) => {
-                    let last = &mut handlers[usize::from(lane) % 2];
-                    *last = handler_at(self.program, position).unwrap_or(*last);
-                    *last
-                }
-            };
             let share = Share {
-                instructions: u64::from(matches!(step.at, At::Instruction(..))),
+                instructions: match step.at {
+                    At::Instruction(_) => step.visits,
+                    At::Phase(_) => 0,
+                },
                 nanos: due - given,
             };
             given = due;
-            *self.steps.entry((handler, step.at)).or_default() += share;
+            *self.steps.entry((step.handler, step.at)).or_default() += share;
             self.total += share;
         }
     }
@@ -121,19 +114,11 @@ fn within(region: Region, position: u32) -> bool {
     (region.start.0..region.end.0).contains(&position)
 }
 
-/// The handler whose body or guard holds an instruction; none does if it stands in a function.
-fn handler_at(program: &Program, position: u32) -> Option<usize> {
-    program.handlers.iter().position(|handler| {
-        let guard = handler.guard;
-        within(handler.body, position) || guard.is_some_and(|guard| within(guard, position))
-    })
-}
-
 /// The place of a step that runs for a handler.
 fn place(program: &Program, handler: usize, at: At) -> Place {
     let position = match at {
         At::Phase(name) => return Place::Machine(name),
-        At::Instruction(_, position) => position,
+        At::Instruction(position) => position,
     };
     let mut functions = program.functions.iter();
     let source = program.debug.span_at(position).map(|span| span.0);

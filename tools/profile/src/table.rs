@@ -23,9 +23,13 @@ pub(crate) fn handler_name(program: &Program, index: usize) -> String {
         HandlerKind::Upgrade => "on upgrade".to_owned(),
         _ => {
             let start = handler.guard.unwrap_or(handler.body).start.0;
-            let line = program.debug.span_at(start);
-            let line = line.map(|span| program.debug.line_and_column(span.0).0);
-            let line = line.map_or(String::new(), |line| format!(", line {line}"));
+            let debug = &program.debug;
+            let line = debug.span_at(start).map_or(String::new(), |(byte, _)| {
+                match (debug.file_at(byte), debug.line_and_column(byte).0) {
+                    (file, line) if file == debug.source_name => format!(", line {line}"),
+                    (file, line) => format!(", {file}:{line}"),
+                }
+            });
             format!("on {}{line}", handler.name)
         }
     }

@@ -4,7 +4,7 @@
 //! run the workload without some of its inputs. Out: the outcome. An input that was lost is no corruption
 //! if all that follows is as if it had never come: the frames, the records and the state at the end.
 
-use crate::child::protocol::Kind;
+use crate::child::protocol::{Digest, Kind};
 use crate::tracer::run::{Piece, Run};
 use crate::tracer::tracee::Exit;
 use pasc_inject::{
@@ -17,8 +17,6 @@ use std::rc::Rc;
 const SNAPSHOT_COUNT: usize = 16;
 const SNAPSHOT_WORDS: usize = 24;
 const CRC: usize = 4;
-/// The word of a state copy that counts its commits.
-const EPOCH: usize = 1;
 /// The word of a state copy that says where its heap ends.
 const TOP: usize = 4;
 
@@ -26,13 +24,10 @@ const TOP: usize = 4;
 pub(crate) struct Right<'r> {
     /// The run of all inputs.
     pub(crate) reference: Rc<Run>,
-    /// The words of the state copies before the first input.
-    pub(crate) initial: &'r [Vec<u64>],
+    /// The state copies before the first input.
+    pub(crate) initial: &'r [Digest],
     pub(crate) inputs: usize,
 }
-
-/// The words of the state copies.
-type Copies = [Vec<u64>];
 
 /// How far the judgement of a run is.
 struct Judging<'r, F> {
@@ -125,7 +120,7 @@ where
     }
 
     /// The state copies before an input.
-    fn before(&self, input: usize) -> &Copies {
+    fn before(&self, input: usize) -> &[Digest] {
         let last = |run: &'_ Run| {
             let earlier = |piece: &&Piece| (piece.handled.index as usize) < input;
             run.pieces.iter().rposition(|piece| earlier(&piece))
@@ -166,7 +161,7 @@ where
         if frames == Outputs::Wrong || record == Outputs::Wrong {
             return Ok(Some(Outcome::Sdc));
         }
-        let before: Vec<u64> = epochs(self.before(index));
+        let before: Vec<u64> = self.before(index).iter().map(|copy| copy.epoch).collect();
         let commits = right.handled.epochs != before;
         let stands_still = commits && piece.handled.epochs == before;
         match is_done {
@@ -313,15 +308,9 @@ fn can_be_a_state(words: &[u64]) -> bool {
     }
 }
 
-fn epochs(copies: &Copies) -> Vec<u64> {
-    let epoch = |copy: &Vec<u64>| copy.get(EPOCH).copied().unwrap_or(u64::MAX);
-    copies.iter().map(epoch).collect()
-}
-
 /// Whether copies hold the same. Room that was reserved and not used is no difference.
-fn same_copies(copies: &Copies, right: &Copies) -> bool {
-    let mut pairs = copies.iter().zip(right);
-    copies.len() == right.len() && pairs.all(|(a, b)| same_words(a, b))
+fn same_copies(copies: &[Vec<u64>], right: &[Digest]) -> bool {
+    Digest::of_each(copies) == right
 }
 
 fn same_words<T: PartialEq + Default>(a: &[T], b: &[T]) -> bool {

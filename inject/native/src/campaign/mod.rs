@@ -5,6 +5,7 @@ mod base;
 mod draw;
 mod events;
 mod fault;
+mod inputs;
 mod judge;
 mod reference;
 pub(crate) mod replay;
@@ -55,7 +56,17 @@ pub fn run(
         },
         progress,
     };
-    let reference = campaign.record(&events(target, settings.recovery))?;
+    let events = events(target, settings.recovery);
+    let skipped = match settings.recovery {
+        true => Vec::new(),
+        false => inputs::skipped(target, settings)?,
+    };
+    let is_hit = |event: &usize| match settings.recovery {
+        true => !matches!(events[*event], Event::Input(_)),
+        false => !skipped.contains(event),
+    };
+    let hit: Vec<usize> = (0..events.len()).filter(is_hit).collect();
+    let reference = campaign.record(events.len(), &hit)?;
     let mut code = Code::of(&Server::start(&settings.executable, &campaign.given)?)?;
     let phases = pasc_inject::phases(settings.mode);
     let saved = Saved::open(settings, &campaign.given, &reference)?;
@@ -77,6 +88,7 @@ pub fn run(
             mode: settings.mode,
             program: &target.program.debug.source_name,
             inputs: target.inputs.len(),
+            skipped: &skipped,
             recovery: settings.recovery,
             part,
             steps: candidates.steps(),
@@ -98,8 +110,8 @@ struct Campaign<'c> {
 }
 
 impl Campaign<'_> {
-    /// Steps through the reference run. The workers take turns with the events.
-    fn record(&self, events: &[Event]) -> Result<Vec<Steps>, NativeError> {
+    /// Steps through those `events` of the reference run that are `hit`. The workers take turns with them.
+    fn record(&self, events: usize, hit: &[usize]) -> Result<Vec<Steps>, NativeError> {
         let stepped = AtomicU64::new(0);
         let count = |steps| {
             let before = stepped.fetch_add(steps, Ordering::Relaxed);
@@ -107,22 +119,18 @@ impl Campaign<'_> {
                 (self.progress)(Progress::Stepped(before));
             }
         };
-        // A campaign on recoveries injects no faults into inputs.
-        let recovery = self.settings.recovery;
-        let is_hit = |event: &usize| !recovery || !matches!(events[*event], Event::Input(_));
         let recorded = self.workers.run(|worker| {
             pin_to_processor(worker);
             let mut server = Server::start(&self.settings.executable, &self.given)?;
             let mut code = Code::of(&server)?;
             let mut recorded = Vec::new();
-            let hit = (0..events.len()).filter(is_hit);
-            for event in hit.skip(worker).step_by(self.workers.threads) {
+            for &event in hit.iter().skip(worker).step_by(self.workers.threads) {
                 let steps = reference::record(&mut server, &mut code, event, &count)?;
                 recorded.push((event, steps));
             }
             Ok::<_, NativeError>(recorded)
         })?;
-        let mut reference = vec![Steps::default(); events.len()];
+        let mut reference = vec![Steps::default(); events];
         for (event, steps) in recorded.into_iter().flatten() {
             reference[event] = steps;
         }

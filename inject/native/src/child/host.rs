@@ -77,7 +77,7 @@ pub(crate) trait Subject {
     /// Hands an event to the machine, and out what it gives, the record before the frames.
     fn happen(&mut self, event: &Event) -> Kind;
     /// The words of the state copies.
-    fn words(&mut self) -> Vec<Vec<u64>>;
+    fn words(&mut self) -> Vec<&[u64]>;
     /// For each part of the lanes two addresses and its bytes.
     fn extents(&mut self) -> Vec<[u64; 3]>;
     /// The state at the end.
@@ -216,11 +216,11 @@ impl<M: Mode> Subject for Host<M> {
         }
     }
 
-    fn words(&mut self) -> Vec<Vec<u64>> {
+    fn words(&mut self) -> Vec<&[u64]> {
         let mut copies = self.process.copies();
         // A lane that was led to the other one's copy: the machine sees that there is one only.
         copies.dedup_by_key(|copy| copy.as_ptr());
-        copies.into_iter().map(<[u64]>::to_vec).collect()
+        copies
     }
 
     fn extents(&mut self) -> Vec<[u64; 3]> {
@@ -239,7 +239,7 @@ impl<M: Mode> Subject for Host<M> {
         };
         let copies = match &snapshot {
             Ok(_) => Vec::new(),
-            Err(_) => self.words(),
+            Err(_) => self.words().into_iter().map(<[u64]>::to_vec).collect(),
         };
         End {
             snapshot,

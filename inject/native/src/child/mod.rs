@@ -17,7 +17,9 @@ use nix::sys::signal::{Signal, raise};
 use pasc_inject::ModeName;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Lockstep, Mode, Options, Plain, Sequential};
-use protocol::{Entry, Event, Given, Handled, Kind, MOST_EXTENTS, MOST_INPUTS, Places, encode};
+use protocol::{
+    Digest, Entry, Event, Given, Handled, Kind, MOST_EXTENTS, MOST_INPUTS, Places, encode, epoch,
+};
 use std::fs::{File, OpenOptions};
 use std::hint::black_box;
 use std::io::{Read, Write};
@@ -36,8 +38,6 @@ pub(crate) const NOT_STARTED: i32 = 7;
 pub(crate) const NOT_SETTLED: i32 = 8;
 /// The bytes of the stack that are overwritten before each event; calls of this process go less deep.
 const SWEPT: usize = 1 << 16;
-/// The word of a state copy that counts its commits.
-const EPOCH: usize = 1;
 
 /// One bit for each event: whether it is left out. Set by the tracer.
 static SKIP: [AtomicU64; MOST_INPUTS / 64] = [const { AtomicU64::new(0) }; MOST_INPUTS / 64];
@@ -178,7 +178,7 @@ fn run(given: Given, mut subject: Box<dyn Subject>) -> Result<(), ()> {
         extents: EXTENTS.as_ptr() as usize as u64,
         starts: STARTS.as_ptr() as usize as u64,
     };
-    note(&Entry::Hello(places, subject.words()));
+    note(&Entry::Hello(places, Digest::of_each(&subject.words())));
     EVENTS.hold(given.events);
     SUBJECT.hold(subject);
     raise(Signal::SIGSTOP).map_err(drop)?;
@@ -282,19 +282,18 @@ fn lengths() -> [u64; 2] {
     }
 }
 
-fn note_handled(index: u32, kind: Kind, copies: &[Vec<u64>]) {
+fn note_handled(index: u32, kind: Kind, copies: &[&[u64]]) {
     let [frames, records] = lengths();
-    let epochs = copies.iter().map(|copy| copy.get(EPOCH).copied());
     note(&Entry::Handled(Handled {
         index,
         kind,
-        epochs: epochs.map(|epoch| epoch.unwrap_or(u64::MAX)).collect(),
+        epochs: copies.iter().map(|copy| epoch(copy)).collect(),
         equal: copies.windows(2).all(|pair| pair[0] == pair[1]),
         frames,
         records,
         copies: match COPIES.load(Ordering::Relaxed) {
             0 => Vec::new(),
-            _ => copies.to_vec(),
+            _ => Digest::of_each(copies),
         },
     }));
 }

@@ -7,6 +7,7 @@
 use pasc_inject::ModeName;
 use pasc_vm::{Program, Value};
 use serde::{Deserialize, Serialize};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The events of a workload at the most: inputs, snapshots and recoveries.
 pub(crate) const MOST_INPUTS: usize = 4096;
@@ -96,8 +97,44 @@ pub(crate) struct Handled {
     /// The lengths of the files of frames and records after it.
     pub(crate) frames: u64,
     pub(crate) records: u64,
-    /// The words of the state copies, if asked for.
-    pub(crate) copies: Vec<Vec<u64>>,
+    /// The state copies, if asked for.
+    pub(crate) copies: Vec<Digest>,
+}
+
+/// Stands for a state copy, which is too large to keep after each input.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Digest {
+    /// The commits of the copy.
+    pub(crate) epoch: u64,
+    hash: u64,
+}
+
+impl Digest {
+    /// Zeros at the end are room that was reserved and not used, and make no difference.
+    pub(crate) fn of(copy: &[u64]) -> Digest {
+        let used = copy
+            .iter()
+            .rposition(|word| *word != 0)
+            .map_or(0, |last| last + 1);
+        let mut hasher = DefaultHasher::new();
+        copy[..used].hash(&mut hasher);
+        Digest {
+            epoch: epoch(copy),
+            hash: hasher.finish(),
+        }
+    }
+
+    pub(crate) fn of_each(copies: &[impl AsRef<[u64]>]) -> Vec<Digest> {
+        copies
+            .iter()
+            .map(|copy| Digest::of(copy.as_ref()))
+            .collect()
+    }
+}
+
+/// The commits of a state copy, which its second word counts.
+pub(crate) fn epoch(copy: &[u64]) -> u64 {
+    copy.get(1).copied().unwrap_or(u64::MAX)
 }
 
 /// The state after the last input.
@@ -114,8 +151,8 @@ pub(crate) struct End {
 /// One entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Entry {
-    /// Where things are, and the words of the state copies before the first input.
-    Hello(Places, Vec<Vec<u64>>),
+    /// Where things are, and the state copies before the first input.
+    Hello(Places, Vec<Digest>),
     /// The process did not start; a sentence.
     Failed(String),
     Handled(Handled),

@@ -13,7 +13,7 @@ use seccompiler::{
 /// The most memory that a process may ask for, in bytes.
 const MOST_MEMORY: u64 = 4 << 30;
 /// The most bytes of a file.
-const MOST_WRITTEN: u64 = 64 << 20;
+const MOST_WRITTEN: u64 = 256 << 20;
 
 /// What a right run asks of the kernel, and what ends a process. Not to wait: there is one thread, which
 /// waits for ever at a lock that a fault closed.

@@ -6,7 +6,7 @@
 use super::run::Run;
 use super::tracee::{Astray, Exit, Template, Tracee};
 use super::watchdog::Watch;
-use crate::child::protocol::{Entry, Places, decode};
+use crate::child::protocol::{Digest, Entry, Places, decode};
 use crate::child::{NOT_SETTLED, PROCESS};
 use crate::error::NativeError;
 use nix::sys::memfd::{MFdFlags, memfd_create};
@@ -56,8 +56,8 @@ pub(crate) struct Server {
     /// The name of its file.
     pub(crate) executable: String,
     pub(crate) places: Places,
-    /// The words of the state copies before the first input.
-    pub(crate) initial: Vec<Vec<u64>>,
+    /// The state copies before the first input.
+    pub(crate) initial: Vec<Digest>,
     frames: File,
     records: File,
     log: File,
@@ -157,7 +157,7 @@ impl Server {
         emptied.map_err(|why| lost(why.to_string()))
     }
 
-    /// A run without a fault that leaves inputs out; with the words of the state copies, if asked for.
+    /// A run without a fault that leaves inputs out; with digests of the state copies, if asked for.
     pub(crate) fn run_without(
         &mut self,
         skipped: &[usize],
@@ -221,7 +221,7 @@ fn name(file: &File) -> String {
 }
 
 /// From the executable's start to where it says where things are. What is random becomes constant.
-fn begin(tracee: &Tracee, log: &File) -> Result<(Places, Vec<Vec<u64>>), NativeError> {
+fn begin(tracee: &Tracee, log: &File) -> Result<(Places, Vec<Digest>), NativeError> {
     let wait = error("start the process");
     loop {
         match tracee.wait().map_err(&wait)? {

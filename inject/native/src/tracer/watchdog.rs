@@ -5,13 +5,15 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Hundredths of a second of processor time that a run may take; a right one takes less than one.
-const MOST_TICKS: u64 = 50;
-/// How long a run may take in all, if it sleeps.
-const MOST_TIME: Duration = Duration::from_secs(30);
+/// Hundredths of a second of processor time that any run may take; most runs without a fault take less than one.
+const LEAST_TICKS: u64 = 50;
+/// A run may also take this many times as long as the first one, which has no fault.
+const SLOWDOWN: u64 = 5;
+/// How long a run may take in all for each of these ticks, if it sleeps.
+const TIME_PER_TICK: Duration = Duration::from_millis(600);
 /// How often the watchdog looks.
 const EVERY: Duration = Duration::from_millis(40);
 
@@ -20,6 +22,8 @@ const EVERY: Duration = Duration::from_millis(40);
 pub(crate) struct Watch {
     running: Mutex<Option<(Pid, Instant)>>,
     hung: AtomicBool,
+    /// The ticks that a run may take. The first run sets this, and is not limited itself.
+    most_ticks: OnceLock<u64>,
 }
 
 impl Watch {
@@ -31,16 +35,20 @@ impl Watch {
 
     /// It stopped; whether the watchdog ended it.
     pub(crate) fn end(&self) -> bool {
-        *self.running.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((pid, _)) = running.take() {
+            self.most_ticks
+                .get_or_init(|| LEAST_TICKS.max(SLOWDOWN * ticks(pid)));
+        }
         self.hung.load(Ordering::SeqCst)
     }
 
     fn look(&self) {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some((pid, since)) = *running else {
+        let (Some((pid, since)), Some(&most)) = (*running, self.most_ticks.get()) else {
             return;
         };
-        if ticks(pid) >= MOST_TICKS || since.elapsed() >= MOST_TIME {
+        if ticks(pid) >= most || since.elapsed() >= TIME_PER_TICK * most as u32 {
             self.hung.store(true, Ordering::SeqCst);
             // It may have stopped just now.
             let _ = kill(pid, Signal::SIGKILL);

@@ -52,7 +52,7 @@ fn right(without: &[usize]) -> Run {
                 equal: true,
                 frames: 0,
                 records: 0,
-                copies: copies(commits, sum),
+                copies: Digest::of_each(&copies(commits, sum)),
             },
             frames: frame(index as u8),
             record: record(index as u8),
@@ -73,7 +73,7 @@ fn right(without: &[usize]) -> Run {
 fn judge(change: impl FnOnce(&mut Run)) -> Outcome {
     let mut run = right(&[]);
     change(&mut run);
-    let initial = copies(0, 0);
+    let initial = Digest::of_each(&copies(0, 0));
     let right_runs = Right {
         reference: Rc::new(right(&[])),
         initial: &initial,
