@@ -17,6 +17,7 @@
 //! | `check/` | checks types and effects, and lowers the syntax tree to the checked program |
 //! | `optimise/` | shortens bytecode, keeping its effects and errors in order |
 //! | `codegen/` | generates bytecode in which values never alias |
+//! | `editor/` | answers an editor's questions about unfinished code |
 
 mod check;
 mod codegen;

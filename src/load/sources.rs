@@ -11,9 +11,6 @@ use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The files that mark the folder of a project.
-const MARKS: [&str; 2] = ["Cargo.toml", ".git"];
-
 /// A program with the files that it uses. The compiler reports those that cannot be read. `name` is that of `path`
 /// before it was opened.
 pub(crate) fn program(name: String, path: &Path, text: String) -> SourceFile {
@@ -46,7 +43,7 @@ fn modules(path: &Path, text: &str) -> io::Result<Vec<SourceFile>> {
         Some(folder) if folder != Path::new("") => folder.canonicalize()?,
         _ => Path::new(".").canonicalize()?,
     };
-    let project = project(&folder);
+    let project = pasc_run::project::folder(&folder);
     while let Some(key) = wanted.pop() {
         let is_known = modules.iter().any(|module| module.name == key);
         if is_known || modules.len() >= MAX_MODULES {
@@ -64,13 +61,6 @@ fn modules(path: &Path, text: &str) -> io::Result<Vec<SourceFile>> {
         }
     }
     Ok(modules)
-}
-
-/// The folder of the project that a program belongs to. Without a mark, programs in neighbouring folders belong together.
-fn project(folder: &Path) -> &Path {
-    let is_marked = |folder: &&Path| MARKS.iter().any(|mark| folder.join(mark).exists());
-    let marked = folder.ancestors().find(is_marked);
-    marked.or(folder.parent()).unwrap_or(folder)
 }
 
 /// The file itself, if a program of the project may use it.

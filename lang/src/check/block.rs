@@ -12,7 +12,7 @@ impl Checker<'_> {
     /// A block without a value.
     pub(super) fn block(&mut self, block: &ast::Block) -> Option<Block> {
         let before = self.scope.ended.len();
-        let statements = self.scoped(|checker| checker.statements(&block.statements));
+        let statements = self.in_block(block, |checker| checker.statements(&block.statements));
         if leaves(block) && self.scope.loops == 0 {
             // Nothing that comes after the block comes after this.
             self.scope.ended.truncate(before);
@@ -26,7 +26,7 @@ impl Checker<'_> {
         block: &ast::Block,
         hint: Option<TypeId>,
     ) -> Option<Block> {
-        self.scoped(|checker| {
+        self.in_block(block, |checker| {
             let Some((last, before)) = block.statements.split_last() else {
                 checker.no_value(block.span);
                 return None;

@@ -1,5 +1,7 @@
 //! Calls of built-in functions, and of the native functions of the machine.
 
+use std::collections::BTreeSet;
+
 use pasc_vm::native::{Native, NativeType};
 use pasc_vm::types::{Type, TypeId};
 
@@ -18,6 +20,15 @@ const FUNCTIONS: &[(&str, Native)] = &[
     ("sha256", Native::Sha256),
     ("hmac_sha256", Native::HmacSha256),
 ];
+
+/// The names of all functions that programs can call without declaring them.
+pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
+    FUNCTIONS
+        .iter()
+        .map(|row| row.0)
+        .chain(OWN_FUNCTIONS)
+        .collect()
+}
 
 impl Checker<'_> {
     /// The type that a native function takes or gives; strings have the type of the first argument.

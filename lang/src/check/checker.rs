@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use pasc_vm::Value;
 use pasc_vm::types::{TypeId, TypeTable};
 
+use super::inspect::Watch;
 use super::instances::Functions;
 use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
@@ -26,6 +27,8 @@ pub(super) struct Checker<'a> {
     pub(super) is_waiting: bool,
     /// Defaults by record and number of the field.
     pub(super) defaults: BTreeMap<(TypeId, usize), DefaultValue<'a>>,
+    /// The cursor of an editor, if one asks.
+    pub(super) watch: Option<Watch>,
 }
 
 /// The default of a field, which is computed when it is first needed.
@@ -47,6 +50,7 @@ impl<'a> Checker<'a> {
             computing: "",
             is_waiting: false,
             defaults: BTreeMap::new(),
+            watch: None,
         }
     }
 

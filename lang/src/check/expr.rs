@@ -100,6 +100,7 @@ impl Checker<'_> {
     /// The expression with the type that it has by itself; `hint` decides where it
     /// could have several.
     pub(super) fn expr(&mut self, expr: &ast::Expr, hint: Option<TypeId>) -> Option<Expr> {
+        self.watch_expression(expr, hint);
         let basic = self.names.basic;
         let span = expr.span;
         let (kind, ty) = match &expr.kind {

@@ -15,6 +15,7 @@ mod effects;
 mod expr;
 mod function;
 mod handler;
+mod inspect;
 mod instances;
 mod iteration;
 mod lambda;
@@ -45,11 +46,27 @@ use crate::syntax::parse;
 use crate::typed::Module;
 use checker::Checker;
 
+pub(crate) use builtin::built_in_functions;
+pub(crate) use inspect::{Inspector, Local, check_every_module, inspect};
+
 /// The methods of the language that are written in it.
 const PRELUDE_TEXT: &str = include_str!("prelude.pasc");
 
 /// Checks a program. The module is there if no diagnostic is an error.
 pub(crate) fn check(files: &Files) -> (Option<Module>, Vec<Diagnostic>) {
+    with_checker(
+        files,
+        |_| false,
+        |mut checker| (checker.program(), checker.names.diagnostics),
+    )
+}
+
+/// Resolves the names of a program, and passes `run` a checker for it.
+fn with_checker<T>(
+    files: &Files,
+    is_edited: impl Fn(&resolve::Module) -> bool,
+    run: impl FnOnce(Checker) -> T,
+) -> T {
     let prelude = parse(&SourceFile::new("prelude", PRELUDE_TEXT));
     debug_assert_eq!(prelude.diagnostics, []);
     let prelude = resolve::Module {
@@ -57,13 +74,16 @@ pub(crate) fn check(files: &Files) -> (Option<Module>, Vec<Diagnostic>) {
         program: &prelude.program,
         prefix: None,
         is_library: true,
+        is_edited: false,
         user: None,
         rank: usize::MAX,
     };
     let mut modules = files.modules();
+    for module in &mut modules {
+        module.is_edited = is_edited(module);
+    }
     modules.push(prelude);
     let mut checker = Checker::new(resolve(&modules));
     checker.declare_defaults(&modules);
-    let module = checker.program();
-    (module, checker.names.diagnostics)
+    run(checker)
 }

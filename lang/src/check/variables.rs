@@ -23,6 +23,7 @@ impl Checker<'_> {
         if name.text == "_" {
             return None;
         }
+        self.watch_declaration(name, ty, changeable);
         let is_reserved = OWN_NAMES.contains(&name.text.as_str());
         if is_reserved {
             self.report(reserved(name));

@@ -139,6 +139,7 @@ impl Files {
             prefix: Some(&part.module),
             program: &part.program,
             is_library: part.is_library,
+            is_edited: false,
             user: None,
             rank: 0,
         });

@@ -46,6 +46,8 @@ pub(crate) struct Module<'a> {
     pub(crate) program: &'a ast::Program,
     /// Whether it comes with the compiler.
     pub(crate) is_library: bool,
+    /// Whether an editor asks about it, and so about all of its code.
+    pub(crate) is_edited: bool,
     /// The index of the module that uses it; of several, the one nearest to the main file.
     pub(crate) user: Option<usize>,
     /// Its place in the order of handlers: before its user, and otherwise in the order of the `use`s.
@@ -72,7 +74,7 @@ impl Module<'_> {
 
     /// Whether all of it is checked. In other modules, a function is checked only if something calls it.
     pub(crate) fn is_checked_whole(&self) -> bool {
-        self.name.is_empty() || !self.is_library && self.is_stateful()
+        self.name.is_empty() || self.is_edited || !self.is_library && self.is_stateful()
     }
 }
 

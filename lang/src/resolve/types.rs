@@ -11,7 +11,7 @@ use crate::source::Span;
 use crate::syntax::ast;
 
 /// Names of the types that the language gives.
-const TYPE_NAMES: [&str; 13] = [
+pub(crate) const TYPE_NAMES: [&str; 13] = [
     "int",
     "float",
     "bool",

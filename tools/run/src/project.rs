@@ -10,10 +10,20 @@ use std::path::{Path, PathBuf};
 
 /// The folder for test files that do not lie beside their program.
 const TEST_FOLDER: &str = "tests";
+/// The files that mark the folder of a project.
+const MARKS: [&str; 2] = ["Cargo.toml", ".git"];
 /// How many folders above a module are searched for the programs that use it.
-const MAX_LEVELS: usize = 3;
+pub const MAX_LEVELS: usize = 3;
 /// The most entries of a folder that are looked at.
 const MAX_ENTRIES: usize = 10_000;
+
+/// The folder of the project that the programs in `folder` belong to. Without a mark, programs in neighbouring folders
+/// belong together.
+pub fn folder(folder: &Path) -> &Path {
+    let is_marked = |folder: &&Path| MARKS.iter().any(|mark| folder.join(mark).exists());
+    let marked = folder.ancestors().find(is_marked);
+    marked.or(folder.parent()).unwrap_or(folder)
+}
 
 /// The test files that use a file directly: those beside it, and those in the folder `tests` beside it.
 pub fn test_files(program: &Path) -> Vec<PathBuf> {
@@ -121,11 +131,7 @@ fn is_module(path: &Path, source: &SourceFile) -> bool {
     let Ok(file) = path.canonicalize() else {
         return false;
     };
-    let folder = file.parent().and_then(Path::file_name);
-    if file
-        .file_stem()
-        .is_some_and(|stem| stem == "main" || Some(stem) == folder)
-    {
+    if is_named_as_main(&file) {
         return false;
     }
     let modules = source.modules.iter();
@@ -140,6 +146,13 @@ fn is_module(path: &Path, source: &SourceFile) -> bool {
     })
 }
 
+/// Whether a file is `main.pasc`, or is named after its folder.
+pub fn is_named_as_main(file: &Path) -> bool {
+    let folder = file.parent().and_then(Path::file_name);
+    file.file_stem()
+        .is_some_and(|stem| stem == "main" || Some(stem) == folder)
+}
+
 /// The source files in the folders of these files, and in the folders above.
 fn neighbours(files: &BTreeSet<PathBuf>) -> impl Iterator<Item = PathBuf> {
     let folders = files
@@ -151,13 +164,14 @@ fn neighbours(files: &BTreeSet<PathBuf>) -> impl Iterator<Item = PathBuf> {
         .flat_map(sources)
 }
 
-fn is_test_file(path: &Path) -> bool {
+/// Whether the file's name says that it holds tests.
+pub fn is_test_file(path: &Path) -> bool {
     let name = path.as_os_str().as_encoded_bytes();
     name.ends_with(SourceFile::TEST_ENDING.as_bytes())
 }
 
 /// The source files in a folder, sorted.
-fn sources(folder: &Path) -> Vec<PathBuf> {
+pub fn sources(folder: &Path) -> Vec<PathBuf> {
     let entries = Path::new(".").join(folder).read_dir().into_iter().flatten();
     let files = entries
         .flatten()
