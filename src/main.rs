@@ -22,9 +22,10 @@ use pasc_testing::listing::Extension;
 use std::process::ExitCode;
 
 /// The commands that a build can leave out, with their Cargo features.
-const OPTIONAL: [(&str, &str); 5] = [
+const OPTIONAL: [(&str, &str); 6] = [
     ("demo", "demo"),
     ("inject", "inject"),
+    ("lsp", "lsp"),
     ("model", "sim"),
     ("profile", "inject"),
     ("sim", "sim"),
@@ -74,6 +75,9 @@ enum Command {
     Explain(source::explain::ExplainArgs),
     /// Format source files
     Fmt(source::fmt::FmtArgs),
+    /// Run the language server for an editor, on stdin and stdout
+    #[cfg(feature = "lsp")]
+    Lsp(source::lsp::LspArgs),
     /// Compile a program into a file that `pasc` can run without the source code
     Build(source::build::BuildArgs),
     /// Inject faults, such as bit flips, while a program runs, and count their effects
@@ -156,6 +160,8 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Run(args) => run::replay::run(args),
         Command::Explain(args) => source::explain::explain(args),
         Command::Fmt(args) => source::fmt::fmt(args),
+        #[cfg(feature = "lsp")]
+        Command::Lsp(_) => source::lsp::lsp(),
         Command::Build(args) => source::build::build(args),
         #[cfg(feature = "inject")]
         Command::Inject(args) => inject::inject(args),

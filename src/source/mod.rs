@@ -7,5 +7,7 @@ pub(crate) mod disasm;
 pub(crate) mod explain;
 pub(crate) mod fmt;
 pub(crate) mod listing;
+#[cfg(feature = "lsp")]
+pub(crate) mod lsp;
 pub(crate) mod new;
 mod upgrade;

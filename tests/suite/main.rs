@@ -21,6 +21,7 @@ mod inject;
 mod inject_expiry;
 mod inject_native;
 mod listing;
+mod lsp;
 mod model;
 mod modes;
 mod paxos;

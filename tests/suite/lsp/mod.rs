@@ -1,0 +1,6 @@
+//! `pasc lsp`, driven through its protocol. `.ci/editors` also tests it in a real editor.
+
+mod client;
+mod files;
+mod names;
+mod protocol;
