@@ -160,4 +160,5 @@ checks = coroutine.wrap(function()
 end)
 vim.o.completeopt = "menuone,noselect"
 vim.o.showmode = false
+vim.opt.shortmess:append("c")
 vim.schedule(checks)
