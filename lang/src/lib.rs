@@ -16,9 +16,11 @@
 //! | `resolve/` | loads the files of a program, and resolves the declared names and types |
 //! | `check/` | checks types and effects, and lowers the syntax tree to the checked program |
 //! | `optimise/` | shortens bytecode, keeping its effects and errors in order |
-//! | `codegen/` | generates bytecode in which values never alias |
+//! | `aliases/` | decides from the bytecode which values are copied, moved or used where they lie |
+//! | `codegen/` | generates bytecode, again and again until `aliases/` finds nothing to change |
 //! | `editor/` | answers an editor's questions about unfinished code |
 
+mod aliases;
 mod check;
 mod codegen;
 mod diagnostics;
@@ -47,9 +49,12 @@ use pasc_vm::Program;
 use std::hint::black_box;
 
 /// Checks a program and its tests as far as compiling them goes; without errors there
-/// are only warnings left.
+/// are only warnings left. Only this function warns of implicit copies.
 pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
-    with_tests(source).map(|compiled| compiled.warnings)
+    let (module, files, warnings) = checked(source)?;
+    let mut warnings = codegen::generate_with_tests(&module, &files, warnings)?.warnings;
+    warnings.extend(files.shown(codegen::implicit_copies(&module)));
+    Ok(diagnostics::settle(warnings))
 }
 
 /// A program for the machine, and what is of no use in its source.
@@ -63,9 +68,19 @@ pub struct Compiled {
 
 /// Compiles a program without its tests, twice: see [`seal`].
 pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
+    compile_eliding(source, true)
+}
+
+/// The same as [`compile`], but the code copies every value that it reads. Tests compare the two.
+#[doc(hidden)]
+pub fn compile_without_elision(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
+    compile_eliding(source, false)
+}
+
+fn compile_eliding(source: &SourceFile, elides: bool) -> Result<Compiled, Vec<Diagnostic>> {
     let once = || -> Result<Compiled, Vec<Diagnostic>> {
         let (module, files, warnings) = checked(black_box(source))?;
-        let program = codegen::generate(&module, &files)?;
+        let program = codegen::generate(&module, &files, elides)?;
         Ok(Compiled { program, warnings })
     };
     let mut compiled = once()?;

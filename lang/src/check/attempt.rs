@@ -1,7 +1,7 @@
 //! `attempt` and `fail`.
 //!
-//! An attempt with a value puts it into a hidden option, which no failure undoes. `fail value` does the same, so what
-//! runs after a failure first looks whether there is a value.
+//! An attempt with a value assigns it to a hidden option. `fail value` writes the parts of that option instead, which no
+//! failure undoes, so what runs after a failure first looks whether there is a value.
 
 use pasc_vm::types::{Type, TypeId};
 
@@ -88,7 +88,16 @@ impl Checker<'_> {
         self.scope.locals[option.0].ty = Some(whole);
         for block in [&mut body, &mut otherwise] {
             if let Some(value) = block.value.take() {
-                block.statements.push(give(option, whole, 1, *value));
+                let span = value.span;
+                let value = self.option(Some(*value), whole, span);
+                let place = Place {
+                    root: Root::Local(option),
+                    path: Vec::new(),
+                    ty: whole,
+                    span,
+                };
+                let kind = StatementKind::Assign { place, value };
+                block.statements.push(Statement { kind, span });
             }
         }
         let at = |index, ty| {

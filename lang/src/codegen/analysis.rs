@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::shapes::appended;
 use crate::typed::walk;
 use crate::typed::*;
 
@@ -27,7 +28,7 @@ pub(super) fn written_in_expr(module: &Module, expr: &Expr) -> BTreeSet<Root> {
     written.roots
 }
 
-/// The roots that a part changes before its last step. A view of them does not last to its end.
+/// The roots that a part changes before its last step. A register of theirs does not last to its end.
 pub(super) fn written_early(module: &Module, part: Part<'_>) -> BTreeSet<Root> {
     let mut changed = EarlyWrites::new(module);
     match part {
@@ -205,6 +206,137 @@ impl walk::Visitor for Wholes {
                 self.0[local.0] -= 1;
             }
             _ => {}
+        }
+    }
+}
+
+/// Which locals of a body change other than by getting a new value as a whole.
+pub(super) fn changed_in_place(body: &Body) -> Vec<bool> {
+    let mut changes = Changes(vec![0; body.locals.len()]);
+    walk::block(&mut changes, &body.block);
+    changes.0.into_iter().map(|count| count > 0).collect()
+}
+
+/// How often each local changes in place.
+struct Changes(Vec<isize>);
+
+impl walk::Visitor for Changes {
+    fn statement(&mut self, statement: &Statement) {
+        // The place is going to be met, too.
+        if let StatementKind::Assign { place, value } = &statement.kind
+            && let (Root::Local(local), []) = (place.root, &place.path[..])
+            && appended(place, value).is_none()
+        {
+            self.0[local.0] -= 1;
+        }
+    }
+
+    fn place(&mut self, place: &Place) {
+        if let Root::Local(local) = place.root {
+            self.0[local.0] += 1;
+        }
+    }
+}
+
+/// Which locals of a body are read.
+pub(super) fn read_locals(body: &Body) -> Vec<bool> {
+    let mut read = Read(vec![false; body.locals.len()]);
+    walk::block(&mut read, &body.block);
+    read.0
+}
+
+struct Read(Vec<bool>);
+
+impl walk::Visitor for Read {
+    fn expr(&mut self, expr: &Expr) {
+        if let ExprKind::Local(local) = expr.kind {
+            self.0[local.0] = true;
+        }
+    }
+}
+
+/// Whether the body of a loop has a `return`, or a `break` of its own.
+pub(super) fn leaves_early(body: &Block) -> bool {
+    let mut exits = Exits::default();
+    walk::block(&mut exits, body);
+    exits.found
+}
+
+#[derive(Default)]
+struct Exits {
+    loops: usize,
+    found: bool,
+}
+
+impl walk::Visitor for Exits {
+    fn statement(&mut self, statement: &Statement) {
+        self.found |= match statement.kind {
+            StatementKind::Break => self.loops == 0,
+            StatementKind::Return(_) => true,
+            _ => false,
+        };
+    }
+
+    fn enter_loop(&mut self) {
+        self.loops += 1;
+    }
+
+    fn leave_loop(&mut self) {
+        self.loops -= 1;
+    }
+}
+
+/// For each function, the state variables that its `var` parameters may be parts of.
+pub(super) fn passed_state(module: &Module) -> Vec<BTreeSet<StateId>> {
+    let mut passing = Passing {
+        passed: vec![BTreeSet::new(); module.functions.len()],
+        own: (0, BTreeSet::new()),
+    };
+    for handler in &module.handlers {
+        walk::block(&mut passing, &handler.body.block);
+    }
+    // The sets only grow, so this ends.
+    loop {
+        let before = passing.passed.clone();
+        for (function, own) in module.functions.iter().zip(&before) {
+            passing.own = (function.parameters.len(), own.clone());
+            walk::block(&mut passing, &function.body.block);
+        }
+        if passing.passed == before {
+            return before;
+        }
+    }
+}
+
+struct Passing {
+    passed: Vec<BTreeSet<StateId>>,
+    /// How many parameters the calling code has, and what they may be parts of.
+    own: (usize, BTreeSet<StateId>),
+}
+
+impl Passing {
+    fn pass(&mut self, function: FunctionId, arguments: &[Argument]) {
+        let passed = &mut self.passed[function.0];
+        for place in arguments.iter().filter_map(Argument::place) {
+            match place.root {
+                Root::State(state) => passed.extend([state]),
+                Root::Local(local) if local.0 < self.own.0 => passed.extend(&self.own.1),
+                Root::Local(_) => {}
+            }
+        }
+    }
+}
+
+impl walk::Visitor for Passing {
+    fn statement(&mut self, statement: &Statement) {
+        if let StatementKind::Call(function, arguments) = &statement.kind {
+            self.pass(*function, arguments);
+        }
+    }
+
+    fn expr(&mut self, expr: &Expr) {
+        if let ExprKind::Call(function, arguments) = &expr.kind {
+            self.pass(*function, arguments);
         }
     }
 }

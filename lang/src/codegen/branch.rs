@@ -37,10 +37,10 @@ impl Code<'_, '_> {
                 // The value that ends the search is what `all` does not want to see.
                 let ends = !*all;
                 if when == ends {
-                    self.each(clause, &[body], |code| code.branch(body, target, ends));
+                    self.each(clause, |code| code.branch(body, target, ends));
                 } else {
                     let skip = self.mark();
-                    self.each(clause, &[body], |code| code.branch(body, skip, ends));
+                    self.each(clause, |code| code.branch(body, skip, ends));
                     self.jump(target, condition.span);
                     self.place_mark(skip);
                 }

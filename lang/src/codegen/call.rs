@@ -1,18 +1,15 @@
 //! Functions and calls.
 //!
 //! A call puts its arguments into a row of registers above all that are in use: values, and addresses
-//! of the places that the function may change. What the function changes by another way is copied
-//! first, so that no argument changes while the function runs.
-
-use std::collections::BTreeSet;
+//! of the places that the function may change. A result belongs to nobody but the caller.
 
 use pasc_vm::isa::{Count, Instruction, NativeId, Offset, Reg};
 use pasc_vm::native::Native;
 
-use super::analysis::{Part, written_by_call};
+use super::analysis::Part;
 use super::code::{Code, Operand, Slot};
 use super::memory::Location;
-use super::parts::Life;
+use crate::aliases::{Note, Owner};
 use crate::source::Span;
 use crate::typed::*;
 
@@ -26,7 +23,12 @@ impl Code<'_, '_> {
                 true => Slot::Place(register),
                 false => Slot::Register(register),
             };
-            self.declare(parameter.local, slot, Vec::new());
+            self.declare(parameter.local, slot);
+            let changeable = parameter.changeable;
+            self.note(Note::Parameter {
+                register,
+                changeable,
+            });
         }
     }
 
@@ -37,19 +39,17 @@ impl Code<'_, '_> {
 
     /// Returns the value of a block, or nothing at its end.
     fn return_block(&mut self, block: &Block, end: Span) {
-        self.scoped(block, |code| {
-            let before = code.open.len();
-            code.block_statements(&block.statements);
-            if code.reachable {
-                match block.value.as_deref() {
-                    Some(value) => code.narrowed(Part::Value(value), |code| {
-                        code.return_statement(Some(value), value.span);
-                    }),
-                    None => code.return_statement(None, end),
-                }
+        let before = self.open.len();
+        self.block_statements(&block.statements);
+        if self.reachable {
+            match block.value.as_deref() {
+                Some(value) => self.narrowed(Part::Value(value), |code| {
+                    code.return_statement(Some(value), value.span);
+                }),
+                None => self.return_statement(None, end),
             }
-            code.close(before);
-        });
+        }
+        self.close(before);
     }
 
     /// Returns the value of the first arm whose condition holds.
@@ -79,24 +79,15 @@ impl Code<'_, '_> {
                 self.return_block(block, span);
             }
             (Some(_), Some(value)) if let Some(exit) = self.exit => {
-                if exit.spread {
-                    self.spread(value, exit.result, Life::Caller, &mut Vec::new());
-                    self.leave_attempts(0, span);
-                    return self.jump(exit.mark, span);
+                match exit.spread {
+                    true => self.spread(value, exit.result),
+                    false => self.compute_into(value, exit.result),
                 }
-                let result = if self.is_record(value.ty) && self.is_part_of_local(value) {
-                    // The result may meet a whole record of another branch, and the verifier cannot join the two.
-                    let view = self.value(value);
-                    self.own(view, value.ty, Some(exit.result), value.span)
-                } else {
-                    self.returned(value, Some(exit.result))
-                };
-                self.settle(result, Some(exit.result), span);
                 self.leave_attempts(0, span);
                 self.jump(exit.mark, span);
             }
             (Some(_), Some(value)) => {
-                let result = self.returned(value, None);
+                let result = self.owned_value(value, None, Owner::Caller);
                 self.leave_attempts(0, span);
                 let value = result.register;
                 self.end_with(Instruction::Return { value }, span);
@@ -114,29 +105,6 @@ impl Code<'_, '_> {
         }
     }
 
-    /// A value that belongs to nobody but the caller.
-    pub(super) fn returned(&mut self, value: &Expr, wanted: Option<Reg>) -> Operand {
-        let in_memory = self.is_collection(value.ty) || self.is_record(value.ty);
-        if let Some(local) = root_of(value)
-            && (in_memory || matches!(value.kind, ExprKind::Local(_)))
-        {
-            let known = &self.body.locals[local.0];
-            let own = matches!(self.slots[local.0], Slot::Register(_) | Slot::Cell(_));
-            // A variable of the function's own is gone with it.
-            let is_owned = known.changeable && in_memory || self.owned[local.0];
-            if !known.given && own && is_owned {
-                return self.value(value);
-            }
-        }
-        // A string that refers to no variable is a constant.
-        let is_constant = !in_memory && self.roots(value).is_empty();
-        if is_constant || self.is_fresh(value) {
-            return self.compute(value, wanted);
-        }
-        let view = self.value(value);
-        self.own(view, value.ty, wanted, value.span)
-    }
-
     /// A call; the result is in the wanted register if one is wanted. Without a result the operand
     /// holds nothing.
     pub(super) fn call(
@@ -150,7 +118,6 @@ impl Code<'_, '_> {
             return self.inline(function, arguments, wanted, false, span);
         }
         let callee = &self.module().functions[function.0];
-        let changed = written_by_call(self.module(), function, arguments);
         let cells: Vec<Option<Operand>> = arguments
             .iter()
             .map(|argument| self.argument_cell(argument, span))
@@ -163,7 +130,7 @@ impl Code<'_, '_> {
                 self.registers.take_row(1);
             }
             if let Argument::Value(value) = argument {
-                self.argument_value(value, &changed, register(index));
+                self.compute_into(value, register(index));
             }
         }
         for (index, (argument, cell)) in arguments.iter().zip(&cells).enumerate() {
@@ -185,6 +152,7 @@ impl Code<'_, '_> {
             arguments: Count(arguments.len() as u8),
             to,
         };
+        self.note(Note::Call(function));
         self.emit(call, span);
         for (argument, cell) in arguments.iter().zip(cells) {
             self.take_back(argument, cell, span);
@@ -227,17 +195,6 @@ impl Code<'_, '_> {
         })
     }
 
-    /// The value of an argument, which nothing changes while the function runs.
-    pub(super) fn argument_value(&mut self, value: &Expr, changed: &BTreeSet<Root>, dst: Reg) {
-        let depends = self.roots(value).iter().any(|root| changed.contains(root));
-        if depends && !self.is_fresh(value) {
-            let view = self.value(value);
-            self.own(view, value.ty, Some(dst), value.span);
-        } else {
-            self.compute_into(value, dst);
-        }
-    }
-
     /// New memory for a variable that lies in a register, where the function finds it.
     fn argument_cell(&mut self, argument: &Argument, span: Span) -> Option<Operand> {
         let register = self.register_of(argument)?;
@@ -268,14 +225,5 @@ impl Code<'_, '_> {
             },
             _ => None,
         }
-    }
-}
-
-/// The local that an expression is, or a field of.
-fn root_of(value: &Expr) -> Option<LocalId> {
-    match &value.kind {
-        ExprKind::Local(local) => Some(*local),
-        ExprKind::Field(base, _) => root_of(base),
-        _ => None,
     }
 }

@@ -1,6 +1,7 @@
 //! The state of the code generator within one body: registers, locals and jump targets.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use pasc_vm::isa::{Instruction, Reg, StateOffset};
 use pasc_vm::program::{self, RegisterName};
@@ -40,10 +41,10 @@ pub(super) enum Slot {
     None,
     /// The register holds the value; a record's words change where they are.
     Register(Reg),
-    /// The register holds the address of the word that holds the value: a list, set or
-    /// map that changes in place.
+    /// The register holds the address of the word that holds the value: a string or
+    /// container that changes in place.
     Cell(Reg),
-    /// The register holds the address of a place of the caller.
+    /// The register holds the address of a place of the caller, or of one that `hold` made.
     Place(Reg),
     /// The register holds the address of the value that an option holds, 0 if it is none.
     Found(Reg),
@@ -113,18 +114,23 @@ pub(super) struct Code<'g, 'm> {
     pub(super) body: &'g Body,
     pub(super) registers: Registers,
     pub(super) slots: Vec<Slot>,
-    /// For each local, the roots whose storage its value is a view of.
-    pub(super) aliases: Vec<Vec<Root>>,
-    /// For each local, whether its value is its own, though it never changes.
-    pub(super) owned: Vec<bool>,
+    /// The inlined call whose code this is; 0 outside of all.
+    pub(super) frame: usize,
+    /// For each local, whether it changes other than by getting a new value as a whole.
+    pub(super) changed_in_place: Vec<bool>,
+    /// For each such local, the number that its notes have.
+    pub(super) variables: Vec<u32>,
+    /// For each local that is a view, the place that it was read from, if that can be found again.
+    pub(super) origins: Vec<Option<Rc<Expr>>>,
+    /// The variable for the value of the innermost attempt.
+    pub(super) outcome: Option<LocalId>,
     /// Locals declared in blocks that are still open.
     pub(super) open: Vec<OpenLocal>,
     /// Fields of the message that have registers of their own.
     pub(super) cached: Vec<CachedField>,
     /// Roots that a part of a larger expression changes, anywhere in the body.
     pub(super) changed_by_parts: BTreeSet<Root>,
-    /// Those of them that the statement at hand changes: a view ends with its statement, so what
-    /// others change does it no harm.
+    /// Those of them that the statement at hand changes. A number in such a variable is not left in its register.
     pub(super) unstable: BTreeSet<Root>,
     pub(super) caller: Caller,
     /// The function whose code it is.
@@ -135,8 +141,8 @@ pub(super) struct Code<'g, 'm> {
     pub(super) place: Option<Span>,
     /// Roots that some statement of the body changes.
     pub(super) written: BTreeSet<Root>,
-    /// Those that change as long as variables are there that are declared now.
-    pub(super) changing: BTreeSet<Root>,
+    /// For each local, whether anything reads it.
+    pub(super) is_read: Vec<bool>,
     /// Locals that may have their words in registers.
     pub(super) used_by_parts: Vec<bool>,
     pub(super) marks: Vec<MarkState>,
@@ -167,12 +173,15 @@ impl<'g, 'm> Code<'g, 'm> {
             generator,
             registers: Registers::new(),
             slots: vec![Slot::None; count],
-            aliases: vec![Vec::new(); count],
-            owned: vec![false; count],
+            frame: 0,
+            changed_in_place: analysis::changed_in_place(body),
+            variables: vec![0; count],
+            origins: vec![None; count],
+            outcome: None,
             open: Vec::new(),
             cached: Vec::new(),
-            changing: written.clone(),
             written,
+            is_read: analysis::read_locals(body),
             used_by_parts: analysis::used_by_parts(body),
             marks: Vec::new(),
             loops: Vec::new(),
@@ -288,9 +297,8 @@ impl<'g, 'm> Code<'g, 'm> {
         }
     }
 
-    pub(super) fn declare(&mut self, local: LocalId, slot: Slot, aliases: Vec<Root>) {
+    pub(super) fn declare(&mut self, local: LocalId, slot: Slot) {
         self.slots[local.0] = slot;
-        self.aliases[local.0] = aliases;
         let start = self.generator.listing.position().0;
         let owns = true;
         self.open.push(OpenLocal { local, start, owns });
@@ -298,7 +306,7 @@ impl<'g, 'm> Code<'g, 'm> {
 
     /// Declares a local whose register belongs to someone else, who does not change it.
     pub(super) fn declare_lent(&mut self, local: LocalId, register: Reg) {
-        self.declare(local, Slot::Register(register), Vec::new());
+        self.declare(local, Slot::Register(register));
         if let Some(last) = self.open.last_mut() {
             last.owns = false;
         }
@@ -365,20 +373,6 @@ impl<'g, 'm> Code<'g, 'm> {
 
     pub(super) fn is_record(&self, ty: TypeId) -> bool {
         self.module().types.is_in_place(ty)
-    }
-
-    /// Whether values of the type are lists, sets or maps.
-    pub(super) fn is_collection(&self, ty: TypeId) -> bool {
-        matches!(
-            self.ty(ty),
-            Some(
-                Type::Map { .. }
-                    | Type::Set { .. }
-                    | Type::OrderedMap { .. }
-                    | Type::OrderedSet { .. }
-                    | Type::List { .. }
-            )
-        )
     }
 
     pub(super) fn is_list(&self, ty: TypeId) -> bool {

@@ -1,10 +1,13 @@
 //! Lists, sets and maps: made from their parts, searched, and changed in place.
 
-use pasc_vm::isa::{Instruction, Offset, Reg};
+use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
 use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Operand};
 use super::memory::Location;
+use super::source::{Shape, derived};
+use super::views::Role;
+use crate::aliases::Note;
 use crate::source::Span;
 use crate::typed::*;
 
@@ -42,13 +45,13 @@ impl Code<'_, '_> {
                 }
             }
             ExprKind::ListComprehension { item, clause } => {
-                self.each(clause, &[item], |code| code.push(at, item, ty));
+                self.each(clause, |code| code.push(at, item, ty));
             }
             ExprKind::SetComprehension { item, clause } => {
-                self.each(clause, &[item], |code| code.put_item(at, item, ty));
+                self.each(clause, |code| code.put_item(at, item, ty));
             }
             ExprKind::MapComprehension { key, value, clause } => {
-                self.each(clause, &[key, value], |code| code.put(at, key, value, ty));
+                self.each(clause, |code| code.put(at, key, value, ty));
             }
             _ => unreachable!("only literals of collections are filled in place"),
         }
@@ -57,17 +60,12 @@ impl Code<'_, '_> {
 
     fn push(&mut self, place: Reg, item: &Expr, ty: TypeId) {
         let value = self.value(item);
-        self.push_value(place, value, ty, item.span);
-    }
-
-    /// Puts a value, which is used up, at the end of a list.
-    fn push_value(&mut self, place: Reg, value: Operand, ty: TypeId, span: Span) {
         let push = Instruction::ListPush {
             place,
             value: value.register,
             ty,
         };
-        self.emit(push, span);
+        self.emit(push, item.span);
         self.release(value);
     }
 
@@ -133,6 +131,9 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
+        if let Some((_, map, Shape::Keys)) = derived(self.module(), list) {
+            return self.contains(item, map, wanted, span);
+        }
         let (ty, list_ty) = (item.ty, list.ty);
         let (item, values) = (self.value(item), self.value(list));
         let result = self.word(1, wanted, span);
@@ -180,51 +181,117 @@ impl Code<'_, '_> {
     /// `list.push(value)` and its like.
     pub(super) fn change(&mut self, place: &Place, change: &ListChange, span: Span) {
         let ty = place.ty;
-        let root = place.root;
-        let (index, value) = match change {
-            ListChange::Push(value) => (None, Some(value)),
-            ListChange::Insert(index, value) => (Some(index), Some(value)),
-            ListChange::Truncate(length) => (Some(length), None),
+        let (index, item) = match change {
+            ListChange::Push(item) => (None, item),
+            ListChange::Insert(index, item) => (Some(self.value(index)), item),
+            ListChange::Truncate(length) => {
+                let (length, at) = (self.value(length), self.place_address(place));
+                let place = at.register;
+                self.emit(
+                    Instruction::ListTruncate {
+                        place,
+                        length: length.register,
+                        ty,
+                    },
+                    span,
+                );
+                self.release(at);
+                return self.release(length);
+            }
         };
-        let index = index.map(|index| self.settled_value(index, root));
-        let value = value.map(|value| self.settled_value(value, root));
+        let value = self.separate(item, None);
         let at = self.place_address(place);
-        let place = at.register;
-        let register = |operand: Option<Operand>| operand.map_or(place, |found| found.register);
-        let (index_at, value_at) = (register(index), register(value));
-        let instruction = match change {
-            ListChange::Push(_) => Instruction::ListPush {
+        self.add_item(
+            (at.register, ty),
+            index.map(|it| it.register),
+            item,
+            value,
+            span,
+        );
+        index
+            .into_iter()
+            .chain([at])
+            .for_each(|it| self.release(it));
+    }
+
+    /// Puts the value of an item, which is used up, into the list in a place: at an index, or at the end.
+    fn add_item(
+        &mut self,
+        (place, ty): (Reg, TypeId),
+        index: Option<Reg>,
+        item: &Expr,
+        new: Operand,
+        span: Span,
+    ) {
+        let site = self.site(item, Role::Store);
+        let add = |value| match index {
+            Some(index) => Instruction::ListInsert {
                 place,
-                value: value_at,
+                index,
+                value,
                 ty,
             },
-            ListChange::Insert(..) => Instruction::ListInsert {
-                place,
-                index: index_at,
-                value: value_at,
-                ty,
-            },
-            ListChange::Truncate(_) => Instruction::ListTruncate {
-                place,
-                length: index_at,
-                ty,
-            },
+            None => Instruction::ListPush { place, value, ty },
         };
-        self.emit(instruction, span);
-        for operand in [Some(at), index, value].into_iter().flatten() {
-            self.release(operand);
+        if !self.adopts(site) {
+            let value = new.register;
+            self.note(Note::Store {
+                site,
+                value,
+                place,
+                key: None,
+            });
+            self.emit(add(value), span);
+            return self.release(new);
         }
+        // A value that moves replaces an empty element.
+        let empty = self.empty(item.ty, None, span);
+        self.emit(add(empty.register), span);
+        let list = self.read(
+            Location::Memory(Operand::borrowed(place), Offset(0)),
+            ty,
+            None,
+            span,
+        );
+        let dst = empty.register;
+        if index.is_none() {
+            self.emit(
+                Instruction::ListLen {
+                    dst,
+                    list: list.register,
+                },
+                span,
+            );
+            self.emit(
+                Instruction::AddImm {
+                    dst,
+                    left: dst,
+                    value: Immediate(-1),
+                },
+                span,
+            );
+        }
+        self.emit(
+            self.at_instruction(ty, dst, list.register, index.unwrap_or(dst)),
+            span,
+        );
+        self.store(
+            Location::Memory(empty, Offset(0)),
+            new,
+            item.ty,
+            Some(site),
+            span,
+        );
+        self.release(list);
+        self.release(new);
     }
 
     /// `list += [item, …]`: only the new elements are copied.
     pub(super) fn push_items(&mut self, place: &Place, items: &[Expr], span: Span) {
-        let values: Vec<Operand> = items
-            .iter()
-            .map(|item| self.settled_value(item, place.root))
-            .collect();
+        let values: Vec<Operand> = items.iter().map(|item| self.separate(item, None)).collect();
         let at = self.place_address(place);
-        for value in values {
-            self.push_value(at.register, value, place.ty, span);
+        for (item, value) in items.iter().zip(values) {
+            self.add_item((at.register, place.ty), None, item, value, span);
         }
         self.release(at);
     }
@@ -237,7 +304,7 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
-        let key = self.settled_value(item, place.root);
+        let key = self.value(item);
         let at = self.place_address(place);
         let found = self.take();
         let borrowed = Operand::borrowed(at.register);
@@ -264,14 +331,14 @@ impl Code<'_, '_> {
 
     /// `set.insert(item)` as a statement.
     pub(super) fn insert_statement(&mut self, place: &Place, item: &Expr, span: Span) {
-        let key = self.settled_value(item, place.root);
+        let key = self.value(item);
         let at = self.place_address(place);
         self.put_key(at.register, key.register, place.ty, span);
         self.release(at);
         self.release(key);
     }
 
-    /// `list.remove(index)`: the element, which nothing else refers to any more.
+    /// `list.remove(index)`: the element.
     pub(super) fn take_item(
         &mut self,
         place: &Place,
@@ -280,7 +347,7 @@ impl Code<'_, '_> {
         span: Span,
     ) -> Operand {
         let ty = place.ty;
-        let index = self.settled_value(index, place.root);
+        let index = self.value(index);
         let at = self.place_address(place);
         let borrowed = Operand::borrowed(at.register);
         let list = self.read(Location::Memory(borrowed, Offset(0)), ty, None, span);
@@ -288,20 +355,22 @@ impl Code<'_, '_> {
             Some(&Type::List { element }) => element,
             _ => unreachable!("elements are taken out of lists"),
         };
-        let element = self.element(list.register, index.register, ty, element_ty, span);
         self.release(list);
-        let result = if self.is_scalar(element_ty) {
-            self.settle(element, wanted, span)
-        } else {
-            self.own(element, element_ty, wanted, span)
-        };
+        let element = self.produce(None, span, |dst| Instruction::ListAt {
+            dst,
+            list: list.register,
+            index: index.register,
+            ty,
+        });
+        let noted = self.noted(self.site(place, Role::Element), element_ty, span);
+        let result = self.read_value(noted, Location::Memory(element, Offset(0)), wanted, span);
         self.remove_at(at, index, ty, span);
         result
     }
 
     /// `list.remove(index)` as a statement.
     pub(super) fn take_statement(&mut self, place: &Place, index: &Expr, span: Span) {
-        let index = self.settled_value(index, place.root);
+        let index = self.value(index);
         let at = self.place_address(place);
         self.remove_at(at, index, place.ty, span);
     }
@@ -316,6 +385,22 @@ impl Code<'_, '_> {
         self.emit(remove, span);
         self.release(at);
         self.release(index);
+    }
+
+    /// `key in map`
+    pub(super) fn contains(
+        &mut self,
+        key: &Expr,
+        map: &Expr,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let found = self.find(key, map, span);
+        let zero = self.word(0, None, span);
+        self.release(found);
+        self.release(zero);
+        let (left, right) = (found.register, zero.register);
+        self.produce(wanted, span, |dst| Instruction::Ne { dst, left, right })
     }
 
     /// `key in map`, as the address of the value under the key, or 0.
@@ -338,54 +423,54 @@ impl Code<'_, '_> {
         self.produce(None, span, |dst| Instruction::MapFind { dst, map, key, ty })
     }
 
-    /// What a map has under a key, as an option of its own.
+    /// What a map has under a key, as an option.
     pub(super) fn get(
         &mut self,
-        option: TypeId,
+        get: &Expr,
         map: &Expr,
         key: &Expr,
         wanted: Option<Reg>,
-        span: Span,
     ) -> Operand {
-        let types = &self.module().types;
-        let (value, at) = (types.fields(option)[1].ty, types.field_offset(option, 1));
+        let (types, span) = (&self.module().types, get.span);
+        let (ty, at) = (types.fields(get.ty)[1].ty, types.field_offset(get.ty, 1));
         let found = self.found_by(map, key, span);
-        let result = self.new_words(types.width(option), wanted, span);
-        let part = |offset| {
-            let base = Operand::borrowed(result.register);
-            Location::Memory(base, Offset(offset))
-        };
-        let end = self.mark();
-        self.branch_on(Operand::borrowed(found.register), end, false, span);
-        let one = self.word(1, None, span);
-        self.write_word(part(0), one, span);
-        self.release(one);
-        let content = self.read(Location::Memory(found, Offset(0)), value, None, span);
-        self.store(part(at), content, value, span);
-        self.release(content);
-        self.place_mark(end);
-        result
+        self.sealed_record(get.ty, wanted, span, |code, option| {
+            let end = code.mark();
+            code.branch_on(Operand::borrowed(found.register), end, false, span);
+            let one = code.word(1, None, span);
+            code.write_word(
+                Location::Memory(Operand::borrowed(option), Offset(0)),
+                one,
+                span,
+            );
+            code.release(one);
+            let noted = code.noted(code.site(get, Role::Element), ty, span);
+            let content = code.read_value(noted, Location::Memory(found, Offset(0)), None, span);
+            code.put_field(option, at, content, ty, span);
+            code.place_mark(end);
+        })
     }
 
     /// The value under a key, or the default, which is computed in any case.
     pub(super) fn get_or(
         &mut self,
+        get: &Expr,
         map: &Expr,
         key: &Expr,
         default: &Expr,
         wanted: Option<Reg>,
-        span: Span,
     ) -> Operand {
-        let ty = default.ty;
+        let span = get.span;
         let (found_in, key) = (self.value(map), self.value(key));
         let result = self.destination(wanted);
         self.compute_into(default, result.register);
         let found = self.find_in(found_in, key, map.ty, span);
         let end = self.mark();
         self.branch_on(Operand::borrowed(found.register), end, false, span);
-        self.read(
+        let noted = self.noted(self.site(get, Role::Element), get.ty, span);
+        self.read_value(
+            noted,
             Location::Memory(found, Offset(0)),
-            ty,
             Some(result.register),
             span,
         );
@@ -401,7 +486,7 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
-        let key = self.settled_value(key, place.root);
+        let key = self.value(key);
         let at = self.place_address(place);
         self.release(at);
         self.release(key);

@@ -6,6 +6,8 @@ use pasc_vm::program;
 
 use super::code::{Code, Operand, Slot};
 use super::memory::Location;
+use super::shapes::is_builtin;
+use super::views::is_part_of_variable;
 use crate::source::Span;
 use crate::typed::constant::{constant_bool, constant_int};
 use crate::typed::*;
@@ -28,14 +30,14 @@ impl Code<'_, '_> {
             self.view(expr, Some(result.register));
             return result;
         }
-        if self.is_unstable(expr) {
-            let view = self.view(expr, None);
-            return self.own(view, expr.ty, wanted, expr.span);
+        let is_read = !self.is_scalar(expr.ty) && is_part_of_variable(expr);
+        if is_read && (wanted.is_some() || !self.is_fixed(expr)) {
+            return self.separate(expr, wanted);
         }
         self.view(expr, wanted)
     }
 
-    /// The value, which may be a view even of what the expression itself changes.
+    /// The value for the very next instruction: a variable is read where it lies, and nothing watches over it.
     pub(super) fn view(&mut self, expr: &Expr, wanted: Option<Reg>) -> Operand {
         let span = expr.span;
         if let Some(value) = constant_int(expr) {
@@ -81,7 +83,7 @@ impl Code<'_, '_> {
             }
             ExprKind::Field(base, 0) if self.found(base).is_some() => self.truth(expr, wanted),
             ExprKind::Field(base, index) if self.is_spread(base) => {
-                let (slot, _) = self.spread_value(base);
+                let slot = self.spread_value(base);
                 let offset = self.module().types.field_offset(base.ty, *index);
                 let first = slot.registers().nth(offset as usize).unwrap_or(Reg(0));
                 let part = self.part_value(expr, first, wanted);
@@ -116,6 +118,9 @@ impl Code<'_, '_> {
                 self.release(empty);
                 text
             }
+            ExprKind::ListLen(list) if let Some(length) = self.derived_length(list, wanted) => {
+                length
+            }
             ExprKind::ListLen(list) => self.unary(list, wanted, span, |dst, list| {
                 Instruction::ListLen { dst, list }
             }),
@@ -134,20 +139,10 @@ impl Code<'_, '_> {
                 self.compare_values(*comparison, left, right, wanted, span)
             }
             ExprKind::And(..) | ExprKind::Or(..) => self.truth(expr, wanted),
-            ExprKind::Contains(key, map) => {
-                let found = self.find(key, map, span);
-                let zero = self.word(0, None, span);
-                self.release(found);
-                self.release(zero);
-                let (left, right) = (found.register, zero.register);
-                self.produce(wanted, span, |dst| Instruction::Ne { dst, left, right })
-            }
-            ExprKind::Empty if self.is_record(expr.ty) => {
-                self.new_words(self.module().types.width(expr.ty), wanted, span)
-            }
-            ExprKind::Empty => self.word(0, wanted, span),
-            ExprKind::Get(map, key) => self.get(expr.ty, map, key, wanted, span),
-            ExprKind::GetOr(map, key, default) => self.get_or(map, key, default, wanted, span),
+            ExprKind::Contains(key, map) => self.contains(key, map, wanted, span),
+            ExprKind::Empty => self.empty(expr.ty, wanted, span),
+            ExprKind::Get(map, key) => self.get(expr, map, key, wanted),
+            ExprKind::GetOr(map, key, default) => self.get_or(expr, map, key, default, wanted),
             ExprKind::Remove(place, key) => self.remove(place, key, wanted, span),
             ExprKind::Insert(place, item) => self.insert(place, item, wanted, span),
             ExprKind::Take(place, index) => self.take_item(place, index, wanted, span),
@@ -199,6 +194,13 @@ impl Code<'_, '_> {
                     from,
                     packing: *packing,
                 })
+            }
+            ExprKind::Call(function, arguments)
+                if let [Argument::Value(value)] = &arguments[..]
+                    && is_builtin(self.module(), *function, "value_copy") =>
+            {
+                let view = self.view(value, None);
+                self.detached(view, expr.ty, wanted, span)
             }
             ExprKind::Call(function, arguments) => self.call(*function, arguments, wanted, span),
             ExprKind::Block(block) => {

@@ -1,15 +1,18 @@
 //! What the code generator collects for the whole program, while it generates one body after another.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use pasc_vm::assemble::ConstantPool;
 use pasc_vm::program::{self, Handler, RegisterName};
 
 use super::analysis::Inlined;
 use super::listing::Listing;
+use crate::aliases::{Note, Plan, Site};
 use crate::diagnostics::Diagnostic;
 use crate::optimise::Label;
-use crate::typed::Module;
+use crate::source::Span;
+use crate::typed::{Expr, FunctionId, Module, StateId};
 
 /// Whose code makes a call.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -36,4 +39,27 @@ pub(super) struct Generator<'m> {
     pub(super) diagnostics: Vec<Diagnostic>,
     /// Whether code marks commits that must be synced.
     pub(super) marks: bool,
+    /// Whether values are left uncopied where that is safe. Only tests of the compiler turn this off.
+    pub(super) elides: bool,
+    pub(super) plan: Plan,
+    /// The notes of the current region, with the positions that they stand before.
+    pub(super) notes: Vec<(usize, Note)>,
+    /// How many views have been made.
+    pub(super) views: usize,
+    /// How many numbers the current region has handed out.
+    pub(super) numbers: u32,
+    /// The number of each inlined call, by that of the call around it, its function and its arguments' address.
+    pub(super) frames: BTreeMap<(usize, FunctionId, usize, Span), usize>,
+    /// Expressions that can be evaluated again; see `Code::fixed_path`.
+    pub(super) paths: BTreeMap<Site, Option<Rc<Expr>>>,
+    /// For each function, the state variables that its `var` parameters may be parts of.
+    pub(super) passed: Vec<BTreeSet<StateId>>,
+}
+
+impl Generator<'_> {
+    /// A number for a variable or a detached value.
+    pub(super) fn number(&mut self) -> u32 {
+        self.numbers += 1;
+        self.numbers
+    }
 }

@@ -60,7 +60,11 @@ impl Code<'_, '_> {
             (true, Some(caller)) if caller.hidden => self.place,
             (true, _) => Some(span),
         };
+        let call = (self.frame, function, arguments.as_ptr().addr(), span);
+        let count = self.generator.frames.len();
+        let frame = *self.generator.frames.entry(call).or_insert(count + 1);
         let mut code = Code::new(self.generator, &callee.body);
+        code.frame = frame;
         code.caller = self.caller;
         code.function = Some(callee);
         code.place = place;
@@ -73,7 +77,7 @@ impl Code<'_, '_> {
         code.registers = std::mem::replace(&mut self.registers, Registers::new());
         code.marks = std::mem::take(&mut self.marks);
         for (parameter, (slot, owns)) in callee.parameters.iter().zip(slots) {
-            code.declare(parameter.local, slot, Vec::new());
+            code.declare(parameter.local, slot);
             if let Some(last) = code.open.last_mut() {
                 last.owns = owns;
             }
@@ -86,8 +90,7 @@ impl Code<'_, '_> {
         result
     }
 
-    /// The value of an argument where it lies, if it stays as it is while the function runs; whether
-    /// its registers are given back after that.
+    /// The value of an argument, and whether its registers are given back after the function has run.
     fn lent_value(
         &mut self,
         value: &Expr,
@@ -99,18 +102,20 @@ impl Code<'_, '_> {
                 let width = self.module().types.width(value.ty);
                 return (Slot::Parts(first, width as u8), false);
             }
+            if let Some(found) = self.lookup(value) {
+                return (found, true);
+            }
             if self.is_spread(value) {
-                return (self.spread_value(value).0, true);
+                return (self.spread_value(value), true);
             }
         }
         let is_changed = match value.kind {
             ExprKind::Local(local) => changed.contains(&Root::Local(local)),
             _ => false,
         };
-        let depends = self.roots(value).iter().any(|root| changed.contains(root));
-        if is_changed || depends && !self.is_fresh(value) {
+        if is_changed {
             let copy = self.take();
-            self.argument_value(value, changed, copy.register);
+            self.compute_into(value, copy.register);
             return (Slot::Register(copy.register), true);
         }
         let value = self.value(value);

@@ -40,6 +40,11 @@ impl Listing {
         self.items.truncate(position.0 as usize);
     }
 
+    /// What was emitted from a position on.
+    pub(super) fn since(&self, position: Target) -> &[Item] {
+        &self.items[position.0 as usize..]
+    }
+
     /// The position of what comes next.
     pub(super) fn position(&self) -> Target {
         Target(self.items.len() as u32)

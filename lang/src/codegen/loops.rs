@@ -1,108 +1,51 @@
 //! Loops: `while`, `for`, comprehensions, quantifiers and sums.
 
-use std::collections::BTreeSet;
-
-use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
-use pasc_vm::map::ENTRY_KEY;
+use pasc_vm::isa::{Immediate, Instruction, Reg};
 use pasc_vm::native::Native;
 use pasc_vm::types::Type;
 
-use super::analysis::written_in_expr;
 use super::code::{Code, Mark, Operand, Slot};
-use super::memory::Location;
 use super::operator::arithmetic_instruction;
+use super::source::Turns;
 use crate::source::Span;
 use crate::typed::constant::constant_int;
 use crate::typed::*;
 
 impl Code<'_, '_> {
-    /// Goes over a collection or range: `visit` makes the code for one turn, and what
-    /// `visited` holds is what it looks at. If one of these changes the collection, the
-    /// loop goes over a copy, so that it sees it as it was at first.
-    pub(super) fn each(&mut self, clause: &Clause, visited: &[&Expr], visit: impl Fn(&mut Self)) {
-        let mut written = BTreeSet::new();
-        for expr in visited.iter().copied().chain(clause.condition.as_deref()) {
-            written.append(&mut written_in_expr(self.module(), expr));
-        }
-        let next = self.mark();
-        let end = self.mark();
-        self.loop_over(clause, &written, next, end, &visit);
+    /// Goes over a collection or range; `visit` makes the code for one turn.
+    pub(super) fn each(&mut self, clause: &Clause, visit: impl Fn(&mut Self)) {
+        let (next, end, body, visit) = (self.mark(), self.mark(), None, &visit);
+        self.loop_over(&Turns {
+            clause,
+            next,
+            end,
+            body,
+            visit,
+        });
     }
 
-    /// Goes over a collection or range; `written` is what the loop changes.
-    pub(super) fn loop_over(
-        &mut self,
-        clause: &Clause,
-        written: &BTreeSet<Root>,
-        next: Mark,
-        end: Mark,
-        visit: &dyn Fn(&mut Self),
-    ) {
-        let source = match &clause.source {
+    pub(super) fn loop_over(&mut self, turns: &Turns<'_, Self>) {
+        match &turns.clause.source {
             Source::Range(from, to) => {
-                return self.range_loop(from, to, next, end, |code, number| {
-                    code.turn(clause, next, visit, |code| {
-                        code.bind_register(clause.key, number, from.span);
+                self.range_loop(from, to, turns.next, turns.end, |code, number| {
+                    code.turn(turns, |code| {
+                        code.bind_register(turns.clause.key, number, from.span)
                     });
                 });
             }
-            Source::Values(source) => &**source,
-        };
-        let span = source.span;
-        let bounds = self.window_bounds(&clause.window);
-        let mut roots = self.roots(source);
-        let mut values = self.value(source);
-        if roots.iter().any(|root| written.contains(root)) {
-            values = self.own(values, source.ty, None, span);
-            roots.clear();
-        }
-        if let Some(&Type::List { element }) = self.ty(source.ty) {
-            self.list_loop(values, span, next, end, |code, list, index| {
-                code.turn(clause, next, visit, |code| {
-                    code.bind_register(clause.key, index, span);
-                    if let Some(local) = clause.value {
-                        let value = code.element(list, index, source.ty, element, span);
-                        code.declare(local, Slot::Register(value.register), roots);
-                    }
-                });
-            });
-        } else {
-            let turn = |code: &mut Self, entry| {
-                code.turn(clause, next, visit, |code| {
-                    code.bind_entry(clause, source, entry, &roots);
-                });
-            };
-            if clause.window.is_whole() {
-                self.entry_loop(values, span, next, end, turn);
-            } else {
-                let ranks = self.window_ranks(values.register, source, &clause.window, bounds);
-                self.window_loop(
-                    values,
-                    source,
-                    ranks,
-                    clause.window.reversed,
-                    (next, end),
-                    turn,
-                );
-            }
+            Source::Values(source) => self.collection_loop(source, turns),
         }
     }
 
     /// One turn of a loop: declares its variables, asks for the condition and visits.
-    fn turn(
-        &mut self,
-        clause: &Clause,
-        next: Mark,
-        visit: &dyn Fn(&mut Self),
-        bind: impl FnOnce(&mut Self),
-    ) {
+    pub(super) fn turn(&mut self, turns: &Turns<'_, Self>, bind: impl FnOnce(&mut Self)) {
         let before = self.open.len();
         bind(self);
-        self.block_statements(&clause.parts);
-        if let Some(condition) = &clause.condition {
-            self.branch(condition, next, false);
+        self.block_statements(&turns.clause.parts);
+        if let Some(condition) = &turns.clause.condition {
+            self.branch(condition, turns.next, false);
         }
-        visit(self);
+        (turns.visit)(self);
         self.close(before);
     }
 
@@ -168,7 +111,7 @@ impl Code<'_, '_> {
     }
 
     /// Counts a number up to a bound; both are used up.
-    fn count(
+    pub(super) fn count(
         &mut self,
         number: Operand,
         bound: Operand,
@@ -231,40 +174,14 @@ impl Code<'_, '_> {
     }
 
     /// Declares a variable of a loop with the word in a register, a copy of it if it may change.
-    fn bind_register(&mut self, local: Option<LocalId>, src: Reg, span: Span) {
+    pub(super) fn bind_register(&mut self, local: Option<LocalId>, src: Reg, span: Span) {
         let Some(local) = local else { return };
         if !self.body.locals[local.0].changeable {
             return self.declare_lent(local, src);
         }
         let dst = self.registers.take();
         self.emit(Instruction::Move { dst, src }, span);
-        self.declare(local, Slot::Register(dst), Vec::new());
-    }
-
-    /// Declares the variables of a loop for the entry at an address.
-    fn bind_entry(&mut self, clause: &Clause, source: &Expr, entry: Reg, roots: &[Root]) {
-        let span = source.span;
-        let (key, value) = match self.ty(source.ty) {
-            Some(&(Type::Map { key, value } | Type::OrderedMap { key, value })) => {
-                (key, Some(value))
-            }
-            Some(&(Type::Set { element } | Type::OrderedSet { element })) => (element, None),
-            _ => unreachable!("only maps and sets have entries"),
-        };
-        let key_width = self.module().types.width(key);
-        let parts = [
-            (clause.key, Some(key), ENTRY_KEY),
-            (clause.value, value, ENTRY_KEY + key_width),
-        ];
-        for (local, ty, offset) in parts {
-            let (Some(local), Some(ty)) = (local, ty) else {
-                continue;
-            };
-            let dst = self.registers.take();
-            let entry = Operand::borrowed(entry);
-            self.read(Location::Memory(entry, Offset(offset)), ty, Some(dst), span);
-            self.declare(local, Slot::Register(dst), roots.to_vec());
-        }
+        self.declare(local, Slot::Register(dst));
     }
 
     /// `sum(body for …)`
@@ -277,7 +194,7 @@ impl Code<'_, '_> {
     ) -> Operand {
         let result = self.word(0, wanted, span);
         let dst = result.register;
-        self.each(clause, &[body], |code| {
+        self.each(clause, |code| {
             let value = code.value(body);
             let operator = match code.ty(body.ty) {
                 Some(Type::Float) => Arithmetic::Float(Native::FloatAdd),
@@ -302,7 +219,7 @@ impl Code<'_, '_> {
         let end = self.mark();
         // The first result holds if the search ends early.
         let result = self.word(i32::from(!all), wanted, span);
-        self.each(clause, &[body], |code| code.branch(body, end, !all));
+        self.each(clause, |code| code.branch(body, end, !all));
         self.word(i32::from(all), Some(result.register), span);
         self.place_mark(end);
         result

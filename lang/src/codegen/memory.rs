@@ -1,9 +1,10 @@
 //! Where values lie in memory, and how words get from there and back.
 
 use pasc_vm::isa::{FixedOffset, Instruction, Offset, Reg, StateOffset};
-use pasc_vm::types::TypeId;
+use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Operand};
+use crate::aliases::Note;
 use crate::source::Span;
 
 /// The first word of a value.
@@ -50,6 +51,10 @@ impl Code<'_, '_> {
         }
         if let Location::Memory(base, _) = location {
             self.release(base);
+        }
+        if !self.is_scalar(ty) {
+            let is_string = matches!(self.ty(ty), Some(Type::Text | Type::Bytes | Type::Address));
+            self.note(Note::Reference { is_string });
         }
         self.produce(wanted, span, |dst| match location {
             Location::State(from) => Instruction::LoadState { dst, from },
@@ -115,6 +120,21 @@ impl Code<'_, '_> {
             }
             _ => operand,
         }
+    }
+
+    /// The offset and type of each word of a value.
+    pub(super) fn words_of(&self, ty: TypeId) -> Vec<(u32, TypeId)> {
+        if !self.is_record(ty) {
+            return vec![(0, ty)];
+        }
+        let types = &self.module().types;
+        let fields = types.fields(ty).iter().enumerate();
+        let words = fields.flat_map(|(index, field)| {
+            let start = types.field_offset(ty, index);
+            let words = self.words_of(field.ty).into_iter();
+            words.map(move |(offset, ty)| (start + offset, ty))
+        });
+        words.collect()
     }
 
     /// A copy of the value that nothing else refers to.

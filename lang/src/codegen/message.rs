@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use pasc_vm::isa::{Instruction, Offset, Reg};
 use pasc_vm::types::TypeId;
 
-use super::code::{CachedField, Code, Slot};
+use super::code::{CachedField, Code, Operand, Slot};
+use super::memory::Location;
 use crate::typed::walk;
 use crate::typed::*;
 
@@ -33,7 +34,7 @@ impl Code<'_, '_> {
         let span = self.body.span;
         let message = self.registers.take();
         self.emit(Instruction::Message { dst: message }, span);
-        self.declare(local, Slot::Register(message), Vec::new());
+        self.declare(local, Slot::Register(message));
         let module = self.module();
         let often = uses.fields.into_iter().filter(|&(_, count)| count > 1);
         for (index, _) in often.take(MAX_CACHED_FIELDS) {
@@ -43,8 +44,8 @@ impl Code<'_, '_> {
             }
             let dst = self.registers.take();
             let offset = Offset(module.types.field_offset(record, index));
-            let base = message;
-            self.emit(Instruction::Load { dst, base, offset }, span);
+            let at = Location::Memory(Operand::borrowed(message), offset);
+            self.read(at, field.ty, Some(dst), span);
             let start = self.generator.listing.position().0;
             let name = format!("{}.{}", self.body.locals[local.0].name, field.name);
             self.cached.push(CachedField {

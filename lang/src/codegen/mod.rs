@@ -1,9 +1,10 @@
 //! Generates bytecode from the checked program.
 //!
-//! Every handler, guard, invariant, initial value and function becomes a region of code. Values never
-//! alias: whatever is bound or stored is either the only reference to its storage, or never changes.
+//! Every handler, guard, invariant, initial value and function becomes a region of code. Each region is generated
+//! until `aliases` finds that no value in it can be seen to change.
 
 mod analysis;
+mod append;
 mod attempt;
 mod branch;
 mod call;
@@ -24,11 +25,15 @@ mod parts;
 mod place;
 mod program;
 mod registers;
+mod shapes;
+mod source;
 mod statement;
+mod swap;
 mod sync;
 mod test_cases;
+mod variable;
 mod views;
 
-pub(crate) use program::generate;
+pub(crate) use program::{generate, implicit_copies};
 pub(crate) use test_cases::generate_with_tests;
 pub use test_cases::{CompiledTests, Expected, Step, StepKind, TestCase};

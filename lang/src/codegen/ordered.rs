@@ -11,8 +11,8 @@ use crate::typed::*;
 
 /// The first rank of a window, and the one after its last.
 pub(super) struct Ranks {
-    from: Operand,
-    to: Operand,
+    pub(super) from: Operand,
+    pub(super) to: Operand,
 }
 
 impl Code<'_, '_> {
@@ -66,7 +66,13 @@ impl Code<'_, '_> {
     }
 
     /// A value that no later change can reach; the operand is used up.
-    fn detached(&mut self, value: Operand, ty: TypeId, wanted: Option<Reg>, span: Span) -> Operand {
+    pub(super) fn detached(
+        &mut self,
+        value: Operand,
+        ty: TypeId,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
         if !self.is_scalar(ty) {
             return self.own(value, ty, wanted, span);
         }

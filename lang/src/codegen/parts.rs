@@ -8,20 +8,13 @@ use pasc_vm::types::TypeId;
 
 use super::code::{Code, Operand, Slot};
 use super::memory::Location;
+use super::shapes::is_builtin;
+use super::views::Role;
 use crate::typed::constant::{constant_bool, constant_int};
 use crate::typed::*;
 
 /// A larger value stays in memory.
 const MAX_WORDS: u32 = 8;
-
-/// How long the words are good for that are put into registers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Life {
-    /// As long as the body changes nothing that they refer to, which it does not.
-    Body,
-    /// Longer than the function that returns them.
-    Caller,
-}
 
 impl Code<'_, '_> {
     /// The first of the registers that hold a part of a local.
@@ -58,24 +51,30 @@ impl Code<'_, '_> {
             // Words that refer to nothing are cheaper to read than to copy.
             _ => {
                 self.part(value).is_some()
-                    || self.has_scalar_words(value.ty) && self.is_short_lived(value)
+                    || self.module().types.is_plain(value.ty) && self.may_change(value)
             }
         }
     }
 
-    /// Whether no word of a value of the type refers to anything.
-    fn has_scalar_words(&self, ty: TypeId) -> bool {
-        let mut fields = self.module().types.fields(ty).iter();
-        self.is_scalar(ty) || self.is_record(ty) && fields.all(|it| self.has_scalar_words(it.ty))
+    /// Whether the value is part of a variable that the body changes.
+    fn may_change(&self, value: &Expr) -> bool {
+        match &value.kind {
+            ExprKind::State(state) => self.written.contains(&Root::State(*state)),
+            ExprKind::Local(local) => self.written.contains(&Root::Local(*local)),
+            ExprKind::Field(base, _)
+            | ExprKind::Index(base, _)
+            | ExprKind::GetOr(base, ..)
+            | ExprKind::Get(base, _) => self.may_change(base),
+            _ => false,
+        }
     }
 
-    /// The value's words in new registers: the first of them, and what they refer to.
-    pub(super) fn spread_value(&mut self, value: &Expr) -> (Slot, Vec<Root>) {
+    /// The value's words in new registers.
+    pub(super) fn spread_value(&mut self, value: &Expr) -> Slot {
         let width = self.module().types.width(value.ty);
         let first = self.registers.take_row(width as usize);
-        let mut roots = Vec::new();
-        self.spread(value, first, Life::Body, &mut roots);
-        (Slot::Parts(first, width as u8), roots)
+        self.spread(value, first);
+        Slot::Parts(first, width as u8)
     }
 
     /// Gives the registers of a value back but for that of a part.
@@ -91,7 +90,7 @@ impl Code<'_, '_> {
     }
 
     /// Puts the words of a value into registers from `first` on.
-    pub(super) fn spread(&mut self, value: &Expr, first: Reg, life: Life, roots: &mut Vec<Root>) {
+    pub(super) fn spread(&mut self, value: &Expr, first: Reg) {
         let (types, span) = (&self.module().types, value.span);
         let part = |offset: u32| Reg(first.0 + offset as u8);
         match &value.kind {
@@ -102,11 +101,11 @@ impl Code<'_, '_> {
                     let register = part(types.field_offset(value.ty, index));
                     match is_constant(field) {
                         true => constant.push((field, register)),
-                        false => self.spread(field, register, life, roots),
+                        false => self.spread(field, register),
                     }
                 }
                 for (field, register) in constant {
-                    self.spread(field, register, life, roots);
+                    self.spread(field, register);
                 }
             }
             ExprKind::Empty => {
@@ -121,51 +120,59 @@ impl Code<'_, '_> {
                     let next = self.mark();
                     let before = self.open.len();
                     self.enter_arm(arm, next);
-                    self.spread_block(&arm.block, first, life, roots);
+                    self.spread_block(&arm.block, first);
                     self.jump(end, arm.span());
                     self.place_mark(next);
                     self.close(before);
                 }
-                self.spread_block(otherwise, first, life, roots);
+                self.spread_block(otherwise, first);
                 self.place_mark(end);
             }
             ExprKind::Block(block) if self.is_record(value.ty) => {
-                self.spread_block(block, first, life, roots);
+                self.spread_block(block, first);
             }
             ExprKind::Call(function, arguments)
-                if self.is_record(value.ty) && self.is_inlined(*function) =>
+                if self.is_record(value.ty)
+                    && self.is_inlined(*function)
+                    && !is_builtin(self.module(), *function, "value_copy") =>
             {
                 self.inline(*function, arguments, Some(first), true, span);
             }
-            _ if !self.is_record(value.ty) => {
-                let word = match life {
-                    Life::Body => self.lasting_value(value, Some(first)),
-                    Life::Caller => self.returned(value, Some(first)),
-                };
-                self.settle(word, Some(first), span);
-                roots.extend(self.roots(value));
-            }
+            _ if !self.is_record(value.ty) => self.compute_into(value, first),
             _ if let Some(from) = self.part(value) => {
-                for word in 0..types.width(value.ty) {
-                    let (dst, src) = (part(word), Reg(from.0 + word as u8));
-                    self.emit(Instruction::Move { dst, src }, span);
+                for (offset, ty) in self.words_of(value.ty) {
+                    self.part_word(value, from, (offset, ty), Some(part(offset)));
                 }
-                roots.extend(self.roots(value));
             }
             _ => {
-                let place = match life {
-                    _ if self.has_scalar_words(value.ty) => self.value(value),
-                    Life::Body => self.lasting_value(value, None),
-                    Life::Caller => self.returned(value, None),
+                let record = match types.is_plain(value.ty) {
+                    true => self.view(value, None),
+                    false => self.separate(value, None),
                 };
-                for word in 0..types.width(value.ty) {
-                    let (dst, base, offset) = (part(word), place.register, Offset(word));
-                    self.emit(Instruction::Load { dst, base, offset }, span);
+                for (offset, ty) in self.words_of(value.ty) {
+                    let at = Location::Memory(Operand::borrowed(record.register), Offset(offset));
+                    self.read(at, ty, Some(part(offset)), span);
                 }
-                self.release(place);
-                roots.extend(self.roots(value));
+                self.release(record);
             }
         }
+    }
+
+    /// One word of a value whose words are in the registers from `first` on.
+    fn part_word(
+        &mut self,
+        value: &Expr,
+        first: Reg,
+        (offset, ty): (u32, TypeId),
+        wanted: Option<Reg>,
+    ) -> Operand {
+        let word = Operand::borrowed(Reg(first.0 + offset as u8));
+        if self.is_scalar(ty) {
+            return self.settle(word, wanted, value.span);
+        }
+        let mut noted = self.noted(self.site(value, Role::Word(offset)), ty, value.span);
+        noted.may_detach = false;
+        self.lend(noted, word, wanted, value.span)
     }
 
     /// Writes a small value that is made here word by word; false if it is none, or refers to something.
@@ -174,10 +181,10 @@ impl Code<'_, '_> {
             Some(PathStep::Index { container, .. }) => self.is_list(*container),
             _ => true,
         };
-        if !is_list_or_field || !self.has_scalar_words(value.ty) || !self.is_spread(value) {
+        if !is_list_or_field || !self.module().types.is_plain(value.ty) || !self.is_spread(value) {
             return false;
         }
-        let (slot, _) = self.spread_value(value);
+        let slot = self.spread_value(value);
         let at = self.place_location(place);
         let base = match at {
             Location::Memory(base, _) => Some(base),
@@ -193,34 +200,26 @@ impl Code<'_, '_> {
         true
     }
 
-    fn spread_block(&mut self, block: &Block, first: Reg, life: Life, roots: &mut Vec<Root>) {
-        let mut make = |code: &mut Self| {
-            let before = code.open.len();
-            code.block_statements(&block.statements);
-            if let Some(value) = code.reached_value(block) {
-                code.spread(value, first, life, roots);
-            }
-            code.close(before);
-        };
-        match life {
-            Life::Caller => self.scoped(block, &mut make),
-            Life::Body => self.scoped_value(block, &mut make),
+    fn spread_block(&mut self, block: &Block, first: Reg) {
+        let before = self.open.len();
+        self.block_statements(&block.statements);
+        if let Some(value) = self.reached_value(block) {
+            self.spread(value, first);
         }
+        self.close(before);
     }
 
     /// A part of a local as a value: its register, or memory with its words.
     pub(super) fn part_value(&mut self, expr: &Expr, first: Reg, wanted: Option<Reg>) -> Operand {
-        let word = Operand::borrowed;
         if !self.is_record(expr.ty) {
-            return self.settle(word(first), wanted, expr.span);
+            return self.settle(Operand::borrowed(first), wanted, expr.span);
         }
-        let width = self.module().types.width(expr.ty);
-        let result = self.new_words(width, wanted, expr.span);
-        for offset in 0..width {
-            let place = Location::Memory(word(result.register), Offset(offset));
-            self.write_word(place, word(Reg(first.0 + offset as u8)), expr.span);
-        }
-        result
+        self.sealed_record(expr.ty, wanted, expr.span, |code, base| {
+            for (offset, ty) in code.words_of(expr.ty) {
+                let word = code.part_word(expr, first, (offset, ty), None);
+                code.put_field(base, offset, word, ty, expr.span);
+            }
+        })
     }
 }
 

@@ -1,12 +1,14 @@
 //! Assignments.
 
-use pasc_vm::isa::{Instruction, Offset, Reg};
+use pasc_vm::isa::{Instruction, Offset};
 use pasc_vm::native::Native;
 use pasc_vm::types::TypeId;
 
 use super::code::{Code, Operand, Slot};
-use super::expr::writes_once;
 use super::memory::Location;
+use super::shapes::is_place;
+use super::views::Role;
+use crate::aliases::{Choice, Note, Site};
 use crate::source::Span;
 use crate::typed::constant::constant_int;
 use crate::typed::*;
@@ -14,6 +16,9 @@ use crate::typed::*;
 impl Code<'_, '_> {
     /// `place = value`
     pub(super) fn assign(&mut self, place: &Place, value: &Expr, span: Span) {
+        if self.assign_outcome(place, value, span) || self.append_assigned(place, value, span) {
+            return;
+        }
         if let (Root::Local(local), []) = (place.root, &place.path[..])
             && !matches!(self.slots[local.0], Slot::Place(_))
         {
@@ -23,20 +28,29 @@ impl Code<'_, '_> {
             return;
         }
         if let Some(count) = self.dropped(place, value) {
-            return self.change_string(place, count, span, |place, count, ty| {
-                Instruction::DropFront { place, count, ty }
-            });
+            let (count, at) = (self.value(count), self.place_address(place));
+            let (ty, place) = (place.ty, at.register);
+            self.emit(
+                Instruction::DropFront {
+                    place,
+                    count: count.register,
+                    ty,
+                },
+                span,
+            );
+            self.release(at);
+            return self.release(count);
         }
-        let new = self.settled_value(value, place.root);
-        let keys = self.keys(&place.path, place.root);
+        let (new, site) = (self.separate(value, None), self.site(value, Role::Store));
+        let keys = self.keys(&place.path);
         match place.path.last() {
             Some(PathStep::Index { container, .. }) if !self.is_list(*container) => {
                 let (key, before) = (keys[keys.len() - 1], &keys[..keys.len() - 1]);
-                self.put_under(place, before, (key, new, *container), span);
+                self.put_under(place, before, (key, new, *container), site, span);
             }
             _ => {
                 let at = self.walk(place, place.path.len(), &keys);
-                self.store(at, new, place.ty, span);
+                self.store(at, new, place.ty, Some(site), span);
             }
         }
         self.release(new);
@@ -47,10 +61,10 @@ impl Code<'_, '_> {
         let Some((PathStep::Index { container, key }, path)) = place.path.split_last() else {
             unreachable!("the place of a key ends in an index");
         };
-        let key = self.settled_value(key, place.root);
-        let new = self.settled_value(value, place.root);
-        let keys = self.keys(path, place.root);
-        self.put_under(place, &keys, (key, new, *container), span);
+        let key = self.value(key);
+        let (new, site) = (self.separate(value, None), self.site(value, Role::Store));
+        let keys = self.keys(path);
+        self.put_under(place, &keys, (key, new, *container), site, span);
         self.release(new);
     }
 
@@ -61,19 +75,33 @@ impl Code<'_, '_> {
         place: &Place,
         keys: &[Operand],
         (key, value, ty): (Operand, Operand, TypeId),
+        site: Site,
         span: Span,
     ) {
         let at = self.walk(place, place.path.len() - 1, keys);
         let at = self.address(at, None, place.span);
-        self.emit(
-            Instruction::MapPut {
-                place: at.register,
+        let (place, value) = (at.register, value.register);
+        self.note(Note::Store {
+            site,
+            value,
+            place,
+            key: Some(key.register),
+        });
+        let put = match self.adopts(site) {
+            true => Instruction::MapAdopt {
+                place,
                 key: key.register,
-                value: value.register,
+                value,
                 ty,
             },
-            span,
-        );
+            false => Instruction::MapPut {
+                place,
+                key: key.register,
+                value,
+                ty,
+            },
+        };
+        self.emit(put, span);
         self.release(at);
         self.release(key);
     }
@@ -88,9 +116,7 @@ impl Code<'_, '_> {
             return self.release(new);
         }
         if operator == Arithmetic::Join {
-            return self.change_string(place, value, span, |place, value, ty| {
-                Instruction::Append { place, value, ty }
-            });
+            return self.append(place, &[value], span);
         }
         if let (Arithmetic::JoinLists(_), ExprKind::List(items)) = (operator, &value.kind) {
             return self.push_items(place, items, span);
@@ -98,31 +124,16 @@ impl Code<'_, '_> {
         // The right side first: it may be anything, and the place is to be found in
         // the state that it leaves.
         let simple = constant_int(value).is_some();
-        let computed = (!simple).then(|| self.settled_value(value, place.root));
-        let keys = self.keys(&place.path, place.root);
+        let computed = (!simple).then(|| self.value(value));
+        let keys = self.keys(&place.path);
         let at = self.walk(place, place.path.len(), &keys);
         let old = self.read(at.borrowed(), place.ty, None, place.span);
         let new = match computed {
             None => self.arithmetic(operator, old, value, None, span),
             Some(right) => self.combine(operator, old, right, None, span),
         };
-        self.store(at, new, place.ty, span);
+        self.store(at, new, place.ty, None, span);
         self.release(new);
-    }
-
-    /// Changes the text or bytes in a place where they lie.
-    fn change_string(
-        &mut self,
-        place: &Place,
-        value: &Expr,
-        span: Span,
-        instruction: impl FnOnce(Reg, Reg, TypeId) -> Instruction,
-    ) {
-        let value = self.settled_value(value, place.root);
-        let at = self.place_address(place);
-        self.emit(instruction(at.register, value.register, place.ty), span);
-        self.release(at);
-        self.release(value);
     }
 
     /// The `n` of `place = place[n..]` on bytes.
@@ -153,25 +164,16 @@ impl Code<'_, '_> {
     }
 
     pub(super) fn place_location(&mut self, place: &Place) -> Location {
-        let keys = self.keys(&place.path, place.root);
+        let keys = self.keys(&place.path);
         self.walk(place, place.path.len(), &keys)
     }
 
-    /// A value that stays as it is while something under `root` is changed.
-    pub(super) fn settled_value(&mut self, value: &Expr, root: Root) -> Operand {
-        let operand = self.value(value);
-        if self.roots(value).contains(&root) && !self.is_fresh(value) {
-            return self.own(operand, value.ty, None, value.span);
-        }
-        operand
-    }
-
     /// The keys on the way to a place, from left to right.
-    fn keys(&mut self, path: &[PathStep], root: Root) -> Vec<Operand> {
+    fn keys(&mut self, path: &[PathStep]) -> Vec<Operand> {
         let mut keys = Vec::new();
         for step in path {
             if let PathStep::Index { key, .. } = step {
-                keys.push(self.settled_value(key, root));
+                keys.push(self.value(key));
             }
         }
         keys
@@ -216,84 +218,36 @@ impl Code<'_, '_> {
         at
     }
 
-    /// Puts a value into a location, which is used up.
-    pub(super) fn store(&mut self, at: Location, value: Operand, ty: TypeId, span: Span) {
+    /// Puts a value into a location, which is used up. Only a store with a site can move the value.
+    pub(super) fn store(
+        &mut self,
+        at: Location,
+        value: Operand,
+        ty: TypeId,
+        site: Option<Site>,
+        span: Span,
+    ) {
         if self.is_scalar(ty) {
             return self.write_word(at, value, span);
         }
-        let place = self.address(at, None, span);
-        let assign = Instruction::Assign {
-            place: place.register,
-            value: value.register,
-            ty,
-        };
-        self.emit(assign, span);
-        self.release(place);
+        let at = self.address(at, None, span);
+        let (place, value) = (at.register, value.register);
+        if let Some(site) = site {
+            self.note(Note::Store {
+                site,
+                value,
+                place,
+                key: None,
+            });
+        }
+        match site.is_some_and(|site| self.adopts(site)) {
+            true => self.emit(Instruction::Adopt { place, value, ty }, span),
+            false => self.emit(Instruction::Assign { place, value, ty }, span),
+        }
+        self.release(at);
     }
 
-    fn assign_local(&mut self, local: LocalId, value: &Expr, span: Span) {
-        match self.slots[local.0] {
-            Slot::None | Slot::Found(_) | Slot::Place(_) | Slot::Parts(..) => {
-                unreachable!("a variable is assigned to where it is declared")
-            }
-            Slot::Cell(cell) => {
-                let cell = Operand::borrowed(cell);
-                let new = self.owned_value(value);
-                self.write_word(Location::Memory(cell, Offset(0)), new, span);
-                self.release(new);
-            }
-            Slot::Register(register) if self.is_scalar(value.ty) && writes_once(value) => {
-                self.compute_into(value, register);
-            }
-            Slot::Register(register) => {
-                // A variable of the caller outlives what the function may refer to.
-                let is_given = self.body.locals[local.0].given;
-                let new = if is_given || self.is_record(value.ty) {
-                    self.owned_value(value)
-                } else {
-                    self.lasting_value(value, None)
-                };
-                self.settle(new, Some(register), span);
-            }
-        }
-    }
-
-    /// A value that nothing else refers to.
-    pub(super) fn owned_value(&mut self, value: &Expr) -> Operand {
-        let operand = self.value(value);
-        if self.is_scalar(value.ty) || self.is_fresh(value) {
-            return operand;
-        }
-        self.own(operand, value.ty, None, value.span)
-    }
-
-    /// A value that nothing in the body changes.
-    pub(super) fn lasting_value(&mut self, value: &Expr, wanted: Option<Reg>) -> Operand {
-        if self.is_short_lived(value) && !self.is_fresh(value) {
-            let view = self.value(value);
-            return self.own(view, value.ty, wanted, value.span);
-        }
-        self.compute(value, wanted)
-    }
-}
-
-/// Whether an expression reads the place with this path. Keys are compared only if they are simple.
-fn is_place(expr: &Expr, root: Root, path: &[PathStep]) -> bool {
-    match (&expr.kind, path.split_last()) {
-        (ExprKind::State(state), None) => root == Root::State(*state),
-        (ExprKind::Local(local), None) => root == Root::Local(*local),
-        (ExprKind::Field(base, field), Some((PathStep::Field { index, .. }, path))) => {
-            field == index && is_place(base, root, path)
-        }
-        (ExprKind::Index(base, read), Some((PathStep::Index { key, .. }, path))) => {
-            let same = match (&read.kind, &key.kind) {
-                (ExprKind::Local(a), ExprKind::Local(b)) => a == b,
-                (ExprKind::Int(a), ExprKind::Int(b)) => a == b,
-                (ExprKind::Sender, ExprKind::Sender) => true,
-                _ => false,
-            };
-            same && is_place(base, root, path)
-        }
-        _ => false,
+    pub(super) fn adopts(&self, site: Site) -> bool {
+        self.generator.plan.choice(site) == Choice::Adopt
     }
 }

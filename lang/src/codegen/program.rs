@@ -13,6 +13,7 @@ use pasc_vm::program::{
 use super::code::Code;
 use super::generator::{Caller, Generator};
 use super::listing::Listing;
+use crate::aliases::{self, Plan};
 use crate::diagnostics::Diagnostic;
 use crate::resolve::Files;
 use crate::source::Span;
@@ -20,14 +21,29 @@ use crate::source::Span;
 use super::analysis;
 use crate::typed::*;
 
-/// Generates the program without its tests.
-pub(crate) fn generate(module: &Module, files: &Files) -> Result<Program, Vec<Diagnostic>> {
-    Generator::new(module).finish(files)
+/// Generates the program without its tests. Unless it `elides` copies, every value that is read is copied.
+pub(crate) fn generate(
+    module: &Module,
+    files: &Files,
+    elides: bool,
+) -> Result<Program, Vec<Diagnostic>> {
+    Generator::with_elision(module, elides).finish(files)
+}
+
+/// Warnings about the containers that the program copies implicitly. Its tests do not count.
+pub(crate) fn implicit_copies(module: &Module) -> Vec<Diagnostic> {
+    let mut generator = Generator::new(module);
+    generator.called_functions();
+    generator.plan.warnings
 }
 
 impl<'m> Generator<'m> {
     /// A generator that has made the code of everything but tests.
     pub(super) fn new(module: &'m Module) -> Self {
+        Generator::with_elision(module, true)
+    }
+
+    fn with_elision(module: &'m Module, elides: bool) -> Self {
         let constants = program::constants_offset(&module.types, module.params_record);
         let mut listing = Listing::default();
         let labels = module.functions.iter().map(|_| listing.label()).collect();
@@ -43,6 +59,14 @@ impl<'m> Generator<'m> {
             handlers: Vec::new(),
             diagnostics: Vec::new(),
             marks: module.state.iter().any(|variable| variable.volatile),
+            elides,
+            plan: Plan::default(),
+            notes: Vec::new(),
+            views: 0,
+            numbers: 0,
+            frames: BTreeMap::new(),
+            paths: BTreeMap::new(),
+            passed: analysis::passed_state(module),
         };
         generator.initial_values();
         for handler in &module.handlers {
@@ -56,37 +80,63 @@ impl<'m> Generator<'m> {
 
     /// The handler that gives the state its first values.
     fn initial_values(&mut self) {
-        let start = self.listing.position();
-        let mut registers = 0;
-        let mut last = Span::default();
-        for (index, variable) in self.module.state.iter().enumerate() {
-            let Some(initial) = &variable.initial else {
-                continue;
-            };
-            let mut code = Code::new(self, &initial.body);
-            code.initial_value(StateId(index), variable.span);
-            registers = registers.max(code.finish());
-            last = variable.span;
-        }
-        self.listing
-            .emit(Instruction::Halt {}, (last.start, last.end));
-        let body = self.listing.region(start);
+        let (body, registers) = self.region(None, |generator| {
+            let mut registers = 0;
+            let mut last = Span::default();
+            for (index, variable) in generator.module.state.iter().enumerate() {
+                let Some(initial) = &variable.initial else {
+                    continue;
+                };
+                let mut code = Code::new(generator, &initial.body);
+                code.initial_value(StateId(index), variable.span);
+                registers = registers.max(code.finish());
+                last = variable.span;
+            }
+            generator
+                .listing
+                .emit(Instruction::Halt {}, (last.start, last.end));
+            registers
+        });
         self.add("initial values", HandlerKind::Init, None, body, registers);
     }
 
     /// A region and how many registers its code needs. Code that needs too many is made again without
     /// inlined functions.
-    fn region(&mut self, make: impl Fn(&mut Self) -> u16) -> (Region, u16) {
+    fn region(
+        &mut self,
+        function: Option<usize>,
+        make: impl Fn(&mut Self) -> u16,
+    ) -> (Region, u16) {
         let start = self.listing.position();
         let (names, diagnostics) = (self.names.len(), self.diagnostics.len());
-        let mut registers = make(self);
-        if self.diagnostics.len() > diagnostics {
+        let passed = function
+            .map(|it| self.passed[it].clone())
+            .unwrap_or_default();
+        let (warnings, mut inlined) = (self.plan.warnings.len(), None);
+        self.plan.forget_choices();
+        let registers = loop {
             self.listing.truncate(start);
             self.names.truncate(names);
             self.diagnostics.truncate(diagnostics);
-            let none = vec![None; self.inlined.len()];
-            let inlined = std::mem::replace(&mut self.inlined, none);
-            registers = make(self);
+            self.numbers = 0;
+            let registers = make(self);
+            let mut notes = std::mem::take(&mut self.notes);
+            notes.iter_mut().for_each(|note| note.0 -= start.0 as usize);
+            if self.diagnostics.len() == diagnostics {
+                let items = self.listing.since(start);
+                if !aliases::review(self.module, items, &notes, &passed, &mut self.plan) {
+                    break registers;
+                }
+            } else if inlined.is_none() {
+                let none = vec![None; self.inlined.len()];
+                inlined = Some(std::mem::replace(&mut self.inlined, none));
+                self.plan.forget_choices();
+                self.plan.warnings.truncate(warnings);
+            } else {
+                break registers;
+            }
+        };
+        if let Some(inlined) = inlined {
             self.inlined = inlined;
         }
         (self.listing.region(start), registers)
@@ -96,7 +146,7 @@ impl<'m> Generator<'m> {
         let mut registers = 0;
         let guard = handler.guard.as_ref().map(|guard| {
             let region;
-            (region, registers) = self.region(|generator| {
+            (region, registers) = self.region(None, |generator| {
                 let mut code = Code::new(generator, guard);
                 code.bind_message(handler.binding);
                 code.result();
@@ -104,7 +154,7 @@ impl<'m> Generator<'m> {
             });
             region
         });
-        let (body, needed) = self.region(|generator| {
+        let (body, needed) = self.region(None, |generator| {
             let mut code = Code::new(generator, &handler.body);
             code.bind_message(handler.binding);
             let lasts = match handler.event {
@@ -134,7 +184,7 @@ impl<'m> Generator<'m> {
 
     /// Code that results in a value or, if its block has none, sends a message.
     pub(super) fn probe(&mut self, probe: &Probe, kind: HandlerKind) -> HandlerId {
-        let (body, registers) = self.region(|generator| {
+        let (body, registers) = self.region(None, |generator| {
             let mut code = Code::new(generator, &probe.body);
             if probe.body.block.value.is_some() {
                 code.result();
@@ -292,7 +342,7 @@ impl<'m> Generator<'m> {
     /// The code of a function.
     fn function(&mut self, index: usize) {
         let function = &self.module.functions[index];
-        let (region, registers) = self.region(|generator| {
+        let (region, registers) = self.region(Some(index), |generator| {
             generator.listing.bind(generator.labels[index]);
             let mut code = Code::new(generator, &function.body);
             code.caller = Caller::Function(index);

@@ -1,131 +1,236 @@
-//! When a value may be used where it lies, and when it must be copied first.
+//! Values that are read from variables: as views, copies or moves, whichever the plan says.
 //!
-//! A value that is no scalar is a reference into some storage. As long as nothing
-//! changes that storage the reference serves as the value (a *view*). What a body
-//! changes is collected without regard to the order of statements: a view is bound
-//! or kept only if nothing in the body changes its root.
+//! Each such value gets a register of its own and a note, from which `aliases` learns how long the value is needed.
 
-use std::collections::BTreeSet;
+use std::rc::Rc;
 
-use super::analysis::{Part, written_early, written_in_block};
-use super::code::Code;
+use pasc_vm::isa::{Count, Instruction, Offset, Reg};
+use pasc_vm::program::abi::HELD_SLOTS;
+use pasc_vm::types::TypeId;
+
+use super::analysis::{Part, written_early};
+use super::code::{Code, Operand, Slot};
+use super::memory::Location;
+use super::shapes::fixed_path;
+use crate::aliases::{Choice, Note, Site, Value};
+use crate::source::Span;
 use crate::typed::*;
 
+/// The sites that one node of the tree can have.
+#[derive(Clone, Copy)]
+pub(super) enum Role {
+    Value,
+    /// What `get`, `get_or` or `remove` finds.
+    Element,
+    /// The result of `get` as an address.
+    Lookup,
+    /// The collection that a loop goes over.
+    Loop,
+    Key,
+    Store,
+    Variable,
+    /// A word of a record whose words are in registers.
+    Word(u32),
+}
+
 impl Code<'_, '_> {
-    /// The roots in whose storage the value of the expression may lie.
-    pub(super) fn roots(&self, expr: &Expr) -> Vec<Root> {
-        let mut roots = Vec::new();
-        if !self.is_scalar(expr.ty) {
-            self.collect_roots(expr, &mut roots);
-        }
-        roots
-    }
-
-    fn collect_roots(&self, expr: &Expr, roots: &mut Vec<Root>) {
-        match &expr.kind {
-            ExprKind::State(state) => roots.push(Root::State(*state)),
-            ExprKind::Local(local) => {
-                let local_name = &self.body.locals[local.0];
-                if local_name.changeable || local_name.given {
-                    roots.push(Root::Local(*local));
-                }
-                roots.extend(self.aliases[local.0].iter().copied());
-            }
-            ExprKind::Field(base, _) | ExprKind::Index(base, _) => self.collect_roots(base, roots),
-            ExprKind::GetOr(map, _, default) => {
-                self.collect_roots(map, roots);
-                self.collect_roots(default, roots);
-            }
-            ExprKind::Get(map, _) => self.collect_roots(map, roots),
-            ExprKind::If { arms, otherwise } => {
-                let blocks = arms.iter().map(|arm| &arm.block).chain([otherwise]);
-                for value in blocks.filter_map(|block| block.value.as_ref()) {
-                    self.collect_roots(value, roots);
-                }
-            }
-            ExprKind::Block(block) => {
-                if let Some(value) = &block.value {
-                    self.collect_roots(value, roots);
-                }
-            }
-            _ => {}
-        }
-    }
-
-    /// Whether a view would not last: the body changes its storage somewhere.
-    pub(super) fn is_short_lived(&self, expr: &Expr) -> bool {
-        self.roots(expr)
-            .iter()
-            .any(|root| self.written.contains(root))
-    }
-
-    /// Whether a view would not last as long as a variable that is declared now.
-    pub(super) fn is_changing(&self, expr: &Expr) -> bool {
-        !self.changing.is_empty()
-            && self
-                .roots(expr)
-                .iter()
-                .any(|root| self.changing.contains(root))
-    }
-
-    /// Makes the code of a block which no view outlives that is made in it.
-    pub(super) fn scoped(&mut self, block: &Block, make: impl FnOnce(&mut Self)) {
-        let changing = match self.written.is_empty() {
-            true => BTreeSet::new(),
-            false => written_in_block(self.module(), block),
+    pub(super) fn site<T>(&self, node: &T, role: Role) -> Site {
+        let part = match role {
+            Role::Value => 0,
+            Role::Element => 1,
+            Role::Lookup => 2,
+            Role::Loop => 3,
+            Role::Key => 4,
+            Role::Store => 5,
+            Role::Variable => 6,
+            Role::Word(offset) => 7 + offset,
         };
-        self.with_changing(changing, make);
+        let (frame, node) = (self.frame, std::ptr::from_ref(node).addr());
+        Site { frame, node, part }
     }
 
-    /// Makes the code of a block whose value may be a view.
-    pub(super) fn scoped_value(&mut self, block: &Block, make: impl FnOnce(&mut Self)) {
-        let value = block.value.as_ref();
-        match value.is_none_or(|value| self.is_scalar(value.ty) || self.is_fresh(value)) {
-            true => self.scoped(block, make),
-            false => self.with_changing(self.written.clone(), make),
+    /// The choice for a value.
+    pub(super) fn choice(&self, site: Site) -> Choice {
+        match self.generator.elides {
+            true => self.generator.plan.choice(site),
+            false => Choice::Copy,
         }
     }
 
-    fn with_changing(&mut self, changing: BTreeSet<Root>, make: impl FnOnce(&mut Self)) {
-        let before = std::mem::replace(&mut self.changing, changing);
-        make(self);
-        self.changing = before;
+    pub(super) fn note(&mut self, note: Note) {
+        if self.reachable {
+            let position = self.generator.listing.position().0 as usize;
+            self.generator.notes.push((position, note));
+        }
     }
 
-    /// Whether not even the rest of the expression may rely on the view.
-    pub(super) fn is_unstable(&self, expr: &Expr) -> bool {
-        !self.unstable.is_empty()
-            && self
-                .roots(expr)
-                .iter()
-                .any(|root| self.unstable.contains(root))
+    /// The note of a value that may move, which does not name its register yet.
+    pub(super) fn noted(&self, site: Site, ty: TypeId, span: Span) -> Value {
+        let is_hidden = self.function.is_some_and(|function| function.hidden);
+        Value {
+            site,
+            choice: self.choice(site),
+            register: Reg(0),
+            ty,
+            span: if is_hidden { self.place } else { Some(span) },
+            is_hidden,
+            may_reuse: true,
+            may_detach: true,
+            looped: None,
+        }
     }
 
-    /// Whether the value was just made and nothing else refers to it.
-    pub(super) fn is_fresh(&self, expr: &Expr) -> bool {
+    /// The value of an expression in a register that no variable uses.
+    pub(super) fn separate(&mut self, expr: &Expr, wanted: Option<Reg>) -> Operand {
+        if self.is_scalar(expr.ty) || !is_part_of_variable(expr) {
+            return self.compute(expr, wanted);
+        }
+        let mut value = self.noted(self.site(expr, Role::Value), expr.ty, expr.span);
+        value.may_detach = self.has_address(expr);
+        if value.choice == Choice::Detach && value.may_detach {
+            let at = self.origin(expr);
+            return self.read_value(value, at, wanted, expr.span);
+        }
+        let view = self.view(expr, wanted.filter(|_| value.choice != Choice::Copy));
+        self.lend(value, view, wanted, expr.span)
+    }
+
+    /// The value at a location, which is used up.
+    pub(super) fn read_value(
+        &mut self,
+        value: Value,
+        at: Location,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let ty = value.ty;
+        if self.is_scalar(ty) {
+            return self.read(at, ty, wanted, span);
+        }
+        if value.choice != Choice::Detach {
+            let view = self.read(
+                at,
+                ty,
+                wanted.filter(|_| value.choice != Choice::Copy),
+                span,
+            );
+            return self.lend(value, view, wanted, span);
+        }
+        let at = self.address(at, None, span);
+        self.release(at);
+        let result = self.detach(at.register, ty, wanted, span);
+        self.note_value(value, result.register);
+        result
+    }
+
+    /// Takes the value out of the place whose address is in a register.
+    pub(super) fn detach(
+        &mut self,
+        place: Reg,
+        ty: TypeId,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let slot = Count((self.generator.number() % u32::from(HELD_SLOTS)) as u8);
+        self.produce(wanted, span, |dst| Instruction::Detach {
+            dst,
+            place,
+            slot,
+            ty,
+        })
+    }
+
+    /// Makes a view, which is used up, into the value that the plan asks for.
+    pub(super) fn lend(
+        &mut self,
+        mut value: Value,
+        view: Operand,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        // The verifier cannot join the addresses of records without words.
+        if value.choice == Choice::Copy || self.module().types.width(value.ty) == 0 {
+            return self.own(view, value.ty, wanted, span);
+        }
+        if value.choice == Choice::Detach {
+            value.choice = Choice::Pinned;
+        }
+        let result = match wanted {
+            None if view.temporary => view,
+            _ => self.destination(wanted),
+        };
+        self.settle(view, Some(result.register), span);
+        self.note_value(value, result.register);
+        result
+    }
+
+    pub(super) fn note_value(&mut self, value: Value, register: Reg) {
+        self.generator.views += 1;
+        self.note(Note::Value(Value { register, ..value }));
+    }
+
+    /// Whether the expression names a register that keeps its value as long as the name can be used.
+    pub(super) fn is_fixed(&self, expr: &Expr) -> bool {
         match &expr.kind {
-            ExprKind::Record(_)
-            | ExprKind::Empty
-            | ExprKind::Get(..)
-            | ExprKind::Call(..)
-            | ExprKind::Native(..)
-            | ExprKind::ListSlice(..)
-            | ExprKind::Sorted(_)
-            | ExprKind::Encode(_)
-            | ExprKind::Pack(..)
-            | ExprKind::Unpack(..)
-            | ExprKind::Arithmetic(..)
-            | ExprKind::Take(..) => true,
-            kind if kind.is_collection() => true,
-            // Locals of the arms are gone, so what they held is nobody's. An arm without a value
-            // leaves.
-            ExprKind::If { arms, otherwise } => arms
-                .iter()
-                .map(|arm| &arm.block)
-                .chain([otherwise])
-                .all(|block| self.gives_fresh(block)),
-            ExprKind::Block(block) => self.gives_fresh(block),
-            _ => self.is_unstable(expr),
+            ExprKind::Local(local) => {
+                let is_constant = !self.body.locals[local.0].changeable;
+                is_constant && matches!(self.slots[local.0], Slot::Register(_))
+            }
+            ExprKind::Field(base, index) => self.cached_field(base, *index).is_some(),
+            _ => false,
+        }
+    }
+
+    /// Notes where a constant comes from, so that a later use can still move the value out of there.
+    pub(super) fn note_origin(&mut self, local: LocalId, value: &Expr) {
+        let site = self.site(value, Role::Value);
+        let is_view = matches!(self.choice(site), Choice::Plain | Choice::Pinned);
+        self.origins[local.0] = None;
+        if is_view && !self.body.locals[local.0].changeable && !self.is_scalar(value.ty) {
+            self.origins[local.0] = self.fixed_path(value);
+        }
+    }
+
+    /// The expression, if it names the same place wherever its variables can be used.
+    pub(super) fn fixed_path(&mut self, expr: &Expr) -> Option<Rc<Expr>> {
+        // The copy is kept, so that its sites are the same each time.
+        let site = self.site(expr, Role::Value);
+        let known = self.generator.paths.entry(site);
+        let (body, in_place) = (self.body, &self.changed_in_place);
+        known
+            .or_insert_with(|| fixed_path(body, in_place, expr).map(Rc::new))
+            .clone()
+    }
+
+    /// Whether [`Code::origin`] finds the place of a value.
+    fn has_address(&self, expr: &Expr) -> bool {
+        match &expr.kind {
+            _ if self.part(expr).is_some() => false,
+            _ if self.is_record(expr.ty) => true,
+            ExprKind::Local(local) => match self.slots[local.0] {
+                Slot::Cell(_) | Slot::Place(_) => true,
+                _ => self.origins[local.0]
+                    .as_ref()
+                    .is_some_and(|it| self.has_address(it)),
+            },
+            _ => !self.is_fixed(expr),
+        }
+    }
+
+    /// The place that a value was read from.
+    fn origin(&mut self, expr: &Expr) -> Location {
+        let ExprKind::Local(local) = expr.kind else {
+            return self.location(expr);
+        };
+        match (self.slots[local.0], self.origins[local.0].clone()) {
+            (Slot::Cell(cell) | Slot::Place(cell), _) => {
+                Location::Memory(Operand::borrowed(cell), Offset(0))
+            }
+            (Slot::Register(register), Some(origin)) if !self.is_record(expr.ty) => {
+                self.note(Note::Reread(register));
+                self.origin(&origin)
+            }
+            _ => self.location(expr),
         }
     }
 
@@ -140,9 +245,16 @@ impl Code<'_, '_> {
         make(self);
         self.unstable = before;
     }
+}
 
-    fn gives_fresh(&self, block: &Block) -> bool {
-        let value = block.value.as_ref();
-        value.is_none_or(|value| self.is_fresh(value))
-    }
+/// Whether the expression reads a value instead of making one.
+pub(super) fn is_part_of_variable(expr: &Expr) -> bool {
+    matches!(
+        expr.kind,
+        ExprKind::Local(_)
+            | ExprKind::State(_)
+            | ExprKind::Param(_)
+            | ExprKind::Field(..)
+            | ExprKind::Index(..)
+    )
 }

@@ -4,22 +4,22 @@ use pasc_vm::isa::{Instruction, OperandValue, ROWS, Reg, Word};
 
 /// A set of registers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct RegisterSet([u64; 4]);
+pub(crate) struct RegisterSet([u64; 4]);
 
 impl RegisterSet {
-    pub(super) fn has(self, register: Reg) -> bool {
+    pub(crate) fn has(self, register: Reg) -> bool {
         self.0[usize::from(register.0 >> 6)] >> (register.0 & 63) & 1 == 1
     }
 
-    pub(super) fn insert(&mut self, register: Reg) {
+    pub(crate) fn insert(&mut self, register: Reg) {
         self.0[usize::from(register.0 >> 6)] |= 1 << (register.0 & 63);
     }
 
-    pub(super) fn remove(&mut self, register: Reg) {
+    pub(crate) fn remove(&mut self, register: Reg) {
         self.0[usize::from(register.0 >> 6)] &= !(1 << (register.0 & 63));
     }
 
-    pub(super) fn add(&mut self, other: RegisterSet) {
+    pub(crate) fn add(&mut self, other: RegisterSet) {
         for (mine, theirs) in self.0.iter_mut().zip(other.0) {
             *mine |= theirs;
         }
@@ -27,7 +27,7 @@ impl RegisterSet {
 }
 
 /// The register that the instruction writes.
-pub(super) fn written(instruction: Instruction) -> Option<Reg> {
+pub(crate) fn written(instruction: Instruction) -> Option<Reg> {
     if let Instruction::Call { base, .. } = instruction {
         return Some(base);
     }
@@ -40,7 +40,7 @@ pub(super) fn written(instruction: Instruction) -> Option<Reg> {
 }
 
 /// Calls `visit` for each register that the instruction reads.
-pub(super) fn each_read(instruction: Instruction, mut visit: impl FnMut(Reg)) {
+pub(crate) fn each_read(instruction: Instruction, mut visit: impl FnMut(Reg)) {
     if let Instruction::Call {
         base, arguments, ..
     } = instruction

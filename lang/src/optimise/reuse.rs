@@ -218,6 +218,7 @@ impl Known {
                 _ => Value::Word(base, offset.0),
             },
             I::New { .. } => Value::New,
+            I::Seal { src, .. } if self.values.get(&src) == Some(&Value::New) => Value::New,
             I::Field { base, .. } if self.values.get(&base) == Some(&Value::New) => Value::New,
             _ => return None,
         })

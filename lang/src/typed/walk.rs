@@ -8,6 +8,8 @@ use super::tree::*;
 pub(crate) trait Visitor {
     /// An expression is met.
     fn expr(&mut self, _expr: &Expr) {}
+    /// A statement is met.
+    fn statement(&mut self, _statement: &Statement) {}
     /// A function is called.
     fn call(&mut self, _function: FunctionId) {}
     /// A place is met that is changed.
@@ -48,6 +50,7 @@ pub(crate) fn head(visitor: &mut dyn Visitor, statement: &Statement) {
 }
 
 fn statement(visitor: &mut dyn Visitor, statement: &Statement) {
+    visitor.statement(statement);
     match &statement.kind {
         StatementKind::Let { value, .. }
         | StatementKind::Expr(value)

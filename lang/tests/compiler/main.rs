@@ -7,6 +7,8 @@
 
 mod code;
 mod containers;
+mod copy_warnings;
+mod costs;
 mod diagnostics;
 mod examples;
 mod format;

@@ -36,6 +36,15 @@ impl<M: Mode> Process<M> {
         }
     }
 
+    /// How much of the limit `instructions` the last input used.
+    pub fn instructions_used(&mut self) -> u64 {
+        let lane = self.gate.first().0;
+        lane.constants
+            .limits
+            .instructions
+            .saturating_sub(lane.work.fuel)
+    }
+
     /// The parts of the lanes: the lanes themselves, then what they refer to. Nothing in plain.
     pub fn extents(&mut self) -> Vec<Extent> {
         let (lanes, copies) = self.gate.parts_mut();

@@ -2,6 +2,7 @@
 //! and invariants are equal; laid out by the formatter it compiles to the same; and a test that says
 //! what the evaluator found passes. All productions of the grammar are made.
 
+mod aliasing;
 mod data;
 mod derived;
 mod evaluator;
@@ -219,6 +220,15 @@ fn shown(program: &Program, bytes: &[u8]) -> (String, String, Value) {
 }
 
 fn machine<M: Mode>(program: &Program, events: &[Event]) -> Seen {
+    let mut machine = machine_with::<M>(program, events);
+    Seen {
+        state: state(&mut machine.process),
+        inputs: machine.inputs,
+    }
+}
+
+/// A new machine after these events.
+fn machine_with<'p, M: Mode>(program: &'p Program, events: &[Event]) -> Machine<'p, M> {
     let mut options = Options::reproducible("own");
     options.records = true;
     options.params = params()
@@ -233,10 +243,7 @@ fn machine<M: Mode>(program: &Program, events: &[Event]) -> Seen {
         now: 0,
     };
     events.iter().for_each(|event| machine.event(event));
-    Seen {
-        state: state(&mut machine.process),
-        inputs: machine.inputs,
-    }
+    machine
 }
 
 fn with_modules(text: &str) -> SourceFile {
@@ -282,12 +289,17 @@ fn try_program(choices: &[u16], tried: &mut Tried) {
         tried.skipped += 1;
         return;
     };
+    let copying = pasc_lang::compile_without_elision(&source).unwrap().program;
     let modes = [
+        machine::<Plain>(&copying, &case.events),
         machine::<Plain>(&program, &case.events),
         machine::<Lockstep>(&program, &case.events),
         machine::<Sequential>(&program, &case.events),
     ];
-    for (mode, found) in ["plain", "lockstep", "sequential"].iter().zip(modes) {
+    for (mode, found) in ["without elision", "plain", "lockstep", "sequential"]
+        .iter()
+        .zip(modes)
+    {
         for (number, (found, wanted)) in found.inputs.iter().zip(&seen.inputs).enumerate() {
             assert_eq!(
                 found, wanted,

@@ -142,7 +142,7 @@ impl TypeTable {
 
     /// Whether a value contains no reference, so that copying its words copies it.
     #[inline]
-    pub(crate) fn is_plain(&self, id: TypeId) -> bool {
+    pub fn is_plain(&self, id: TypeId) -> bool {
         self.layout(id).is_some_and(|layout| {
             touch(&layout.plain);
             layout.plain

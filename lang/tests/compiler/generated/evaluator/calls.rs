@@ -54,8 +54,9 @@ impl<'p> Evaluator<'p> {
         }
         let mut fields = Vec::new();
         for field in declared {
-            let Some(value) = given.remove(field.name.text.as_str()) else {
-                panic!("no field")
+            let value = match given.remove(field.name.text.as_str()) {
+                Some(value) => value,
+                None => self.expr(field.value.as_ref().expect("a default"))?,
             };
             fields.push((field.name.text.clone(), self.coerced(value, &field.ty)));
         }

@@ -3,7 +3,11 @@
 use super::*;
 use crate::program::isa::Count;
 
-const FREED: &str = "refers to memory that a write may have freed";
+/// The last instruction is refused because of this register.
+fn freed(code: &[I], register: u8) {
+    let phrase = format!("r{register} refers to memory that a write may have freed");
+    refused_at_last(code, &phrase);
+}
 
 fn place(dst: Reg, of: StateOffset) -> I {
     I::Place { dst, of }
@@ -42,7 +46,7 @@ fn a_write_to_an_element_frees_neither_the_container_nor_its_keys() {
         assign(R[2], key, id().text),
     ];
     accepted(&[&write[..], &[I::MapLen { dst: R[7], map }]].concat());
-    refused_at_last(&[&write[..], &[length(R[3])]].concat(), FREED);
+    freed(&[&write[..], &[length(R[3])]].concat(), 3);
 }
 
 #[test]
@@ -57,7 +61,7 @@ fn a_write_frees_what_lies_in_the_words_that_it_covers() {
         new(R[2], 2),
         assign(R[1], R[2], id().vote),
     ];
-    refused_at_last(&[&[view], &write[..], &[length(R[0])]].concat(), FREED);
+    freed(&[&[view], &write[..], &[length(R[0])]].concat(), 0);
 }
 
 #[test]
@@ -73,7 +77,7 @@ fn a_detached_value_lasts_until_the_place_that_adopted_it_changes() {
     let clear = [constant(R[3], 0), assign(R[2], R[3], ty)];
     accepted(&[&adopted[..], &[length(R[0])]].concat());
     accepted(&[&adopted[..], &clear, &[length(R[1])]].concat());
-    refused_at_last(&[&adopted[..], &clear, &[length(R[0])]].concat(), FREED);
+    freed(&[&adopted[..], &clear, &[length(R[0])]].concat(), 0);
 }
 
 #[test]
@@ -83,7 +87,7 @@ fn a_view_ends_when_its_value_is_detached() {
         from: LABEL,
     };
     let code = [&[view], &detach_label(R[0], 0)[..], &[length(R[1])]];
-    refused_at_last(&code.concat(), FREED);
+    freed(&code.concat(), 1);
 }
 
 #[test]
@@ -111,7 +115,7 @@ fn a_held_place_can_change_and_frees_what_it_adopted() {
     let write = [hold, constant(R[2], 0), assign(R[1], R[2], ty)];
     let written = [&detach_label(R[0], 0)[..], &write].concat();
     accepted(&[&written[..], &[load(R[3], R[1], 0), length(R[3])]].concat());
-    refused_at_last(&[&written[..], &[length(R[0])]].concat(), FREED);
+    freed(&[&written[..], &[length(R[0])]].concat(), 0);
 }
 
 #[test]
@@ -134,13 +138,13 @@ fn a_sealed_record_with_a_view_is_read_only_and_ends_with_the_view() {
     ];
     let then = |more: &[I]| [&sealed[..], more].concat();
     accepted(&then(&[load(R[4], R[2], 1), length(R[4])]));
-    refused_at_last(&then(&[store(R[1], 0, R[3])]), FREED);
-    refused_at_last(&then(&[store(R[2], 0, R[3])]), "cannot be changed");
-    let write = assign(R[4], R[3], id().text);
+    freed(&then(&[store(R[1], 0, R[3])]), 1);
     refused_at_last(
-        &then(&[place(R[4], LABEL), write, load(R[4], R[2], 1)]),
-        FREED,
+        &then(&[store(R[2], 0, R[3])]),
+        "r2 is part of something that cannot be changed",
     );
+    let write = assign(R[4], R[3], id().text);
+    freed(&then(&[place(R[4], LABEL), write, load(R[4], R[2], 1)]), 2);
 }
 
 #[test]

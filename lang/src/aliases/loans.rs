@@ -1,0 +1,141 @@
+//! What the registers refer to at one point of the code, and which writes have happened there since.
+//!
+//! The verifier refuses code that uses a register after a write may have freed its memory, and it knows less than this
+//! stage could. [`Contents::is_vague`] names the cases in which it cannot tell fields apart, so that both agree.
+
+use std::collections::BTreeMap;
+
+use pasc_vm::isa::Reg;
+
+use super::path::{Key, Path, Term};
+
+/// Memory that a register may refer to.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Loan {
+    /// Where the address points, or where the reference was loaded from.
+    pub(super) path: Path,
+    pub(super) is_reference: bool,
+    /// The register refers to a record that was built from this value, or to some part of such a record.
+    pub(super) is_indirect: bool,
+    /// The steps with notes of values through which it certainly came, the latest last. Without any, the register stands
+    /// for a place or a new value, and so is meant to see writes.
+    pub(super) values: Vec<usize>,
+    pub(super) changes: Vec<Change>,
+}
+
+/// A write that a loan has lived through.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Change {
+    pub(super) step: usize,
+    pub(super) path: Path,
+    /// The only key that a write to a map concerns.
+    pub(super) key: Key,
+    /// The value to decide about if the change is seen.
+    pub(super) value: usize,
+    /// Every use of the register sees it.
+    pub(super) is_total: bool,
+}
+
+impl Loan {
+    pub(super) fn new(path: Path) -> Loan {
+        Loan {
+            path,
+            is_reference: false,
+            is_indirect: false,
+            values: Vec::new(),
+            changes: Vec::new(),
+        }
+    }
+
+    pub(super) fn latest_value(&self) -> Option<usize> {
+        self.values.last().copied()
+    }
+
+    /// The loan of an address or reference that was computed from this one.
+    pub(super) fn derived(&self, is_reference: bool, go: impl FnOnce(Path) -> Path) -> Loan {
+        let mut loan = self.clone();
+        if !loan.is_indirect {
+            (loan.path, loan.is_reference) = (go(loan.path), is_reference);
+        }
+        loan
+    }
+
+    fn join(&mut self, other: &Loan) {
+        self.path.join(&other.path);
+        self.values.retain(|value| other.values.contains(value));
+        for change in &other.changes {
+            self.add_change(change.clone());
+        }
+    }
+
+    pub(super) fn add_change(&mut self, change: Change) {
+        let is_same = |known: &&mut Change| {
+            (known.step, known.value) == (change.step, change.value)
+                && known.path.has_shape_of(&change.path)
+        };
+        match self.changes.iter_mut().find(is_same) {
+            Some(known) => {
+                known.path.join(&change.path);
+                known.is_total |= change.is_total;
+            }
+            None => self.changes.push(change),
+        }
+    }
+}
+
+/// What is known of a register.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Contents {
+    pub(super) term: Term,
+    pub(super) loans: Vec<Loan>,
+}
+
+impl Contents {
+    pub(super) fn add(&mut self, loan: &Loan) {
+        let kind = |loan: &Loan| (loan.is_reference, loan.is_indirect, loan.latest_value());
+        let mut known = self.loans.iter_mut();
+        match known.find(|it| kind(it) == kind(loan) && it.path.has_shape_of(&loan.path)) {
+            Some(known) => known.join(loan),
+            None => self.loans.push(loan.clone()),
+        }
+    }
+
+    /// Whether the verifier knows only the variables that the register depends on.
+    pub(super) fn is_vague(&self) -> bool {
+        let mut known = self.loans.iter().filter(|it| !it.path.root.is_in_arena());
+        let Some(first) = known.clone().next() else {
+            return false;
+        };
+        known
+            .any(|it| it.is_indirect || it.path.is_too_deep() || !it.path.has_shape_of(&first.path))
+    }
+}
+
+/// What is known of all registers that matter.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(super) struct Registers(pub(super) BTreeMap<Reg, Contents>);
+
+impl Registers {
+    pub(super) fn loans(&self, register: Reg) -> &[Loan] {
+        self.0.get(&register).map_or(&[], |known| &known.loans)
+    }
+
+    pub(super) fn term(&self, register: Reg) -> Option<Term> {
+        Some(self.0.get(&register)?.term.clone())
+    }
+
+    pub(super) fn key(&self, register: Reg) -> Key {
+        self.term(register).map_or(Key::Unknown, Key::Is)
+    }
+
+    /// Adds what comes to a label by another way.
+    pub(super) fn join(&mut self, other: &Registers, label: usize) {
+        for (register, more) in &other.0 {
+            let known = self.0.entry(*register).or_insert_with(|| more.clone());
+            if known.term != more.term {
+                known.term = Term::After(label, *register);
+            }
+            more.loans.iter().for_each(|loan| known.add(loan));
+        }
+    }
+}
