@@ -3,7 +3,7 @@
 use pasc_lang::{SourceFile, codes};
 
 use crate::costs::DECLARATIONS;
-use crate::support::{diagnostics, rendered};
+use crate::support::{compiled, rendered};
 
 /// A function that is not inlined, because it calls itself.
 const RECURSIVE: &str = "proc deep_log(depth: int) -> list<int> { if depth > 0 { deep_log(depth - 1) } else { store.log } }
@@ -86,6 +86,6 @@ fn a_copy_that_the_source_shows_or_that_changes_no_growth_gets_none() {
 
 #[test]
 fn compiling_does_not_warn_of_copies() {
-    let found = diagnostics(&source(HIDDEN[0].0));
+    let found = compiled(&source(HIDDEN[0].0)).warnings;
     assert!(found.iter().all(|it| it.code != &codes::IMPLICIT_COPY));
 }

@@ -105,6 +105,10 @@ fn cases() -> Vec<(&'static str, String)> {
         ("W0003", on("let x = 3")),
         ("W0004", on("return").replace("on Ask", "fn f() {}\non Ask")),
         ("W0005", body("on Ask when 1 > 2 { }")),
+        (
+            "W0006",
+            on("let old = votes; votes.remove(m.n); total = old.len()"),
+        ),
     ]
 }
 

@@ -48,10 +48,8 @@ pub(crate) fn program(source: &SourceFile) -> Program {
 
 /// All errors and warnings of a source.
 pub(crate) fn diagnostics(source: &SourceFile) -> Vec<Diagnostic> {
-    match pasc_lang::compile_tests(source) {
-        Ok(compiled) => compiled.warnings,
-        Err(diagnostics) => diagnostics,
-    }
+    let (Ok(found) | Err(found)) = pasc_lang::check(source);
+    found
 }
 
 /// A program without its source text and places.

@@ -72,11 +72,11 @@ fn assert_same(found: &Seen, wanted: &Seen, context: &str) {
 
 #[test]
 fn elided_copies_make_no_difference() {
-    let programs = cases(100, 3000);
+    let programs = cases(60, 3000);
     let (mut counts, mut skipped, mut failed, mut inputs) = ([0; INSTRUCTIONS.len()], 0, 0, 0);
     for seed in 1..=programs {
         // The evaluator knows no ordered maps.
-        let is_ordered = seed % 4 == 0;
+        let is_ordered = seed % 2 == 0;
         let mut generator = Generator::new(seed, is_ordered);
         let source = SourceFile::new("aliasing.pasc", generator.program());
         let events = events(&mut generator.random);

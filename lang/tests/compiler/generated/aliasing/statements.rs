@@ -124,7 +124,10 @@ impl Generator {
             ("queue", Ty::Items),
             ("item", Ty::Item),
         ] {
-            self.declare(name, ty, is_handler);
+            // The evaluator copies a `var` argument in and out, so it must not see the argument by another name.
+            if is_handler || self.is_ordered {
+                self.declare(name, ty, is_handler);
+            }
         }
         self.declare("own", Ty::Store, true);
     }
@@ -159,7 +162,8 @@ impl Generator {
     fn block(&mut self, count: usize, depth: usize) -> String {
         self.scoped(|this| {
             let mut text = this.statements(count, depth);
-            for Variable { name, ty, .. } in this.variables.clone().split_off(5) {
+            let locals = this.variables.iter().skip_while(|it| it.name != "own");
+            for Variable { name, ty, .. } in locals.skip(1).cloned().collect::<Vec<_>>() {
                 if this.below(2) == 0 {
                     text += &(shown(ty, &name) + "\n");
                 }
