@@ -33,6 +33,9 @@ pub(crate) fn review(
     passed: &BTreeSet<StateId>,
     plan: &mut Plan,
 ) -> bool {
+    if !notes.iter().any(|note| matches!(note.1, Note::Value(_))) {
+        return false;
+    }
     let steps = steps::Steps::new(items, notes);
     let trace = trace::trace(module, &steps, passed);
     decide::decide(&module.types, &steps, &trace, plan)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::Instruction;
+use pasc_vm::isa::{Instruction, Reg};
 
 use super::notes::{Note, Value};
 use crate::optimise::{Item, RegisterSet, each_read, target, written};
@@ -17,8 +17,40 @@ pub(super) enum Step {
 
 pub(super) struct Steps {
     pub(super) all: Vec<Step>,
-    /// The step of each label.
-    labels: BTreeMap<usize, usize>,
+    facts: Vec<Facts>,
+}
+
+/// What is asked about a step again and again.
+#[derive(Default)]
+struct Facts {
+    read: RegisterSet,
+    written: Option<Reg>,
+    target: Option<usize>,
+}
+
+impl Facts {
+    /// `labels` has the step of each label.
+    fn of(step: &Step, labels: &BTreeMap<usize, usize>) -> Facts {
+        let mut facts = Facts::default();
+        match *step {
+            Step::Note(Note::Reread(register) | Note::Owned(register, _)) => {
+                facts.read.insert(register)
+            }
+            Step::Note(Note::Resume {
+                collection, key, ..
+            }) => {
+                facts.read.insert(collection);
+                facts.read.insert(key);
+            }
+            Step::Label | Step::Note(_) => {}
+            Step::Code(instruction, _) => {
+                each_read(instruction, |register| facts.read.insert(register));
+                facts.written = written(instruction);
+                facts.target = target(instruction).and_then(|label| labels.get(&label).copied());
+            }
+        }
+        facts
+    }
 }
 
 impl Steps {
@@ -39,7 +71,8 @@ impl Steps {
                 }
             });
         }
-        Steps { all, labels }
+        let facts = all.iter().map(|step| Facts::of(step, &labels)).collect();
+        Steps { all, facts }
     }
 
     /// The note of a step that is known to have a value.
@@ -52,10 +85,7 @@ impl Steps {
 
     /// Where a step may jump to. An attempt jumps to where it fails, because a failure undoes all that came after it.
     pub(super) fn target(&self, step: usize) -> Option<usize> {
-        let Step::Code(instruction, _) = self.all[step] else {
-            return None;
-        };
-        self.labels.get(&target(instruction)?).copied()
+        self.facts[step].target
     }
 
     /// Whether control may go on with the next step.
@@ -82,31 +112,17 @@ impl Steps {
         let mut at_labels = BTreeMap::new();
         loop {
             let (mut live, mut grew) = (RegisterSet::default(), false);
-            for (index, step) in self.all.iter().enumerate().rev() {
+            for (index, facts) in self.facts.iter().enumerate().rev() {
                 if !self.goes_on(index) {
                     live = RegisterSet::default();
                 }
-                if let Some(there) = self.target(index).and_then(|to| at_labels.get(&to)) {
+                if let Some(there) = facts.target.and_then(|to| at_labels.get(&to)) {
                     live.add(*there);
                 }
-                match *step {
-                    Step::Label => grew |= at_labels.insert(index, live) != Some(live),
-                    Step::Note(Note::Reread(register) | Note::Owned(register, _)) => {
-                        live.insert(register);
-                    }
-                    Step::Note(Note::Resume {
-                        collection, key, ..
-                    }) => {
-                        live.insert(collection);
-                        live.insert(key);
-                    }
-                    Step::Note(_) => {}
-                    Step::Code(instruction, _) => {
-                        written(instruction)
-                            .into_iter()
-                            .for_each(|dst| live.remove(dst));
-                        each_read(instruction, |register| live.insert(register));
-                    }
+                facts.written.into_iter().for_each(|dst| live.remove(dst));
+                live.add(facts.read);
+                if let Step::Label = self.all[index] {
+                    grew |= at_labels.insert(index, live) != Some(live);
                 }
             }
             if !grew {
@@ -121,13 +137,8 @@ impl Steps {
         let ends: BTreeMap<usize, usize> = jumps.filter(|(top, end)| top < end).collect();
         let written_in = |(top, end): (usize, usize)| {
             let mut registers = RegisterSet::default();
-            for step in &self.all[top..=end] {
-                if let Step::Code(instruction, _) = step {
-                    written(*instruction)
-                        .into_iter()
-                        .for_each(|dst| registers.insert(dst));
-                }
-            }
+            let written = self.facts[top..=end].iter().filter_map(|it| it.written);
+            written.for_each(|dst| registers.insert(dst));
             (top, registers)
         };
         ends.into_iter().map(written_in).collect()

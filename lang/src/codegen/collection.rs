@@ -199,7 +199,7 @@ impl Code<'_, '_> {
                 return self.release(length);
             }
         };
-        let value = self.separate(item, None);
+        let value = self.stored_value(item);
         let at = self.place_address(place);
         self.add_item(
             (at.register, ty),
@@ -288,7 +288,7 @@ impl Code<'_, '_> {
 
     /// `list += [item, …]`: only the new elements are copied.
     pub(super) fn push_items(&mut self, place: &Place, items: &[Expr], span: Span) {
-        let values: Vec<Operand> = items.iter().map(|item| self.separate(item, None)).collect();
+        let values: Vec<Operand> = items.iter().map(|item| self.stored_value(item)).collect();
         let at = self.place_address(place);
         for (item, value) in items.iter().zip(values) {
             self.add_item((at.register, place.ty), None, item, value, span);

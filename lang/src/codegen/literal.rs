@@ -49,6 +49,17 @@ impl Code<'_, '_> {
         result
     }
 
+    /// A value that the next instruction stores. It meets no other value, so a record needs no seal.
+    pub(super) fn stored_value(&mut self, value: &Expr) -> Operand {
+        let ExprKind::Record(fields) = &value.kind else {
+            return self.separate(value, None);
+        };
+        let result = self.new_words(self.module().types.width(value.ty), None, value.span);
+        let fields: Vec<Option<&Expr>> = fields.iter().map(Some).collect();
+        self.fill(value.ty, &fields, result.register, 0);
+        result
+    }
+
     /// The value of a type whose words are all zero.
     pub(super) fn empty(&mut self, ty: TypeId, wanted: Option<Reg>, span: Span) -> Operand {
         match self.is_record(ty) {

@@ -41,7 +41,7 @@ impl Code<'_, '_> {
             self.release(at);
             return self.release(count);
         }
-        let (new, site) = (self.separate(value, None), self.site(value, Role::Store));
+        let (new, site) = (self.stored_value(value), self.site(value, Role::Store));
         let keys = self.keys(&place.path);
         match place.path.last() {
             Some(PathStep::Index { container, .. }) if !self.is_list(*container) => {
@@ -62,7 +62,7 @@ impl Code<'_, '_> {
             unreachable!("the place of a key ends in an index");
         };
         let key = self.value(key);
-        let (new, site) = (self.separate(value, None), self.site(value, Role::Store));
+        let (new, site) = (self.stored_value(value), self.site(value, Role::Store));
         let keys = self.keys(path);
         self.put_under(place, &keys, (key, new, *container), site, span);
         self.release(new);
