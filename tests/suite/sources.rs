@@ -102,15 +102,7 @@ fn clusters_name_clusters_and_programs_alone() {
 fn examples_work_when_copied_out_of_any_project() {
     let copy = std::env::temp_dir().join(format!("pasc-examples-{}", std::process::id()));
     for example in ["paxos", "pbft"] {
-        std::fs::create_dir_all(copy.join(example)).unwrap();
-        for entry in
-            std::fs::read_dir(crate::common::root().join("examples").join(example)).unwrap()
-        {
-            let entry = entry.unwrap();
-            if entry.path().is_file() {
-                std::fs::copy(entry.path(), copy.join(example).join(entry.file_name())).unwrap();
-            }
-        }
+        crate::common::copy_example(example, &copy);
     }
     let ran = pasc(&["check", &text(&copy.join("pbft/pbft.pasc"))]);
     file(&copy.join("pbft"), "Cargo.toml", "");
