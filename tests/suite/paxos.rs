@@ -1,7 +1,7 @@
 //! Multi-Paxos and PBFT as whole clusters: what must hold does, and what is wrong on purpose is noticed.
 //! The long form stands in `examples/paxos/README.md`.
 
-use crate::common::{MODES, content, folder, pasc, text};
+use crate::common::{MODES, content, folder, pasc, root, text};
 use serde_json::Value;
 
 /// Runs all these clusters; the exit code, and the report.
@@ -29,13 +29,16 @@ fn kind(report: &Value) -> &str {
 
 #[test]
 fn multi_paxos_is_no_longer_than_five_hundred_lines() {
+    let folder = root().join("examples/paxos");
+    let modules = std::fs::read_dir(folder.join("server")).unwrap();
+    let mut files = vec![folder.join("paxos.pasc"), folder.join("messages.pasc")];
+    files.extend(modules.map(|entry| entry.unwrap().path()));
     let mut lines = 0;
-    for file in ["paxos.pasc", "messages.pasc"] {
-        let text = content(&format!("examples/paxos/{file}"));
-        let program = text.split("\nfn batch_of(").next().unwrap_or("");
+    for file in files {
+        let program = std::fs::read_to_string(file).unwrap();
         let code = program.lines().filter(|line| {
             let line = line.trim_start();
-            !line.is_empty() && !line.starts_with("//")
+            !line.is_empty() && !line.starts_with("//") && !line.starts_with("use ")
         });
         lines += code.count();
     }
