@@ -4,8 +4,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::common::{content, file, folder, pasc, root};
-use std::fs;
+use crate::common::{content, copy_example, file, folder, pasc};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
@@ -39,8 +38,8 @@ const ZOOKEEPER: Server = Server {
     example: "zookeeper",
     protocol: "zookeeper",
     params: "{ replicas = [] }",
-    module: "zookeeper/zookeeper.pasc",
-    condition: "is_late(id, session, is_first)",
+    module: "zookeeper/server/sessions.pasc",
+    condition: "has_expired(id, session, is_first)",
 };
 
 impl Server {
@@ -51,11 +50,7 @@ impl Server {
         } = self;
         let copy = folder(&format!("inject_expiry_{example}_{name}"));
         for example in ["paxos", example] {
-            fs::create_dir_all(copy.join(example)).unwrap();
-            let entries = fs::read_dir(root().join("examples").join(example)).unwrap();
-            for entry in entries.flatten().filter(|entry| entry.path().is_file()) {
-                fs::copy(entry.path(), copy.join(example).join(entry.file_name())).unwrap();
-            }
+            copy_example(example, &copy);
         }
         // This marks the folder within which programs can import files.
         file(&copy, "Cargo.toml", "");
@@ -127,7 +122,8 @@ fn keys_must_expire_on_time() {
 
 #[test]
 fn a_live_session_must_stay() {
-    let ends_all = "any(is_late(key, other, is_first) for key, other in store.sessions)";
+    let ends_all =
+        "any(has_expired(key, other, is_first) for key, other in database.store.sessions)";
     ZOOKEEPER.assert_verdict("early", ends_all, 1, "a live session");
 }
 

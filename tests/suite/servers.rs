@@ -1,7 +1,6 @@
 //! The servers for ZooKeeper and Redis clients in the simulator. Their READMEs describe the longer runs.
 
-use crate::common::{content, file, folder, pasc, root, text};
-use std::fs;
+use crate::common::{content, copy_example, file, folder, pasc, text};
 
 #[test]
 fn the_tests_in_all_their_files_pass() {
@@ -43,31 +42,31 @@ fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
     // The file, the correct code, the bug, and what the simulator has to report.
     let bugs = [
         (
-            "zookeeper",
-            "server == self or has_watches()",
+            "server/writes",
+            "server == self or watches.exist()",
             "server == self",
             "a watch fires before",
         ),
         (
-            "watch",
+            "server/watchers",
             "modes.bit_and(once) != 0",
             "modes == 0",
             "a watch fires only once",
         ),
         (
-            "zookeeper",
+            "server/requests",
             "else { not wire.is_write(kind) }",
             "else { false }",
             "in the order of the requests",
         ),
         (
-            "zookeeper",
+            "server/writes",
             "effect.answer, effect.zxid)",
             "effect.answer, effect.zxid - 2)",
             "never go back in time",
         ),
         (
-            "tree",
+            "tree/updates",
             "version == node.stat.version",
             "version <= node.stat.version",
             "linearizable",
@@ -76,11 +75,7 @@ fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
     for (module, correct, bug, report) in bugs {
         let copy = folder("servers_planted");
         for example in ["paxos", "zookeeper"] {
-            fs::create_dir_all(copy.join(example)).unwrap();
-            let entries = fs::read_dir(root().join("examples").join(example)).unwrap();
-            for entry in entries.flatten().filter(|entry| entry.path().is_file()) {
-                fs::copy(entry.path(), copy.join(example).join(entry.file_name())).unwrap();
-            }
+            copy_example(example, &copy);
         }
         // This marks the folder within which programs can import files.
         file(&copy, "Cargo.toml", "");
