@@ -30,7 +30,7 @@ const SIMPLEKV: Server = Server {
     example: "simplekv",
     protocol: "redis",
     params: "{ slots = 64 }",
-    module: "simplekv/value.pasc",
+    module: "simplekv/storage/value.pasc",
     condition: "expires <= now_ms",
 };
 
