@@ -21,11 +21,15 @@ const FUNCTIONS: &[(&str, Native)] = &[
     ("hmac_sha256", Native::HmacSha256),
 ];
 
+/// The functions that measure the state, in the order of the argument of `Native::StateBytes`.
+const STATE_SIZES: [&str; 3] = ["state_bytes", "state_peak_bytes", "state_limit_bytes"];
+
 /// The names of all functions that programs can call without declaring them.
 pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
     FUNCTIONS
         .iter()
         .map(|row| row.0)
+        .chain(STATE_SIZES)
         .chain(OWN_FUNCTIONS)
         .collect()
 }
@@ -112,6 +116,13 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         if let Some(value) = self.native_call(name, arguments, span) {
             return value;
+        }
+        if let Some(which) = STATE_SIZES.iter().position(|it| *it == name.text) {
+            let may = self.may_act(span, "measure the state");
+            self.scope.effects.acts = true;
+            let [] = self.arguments(name, arguments)?;
+            let which = Expr::new(ExprKind::Int(which as i64), self.names.basic.int, span);
+            return may.then(|| self.native_expr(Native::StateBytes, vec![which], span));
         }
         match name.text.as_str() {
             "native_unpack" if self.functions.module == PRELUDE => {

@@ -271,7 +271,6 @@ impl<'a> Checker<'a> {
                 continue;
             };
             let place = &mut self.scope.locals[local.0];
-            place.given = true;
             place.used |= parameter.changeable;
             if let Some(ty) = ty {
                 let changeable = parameter.changeable;

@@ -101,6 +101,11 @@ impl Checker<'_> {
             Some(method) => method,
         };
         let (kind, ty) = match (name.text.as_str(), receiver.unordered()) {
+            ("copy", _) => {
+                let [] = self.arguments(name, arguments)?;
+                let given = vec![Given::Value(base)];
+                return self.prelude_value("value_copy", given, name, None, span);
+            }
             ("sorted", Receiver::List(element)) => {
                 return self.sorted(base, element, arguments, name, span);
             }

@@ -111,6 +111,9 @@ const ORDERED_MAP: Table = &[
     ("nth_key", Prelude),
 ];
 
+/// What values of every type have.
+const ANY: Table = &[("copy", Builtin)];
+
 const OPTION: Table = &[
     ("is_some", Prelude),
     ("is_none", Prelude),
@@ -181,6 +184,7 @@ const INT: Table = &[
 
 const FLOAT: Table = &[
     ("to_text", Call(Native::FloatToText)),
+    ("to_scientific", Call(Native::FloatToScientific)),
     ("to_int", Call(Native::FloatToInt)),
     ("to_bits", Call(Native::FloatToBits)),
     ("abs", Call(Native::FloatAbs)),
@@ -254,7 +258,7 @@ impl Receiver {
     }
 
     fn rows(self) -> impl Iterator<Item = &'static (&'static str, Method)> {
-        self.tables().1.iter().copied().flatten()
+        self.tables().1.iter().copied().flatten().chain(ANY)
     }
 
     pub(super) fn method(self, name: &str) -> Option<Method> {

@@ -101,7 +101,6 @@ pub(super) struct LocalName {
     pub(super) span: Span,
     pub(super) used: bool,
     pub(super) parts_only: bool,
-    pub(super) given: bool,
     /// It is short for a part of another variable.
     pub(super) alias: Option<Alias>,
     /// How many loops surround its declaration.
@@ -178,7 +177,6 @@ impl Scope {
             span,
             used: false,
             parts_only: false,
-            given: false,
             alias: None,
             loops: self.loops,
         });

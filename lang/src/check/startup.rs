@@ -115,7 +115,6 @@ impl Checker<'_> {
             name: "old".to_string(),
             changeable: false,
             parts_only: false,
-            given: false,
         });
         Some(Handler {
             name,
@@ -195,7 +194,6 @@ impl Startup {
         }
         let mut parameters = Vec::new();
         if let Some((local, ty)) = self.handler.binding {
-            self.handler.body.locals[local.0].given = true;
             let changeable = false;
             parameters.push(Parameter {
                 local,

@@ -272,7 +272,6 @@ impl Checker<'_> {
             name: local.name,
             changeable: local.changeable,
             parts_only: local.parts_only,
-            given: local.given,
         });
         Some(Body {
             locals: known.then(|| locals.collect())?,

@@ -182,8 +182,6 @@ pub(crate) struct Local {
     pub(crate) changeable: bool,
     /// Only its fields are looked at, never the whole: the subject of a pattern.
     pub(crate) parts_only: bool,
-    /// A value that the caller gave.
-    pub(crate) given: bool,
 }
 
 /// What a handler handles.

@@ -42,6 +42,11 @@ const HIDDEN: &[(&str, &str)] = &[
 
 const VISIBLE: &[&str] = &[
     "ys = xs",
+    "let old = xs.copy(); xs.push(1); out = old.len()",
+    "var entry = entries[\"a\"].copy(); entry.version += 1; out = entry.version",
+    "for k, items in lists.copy() { lists[k + 2] = [items.len()] }",
+    "let found = jobs.last().copy(); jobs.push(Entry {}); out = found.get_or(Entry {}).items.len()",
+    "grow(xs.copy(), one.copy())",
     "lists[2] = lists[0]",
     "jobs.push(jobs[0])",
     "done.push(Entry { items: xs })",

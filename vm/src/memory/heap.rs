@@ -3,7 +3,8 @@
 //! Free blocks hang in lists by size class, linked through their first word; what no list has comes
 //! from the upper end. The list heads and the upper end are words of the state, so that the
 //! allocator is checked, logged and committed like every variable. A block knows neither its size nor
-//! that it is allocated: its owner does, from its type or its header.
+//! that it is allocated: its owner does, from its type or its header. The upper half of a link counts the
+//! blocks from there to the end of the list. Earlier releases left it 0, so their free blocks count as used.
 //!
 //! Sizes up to 32 words are classes of their own; above, each doubling has four classes, so that at
 //! most a fifth of a block is unused.
@@ -21,6 +22,9 @@ const EXACT: u64 = 32;
 pub(crate) const CLASSES: u64 = EXACT + 4 * 27;
 
 const _: () = assert!(FREE_LISTS + CLASSES <= ROOT as u64);
+
+/// The bits of a link that hold the address of a block.
+const BLOCK: u64 = u32::MAX as u64;
 
 /// The smallest class whose blocks have `size` words, and the size of its blocks.
 fn class_of(size: u64) -> (u64, u64) {
@@ -53,7 +57,7 @@ pub(crate) fn alloc(
     memory.charge(1)?;
     let (class, size) = class_of(size);
     let list = FREE_LISTS + class;
-    let head = memory.read(list)?;
+    let head = memory.read(list)? & BLOCK;
     if head != 0 {
         let next = memory.read(head)?;
         memory.write(list, next)?;
@@ -108,19 +112,31 @@ pub(crate) fn free(memory: &mut Memory<impl Role>, block: u64, size: u64) -> Res
     let list = FREE_LISTS + class;
     let head = memory.read(list)?;
     memory.write(block, head)?;
-    memory.write(list, block)
+    memory.write(list, (head | BLOCK).wrapping_add(1) | block)
 }
 
-/// The words of all free blocks.
+/// The words of the state that are in use, by the counts in the free lists.
+pub(crate) fn used_words(memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
+    memory.charge(CLASSES)?;
+    let (mut words, mut size) = (memory.read(TOP)?, 0);
+    for class in 0..CLASSES {
+        size = class_of(size + 1).1;
+        let blocks = memory.read(FREE_LISTS + class)? >> 32;
+        words = words.saturating_sub(blocks.saturating_mul(size));
+    }
+    Ok(words)
+}
+
+/// The words of all free blocks, found by walking the lists.
 pub(crate) fn free_words(memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
     let (mut words, mut size) = (0u64, 0);
     for class in 0..CLASSES {
         size = class_of(size + 1).1;
-        let mut block = memory.read(FREE_LISTS + class)?;
+        let mut block = memory.read(FREE_LISTS + class)? & BLOCK;
         while block != 0 {
             memory.charge(1)?;
             words = words.saturating_add(size);
-            block = memory.read(block)?;
+            block = memory.read(block)? & BLOCK;
         }
     }
     Ok(words)

@@ -73,6 +73,8 @@ macro_rules! native_table {
             66 HmacSha256(Bytes, Bytes) -> Bytes = hash::hmac_sha256, "HMAC with SHA-256 (RFC 2104) of a key and a message, 32 bytes";
             67 Sha1(Bytes) -> Bytes = hash::sha1, "SHA-1 (FIPS 180-4), 20 bytes";
 
+            80 StateBytes(Int) -> Int = usage::state_bytes, "the bytes of the state: in use (0), ever used (1), or at most (2)";
+
             128 FloatAdd(Float, Float) -> Float = float::float_add, "the sum, or an error";
             129 FloatSub(Float, Float) -> Float = float::float_sub, "the difference, or an error";
             130 FloatMul(Float, Float) -> Float = float::float_mul, "the product, or an error";
@@ -92,6 +94,7 @@ macro_rules! native_table {
             144 FloatToText(Float) -> Text = float::float_to_text, "the shortest text that gives the same number";
             145 IsFloat(Str) -> Bool = float::is_float, "whether the text is a float";
             146 ParseFloat(Str) -> Float = float::parse_float, "the float that the text is, 0.0 if it is none";
+            147 FloatToScientific(Float, Int) -> Text = float::float_to_scientific, "the number with an exponent and 1 to 40 significant digits";
 
             // Only converted programs of format 2 call these; see `legacy/program.rs`.
             96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";

@@ -115,6 +115,19 @@ pub(super) fn float_to_text<R: Role>(
     bytes::new(memory, text.as_bytes())
 }
 
+pub(super) fn float_to_scientific<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, digits, _]: Words,
+) -> Result<u64, Stop> {
+    if !(1..=40).contains(&digits) {
+        return Err(Stop::error(ErrorCode::BadArgument));
+    }
+    memory.charge(TEXT_FUEL + digits)?;
+    let text = format!("{:.*e}", digits as usize - 1, operand(a)?.get());
+    check_rounding()?;
+    bytes::new(memory, text.as_bytes())
+}
+
 fn parsed<R: Role>(memory: &mut Memory<'_, R>, string: u64) -> Result<Option<Float>, Stop> {
     let range = ByteRange::whole(memory, string)?;
     memory.charge(TEXT_FUEL + range.length as u64)?;

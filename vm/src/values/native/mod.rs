@@ -1,13 +1,14 @@
 //! The code of the native functions, which `program/native.rs` lists.
 //!
 //! A function takes words as registers hold them, and returns a word or a runtime error. Each lane calls it on its own
-//! memory and pays fuel by the size of what it reads and makes. The result depends on nothing but the arguments.
+//! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs`, the result depends only on the arguments.
 
 mod float;
 mod hash;
 mod number;
 mod range;
 mod string;
+mod usage;
 
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
