@@ -231,7 +231,12 @@ const LINEAR: &[&str] = &[
 ];
 
 /// Sends a message whose fields are numbers. Returns the work that it took.
-pub(crate) fn send(process: &mut Process<Lockstep>, program: &Program, name: &str, fields: &[i64]) -> u64 {
+pub(crate) fn send(
+    process: &mut Process<Lockstep>,
+    program: &Program,
+    name: &str,
+    fields: &[i64],
+) -> u64 {
     let record = program
         .message_record(program.find_message(name).unwrap())
         .unwrap();

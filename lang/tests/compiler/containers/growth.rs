@@ -79,7 +79,8 @@ fn assert_column(title: &str, column: usize, order: &str) {
     let mut rows = Vec::new();
     for (operations, costs) in table(title) {
         for code in operations.into_iter().filter(|_| !costs[column].is_empty()) {
-            let handler = |body: &str| format!("message Row{0}\non Row{0} {{ {body} }}\n", rows.len());
+            let handler =
+                |body: &str| format!("message Row{0}\non Row{0} {{ {body} }}\n", rows.len());
             let as_value = handler(&format!("keep({code}, 0)"));
             let trial = SourceFile::new("growth.pasc", format!("{declarations}{as_value}"));
             text += &pasc_lang::compile(&trial).map_or_else(|_| handler(code), |_| as_value);
@@ -128,7 +129,10 @@ fn every_method_of_a_collection_has_a_cost() {
     let methods = include_str!("../../../src/check/method_table.rs");
     let [lists, maps, options] =
         ["const LIST", "const SET", "const OPTION"].map(|name| methods.find(name).unwrap());
-    for (title, rows) in [(LISTS, &methods[lists..maps]), (MAPS, &methods[maps..options])] {
+    for (title, rows) in [
+        (LISTS, &methods[lists..maps]),
+        (MAPS, &methods[maps..options]),
+    ] {
         let operations: String = table(title).into_iter().flat_map(|row| row.0).collect();
         for name in rows.split('"').skip(1).step_by(2) {
             assert!(operations.contains(&format!(".{name}(")), "{name}");
