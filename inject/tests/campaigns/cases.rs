@@ -69,20 +69,24 @@ fn campaigns_over_inputs_that_end_in_errors_are_whole_and_no_fault_is_silent() {
 }
 
 #[test]
-fn a_run_without_a_fault_takes_as_many_steps_as_are_kept_and_no_more() {
-    let campaign = |steps| {
+fn a_run_with_more_steps_than_are_kept_can_only_be_sampled() {
+    let campaign = |steps, samples| {
         let workload = program("adder", ADDER, ADDER_TRACE).bounded(steps);
         let settings = Settings {
-            samples: Some(10),
+            samples,
             ..Settings::default()
         };
         run(&workload, &settings, &|_, _| {})
     };
-    let steps = campaign(MOST_STEPS).unwrap().steps;
-    assert_eq!(campaign(steps).unwrap().steps, steps);
-    let refused = campaign(steps - 1).unwrap_err();
+    let steps = campaign(MOST_STEPS, Some(10)).unwrap().steps;
+    for (bound, stratified) in [(steps, false), (steps - 1, true)] {
+        let report = campaign(bound, Some(10)).unwrap();
+        assert_eq!((report.steps, report.injected), (steps, 10));
+        assert_eq!(report.stratified, stratified);
+    }
+    let refused = campaign(steps - 1, None).unwrap_err();
     assert_eq!(refused, CampaignError::TooLong(1, steps - 1));
-    let refused = campaign(1).unwrap_err();
+    let refused = campaign(1, None).unwrap_err();
     assert_eq!(refused, CampaignError::TooLong(0, 1));
 }
 

@@ -20,6 +20,8 @@ pub(super) enum Context<'s> {
     Member(&'s str),
     /// The name of a field in a literal or pattern. The code is the record's name, or the value that `..` copies.
     Field(&'s str),
+    /// The name of a parameter that a test sets.
+    Setting,
     Type,
     /// A statement, an expression or a pattern.
     Code,
@@ -130,6 +132,7 @@ impl<'s> Tokens<'s> {
             [_, None | Some(Separator)] if bracket.is_none() => Context::Declaration,
             [_, Some(On)] if bracket.is_none() => Context::Event,
             _ if self.is_type(index) => Context::Type,
+            [_, Some(With | Comma)] if bracket.is_none() => Context::Setting,
             [_, Some(LeftBrace | Comma | Separator)] => bracket
                 .and_then(|brace| self.record(brace))
                 .map_or(Context::Code, Context::Field),

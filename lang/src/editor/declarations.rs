@@ -46,6 +46,13 @@ impl<'a> Declarations<'a> {
             .collect()
     }
 
+    /// The parameters of the program that the file declares.
+    pub(super) fn params(&self) -> Vec<Symbol> {
+        let items = self.part.program.items.iter();
+        let params = items.filter(|item| matches!(item.kind, ItemKind::Param(_)));
+        params.flat_map(|item| self.of(item)).collect()
+    }
+
     /// The names that one declaration adds to the file.
     pub(super) fn of(&self, item: &ast::Item) -> Vec<Symbol> {
         let (name, kind, end) = match &item.kind {

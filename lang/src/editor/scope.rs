@@ -152,6 +152,11 @@ impl<'s, 'a> Scope<'s, 'a> {
                     .type_of(record)
                     .map_or(Vec::new(), |ty| self.fields(ty)),
             },
+            Context::Setting => {
+                let params = self.files.iter().flat_map(Declarations::params);
+                let own = self.manual.built_in("self", Kind::Variable);
+                params.chain([own]).chain(self.modules()).collect()
+            }
             Context::Type => self.types(),
             Context::Code => {
                 let words = keywords().filter(|word| !DECLARING.contains(word));

@@ -15,6 +15,7 @@ record Task {
 }
 enum Progress { Waiting, Done(int) }
 const most: int = 9
+param depth: int = 1
 timer sweep
 state { tasks: map<text, Task> }
 
@@ -207,6 +208,10 @@ fn definitions_are_found_in_every_file() {
         ("total = quorum.‸majority(3)", "fn «majority»("),
         ("total = ‸store.most", "«»//! Keeps"),
         ("top: use \"./st‸ore.pasc\"", "«»//! Keeps"),
+        (
+            "top: test \"a\" with limit = 1, ‸depth = 2 {}",
+            "param «depth»",
+        ),
         ("top: on ‸Add when false {}", "message «Add»"),
         ("top: fn apply(f: fn(int)) { ‸f(1) }", "(«f»: fn"),
     ];
@@ -240,7 +245,7 @@ fn completion_offers_what_fits_the_place() {
         ("ranks.‸", "get rank first_key -push"),
         ("ranks[\"\"].‸", "sqrt -len"),
         ("(1, m.task).‸", "0 1 !"),
-        ("store.‸", "most tasks doubled !"),
+        ("store.‸", "most depth tasks doubled !"),
         ("quorum.‸", "majority"),
         ("let a = Progress.‸", "Waiting Done !"),
         ("Header.‸", "unpack !"),
