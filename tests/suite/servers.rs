@@ -16,6 +16,10 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/sim",
         "simplekv/sim-ring",
         "simplekv/sim-two",
+        "simplekv/sim-calm",
+        "simplekv/sim-clocks",
+        "simplekv/sim-lost-disk",
+        "simplekv/sim-stale-disk",
     ] {
         let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "6"]);
         assert_eq!(ran.code, 0, "{name}: {}", ran.err);
@@ -31,6 +35,7 @@ fn clusters_keep_serving_while_faults_last() {
         "zookeeper/bad-day-external",
         "zookeeper/bad-day-slow",
         "simplekv/bad-day",
+        "simplekv/sim-majority",
     ] {
         let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "4"]);
         assert_eq!(ran.code, 0, "{name}: {}", ran.err);
