@@ -16,6 +16,8 @@ from nodes import NUMBERS, Nodes
 GENERATION_SECONDS = 15
 # A score is exact up to this many bits.
 COUNTER_BITS = 52
+# Nodes repair and delete a value of this size in pieces.
+LARGE_ITEMS = 700
 
 # For each type, the commands that add an item, remove one, pop one, and read all.
 COLLECTIONS = {
@@ -67,7 +69,7 @@ class Key:
             "there twice": repeated(found),
             "taken twice": repeated(self.taken) if is_atomic else set(),
         }
-        return [f"{self.name}: {what}: {sorted(items)}" for what, items in problems.items() if items]
+        return [f"{self.name}: {what}: {len(items)}, such as {min(items)}" for what, items in problems.items() if items]
 
 
 def repeated(items: list[str]) -> set[str]:
@@ -112,7 +114,7 @@ class Model:
         problems = []
         for key, *copies in zip(self.keys.values(), *contents.values(), strict=True):
             if any(copy != copies[0] for copy in copies):
-                problems.append(f"{key.name}: nodes disagree: {copies}")
+                problems.append(f"{key.name}: nodes disagree; they have {[len(copy) for copy in copies]} items")
             problems += key.violations(copies[0], self.is_atomic)
         return problems
 
@@ -131,7 +133,7 @@ class Client(threading.Thread):
 
     def run(self) -> None:
         steps = {self.add: 30, self.remove: 8, self.pop: 8, self.delete: 1, self.write_string: 3, self.delete_string: 2}
-        steps |= {self.prolong: 2, self.expire: 1, self.reuse: 4, self.append: 6 if self.model.is_atomic else 0}
+        steps |= {self.add_many: 0.2, self.prolong: 2, self.expire: 1, self.reuse: 4, self.append: 6 if self.model.is_atomic else 0}
         while not self.done.wait(random.uniform(0, 0.2)):
             try:
                 random.choices(list(steps), list(steps.values()))[0]()
@@ -156,6 +158,14 @@ class Client(threading.Thread):
         if item := self.model.new_item(key):
             call(connection, (COLLECTIONS | COUNTERS)[key.kind][0], key, item)
             key.added.add(item)
+
+    def add_many(self) -> None:
+        key = self.model.current(random.choice(list(COLLECTIONS)))
+        connection = self.connect()
+        items = [self.model.new_item(key) for _ in range(LARGE_ITEMS)]
+        name, _, *pattern = COLLECTIONS[key.kind][0].split()
+        connection.execute_command(name, key.name, *(word.format(item=item) for item in items for word in pattern))
+        key.added.update(items)
 
     def remove(self) -> None:
         key = self.model.current(random.choice(list(COLLECTIONS)))
