@@ -289,7 +289,7 @@ on Go(m) {
     let json = text(&folder("inject_long_report").join("report.json"));
     for (more, places) in [
         (&[][..], ""),
-        (&["--only", "emit"], "emit"),
+        (&["--only", "apply."], "apply."),
         (&["--campaign", "state"], "state"),
     ] {
         let ran = inject(&[&["--samples", "40", "--json", &json], more].concat());
