@@ -401,7 +401,7 @@ impl Tracer<'_> {
             self.rearrange(&places, true);
         }
         for (register, _) in values {
-            self.must_last(register, Reason::Changed(self.step));
+            self.must_last(register, Reason::Argument);
         }
         self.renew(base, Root::Made(self.step));
     }

@@ -18,6 +18,8 @@ use crate::typed::{Module, StateId};
 pub(super) enum Reason {
     /// It is used after this step changed it.
     Changed(usize),
+    /// It is an argument of a function that may change it.
+    Argument,
     /// It is stored, or used as a key, where it comes from. That costs as much as the copy does.
     Operand,
     Owned(Owner),

@@ -51,6 +51,12 @@ pub(super) fn warning(
                 _ => warning,
             })
         }
+        Reason::Argument => Some(warn(
+            format!(
+                "this `{ty}` is copied, because the function that gets it changes the same variable"
+            ),
+            "let the function read it from that variable, or pass only the parts that it needs",
+        )),
         Reason::Owned(Owner::Variable(..)) if !is_paid => Some(warn(
             format!("this `{ty}` is copied into a variable that changes"),
             "change the original in place, or store the variable back on every path before the original is read again",
