@@ -218,7 +218,13 @@ impl Generator {
                     if is_changeable { "var" } else { "let" }
                 )
             }
-            3..=5 => self.change(2),
+            3 | 4 => self.change(2),
+            5 => {
+                let place = self.place(Ty::Item, true);
+                let change = self.pick(&["count += 1", "name += \"z\"", "left.push(\"z\")"]);
+                self.declare(&name, Ty::Item, false);
+                format!("let {name} = {place}\n{place}.{change}")
+            }
             6 => shown(ty, &self.place(ty, false)),
             7 => {
                 let forms = [
