@@ -41,6 +41,12 @@ fn class_of(size: u64) -> (u64, u64) {
     )
 }
 
+/// The true size of the block that the state gives for `size` words.
+#[inline]
+pub(crate) fn block_words(size: u64) -> u64 {
+    class_of(size).1
+}
+
 /// A block of at least `size` words where `near` lies, state or arena: address and true size.
 /// Its words are undefined in the state, 0 in the arena.
 pub(crate) fn alloc(

@@ -206,7 +206,7 @@ fn free_entry(memory: &mut Memory<impl Role>, ty: MapType, entry: u64) -> Result
     if let Some(value) = ty.value {
         values::release(memory, ty.types, value, ty.value_of(entry))?;
     }
-    heap::free(memory, entry, ty.entry_words())
+    heap::free(memory, entry, heap::block_words(ty.entry_words()))
 }
 
 /// Frees the map that the word at `place` refers to, entries and all; the place is empty then.
