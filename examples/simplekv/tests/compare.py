@@ -9,6 +9,7 @@ Redis looks only `hz` times a second whether a client has waited long enough.
 
 import argparse
 import collections
+import math
 import random
 import re
 import socket
@@ -215,6 +216,8 @@ KINDS = {"text": "t", "counter": "n", "hash": "h", "set": "s", "sorted": "z", "l
 UNORDERED = {"HGETALL", "HKEYS", "HVALS", "HSCAN", "SMEMBERS", "SSCAN", "SINTER", "SUNION", "SDIFF", "ZSCAN", "KEYS"}
 RANDOM = {"HRANDFIELD", "SPOP", "SRANDMEMBER", "ZRANDMEMBER", "RANDOMKEY"}
 TIMED = {"TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"}
+IN_TRANSACTIONS = {"INCR", "BLPOP", "BLMOVE", "SET", "GETSET"}
+FLOAT_SUMS = {"INCRBYFLOAT", "HINCRBYFLOAT"}
 
 
 def key(kind):
@@ -294,6 +297,41 @@ def comparable(words, reply):
     return reply
 
 
+def differs_by_rounding(words, expected, actual):
+    """Redis adds numbers as `long double`, and SimpleKV as `double`. The error is relative to the larger term."""
+    if words[0] not in FLOAT_SUMS or expected[0] != "$" or actual[0] != "$":
+        return False
+    return math.isclose(float(expected[1]), float(actual[1]), rel_tol=2**-51, abs_tol=2**-51 * abs(float(words[-1])))
+
+
+def steps(words):
+    """A command, with what has to follow it. Now and then, it also checks whether the command counts as a change for WATCH."""
+    if words[0] == "SPOP":
+        return [words, ["DEL", words[1]]]
+    if words[0] not in IN_TRANSACTIONS and len(words) > 1 and random.random() < 0.1:
+        return [["WATCH", words[1]], words, ["MULTI"], ["EXEC"]]
+    return [words]
+
+
+def exchange(servers, commands):
+    """Yields each command with both replies. After a rounding difference, both servers continue with the second one's sum."""
+    pipeline = []
+    for words in commands:
+        pipeline.append(words)
+        if words[0] not in FLOAT_SUMS and words is not commands[-1]:
+            continue
+        for server in servers:
+            server.send(pipeline)
+        for sent in pipeline:
+            replies = [server.reply() for server in servers]
+            yield sent, replies
+        pipeline = []
+        if replies[0] != replies[1] and differs_by_rounding(words, *replies):
+            total = replies[1][1].decode()
+            servers[0].send([["SET", words[1], total, "KEEPTTL"] if words[0] == "INCRBYFLOAT" else ["HSET", *words[1:3], total]])
+            servers[0].reply()
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("servers", nargs=2, metavar="HOST:PORT")
@@ -317,22 +355,14 @@ def main():
                      "RPUSH list value… value…", "ZADD same_scores 0 member"]:
             commands.append(expand(form))
         commands += [expand(options(forms[(50 * turn + i) % len(forms)])) for i in range(50)]
-        extra = []
-        for words in commands:
-            extra.append(words)
-            if words[0] == "SPOP":
-                extra.append(["DEL", words[1]])
-        for server in servers:
-            server.send(extra)
-        for words in extra:
-            replies = [server.reply() for server in servers]
+        for words, replies in exchange(servers, [step for words in commands for step in steps(words)]):
             sent[words[0]] += 1
             if isinstance(replies[0], list) or replies[0] is None or replies[0][0] != "-":
                 succeeded[words[0]] += 1
             if words[0] in {"HELLO"}:
                 continue
             expected, actual = (comparable(words, reply) for reply in replies)
-            if expected != actual:
+            if expected != actual and not differs_by_rounding(words, *replies):
                 differences += 1
                 if differences <= arguments.show:
                     print(" ".join(repr(word) if word == "" or " " in word else word for word in words))

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""Runs Redis's own tests against one SimpleKV node. Needs tclsh, and a checkout of Redis 7.0.
+
+    redis_suite.py ~/redis                  all units for the commands that SimpleKV has
+    redis_suite.py ~/redis unit/type/hash   only this one
+"""
+
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+import servers
+
+PORT = 25620
+TYPES = ["string", "incr", "hash", "set", "zset", "list", "list-2", "list-3"]
+UNITS = [f"unit/type/{name}" for name in TYPES] + ["unit/expire", "unit/keyspace", "unit/multi", "unit/scan", "unit/pubsub"]
+
+# The tests tune, inspect and reload the internals of Redis. Their client skips these commands, so that the rest of a test can run.
+SKIPPED_COMMANDS = r"""
+rename ::redis::__dispatch__ ::redis::send_command
+proc ::redis::__dispatch__ {id method args} {
+    switch -regexp [string tolower "$method [lindex $args 0] [lindex $args 1]"] {
+        {^config get (hash|list|set|zset|rdb)-} { return [list [lindex $args 1] 128] }
+        {^config set ((hash|list|set|zset|rdb)-|save|appendonly|client-query|proto-max)} -
+        {^debug (reload|loadaof|quicklist|set-active-expire)} -
+        {^function flush} { return OK }
+        {^(object refcount|memory usage)} { return 1 }
+    }
+    tailcall ::redis::send_command $id $method {*}$args
+}
+"""
+
+# The tests that need something that SimpleKV does not have.
+MISSING = {
+    "bitmaps": "^(SET|GET)BIT ",
+    "LCS": "^LCS ",
+    "SORT": "SORT",
+    "SWAPDB": "SWAPDB",
+    "streams": "for stream|^Blocking commands ignores the timeout",
+    "Lua": "script timeout",
+    "keyspace notifications": "^Keyspace notifications",
+    "CLIENT REPLY and CLIENT UNBLOCK": "CLIENT REPLY|client unblock",
+    "SAVE and SHUTDOWN": "^MULTI with (SAVE|SHUTDOWN)",
+    "Redis's internals": "^INCR (uses shared objects|can modify objects)|dict containing long chain",
+}
+
+
+def run(folder, unit):
+    """Returns the output of the harness."""
+    options = ["--host", "127.0.0.1", "--port", str(PORT + 1), "--single", unit, "--clients", "1", "--timeout", "60", "--durable"]
+    options += ["--ignore-encoding", "--ignore-digest", "--tags", "-needs:repl"]
+    for tests in MISSING.values():
+        options += ["--skiptest", "/" + tests]
+    with servers.simplekv(PORT, settings='mode = "plain"\ndurability = "none"'):
+        return subprocess.run(["tclsh", "tests/test_helper.tcl", *options], cwd=folder, capture_output=True, env={"PATH": "/usr/bin:/bin"},
+                              text=True, errors="replace").stdout
+
+
+def main():
+    has_failed = False
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copytree(pathlib.Path(sys.argv[1], "tests"), pathlib.Path(folder, "tests"))
+        with open(pathlib.Path(folder, "tests/support/redis.tcl"), "a") as client:
+            client.write(SKIPPED_COMMANDS)
+        for unit in sys.argv[2:] or UNITS:
+            output = run(folder, unit)
+            passed, failed, missing, ignored = (len(re.findall(rf"^\[{word}\]", output, re.M)) for word in ["ok", "err", "skip", "ignore"])
+            print(f"{unit}: {passed} passed, {failed} failed, {missing} need a missing feature, {ignored} are not for external servers", flush=True)
+            if "All tests passed" not in output:
+                has_failed = True
+                print(re.sub(r"(?m)^\[(ok|skip|ignore)\].*\n", "", output.split("The End")[0]), flush=True)
+    sys.exit(has_failed)
+
+
+if __name__ == "__main__":
+    main()
