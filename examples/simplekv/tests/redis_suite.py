@@ -39,12 +39,13 @@ MISSING = {
     "LCS": "^LCS ",
     "SORT": "SORT",
     "SWAPDB": "SWAPDB",
+    "DUMP and RESTORE": "ziplist of various encodings",
     "streams": "for stream|^Blocking commands ignores the timeout",
     "Lua": "script timeout",
-    "keyspace notifications": "^Keyspace notifications",
+    "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client",
     "CLIENT REPLY and CLIENT UNBLOCK": "CLIENT REPLY|client unblock",
     "SAVE and SHUTDOWN": "^MULTI with (SAVE|SHUTDOWN)",
-    "Redis's internals": "^INCR (uses shared objects|can modify objects)|dict containing long chain",
+    "Redis's internals": "^INCR (uses shared objects|can modify objects)|dict containing long chain|Hash promoted",
 }
 
 
