@@ -42,10 +42,10 @@ MISSING = {
     "DUMP and RESTORE": "ziplist of various encodings",
     "streams": "for stream|^Blocking commands ignores the timeout",
     "Lua": "script timeout",
-    "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client",
+    "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client|Lazy-expire should not be wrapped",
     "CLIENT REPLY and CLIENT UNBLOCK": "CLIENT REPLY|client unblock",
     "SAVE and SHUTDOWN": "^MULTI with (SAVE|SHUTDOWN)",
-    "Redis's internals": "^INCR (uses shared objects|can modify objects)|dict containing long chain|Hash promoted",
+    "Redis's internals": "^INCR (uses shared objects|can modify objects)|dict containing long chain|Hash promoted|should lazy expire keys",
 }
 
 
