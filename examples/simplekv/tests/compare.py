@@ -196,7 +196,7 @@ MAKE = {
     "index": lambda: random.choice(["0", "1", "2", "-1", "-2", "5", "-100", "100", "0", "-1", "x"]),
     "near": lambda: random.choice(["0", "0", "-1", "-1", "0", "0", "1", "x"]),
     "offset": lambda: random.choice(["0", "0", "1", "2", "7", "-1"]),
-    "float": lambda: random.choice(["1.5", "0.1", "-2", "3", "1e3", "1000.1", "3.0e-3", "x", "123456.789"]),
+    "float": lambda: random.choice(["1.5", "0.1", "-2", "3", "1e3", "1000.1", "3.0e-3", "x", "123456.789", "-2.9", "-4.9"]),
     "score": lambda: random.choice(SCORES),
     "bound": lambda: random.choice(BOUNDS),
     "lex": lambda: random.choice(["-", "+", "-", "+", "[a", "(b", "[c", "(d", "[g", "e"]),

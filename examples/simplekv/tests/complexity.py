@@ -19,9 +19,8 @@ INSTRUCTIONS = 400_000
 # `string`, `hash`, `set`, `zset`, `lex` and `list` are large, and so is the database. `s`, `h`, `e`, `z` and `l` are small.
 CHEAP = """
 SET s 1; GET s; INCR s; DECR s; INCRBY s 2; DECRBY s 2; GETSET s 1; GETEX s EX 100; GETDEL s; SETNX s 1
-INCRBYFLOAT s 0.5; SETEX s 100 1; PSETEX s 100000 1; MSET s 1; MSETNX s 1; MGET s hash list
+INCRBYFLOAT s 0.5; SETEX s 100 1; PSETEX s 100000 1; MSET s 1; MSETNX s 1; MGET s hash list; SETRANGE s 0 2
 APPEND string x; STRLEN string; GETRANGE string 5 9; SUBSTR string -9 -5; SETNX string x; SET string x NX
-SETRANGE string 1000020 x; SETRANGE s 0 2
 HSET hash 5 1; HMSET hash 5 2; HSETNX hash 5 3; HDEL hash 5; HINCRBY hash 5 1; HINCRBYFLOAT hash 6 0.5
 HGET hash 5; HMGET hash 5 6; HLEN hash; HEXISTS hash 5; HSTRLEN hash 5; HGETALL h; HKEYS h; HVALS h
 HRANDFIELD hash; HRANDFIELD hash 2 WITHVALUES; HRANDFIELD hash -2
@@ -59,15 +58,16 @@ CONFIG SET maxmemory-policy allkeys-lru; HGET hash 5; STRLEN string; HSET hash 5
 DEL hash; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 """
 
-# These have to exceed the limit, or it would prove nothing.
-EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE"]
+# These have to exceed the limit, or it would prove nothing. Unlike in Redis, SETRANGE copies a string unless it only appends.
+EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE", "SETRANGE string 5 x"]
 
 # FLUSHALL takes turns, EVAL always fails, and QUIT would end the line.
 UNCHECKED = {"FLUSHALL", "EVAL", "QUIT"}
 
 
 def setup():
-    yield "SETRANGE string 999999 x; HSET h a 1; SADD e 1 2; ZADD z 1 1; RPUSH l a"
+    yield "HSET h a 1; SADD e 1 2; ZADD z 1 1; RPUSH l a"
+    yield from (f"SETRANGE string {end} x" for end in range(0, 15 * SIZE, SIZE))
     for start in range(0, SIZE, 50):
         numbers = range(start, start + 50)
         for command, form in [("HSET hash", "{0} 1"), ("SADD set", "{0}"), ("ZADD zset", "{0} {0}"), ("ZADD lex", "0 {0}"),

@@ -41,8 +41,9 @@ MISSING = {
     "SWAPDB": "SWAPDB",
     "DUMP and RESTORE": "ziplist of various encodings",
     "streams": "for stream|^Blocking commands ignores the timeout",
+    "replication": "Lazy-expire should not be wrapped",
     "Lua": "script timeout",
-    "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client|Lazy-expire should not be wrapped",
+    "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client",
     "CLIENT REPLY and CLIENT UNBLOCK": "CLIENT REPLY|client unblock",
     "SAVE and SHUTDOWN": "^MULTI with (SAVE|SHUTDOWN)",
     "Redis's internals": "^INCR (uses shared objects|can modify objects)|dict containing long chain|Hash promoted|should lazy expire keys",
@@ -66,6 +67,9 @@ def main():
         shutil.copytree(pathlib.Path(sys.argv[1], "tests"), pathlib.Path(folder, "tests"))
         with open(pathlib.Path(folder, "tests/support/redis.tcl"), "a") as client:
             client.write(SKIPPED_COMMANDS)
+        # This test relies on one for streams to empty the database.
+        keyspace = pathlib.Path(folder, "tests/unit/keyspace.tcl")
+        keyspace.write_text(keyspace.read_text().replace("test {MOVE basic usage} {", "test {MOVE basic usage} { r flushdb"))
         for unit in sys.argv[2:] or UNITS:
             output = run(folder, unit)
             passed, failed, missing, ignored = (len(re.findall(rf"^\[{word}\]", output, re.M)) for word in ["ok", "err", "skip", "ignore"])
