@@ -16,6 +16,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/sim",
         "simplekv/sim-ring",
         "simplekv/sim-two",
+        "simplekv/sim-apart",
         "simplekv/sim-calm",
         "simplekv/sim-clocks",
         "simplekv/sim-lost-disk",
