@@ -202,7 +202,7 @@ MAKE = {
     "lex": lambda: random.choice(["-", "+", "-", "+", "[a", "(b", "[c", "(d", "[g", "e"]),
     "pattern": lambda: random.choice(["*", "*", "a*", "?", "[a-c]*", "t*1", "h?", "[^h]*"]),
     "seconds": lambda: random.choice([str(random.choice(TTLS))] * 7 + ["-1", "0", "x", "9223372036854775807"]),
-    "milliseconds": lambda: random.choice([str(1000 * random.choice(TTLS))] * 3 + ["-5", "x"]),
+    "milliseconds": lambda: random.choice([str(1000 * random.choice(TTLS))] * 4 + ["-5", "x", "-9223372036854775808"]),
     "later": lambda: str(FAR + random.randrange(5)),
     "later_ms": lambda: str(1000 * FAR + random.randrange(2000)),
     "tiny": lambda: random.choice(["0.001", "0.002", "0.001", "0.001", "0.002", "0.001", "-1", "x"]),
