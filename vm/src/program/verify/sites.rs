@@ -184,6 +184,13 @@ impl<'p> Sites<'p> {
         if left == right {
             return left;
         }
+        // A test for 0 splits an optional address into these cases.
+        if let (Kind::At { ty, offset, lies }, other @ (Kind::Zero | Kind::Found { .. }))
+        | (other @ (Kind::Zero | Kind::Found { .. }), Kind::At { ty, offset, lies }) =
+            (left, right)
+        {
+            return self.join(Kind::Found { ty, offset, lies }, other);
+        }
         if let Some(joined) = join_plain(left, right) {
             return joined;
         }

@@ -252,6 +252,7 @@ impl Generator {
             }
             8 => self.change(1),
             9..=11 => self.moved(ty, &name, depth - 1),
+            12 if self.below(3) == 0 => self.lookup(&name, depth - 1),
             12 => self.branch(&name, depth - 1),
             13 => {
                 self.attempts += 1;
@@ -322,6 +323,21 @@ impl Generator {
             }
         });
         format!("{then} else {}", self.body(0))
+    }
+
+    /// Tests the result of one lookup twice, so that it outlives a branch.
+    fn lookup(&mut self, name: &str, depth: usize) -> String {
+        let found = self.fill("(?M).get(?k)", Ty::Maybe, 1);
+        let mut text = format!("let o{name} = {found}");
+        for _ in 0..2 {
+            let then = self.scoped(|this| {
+                this.declare(name, Ty::Item, false);
+                this.body(depth)
+            });
+            let otherwise = self.body(0);
+            text += &format!("\nif let some({name}) = o{name} {then} else {otherwise}");
+        }
+        text
     }
 
     fn looped(&mut self, name: &str, depth: usize) -> String {

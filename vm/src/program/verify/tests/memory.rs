@@ -184,6 +184,37 @@ fn an_address_that_may_be_0_is_used_only_where_it_is_not() {
 }
 
 #[test]
+fn an_address_may_be_0_again_where_the_ways_from_its_test_meet() {
+    let found = |compared_again: bool| {
+        program(ASK, |code| {
+            let (met, end) = (code.label(), code.label());
+            let (map, key, dst, ty) = (R[0], R[1], R[2], id().votes);
+            let skip = |to| I::JumpUnless { condition: dst, to };
+            code.emit(
+                I::LoadState {
+                    dst: map,
+                    from: VOTES,
+                },
+                (0, 0),
+            );
+            code.emit(constant(key, 7), (0, 0));
+            code.emit(I::MapFind { dst, map, key, ty }, (0, 0));
+            code.emit(skip(met.target()), (0, 0));
+            code.emit(load(R[3], dst, 0), (0, 0));
+            code.bind(met);
+            if compared_again {
+                code.emit(skip(end.target()), (0, 0));
+            }
+            code.emit(load(R[3], dst, 0), (0, 0));
+            code.bind(end);
+            code.emit(I::Halt {}, (0, 0));
+        })
+    };
+    assert_eq!(verify(&found(true)), Ok(()));
+    refused(&found(false), 8, "r2 may be 0, it is used as an address");
+}
+
+#[test]
 fn keys_and_links_of_map_entries_are_not_reached_for_writing() {
     let entry = |last: I| {
         program(ASK, |code| {
