@@ -96,7 +96,13 @@ pub(crate) fn new_entry(
     map: u64,
 ) -> Result<u64, Stop> {
     memory.charge(INSERT_FUEL)?;
-    Ok(heap::alloc_zeroed(memory, map, ty.entry_words())?.0)
+    if ty.sorted || map & LANE != 0 {
+        return Ok(heap::alloc_zeroed(memory, map, ty.entry_words())?.0);
+    }
+    // A hash table writes the words before the key whole, and each write to the state takes fuel.
+    let (entry, _) = heap::alloc(memory, map, ty.entry_words())?;
+    (ty.key_of(entry)..entry + ty.entry_words()).try_for_each(|word| memory.write(word, 0))?;
+    Ok(entry)
 }
 
 #[inline(never)]
