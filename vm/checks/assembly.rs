@@ -238,10 +238,13 @@ fn follow(values: &mut BTreeMap<String, Sources>, (name, operands): &Line) {
         values.insert("rax".to_owned(), Sources::from(["decision"]));
         return;
     }
-    // So is the mark at the end of a frame, for an instruction that returns.
+    // A result of two words comes back on the stack, with the decision after its tag.
+    if name == "mov" && operands == &["%rsp", "%rdi"] {
+        values.insert("0x4(%rsp)".to_owned(), Sources::from(["decision"]));
+    }
+    // An instruction that returns loads its decision from the words of the call stack.
     if let ("mov", [mark, target]) = (name.as_str(), operands.as_slice())
-        && mark.starts_with("-0x8(")
-        && mark.contains(",%")
+        && element(mark).is_some()
         && let Some(target) = register(target)
     {
         values.insert(target, Sources::from(["decision"]));

@@ -8,11 +8,13 @@ use crate::seam::touch;
 use crate::values::map::{self, MapType};
 use crate::values::{self, moves};
 
+// Some of these are not inlined: their local variables would keep the threaded dispatcher from jumping to the next instruction.
 impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn seal(self, word: Word) -> Result<(), Stop> {
         self.copy(word)
     }
 
+    #[inline(never)]
     pub(crate) fn detach(mut self, word: Word) -> Result<(), Stop> {
         let (types, place) = (self.types(), self.get(word.b()));
         let value = moves::detach(&mut self.context.memory, types, type_of(word), place)?;
@@ -24,6 +26,7 @@ impl<R: Role> Step<'_, '_, R> {
         moves::adopt(&mut self.context.memory, types, type_of(word), place, value)
     }
 
+    #[inline(never)]
     pub(crate) fn hold(mut self, word: Word) -> Result<(), Stop> {
         let (types, value) = (self.types(), self.get(word.b()));
         let place = moves::hold(&mut self.context.memory, types, type_of(word), value)?;
@@ -64,6 +67,7 @@ impl<R: Role> Step<'_, '_, R> {
         Ok(())
     }
 
+    #[inline(never)]
     pub(crate) fn assign_kept(self, word: Word) -> Result<(), Stop> {
         let (types, ty) = (self.types(), type_of(word));
         let (place, value) = (self.get(word.a()), self.get(word.b()));
