@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::shapes::appended;
+use crate::aliases::has_containers;
 use crate::typed::walk;
 use crate::typed::*;
 
@@ -347,6 +348,9 @@ const SMALL: usize = 100;
 /// A function up to this size is inlined if it is called in one place alone.
 const CALLED_ONCE: usize = 1000;
 
+/// A function up to this size, without what it calls, counts as called once if it returns a container. Its call would copy that.
+const ACCESSOR: usize = 25;
+
 /// How deeply functions are inlined in one another.
 const MAX_DEPTH: usize = 8;
 
@@ -383,7 +387,10 @@ pub(super) fn choose_inlined(module: &Module) -> Vec<Option<Inlined>> {
             let inner = || callees.iter().flatten();
             let size = sizes[index].own + inner().map(|callee| callee.size).sum::<usize>();
             let depth = 1 + inner().map(|callee| callee.depth).max().unwrap_or(0);
-            let limit = if sites[index] == 1 {
+            let result = module.functions[index].result;
+            let is_accessor = sizes[index].own <= ACCESSOR
+                && result.is_some_and(|ty| has_containers(&module.types, ty));
+            let limit = if sites[index] == 1 || is_accessor {
                 CALLED_ONCE
             } else {
                 SMALL

@@ -68,6 +68,8 @@ on Fill(m) {
 
 proc entry_of(key: text) -> Entry { entries[key] }
 proc find_entry(key: text) -> option<Entry> { entries.get(key) }
+fn scrambled(a: int) -> int { (((((a * 3 + 1) % 7 * 3 + 1) % 7 * 3 + 1) % 7 * 3 + 1) % 7 * 3 + 1) % 7 }
+proc scrambled_list(a: int) -> list<int> { lists[scrambled(scrambled(scrambled(scrambled(a)))) % 2] }
 proc log() -> list<int> { store.log }
 proc tick() { store.clock += 1 }
 proc note(items: list<int>) { store.other.push(items.len()) }
@@ -115,6 +117,8 @@ const READS: &[&str] = &[
     "out = entry_of(\"a\").items.len()",
     "if let some(entry) = find_entry(\"a\") { out = items_of(entry).len() }",
     "out = longer(log(), ys).len()",
+    "out = scrambled_list(0).len() + scrambled_list(one).len()",
+    "let found = lists.get(0); if let some(a) = found { out = a.len() }; if let some(b) = found { out += b[0] }",
     "var best = jobs[0]; for job in jobs { if job.version >= best.version { best = job } }; out = best.items.len()",
     "out = sum(entry.items.len() for _, entry in entries)",
     "out = [job.version for job in jobs if job.items.len() > 0].len()",
