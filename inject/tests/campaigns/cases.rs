@@ -48,6 +48,18 @@ fn no_fault_is_silent_while_attempts_succeed_and_fail() {
 }
 
 #[test]
+fn no_fault_is_silent_in_floats_ordered_maps_queues_and_moves() {
+    let settings = Settings {
+        samples: Some(short_or_full(10_000, 200_000)),
+        ..Settings::default()
+    };
+    for report in hardened(&own_program("containers"), &settings) {
+        assert_eq!((report.missed, report.strangers), (0, vec![]));
+        assert!(report.counts.trapped > 500, "{:?}", report.counts);
+    }
+}
+
+#[test]
 fn no_fault_is_silent_while_records_are_packed_and_unpacked() {
     hardened_whole("packed");
 }

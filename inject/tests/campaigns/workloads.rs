@@ -50,7 +50,8 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
 }
 
 fn workload(name: &str, source: &str, trace: &Path) -> Workload {
-    let source = SourceFile::new(format!("{name}.pasc"), source.to_owned());
+    let beside = |key: &str| std::fs::read_to_string(trace.with_file_name(key)).ok();
+    let source = SourceFile::new(format!("{name}.pasc"), source).with_used_files(beside);
     let program = pasc_lang::compile(&source)
         .unwrap_or_else(|e| panic!("{e:?}"))
         .program;
