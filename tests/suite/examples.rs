@@ -2,6 +2,7 @@
 //! from its built program too.
 
 use crate::common::{MODES, content, folder, pasc, root, text};
+use pasc_lang::SourceFile;
 
 /// The names of the examples' folders.
 fn examples() -> Vec<String> {
@@ -18,6 +19,15 @@ fn examples() -> Vec<String> {
     names.sort();
     assert!(names.len() >= 2, "{names:?}");
     names
+}
+
+/// The text of an example's main file and of its modules.
+fn all_source(name: &str) -> String {
+    let read = |file: &str| content(&format!("examples/{name}/{file}"));
+    let main = format!("{name}.pasc");
+    let source = SourceFile::new(&main, read(&main)).with_used_files(|file| Some(read(file)));
+    let modules = source.modules.iter().filter(|module| module.name != main);
+    modules.fold(source.text.clone(), |text, module| text + &module.text)
 }
 
 #[test]
@@ -50,7 +60,7 @@ fn traces_are_handled_by_every_handler() {
         let program = format!("examples/{name}/{name}.pasc");
         let trace = format!("examples/{name}/trace.jsonl");
         let ran = pasc(&["run", &program, "--trace", &trace, "--stats"]);
-        let source = content(&program);
+        let source = all_source(&name);
         let events = source.lines().filter(|line| line.starts_with("on "));
         // `on Request or Read(m)` counts twice.
         let events = events.filter_map(|line| line.split(['(', '{']).next());
@@ -99,7 +109,7 @@ fn frames_are_those_that_the_lines_stand_for() {
             .stdout;
         let mut rest = frames.as_slice();
         let mut last = 0;
-        let sets_timers = content(&program).contains("timer ");
+        let sets_timers = all_source(&name).contains("timer ");
         for (index, line) in content(&format!("examples/{name}/expected.jsonl"))
             .lines()
             .enumerate()

@@ -374,6 +374,22 @@ fn a_lock_service_keeps_its_leases_and_serves_old_and_new_clients() {
     assert_eq!(cluster.refused, 0);
 }
 
+/// An earlier release cannot read an introduction with a type that it does not know.
+#[test]
+fn an_introduction_leaves_out_the_types_of_the_state() {
+    let introduce = |state: &str| {
+        let source = format!(
+            "record Vote {{ by: address }}\nstate {{ {state} }}\n\
+             message Count {{ votes: list<Vote> }}\non Count {{}}"
+        );
+        introduction(&in_files(&source, &[]).unwrap(), "a", "b").unwrap()
+    };
+    assert_eq!(
+        introduce("scores: ordered_map<float, ordered_set<Vote>>"),
+        introduce("total: int = 0")
+    );
+}
+
 #[test]
 fn the_command_says_in_advance_what_an_upgrade_does() {
     let folder = folder("upgrade_check");

@@ -346,7 +346,11 @@ fn what_is_no_collection_is_not_gone_through_or_indexed() {
         &on("broadcast a, Ask { n }"),
     );
     says("E0206", "takes one name", &on("for a_, b_ in s { n = 1 }"));
-    says("E0200", "`int` or `duration`", &on("n = sum(x for x in s)"));
+    says(
+        "E0200",
+        "`int`, `float` or `duration`",
+        &on("n = sum(x for x in s)"),
+    );
     says("E0200", "expected `bool`", &on("if all(xs) { }"));
 }
 

@@ -94,7 +94,8 @@ fn every_program_of_the_repository_keeps_its_meaning_and_its_comments() {
         assert_eq!(twice.as_ref(), Ok(&once), "{shown}");
         let before = compiled(&path, &text);
         compiling += usize::from(before.is_some());
-        assert!(before == compiled(&path, &once), "{shown}: other bytecode");
+        let is_same = once == text || before == compiled(&path, &once);
+        assert!(is_same, "{shown}: other bytecode");
         assert_eq!(comments(&text), comments(&once), "{shown}");
         for part in [
             "/../examples/",

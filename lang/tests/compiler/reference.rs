@@ -10,7 +10,7 @@ const PAGE: &str = include_str!("../../../docs/language.md");
 
 /// The blocks of code of the reference: what follows the word `pasc`, and the code.
 fn blocks() -> Vec<(String, SourceFile)> {
-    let mut blocks = Vec::new();
+    let mut blocks: Vec<(String, SourceFile)> = Vec::new();
     let mut lines = PAGE.lines().enumerate();
     while let Some((number, line)) = lines.next() {
         let Some(info) = line.strip_prefix("```") else {
@@ -24,8 +24,13 @@ fn blocks() -> Vec<(String, SourceFile)> {
             .map(|(_, line)| line)
             .take_while(|line| !line.starts_with("```"))
             .collect();
-        let name = format!("language.md:{}", number + 1);
-        let source = SourceFile::new(name, code.join("\n") + "\n");
+        // A test file has its name in its first line, and tests the first program of the page.
+        let name = match code[0].strip_prefix("// ") {
+            Some(path) if path.ends_with(SourceFile::TEST_ENDING) => path.to_owned(),
+            _ => format!("language.md:{}", number + 1),
+        };
+        let first = |_: &str| Some(blocks.first()?.1.text.clone());
+        let source = SourceFile::new(name, code.join("\n") + "\n").with_used_files(first);
         blocks.push((info.trim().to_string(), source));
     }
     blocks

@@ -9,7 +9,8 @@ use pasc_vm::verify::Verified;
 use crate::costs::send;
 use crate::support::program;
 
-const SIZES: [i64; 2] = [64, 2048];
+/// The costs are averages, so the large size is not one at which a hash table needs a new block of buckets.
+const SIZES: [i64; 2] = [64, 2000];
 
 /// The names that the tables use. `x` is in no collection, and `key` is in the middle of each.
 const DECLARATIONS: &str = r#"
