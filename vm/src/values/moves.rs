@@ -32,13 +32,15 @@ impl Leaf {
     }
 }
 
+type Visit<'a, R> = dyn FnMut(&mut Memory<R>, Leaf) -> Result<(), Stop> + 'a;
+
 /// Calls `visit` for each word of a value that starts at `offset`.
 fn for_leaves<R: Role>(
     memory: &mut Memory<R>,
     types: &TypeTable,
     ty: TypeId,
     offset: u64,
-    visit: &mut dyn FnMut(&mut Memory<R>, Leaf) -> Result<(), Stop>,
+    visit: &mut Visit<R>,
 ) -> Result<(), Stop> {
     match types.kind(ty).ok_or(Trap::Code)? {
         Kind::InPlace => for_parts(memory, types, ty, |memory, slot, inner| {
