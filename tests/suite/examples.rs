@@ -64,7 +64,10 @@ fn traces_are_handled_by_every_handler() {
         let events = source.lines().filter(|line| line.starts_with("on "));
         // `on Request or Read(m)` counts twice.
         let events = events.filter_map(|line| line.split(['(', '{']).next());
-        let handlers: usize = events.map(|event| 1 + event.matches(" or ").count()).sum();
+        // The `on start` handlers of all files run as one.
+        let (starts, events): (Vec<_>, Vec<_>) = events.partition(|it| it.trim() == "on start");
+        let count = |event: &&str| 1 + event.matches(" or ").count();
+        let handlers = starts.len().min(1) + events.iter().map(count).sum::<usize>();
         let counts = ran.err.lines().filter(|line| line.starts_with("  on "));
         let counts: Vec<&str> = counts.collect();
         assert_eq!(counts.len(), handlers, "{name}: {}", ran.err);
