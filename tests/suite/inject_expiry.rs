@@ -31,7 +31,7 @@ const SIMPLEKV: Server = Server {
     protocol: "redis",
     params: "{ slots = 64 }",
     module: "simplekv/storage/value.pasc",
-    condition: "expires <= now_ms",
+    condition: "expires > now_ms",
 };
 
 const ZOOKEEPER: Server = Server {
@@ -108,13 +108,13 @@ fn correct_servers_pass() {
 fn keys_must_expire_on_time() {
     SIMPLEKV.assert_verdict(
         "early",
-        "expires <= now_ms + 1_000_000",
+        "expires > now_ms + 1_000_000",
         1,
         "TTL of 120s is gone",
     );
     SIMPLEKV.assert_verdict(
         "late",
-        "expires <= now_ms - 1_000_000",
+        "expires > now_ms - 1_000_000",
         1,
         "TTL of 100ms is still there",
     );
