@@ -70,8 +70,14 @@ def setup():
     yield from (f"SETRANGE string {end} x" for end in range(0, 15 * SIZE, SIZE))
     for start in range(0, SIZE, 50):
         numbers = range(start, start + 50)
-        for command, form in [("HSET hash", "{0} 1"), ("SADD set", "{0}"), ("ZADD zset", "{0} {0}"), ("ZADD lex", "0 {0}"),
-                              ("RPUSH list", "x"), ("MSET", "key{0} x")]:
+        for command, form in [
+            ("HSET hash", "{0} 1"),
+            ("SADD set", "{0}"),
+            ("ZADD zset", "{0} {0}"),
+            ("ZADD lex", "0 {0}"),
+            ("RPUSH list", "x"),
+            ("MSET", "key{0} x"),
+        ]:
             yield " ".join([command, *map(form.format, numbers)])
 
 
@@ -86,7 +92,11 @@ def main():
     lines = EXPENSIVE + cheap
     trace = [received("setup", line) for line in setup()] + [received(str(i), line, REPEATS) for i, line in enumerate(lines)]
     options = ["--mode", "plain", "--param", "slots=64", "--limit", f"instructions={INSTRUCTIONS}", "--trace", "-"]
-    run = subprocess.run([measure.PASC, "run", HERE.parent / "simplekv.pasc", *options], input="\n".join(trace), capture_output=True, text=True)
+    # With so little memory, every write takes the longer path that can be undone.
+    options += ["--limit", "state_words=16000000"]
+    run = subprocess.run(
+        [measure.PASC, "run", HERE.parent / "simplekv.pasc", *options], input="\n".join(trace), capture_output=True, text=True
+    )
     sent = [json.loads(line) for line in run.stdout.splitlines()]
     replies = {message["to"]: message["body"]["data"] for message in sent}
     assert sum(message["to"] == "setup" for message in sent) == len(trace) - len(lines), run.stderr[-2000:]

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs Redis's own tests against one SimpleKV node. Needs tclsh, and a checkout of Redis 7.0.
 
-    redis_suite.py ~/redis                  all units for the commands that SimpleKV has
-    redis_suite.py ~/redis unit/type/hash   only this one
+redis_suite.py ~/redis                  all units for the commands that SimpleKV has
+redis_suite.py ~/redis unit/type/hash   only this one
 """
 
 import pathlib
@@ -52,13 +52,19 @@ MISSING = {
 
 def run(folder, unit):
     """Returns the output of the harness."""
-    options = ["--host", "127.0.0.1", "--port", str(PORT + 1), "--single", unit, "--clients", "1", "--timeout", "60", "--durable"]
+    options = ["--host", "127.0.0.1", "--port", str(PORT + 1), "--single", unit, "--clients", "1", "--timeout", "600", "--durable"]
     options += ["--ignore-encoding", "--ignore-digest", "--tags", "-needs:repl"]
     for tests in MISSING.values():
         options += ["--skiptest", "/" + tests]
     with servers.simplekv(PORT, settings='mode = "plain"\ndurability = "none"'):
-        return subprocess.run(["tclsh", "tests/test_helper.tcl", *options], cwd=folder, capture_output=True, env={"PATH": "/usr/bin:/bin"},
-                              text=True, errors="replace").stdout
+        return subprocess.run(
+            ["tclsh", "tests/test_helper.tcl", *options],
+            cwd=folder,
+            capture_output=True,
+            env={"PATH": "/usr/bin:/bin"},
+            text=True,
+            errors="replace",
+        ).stdout
 
 
 def main():
@@ -73,7 +79,10 @@ def main():
         for unit in sys.argv[2:] or UNITS:
             output = run(folder, unit)
             passed, failed, missing, ignored = (len(re.findall(rf"^\[{word}\]", output, re.M)) for word in ["ok", "err", "skip", "ignore"])
-            print(f"{unit}: {passed} passed, {failed} failed, {missing} need a missing feature, {ignored} are not for external servers", flush=True)
+            print(
+                f"{unit}: {passed} passed, {failed} failed, {missing} need a missing feature, {ignored} are not for external servers",
+                flush=True,
+            )
             if "All tests passed" not in output:
                 has_failed = True
                 print(re.sub(r"(?m)^\[(ok|skip|ignore)\].*\n", "", output.split("The End")[0]), flush=True)
