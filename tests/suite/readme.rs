@@ -57,12 +57,19 @@ fn programs_in_documents_compile_and_pass_their_tests() {
     let folder = folder("readme_programs");
     let mut tried = 0;
     for (name, document) in documents() {
-        for (index, program) in blocks(&document, "pasc").iter().enumerate() {
-            let path = file(
-                &folder,
-                &format!("{}_{index}.pasc", name.replace('/', "_")),
-                program,
-            );
+        let programs = blocks(&document, "pasc");
+        for (index, program) in programs.iter().enumerate() {
+            // A test file names itself in its first line, and tests the first program of its document.
+            let tested = program.strip_prefix("// tests/");
+            let own_name = match tested.and_then(|rest| rest.split_once("_test.pasc")) {
+                Some((stem, _)) => {
+                    file(&folder, &format!("{stem}.pasc"), &programs[0]);
+                    std::fs::create_dir_all(folder.join("tests")).unwrap();
+                    format!("tests/{stem}_test.pasc")
+                }
+                None => format!("{}_{index}.pasc", name.replace('/', "_")),
+            };
+            let path = file(&folder, &own_name, program);
             let ran = pasc(&["test", &path]);
             assert_eq!(ran.code, 0, "{name}: {}", ran.err);
             assert!(!ran.err.contains("warning"), "{name}: {}", ran.err);
