@@ -19,7 +19,7 @@ import servers
 from servers import measure
 
 # LPOP takes what LPUSH has added.
-COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "LPOP", "ZADD"]
+COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "RPOP", "ZADD"]
 # The number of requests for each pipeline length
 PIPELINES = {1: 20_000, 16: 50_000}
 
