@@ -171,6 +171,8 @@ fn is_declaration(token: Option<Token>) -> bool {
 fn takes_types(token: Token) -> bool {
     matches!(
         token,
-        Token::Lower("map" | "list" | "option") | Token::Set | Token::Upper(_)
+        Token::Lower("map" | "list" | "option" | "ordered_map" | "ordered_set")
+            | Token::Set
+            | Token::Upper(_)
     )
 }
