@@ -4,7 +4,14 @@ use crate::common::{content, copy_example, file, folder, pasc, text};
 
 #[test]
 fn the_tests_in_all_their_files_pass() {
-    let ran = pasc(&["test", "examples/zookeeper", "examples/simplekv"]);
+    // Naming SimpleKV's folder would compile the whole server once for each of its modules.
+    let ran = pasc(&[
+        "test",
+        "examples/zookeeper",
+        "examples/simplekv/tests/client.pasc",
+        "examples/simplekv/tests/load.pasc",
+        "examples/simplekv/tests/model",
+    ]);
     assert_eq!(ran.code, 0, "{}", ran.err);
 }
 
