@@ -18,7 +18,7 @@ import tempfile
 import servers
 from servers import measure
 
-# LPOP takes what LPUSH has added.
+# RPOP takes what LPUSH has added.
 COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "RPOP", "ZADD"]
 # The number of requests for each pipeline length
 PIPELINES = {1: 20_000, 16: 50_000}
