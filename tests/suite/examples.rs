@@ -62,6 +62,8 @@ fn traces_are_handled_by_every_handler() {
         let ran = pasc(&["run", &program, "--trace", &trace, "--stats"]);
         let source = all_source(&name);
         let events = source.lines().filter(|line| line.starts_with("on "));
+        // No input runs `on upgrade`.
+        let events = events.filter(|line| !line.starts_with("on upgrade"));
         // `on Request or Read(m)` counts twice.
         let events = events.filter_map(|line| line.split(['(', '{']).next());
         // The `on start` handlers of all files run as one.

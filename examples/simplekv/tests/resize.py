@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 
 import redis
+
 import servers
 from servers import measure
 
