@@ -23,6 +23,7 @@ const FUNCTIONS: &[(&str, Native)] = &[
 
 /// The functions that measure the state, in the order of the argument of `Native::StateBytes`.
 const STATE_SIZES: [&str; 3] = ["state_bytes", "state_peak_bytes", "state_limit_bytes"];
+const MERGE_FREE_MEMORY: &str = "merge_free_memory";
 
 /// The names of all functions that programs can call without declaring them.
 pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
@@ -30,6 +31,7 @@ pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
         .iter()
         .map(|row| row.0)
         .chain(STATE_SIZES)
+        .chain([MERGE_FREE_MEMORY])
         .chain(OWN_FUNCTIONS)
         .collect()
 }
@@ -125,6 +127,13 @@ impl Checker<'_> {
             return may.then(|| self.native_expr(Native::StateBytes, vec![which], span));
         }
         match name.text.as_str() {
+            MERGE_FREE_MEMORY => {
+                let may = self.may_act(span, "merge free memory");
+                self.scope.effects.acts = true;
+                let [] = self.arguments(name, arguments)?;
+                let unused = Expr::new(ExprKind::Int(0), self.names.basic.int, span);
+                return may.then(|| self.native_expr(Native::MergeFreeMemory, vec![unused], span));
+            }
             "native_unpack" if self.functions.module == PRELUDE => {
                 return self.unpacking(name, arguments, hint?, span);
             }

@@ -1,7 +1,7 @@
 //! The allocator of the state's memory.
 //!
 //! Free blocks hang in lists by size class, linked through their first word; what no list has comes
-//! from the upper end. The list heads and the upper end are words of the state, so that the
+//! from a span (`spans.rs`) or from the upper end. The list heads and the upper end are words of the state, so that the
 //! allocator is checked, logged and committed like every variable. A block knows neither its size nor
 //! that it is allocated: its owner does, from its type or its header. The upper half of a link counts the
 //! blocks from there to the end of the list. Earlier releases left it 0, so their free blocks count as used.
@@ -9,8 +9,8 @@
 //! Sizes up to 32 words are classes of their own; above, each doubling has four classes, so that at
 //! most a fifth of a block is unused.
 
-use super::state::{FREE_LISTS, TOP};
-use super::{LANE, Memory, Role};
+use super::state::{FREE_LISTS, MERGE, SPAN_LISTS, SPAN_MASK, SPARE_WORDS, TOP};
+use super::{LANE, Memory, Role, spans};
 use crate::base::barrier::black_box;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
@@ -21,7 +21,11 @@ const EXACT: u64 = 32;
 /// The number of classes: 32 exact ones, and four for each doubling up to 2^32 words.
 pub(crate) const CLASSES: u64 = EXACT + 4 * 27;
 
-const _: () = assert!(FREE_LISTS + CLASSES <= ROOT as u64);
+const _: () = assert!(FREE_LISTS + CLASSES <= SPAN_LISTS);
+const _: () = assert!(SPAN_LISTS + spans::LISTS <= SPARE_WORDS && MERGE + 5 <= ROOT as u64);
+
+/// The error of a state that has no room for a block.
+pub(super) const FULL: Stop = Stop::error(ErrorCode::StateFull);
 
 /// The bits of a link that hold the address of a block.
 const BLOCK: u64 = u32::MAX as u64;
@@ -58,7 +62,7 @@ pub(crate) fn alloc(
         return Ok((memory.alloc_arena(size)?, size));
     }
     if size >= 1 << 32 {
-        return Err(Stop::error(ErrorCode::StateFull));
+        return Err(FULL);
     }
     memory.charge(1)?;
     let (class, size) = class_of(size);
@@ -69,10 +73,18 @@ pub(crate) fn alloc(
         memory.write(list, next)?;
         return Ok((head, size));
     }
+    if memory.read(SPAN_MASK)? != 0
+        && let Some(spans::Cut { block, leftover }) = spans::cut(memory, size)?
+    {
+        if leftover != 0 {
+            free(memory, block - leftover, leftover)?;
+        }
+        return Ok((block, size));
+    }
     let start = memory.read(TOP)?;
     let end = start.checked_add(size).ok_or(Stop::trap(Trap::Heap))?;
     if end > memory.limits().state_words {
-        return Err(Stop::error(ErrorCode::StateFull));
+        return Err(FULL);
     }
     memory.write(TOP, end)?;
     Ok((start, size))
@@ -121,23 +133,43 @@ pub(crate) fn free(memory: &mut Memory<impl Role>, block: u64, size: u64) -> Res
     memory.write(list, (head | BLOCK).wrapping_add(1) | block)
 }
 
-/// The words of the state that are in use, by the counts in the free lists.
-pub(crate) fn used_words(memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
-    memory.charge(CLASSES)?;
-    let (mut words, mut size) = (memory.read(TOP)?, 0);
-    for class in 0..CLASSES {
-        size = class_of(size + 1).1;
-        let blocks = memory.read(FREE_LISTS + class)? >> 32;
-        words = words.saturating_sub(blocks.saturating_mul(size));
+/// The size of the blocks of a class.
+fn size_of_class(class: u64) -> u64 {
+    match class.checked_sub(EXACT) {
+        None => class + 1,
+        Some(quarters) => (5 + quarters % 4) << (3 + quarters / 4),
     }
-    Ok(words)
+}
+
+/// Address and size of the block that a class gives next.
+pub(super) fn first_free(
+    memory: &Memory<impl Role>,
+    class: u64,
+) -> Result<Option<(u64, u64)>, Stop> {
+    let block = memory.read(FREE_LISTS + class)? & BLOCK;
+    Ok((block != 0).then(|| (block, size_of_class(class))))
+}
+
+/// The words in the free lists, by their counts.
+pub(super) fn listed_words(memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
+    memory.charge(CLASSES)?;
+    (0..CLASSES).try_fold(0u64, |words, class| {
+        let blocks = memory.read(FREE_LISTS + class)? >> 32;
+        Ok(words.saturating_add(blocks.saturating_mul(size_of_class(class))))
+    })
+}
+
+/// The words of the state that are in use.
+pub(crate) fn used_words(memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
+    let free = listed_words(memory)?.saturating_add(memory.read(SPARE_WORDS)?);
+    Ok(memory.read(TOP)?.saturating_sub(free))
 }
 
 /// The words of all free blocks, found by walking the lists.
 pub(crate) fn free_words(memory: &mut Memory<impl Role>) -> Result<u64, Stop> {
-    let (mut words, mut size) = (0u64, 0);
+    let mut words = 0u64;
     for class in 0..CLASSES {
-        size = class_of(size + 1).1;
+        let size = size_of_class(class);
         let mut block = memory.read(FREE_LISTS + class)? & BLOCK;
         while block != 0 {
             memory.charge(1)?;
@@ -162,6 +194,7 @@ mod tests {
                 "{size} {rounded}"
             );
             assert_eq!(class_of(rounded), (class, rounded), "{size}");
+            assert_eq!(size_of_class(class), rounded);
             assert!(class < CLASSES && (class, rounded) >= last, "{size}");
             last = (class, rounded);
         }

@@ -11,8 +11,10 @@ pub(crate) mod delta;
 pub(crate) mod heap;
 pub(crate) mod held;
 pub(crate) mod local;
+pub(crate) mod merge;
 pub(crate) mod recent;
 mod role;
+mod spans;
 pub(crate) mod state;
 mod tracking;
 pub(crate) mod work;
@@ -246,10 +248,10 @@ impl<'m, R: Role> Memory<'m, R> {
 }
 
 /// Reads and writes in the common case, for the threaded dispatcher. They give up where [`Memory::read`] or
-/// [`Memory::write`] has more to do: a logged word, copies that differ, an address outside the memory.
+/// [`Memory::write`] has more to do: copies that differ, an address outside the memory.
 #[cfg(pasc_threaded)]
 impl<R: Role> Memory<'_, R> {
-    /// The word at an address, where nothing was logged near it and nothing is wrong; else
+    /// The word at an address, where nothing is wrong; else
     /// [`Memory::read`] knows what there is to say. It makes no call, so that an instruction that asks
     /// keeps all it has in machine registers.
     #[inline(always)]
@@ -282,8 +284,8 @@ impl<R: Role> Memory<'_, R> {
     /// [`Memory::peek`] for words of the state.
     #[inline(always)]
     pub(crate) fn peek_state(&self, address: u64) -> Option<u64> {
-        if self.work.delta.may_have(address) {
-            return None;
+        if let Some(word) = self.work.delta.look_up::<true>(address) {
+            return Some(word);
         }
         let own = *self.own.get(address as usize)?;
         // The barrier: as in `read_copies`.

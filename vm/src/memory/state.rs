@@ -17,7 +17,11 @@
 //! | 12 | number of timers set so far |
 //! | 13 | 1 once the process has begun to work |
 //! | 14 | written by commits that must be synced, if the program has volatile variables |
+//! | 15 | which lists of spans are not empty |
 //! | 16 … | heads of the lists of free blocks, by size class ([`crate::memory::heap`]) |
+//! | 156 … | heads of the lists of spans (`spans.rs`) |
+//! | 183 | the free words in spans, or in the bitmap of a merge |
+//! | 184 … 188 | the progress of a merge (`merge.rs`) |
 //! | [`ROOT`] … | the state's variables, then the heap, up to a multiple of the size of a page of the log |
 
 use crate::base::seeded::SplitMix64;
@@ -50,6 +54,14 @@ pub(crate) const TIMERS_SET: u64 = 12;
 pub(crate) const STARTED: u64 = 13;
 /// The address of the first list of free blocks.
 pub(crate) const FREE_LISTS: u64 = 16;
+/// The address of the word with a bit for each list of spans.
+pub(super) const SPAN_MASK: u64 = 15;
+/// The address of the first list of spans.
+pub(super) const SPAN_LISTS: u64 = 156;
+/// The address of the number of free words that no size class has.
+pub(super) const SPARE_WORDS: u64 = 183;
+/// The address of the words of a merge.
+pub(super) const MERGE: u64 = 184;
 /// A copy that grows gets room for one of this many parts of it more. Little, for the copies are most of
 /// what a process takes; growing costs a bounded part of filling all the same.
 const SPARE: usize = 8;

@@ -431,6 +431,7 @@ impl Visit for TypeTable {
                 width,
                 stride,
                 scalars,
+                strings,
                 kind,
                 depth,
                 parts,
@@ -454,6 +455,7 @@ impl Visit for TypeTable {
             v.one_of("type.width", place, width);
             v.one_of("type.stride", place, stride);
             v.one_of("type.scalars", place, scalars);
+            v.one_of("type.strings", place, strings);
             if let Some(Entries {
                 key,
                 value,

@@ -74,6 +74,7 @@ macro_rules! native_table {
             67 Sha1(Bytes) -> Bytes = hash::sha1, "SHA-1 (FIPS 180-4), 20 bytes";
 
             80 StateBytes(Int) -> Int = usage::state_bytes, "the bytes of the state: in use (0), ever used (1), or at most (2)";
+            81 MergeFreeMemory(Int) -> Bool = usage::merge_free_memory, "takes a step in merging free blocks: whether there are more";
 
             128 FloatAdd(Float, Float) -> Float = float::float_add, "the sum, or an error";
             129 FloatSub(Float, Float) -> Float = float::float_sub, "the difference, or an error";

@@ -18,6 +18,14 @@ pub(crate) fn is_settled(memory: &Memory<impl Role>, reference: u64) -> Result<b
     Ok(reference & LANE != 0 && memory.read(reference)? & GROWING == 0)
 }
 
+/// Whether [`share`] would return the reference as it is.
+#[cfg(pasc_threaded)]
+#[inline(always)]
+pub(crate) fn is_quickly_shared(memory: &Memory<impl Role>, reference: u64) -> bool {
+    let header = memory.peek_lane(reference);
+    header.is_some_and(|header| header & GROWING == 0)
+}
+
 /// A reference to the bytes of a block in the lane's memory that no later append changes.
 #[inline]
 pub(super) fn share(memory: &mut Memory<impl Role>, reference: u64) -> Result<u64, Stop> {

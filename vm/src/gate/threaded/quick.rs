@@ -9,7 +9,7 @@ use crate::lane::exec::Step;
 use crate::memory::{Role, at};
 use crate::program::isa::Word;
 use crate::program::types::TypeId;
-use crate::values::{bytes, list};
+use crate::values::{bytes, growing, list};
 
 impl<R: Role> Step<'_, '_, R> {
     #[inline(always)]
@@ -125,10 +125,11 @@ impl<R: Role> Step<'_, '_, R> {
     pub(super) fn quick_list_push(self, word: Word) -> Option<()> {
         let types = &self.context.constants.program.types;
         let list = TypeId(word.immediate());
-        if !types.has_scalar_elements(list) {
+        let (place, value) = (self.get(word.a()), self.get(word.b()));
+        let is_shared = || growing::is_quickly_shared(&self.context.memory, value);
+        if !(types.has_scalar_elements(list) || types.has_string_elements(list) && is_shared()) {
             return None;
         }
-        let (place, value) = (self.get(word.a()), self.get(word.b()));
         list::quick_push(&mut self.context.memory, place, value)
     }
 

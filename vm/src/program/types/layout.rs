@@ -90,6 +90,8 @@ pub(crate) struct Layout {
     pub(crate) stride: u32,
     /// Whether it is a list of numbers or truth values.
     pub(crate) scalars: bool,
+    /// Whether it is a list of texts, bytes or addresses.
+    pub(crate) strings: bool,
     pub(crate) kind: Kind,
     pub(crate) depth: u32,
     /// How many types a walk over one value in place visits.

@@ -170,6 +170,7 @@ impl TypeTable {
             width: 1,
             stride: 0,
             scalars: false,
+            strings: false,
             depth: 1,
             parts: 1,
             kind: ty.kind(),
@@ -200,6 +201,7 @@ impl TypeTable {
                 }
                 layout.stride = inner.width;
                 layout.scalars = matches!(inner.kind, Kind::Int | Kind::Bool | Kind::Float);
+                layout.strings = matches!(inner.kind, Kind::Text | Kind::Bytes | Kind::Address);
                 mark(ty.container_name().as_bytes());
                 mark(&inner.fingerprint.to_le_bytes());
                 layout.depth = 1 + inner.depth;
@@ -362,6 +364,13 @@ impl TypeTable {
     #[inline]
     pub(crate) fn has_scalar_elements(&self, id: TypeId) -> bool {
         self.layout(id).is_some_and(|layout| layout.scalars)
+    }
+
+    /// Whether the type is a list of texts, bytes or addresses.
+    #[cfg(pasc_threaded)]
+    #[inline]
+    pub(crate) fn has_string_elements(&self, id: TypeId) -> bool {
+        self.layout(id).is_some_and(|layout| layout.strings)
     }
 
     /// The greatest number of types that a walk over one value in place visits.

@@ -85,7 +85,7 @@ pub(crate) fn quick_element_word(
 }
 
 /// Appends a word to the list in a place, if both lie in the lane's own memory, the elements are
-/// single words that own nothing, and the last block has room.
+/// single words that need no copy, and the last block has room.
 #[inline(always)]
 pub(crate) fn quick_push(memory: &mut Memory<impl Role>, place: u64, value: u64) -> Option<()> {
     let used = memory.peek_used()?;

@@ -126,7 +126,7 @@ pub(crate) fn add(
     entry: u64,
 ) -> Result<(), Stop> {
     if ty.sorted {
-        return ordered::append(memory, map, entry);
+        return ordered::append(memory, ty, map, entry);
     }
     let key = ty.key_at(memory, entry)?;
     let hash = hashed::key_hash(memory, ty, key)?;
@@ -149,7 +149,7 @@ pub(crate) fn copy(
     while original != 0 {
         let entry = entry_with_key(memory, ty, map, ty.key_at(memory, original)?)?;
         if ty.sorted {
-            ordered::append(memory, map, entry)?;
+            ordered::append(memory, ty, map, entry)?;
         } else {
             hashed::insert(memory, map, entry, hashed::hash_of(memory, original)?)?;
         }

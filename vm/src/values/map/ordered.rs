@@ -10,6 +10,7 @@
 //! | span 1, lower half | the first entry |
 //! | node 0 | the number of its spans |
 //! | node 1 … | its spans, in order |
+//! | entry 0 | for a string key, its first eight bytes as a number, which decide most comparisons; else 0 |
 //!
 //! All runs lie at the same depth, and none is empty. A change writes one word on each level, which keeps the log short.
 
@@ -17,6 +18,8 @@ use super::entry::{MapType, first_entry, len, link_after, next_entry, nth_by_wal
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role, at, heap};
+use crate::program::types::Kind;
+use crate::values::bytes;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
 use std::cmp::Ordering;
 
@@ -58,6 +61,41 @@ fn entries_before(memory: &Memory<impl Role>, node: u64, end: u64) -> Result<u64
     (0..count).try_fold(0, |sum, index| Ok(sum + len(memory, span_at(node, index))?))
 }
 
+/// The first eight bytes of a string, as a number that sorts like them; 0 for other keys.
+#[inline(always)]
+fn prefix(memory: &Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
+    let is_string = matches!(ty.key_kind, Kind::Bytes | Kind::Text | Kind::Address);
+    if !is_string || bytes::len(memory, key)? == 0 {
+        return Ok(0);
+    }
+    Ok(memory.read(at(key, 1))?.swap_bytes())
+}
+
+/// Notes the prefix of a new entry's key.
+fn label(memory: &mut Memory<impl Role>, ty: MapType, entry: u64) -> Result<(), Stop> {
+    let prefix = prefix(memory, ty, ty.key_at(memory, entry)?)?;
+    memory.write(entry, prefix)
+}
+
+/// How the key of an entry compares with a key that has this prefix.
+#[inline(always)]
+fn compare(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    entry: u64,
+    (key, prefix): (u64, u64),
+) -> Result<Ordering, Stop> {
+    memory.charge(STEP_FUEL)?;
+    if prefix != 0 {
+        let known = memory.read_inline(entry)?;
+        if known != prefix && known != 0 {
+            return Ok(known.cmp(&prefix));
+        }
+    }
+    let known = ty.key_at(memory, entry)?;
+    ty.compare_keys(memory, known, key)
+}
+
 /// The way from the header to the run where a key is or belongs.
 struct Search {
     spans: [u64; MAX_DEPTH],
@@ -93,11 +131,7 @@ impl Search {
         map: u64,
         key: u64,
     ) -> Result<(), Stop> {
-        let compare = |memory: &mut Memory<R>, entry: u64| {
-            memory.charge(STEP_FUEL)?;
-            let known = ty.key_at(memory, entry)?;
-            ty.compare_keys(memory, known, key)
-        };
+        let wanted = prefix(memory, ty, key)?;
         let mut span = map;
         loop {
             *self.spans.get_mut(self.depth).ok_or(Trap::Heap)? = span;
@@ -109,7 +143,8 @@ impl Search {
             let (mut from, mut to) = (0, spans_in(memory, node)?);
             while from + 1 < to {
                 let middle = from.midpoint(to);
-                match compare(memory, first_entry(memory, span_at(node, middle))?)? {
+                let first = low(memory.read_inline(at(span_at(node, middle), 1))?) | space(map);
+                match compare(memory, ty, first, (key, wanted))? {
                     Ordering::Greater => to = middle,
                     _ => from = middle,
                 }
@@ -118,7 +153,7 @@ impl Search {
         }
         let mut entry = first_entry(memory, span)?;
         for _ in 0..len(memory, span)? {
-            match compare(memory, entry)? {
+            match compare(memory, ty, entry, (key, wanted))? {
                 Ordering::Less => (self.before, self.smaller) = (entry, self.smaller + 1),
                 Ordering::Equal => {
                     self.found = entry;
@@ -126,7 +161,7 @@ impl Search {
                 }
                 Ordering::Greater => break,
             }
-            entry = next_entry(memory, entry)?;
+            entry = high(memory.read_inline(at(entry, 1))?) | space(map);
         }
         Ok(())
     }
@@ -201,13 +236,20 @@ pub(super) fn find_or_insert<R: Role>(
         return Ok((search.found, false));
     }
     let entry = make(memory)?;
+    label(memory, ty, entry)?;
     insert(memory, map, search.path(), search.before, entry)?;
     Ok((entry, true))
 }
 
 /// Adds an entry whose key is greater than all others.
 #[inline(never)]
-pub(super) fn append(memory: &mut Memory<impl Role>, map: u64, entry: u64) -> Result<(), Stop> {
+pub(super) fn append(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    map: u64,
+    entry: u64,
+) -> Result<(), Stop> {
+    label(memory, ty, entry)?;
     let mut path = [map; MAX_DEPTH];
     let mut depth = 1;
     while let node @ 1.. = node_of(memory, path[depth - 1])? {

@@ -1,9 +1,9 @@
-//! The native function that tells a program how much memory its state takes.
+//! The native functions that tell a program how much memory its state takes, and let it reuse free memory.
 
 use super::Words;
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::state::TOP;
-use crate::memory::{Memory, Role, heap};
+use crate::memory::{Memory, Role, heap, merge};
 
 pub(super) fn state_bytes<R: Role>(
     memory: &mut Memory<'_, R>,
@@ -16,4 +16,11 @@ pub(super) fn state_bytes<R: Role>(
         _ => return Err(Stop::error(ErrorCode::BadArgument)),
     };
     Ok(words.wrapping_mul(8))
+}
+
+pub(super) fn merge_free_memory<R: Role>(
+    memory: &mut Memory<'_, R>,
+    _: Words,
+) -> Result<u64, Stop> {
+    merge::step(memory).map(u64::from)
 }
