@@ -38,7 +38,7 @@ pub use framework::outputs::{
 pub use injector::fault::{OneFault, fault_name, parse_fault};
 pub use injector::worker::{catch_quietly, phases};
 pub use page::page;
-pub use pasc_vm_probed::probe::{Change, Check, Fault, Place};
+pub use pasc_vm_probed::probe::{Change, Check, Fault, OldDamage, Place};
 pub use report::{FORMAT, MessageReport, Report, Shown};
 pub use setup::error::CampaignError;
 pub use setup::inputs::{InputError, read_inputs};

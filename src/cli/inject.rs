@@ -120,6 +120,10 @@ pub(crate) struct InjectArgs {
     /// How often a fault happens, and where; `hardened` mode guarantees protection only against `once` [default: once]
     #[arg(long, value_enum, value_name = "HOW", help_heading = CHOICE)]
     pub(crate) happening: Option<Happening>,
+    /// Let the process repair and scrub, and flip one more bit of its state before most inputs; SEED chooses these bits
+    #[arg(long, value_name = "SEED", num_args = 0..=1, require_equals = true, default_missing_value = "0")]
+    #[arg(conflicts_with = "load", help_heading = CHOICE)]
+    pub(crate) repair: Option<u64>,
     /// Seed for choosing random faults [default: 0]
     #[arg(long, value_name = "NUMBER", help_heading = CHOICE)]
     pub(crate) seed: Option<u64>,

@@ -45,9 +45,18 @@ pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
         let text = "`--upgrade` works only with `--level native --campaign recovery`";
         return Err(Failed::usage(text.to_owned()));
     }
+    let workload = || {
+        let workload = Workload::new(&program, &options, inputs.clone());
+        let workload = match args.repair {
+            Some(seed) => workload.and_then(|workload| workload.with_repair(seed)),
+            None => workload,
+        };
+        workload.map_err(print::failed)
+    };
     if args.level == Level::Native {
-        return native::inject(args, program, options, inputs);
+        let repair = args.repair.map(|_| workload()).transpose()?;
+        return native::inject(args, program, options, inputs, repair.as_ref());
     }
-    let workload = Workload::new(&program, &options, inputs).map_err(print::failed)?;
+    let workload = workload()?;
     machine::inject(args, &workload, &without)
 }

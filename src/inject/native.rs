@@ -24,6 +24,7 @@ pub(super) fn inject(
     program: Program,
     options: Options,
     inputs: Vec<WorkloadInput>,
+    repair: Option<&Workload>,
 ) -> Result<Code, Failed> {
     let executable = match &args.binary {
         // It is started in a folder of its own; what is not there is told of when it is started.
@@ -48,8 +49,8 @@ pub(super) fn inject(
             threads: args.threads.map_or(THREADS, usize::from),
         };
         match &args.replay {
-            Some(fault) => is_silent |= replay(&target, &settings, fault)?,
-            None => reports.extend(campaign(&target, &settings)?),
+            Some(fault) => is_silent |= replay(&target, &settings, repair, fault)?,
+            None => reports.extend(campaign(&target, &settings, repair)?),
         }
     }
     if args.replay.is_some() {
@@ -72,7 +73,11 @@ pub(super) fn inject(
 }
 
 /// Runs the campaign in one mode, and prints how long each part took.
-fn campaign(target: &Target, settings: &Settings) -> Result<Vec<Report>, Failed> {
+fn campaign(
+    target: &Target,
+    settings: &Settings,
+    repair: Option<&Workload>,
+) -> Result<Vec<Report>, Failed> {
     let (line, mode) = (Shared::new(), settings.mode.label());
     let progress = |progress| {
         line.show(|_| match progress {
@@ -85,7 +90,8 @@ fn campaign(target: &Target, settings: &Settings) -> Result<Vec<Report>, Failed>
             }
         });
     };
-    let reports = pasc_inject_native::run(target, settings, &progress).map_err(failed)?;
+    let reports =
+        pasc_inject_native::run_with_repair(target, settings, repair, &progress).map_err(failed)?;
     for report in &reports {
         let rate = match report.faults_per_second {
             Some(rate) => format!("{rate:.0} a second"),
@@ -190,8 +196,14 @@ fn failed(error: NativeError) -> Failed {
 }
 
 /// Injects one fault; whether it was silent.
-fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<bool, Failed> {
-    let replayed = pasc_inject_native::replay(target, settings, fault).map_err(failed)?;
+fn replay(
+    target: &Target,
+    settings: &Settings,
+    repair: Option<&Workload>,
+    fault: &str,
+) -> Result<bool, Failed> {
+    let replayed =
+        pasc_inject_native::replay_with_repair(target, settings, repair, fault).map_err(failed)?;
     let is_silent = say_outcome(settings.mode.label(), replayed.outcome);
     replayed.story.iter().for_each(say);
     Ok(is_silent)

@@ -141,6 +141,13 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
         return Err(Failed::usage(why));
     }
     let task = Task::of(args);
+    if args.repair.is_some()
+        && (args.is_recovery() || matches!(task, Task::Messages | Task::Damage))
+    {
+        return Err(Failed::usage(
+            "`--repair` has no effect on faults in messages and recoveries",
+        ));
+    }
     if let Some(option) = first(task.ignores()) {
         let why = format!("`{option}` has no effect with {}", task.text());
         return Err(Failed::usage(why));

@@ -9,6 +9,8 @@
 //! | build and read messages | [`frame`], and [`wire`] for their [`Value`]s |
 //! | handle them | [`Process::handle_batch`], which turns [`Input`]s into a [`Batch`] of frames and redo records |
 //! | fire timers | [`timer`] |
+//! | survive damaged memory | [`Process::enable_repair`] and [`Process::scrub`] |
+//! | catch a defective core | [`cores`] |
 //! | survive a restart | [`Process::snapshot`] and [`Recovery`] |
 //!
 //! A [`Failure`] is either a handler's mistake, after which the process continues, or detected corruption, which stops
@@ -39,7 +41,7 @@ pub mod process;
 #[cfg(pasc_probe)]
 pub mod probe;
 
-pub use base::{error, limits, seeded, trap};
+pub use base::{cores, error, limits, seeded, trap};
 pub use codec::{frame, timer, versions, wire};
 #[doc(inline)]
 pub use process::recovery::{self, Recovery};

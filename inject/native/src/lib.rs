@@ -38,9 +38,12 @@ pub use error::NativeError;
 pub use report::{Replayed, Report, Silent};
 pub use settings::{INTERPRETER, Only, Part, Preset, Progress, Settings, Target};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unsupported::{PROCESS, replay, run, serve};
+pub use unsupported::{PROCESS, replay, replay_with_repair, run, run_with_repair, serve};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use {
-    campaign::{replay::replay, run},
+    campaign::{
+        replay::{replay, replay_with_repair},
+        run, run_with_repair,
+    },
     child::{PROCESS, serve},
 };

@@ -3,6 +3,7 @@
 use crate::error::NativeError;
 use crate::report::{Replayed, Report};
 use crate::settings::{Progress, Settings, Target};
+use pasc_inject::Workload;
 use std::process::ExitCode;
 
 /// The argument that makes the executable the process under test.
@@ -24,5 +25,23 @@ pub fn run(
 
 /// An error.
 pub fn replay(_: &Target, _: &Settings, _: &str) -> Result<Replayed, NativeError> {
+    Err(NativeError::Unsupported)
+}
+
+pub fn run_with_repair(
+    _: &Target,
+    _: &Settings,
+    _: Option<&Workload>,
+    _: &(dyn Fn(Progress) + Sync),
+) -> Result<Vec<Report>, NativeError> {
+    Err(NativeError::Unsupported)
+}
+
+pub fn replay_with_repair(
+    _: &Target,
+    _: &Settings,
+    _: Option<&Workload>,
+    _: &str,
+) -> Result<Replayed, NativeError> {
     Err(NativeError::Unsupported)
 }

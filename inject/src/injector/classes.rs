@@ -91,7 +91,7 @@ impl Class {
 
     /// Whether the faults hit something that a run without a fault never changes, such as the code.
     pub(crate) fn changes_constants(&self) -> bool {
-        self.lasting && self.place.name != "state"
+        self.lasting && !matches!(self.place.name, "state" | "checksum")
     }
 }
 

@@ -56,6 +56,10 @@ impl<'r, M: Mode> Subject<'r, M> {
         self.machine.take_back(checkpoint, self.dirty);
         self.dirty = changes_constants;
         let budget = budget(reference.steps[input]);
+        let fault = OneFault {
+            fault: reference.workload.within_model(input, fault.fault),
+            ..*fault
+        };
         session::inject(fault.plan(happening, budget));
         let end = self.handle(input);
         let (hung, missed) = session::injected();

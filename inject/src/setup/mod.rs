@@ -2,6 +2,7 @@
 
 pub(crate) mod error;
 pub(crate) mod inputs;
+mod old_damage;
 pub(crate) mod presets;
 pub(crate) mod settings;
 pub(crate) mod workload;

@@ -3,8 +3,9 @@
 use super::error::CampaignError;
 use pasc_vm::process::Options;
 use pasc_vm_probed as probed;
-use pasc_vm_probed::probe::Machine;
+use pasc_vm_probed::probe::{Machine, OldDamage};
 use pasc_vm_probed::process::{Mode, Plain};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// One input of a workload.
@@ -40,8 +41,10 @@ pub struct Workload {
     pub(crate) inputs: Vec<WorkloadInput>,
     /// How many steps the run without a fault may take.
     pub(crate) most_steps: u64,
+    /// If the process repairs: what has flipped before the inputs with these ordinals.
+    pub(super) old_damage: Option<BTreeMap<u64, OldDamage>>,
     /// The first byte of each line of the source text.
-    line_starts: Vec<u32>,
+    pub(super) line_starts: Vec<u32>,
 }
 
 /// How many steps a campaign of all faults may record, all inputs together. Each is kept with what exists
@@ -85,6 +88,7 @@ impl Workload {
             options: own,
             inputs,
             most_steps: MOST_STEPS,
+            old_damage: None,
         };
         workload.lower_limits()?;
         Ok(workload)
@@ -118,8 +122,12 @@ impl Workload {
     }
 
     pub(crate) fn start<M: Mode>(&self) -> Result<Machine<M>, CampaignError> {
-        Machine::start(&self.program, &self.options)
-            .map_err(|error| CampaignError::Start(error.to_string()))
+        let started = Machine::start(&self.program, &self.options);
+        let mut machine = started.map_err(|error| CampaignError::Start(error.to_string()))?;
+        if let Some(old_damage) = &self.old_damage {
+            machine.enable_repair(old_damage.clone());
+        }
+        Ok(machine)
     }
 
     /// Another machine in the same state as `machine`.
@@ -134,6 +142,9 @@ impl Workload {
         let mut crc = crc32fast::Hasher::new();
         crc.update(&postcard::to_stdvec(&self.program).unwrap_or_default());
         crc.update(format!("{:?}", self.options).as_bytes());
+        if let Some(old_damage) = &self.old_damage {
+            crc.update(format!("{old_damage:?}").as_bytes());
+        }
         for input in &self.inputs {
             crc.update(&input.ordinal.to_le_bytes());
             crc.update(&input.time.to_le_bytes());

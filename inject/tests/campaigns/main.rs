@@ -3,9 +3,11 @@
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
 mod cases;
+mod cores;
 mod examples;
 mod mutation;
 mod page;
+mod repair;
 mod stops;
 mod upgrade;
 mod workloads;

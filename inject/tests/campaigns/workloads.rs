@@ -1,7 +1,8 @@
 //! Workloads for the tests: the repository's examples, and programs in a few lines.
 
-use pasc_inject::{Workload, read_inputs};
+use pasc_inject::{Workload, WorkloadInput, read_inputs};
 use pasc_lang::SourceFile;
+use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};
 
@@ -18,20 +19,31 @@ pub(crate) const EXAMPLES: [&str; 9] = [
     "resp",
 ];
 
+/// What a workload is made of.
+type Parts = (Program, Options, Vec<WorkloadInput>);
+
 /// An example with its trace.
 pub(crate) fn example(name: &str) -> Workload {
+    workload(example_parts(name))
+}
+
+pub(crate) fn example_parts(name: &str) -> Parts {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../examples")
         .join(name);
     let source = std::fs::read_to_string(folder.join(format!("{name}.pasc"))).unwrap();
-    workload(name, &source, &folder.join("trace.jsonl"))
+    parts(name, &source, &folder.join("trace.jsonl"))
 }
 
 /// A program of the tests' own with its trace.
 pub(crate) fn own_program(name: &str) -> Workload {
+    workload(own_program_parts(name))
+}
+
+pub(crate) fn own_program_parts(name: &str) -> Parts {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs");
     let source = std::fs::read_to_string(folder.join(format!("{name}.pasc"))).unwrap();
-    workload(name, &source, &folder.join(format!("{name}.jsonl")))
+    parts(name, &source, &folder.join(format!("{name}.jsonl")))
 }
 
 /// A program with the lines of a trace.
@@ -39,7 +51,7 @@ pub(crate) fn program(name: &str, source: &str, trace: &str) -> Workload {
     // Tests that run at the same time use the same names.
     let path = scratch(&format!("{name}-{:?}.jsonl", std::thread::current().id()));
     std::fs::write(&path, trace).unwrap();
-    workload(name, source, &path)
+    workload(parts(name, source, &path))
 }
 
 /// A file of the test's own.
@@ -49,7 +61,11 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
     folder.join(name)
 }
 
-fn workload(name: &str, source: &str, trace: &Path) -> Workload {
+fn workload((program, options, inputs): Parts) -> Workload {
+    Workload::new(&program, &options, inputs).unwrap()
+}
+
+fn parts(name: &str, source: &str, trace: &Path) -> Parts {
     let beside = |key: &str| std::fs::read_to_string(trace.with_file_name(key)).ok();
     let source = SourceFile::new(format!("{name}.pasc"), source).with_used_files(beside);
     let program = pasc_lang::compile(&source)
@@ -57,7 +73,7 @@ fn workload(name: &str, source: &str, trace: &Path) -> Workload {
         .program;
     let options = Options::reproducible(name);
     let inputs = read_inputs(&program, &options, trace).unwrap();
-    Workload::new(&program, &options, inputs).unwrap()
+    (program, options, inputs)
 }
 
 /// A program that a campaign goes through in a moment.

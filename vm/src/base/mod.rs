@@ -2,6 +2,7 @@
 
 pub(crate) mod barrier;
 pub mod check;
+pub mod cores;
 pub(crate) mod crc;
 pub mod error;
 pub(crate) mod fill;

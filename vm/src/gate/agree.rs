@@ -1,6 +1,7 @@
 //! Doing something on both lanes, and deciding whether their results agree.
 
 use crate::base::check::Check;
+use crate::base::cores::{has_second_core, on_each};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::seam::keeps;
@@ -37,8 +38,8 @@ pub(crate) fn both<T: Send>(
     mut second: impl FnMut() -> T + Send,
 ) -> (T, T) {
     // Faults are injected into one thread.
-    if bytes < LARGE || cfg!(pasc_probe) {
-        return (first(), second());
+    if bytes < LARGE || cfg!(pasc_probe) || has_second_core() {
+        return on_each(first, second);
     }
     let mut other = None;
     let first = thread::scope(|scope| {

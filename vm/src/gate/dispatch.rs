@@ -53,6 +53,12 @@ pub(crate) type Fastest = super::portable::Portable;
 #[cfg(pasc_probe)]
 pub(crate) type Fastest = super::stepped::Stepped;
 
+/// Runs one of two lanes from a position to the end of its region, without waiting for the other.
+#[cfg(not(pasc_threaded))]
+pub(super) use super::portable::whole as alone;
+#[cfg(pasc_threaded)]
+pub(super) use super::threaded::alone;
+
 /// In place of a position that was gone on from: no code is that long. A position is used up when a lane
 /// goes on from it, so that control that jumps back finds nowhere to run the same block once more.
 pub(super) const NOWHERE: u32 = u32::MAX;

@@ -14,11 +14,13 @@ pub(crate) mod mode;
 mod plain;
 mod portable;
 pub(crate) mod record;
+pub(crate) mod repair;
 #[cfg(pasc_probe)]
 pub(crate) mod stepped;
 #[cfg(pasc_threaded)]
 mod threaded;
 
+use crate::base::cores::on_each;
 use crate::base::error::Stop;
 use crate::base::fill::drop_bytes;
 use crate::base::trap::Trap;
@@ -124,6 +126,20 @@ pub(crate) trait Gate: Sized + Send + Sync {
     /// Drops what the lanes hold of a message that was not committed.
     fn abandon(&mut self) {
         self.parts_mut().0.iter_mut().for_each(Lane::clear);
+    }
+
+    /// Does the same with each lane, its copy and its number, on that lane's core.
+    fn on_each_lane<E: Send>(
+        &mut self,
+        work: impl Fn(&mut Lane, &mut StateCopy, usize) -> Result<(), E> + Sync,
+    ) -> Result<(), E> {
+        match self.parts_mut() {
+            ([a, b], [copy_a, copy_b]) => {
+                let (a, b) = on_each(|| work(a, copy_a, 0), || work(b, copy_b, 1));
+                a.and(b)
+            }
+            (lanes, copies) => work(&mut lanes[0], &mut copies[0], 0),
+        }
     }
 
     /// Reads the value at a place of the state, compared with its replica.

@@ -13,7 +13,7 @@ use crate::memory::state::StateCopy;
 use crate::memory::{First, Role, Second, Single};
 use crate::program::isa::{Word, instruction_table};
 use crate::program::signature;
-use crate::seam::{keeps, point, touch};
+use crate::seam::{keeps, miscalculate, point, touch};
 
 /// Where a lane stands in a basic block.
 pub(crate) struct Course {
@@ -98,7 +98,10 @@ macro_rules! dispatcher {
                         if R::HARDENED && black_box(word).opcode() != $code && keeps(Check::Opcode) {
                             return Err(Trap::Opcode.into());
                         }
-                        run!(self, word, course, $method, $kind)
+                        miscalculate(word, self.registers, false);
+                        let next = run!(self, word, course, $method, $kind);
+                        miscalculate(word, self.registers, true);
+                        next
                     })+
                     _ => Err(Trap::Code.into()),
                 }
@@ -162,7 +165,7 @@ impl<'m, R: Role> Cpu<'m, R> {
 pub enum Portable {}
 
 /// Runs one lane from `position` to the end of its region.
-fn whole<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> Whole {
+pub(super) fn whole<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> Whole {
     let mut way = 0;
     let end = loop {
         let from = std::mem::replace(&mut position, black_box(NOWHERE));

@@ -7,7 +7,8 @@ use crate::base::trap::Trap;
 use crate::codec::timer::{self, Order, Setting};
 use crate::codec::{frame, wire};
 use crate::memory::state::StateCopy;
-use crate::memory::{Memory, Role, Single};
+use crate::memory::{Memory, Role, Single, Survey};
+use crate::program::abi::ROOT;
 use crate::program::host_value::Value;
 use crate::program::isa::StateOffset;
 use crate::program::types::TypeId;
@@ -80,4 +81,35 @@ pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) 
     lane.work.fuel = lane.constants.limits.instructions;
     let mut memory = lane.memory::<Single>(copy, copy);
     host::read(&mut memory, &program.types, ty, value).ok()
+}
+
+/// The name of the variable that holds a word, or else those that take more than `steps` to search. `None` for a word of the
+/// machine.
+pub(crate) fn owners(
+    lane: &mut Lane,
+    copy: &StateCopy,
+    word: u64,
+    steps: u64,
+) -> Option<Result<String, Vec<String>>> {
+    word.checked_sub(u64::from(ROOT))?;
+    let (program, mut memory) = reader::<Survey>(lane, [copy, copy]);
+    let mut unsearched = Vec::new();
+    for (index, field) in program
+        .types
+        .fields(program.state_record)
+        .iter()
+        .enumerate()
+    {
+        let place = u64::from(program.state_offset(index).0);
+        (memory.work.result, memory.work.fuel) = (word, steps);
+        let searched = values::release(&mut memory, &program.types, field.ty, place);
+        let width = u64::from(program.types.width(field.ty));
+        if memory.work.result == 0 || word.wrapping_sub(place) < width {
+            return Some(Ok(field.name.clone()));
+        }
+        if searched.is_err() {
+            unsearched.push(field.name.clone());
+        }
+    }
+    Some(Err(unsearched))
 }

@@ -7,6 +7,7 @@
 //! A page stands for 64 words of the state and says which of them were written. Reading and writing
 //! a word costs two look-ups whatever the size of the state and of the log.
 
+use super::checksum;
 use super::state::{PAGE_WORDS, StateCopy};
 use crate::base::barrier::opaque;
 use crate::base::check::Check;
@@ -342,7 +343,10 @@ impl Delta {
         if self.pages_end() > length && self.end() > length {
             return Err(Trap::Address.into());
         }
-        self.write_to(copy)?;
+        match copy.has_checksums() {
+            true => self.write_to::<true>(copy)?,
+            false => self.write_to::<false>(copy)?,
+        }
         copy.advance_epoch();
         self.used = 0;
         self.clear();
@@ -350,17 +354,17 @@ impl Delta {
     }
 
     /// Moves each logged word to its place in the copy; what is left in the log is poison. A page of the
-    /// log is a page of the copy.
+    /// log is a page of the copy. With `SUMS`, it updates the checksums.
     #[inline]
     #[cfg_attr(
         not(pasc_probe),
         expect(unused_mut, reason = "a fault can change them")
     )]
-    fn write_to(&mut self, copy: &mut StateCopy) -> Result<(), Stop> {
+    fn write_to<const SUMS: bool>(&mut self, copy: &mut StateCopy) -> Result<(), Stop> {
         let mut index = 0;
         touch(&self.used);
         touch(&self.pages);
-        let (pages, _) = copy.words_mut().as_chunks_mut::<{ PAGE_WORDS as usize }>();
+        let (pages, sums) = copy.pages_mut();
         while index < self.used {
             let Some(page) = self.pages.get_mut(index) else {
                 return Err(Trap::Address.into());
@@ -369,8 +373,12 @@ impl Delta {
             touch(&page.written);
             let mut number = page.number as usize;
             let mut written = page.written;
+            let mut change = 0u64;
             if page.is_full() {
                 let places = pages.get_mut(number).ok_or(Trap::Address)?;
+                if SUMS {
+                    change = checksum::of_replacement(places, &page.words);
+                }
                 copy_words(places, &page.words);
                 fill_words(&mut page.words, self.poison);
                 written = 0;
@@ -386,15 +394,25 @@ impl Delta {
                     v.local("apply.left", &mut written);
                     v.local("apply.word", &mut word);
                     v.local("apply.value", &mut value);
+                    if SUMS {
+                        v.local("apply.change", &mut change);
+                    }
                 });
                 let place = pages.get_mut(number).and_then(|page| page.get_mut(word));
                 let (Some(place), Some(logged)) = (place, page.words.get_mut(word)) else {
                     return Err(Trap::Address.into());
                 };
                 touch(place);
+                if SUMS {
+                    change = change.wrapping_add(checksum::change(word, *place, value));
+                }
                 *place = value;
                 *logged = self.poison;
                 written &= written.wrapping_sub(1);
+            }
+            if SUMS && let Some(sum) = sums.get_mut(number) {
+                touch(sum);
+                *sum = sum.wrapping_add(change);
             }
             page.written = 0;
             if let Some(entry) = self.table.get_mut(page.number as usize) {

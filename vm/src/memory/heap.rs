@@ -118,11 +118,17 @@ pub(crate) fn check_new(memory: &mut Memory<impl Role>, place: u64, made: u64) -
 }
 
 /// Gives back a block of `size` words, the true size. Blocks of the arena stay until its end.
-pub(crate) fn free(memory: &mut Memory<impl Role>, block: u64, size: u64) -> Result<(), Stop> {
+pub(crate) fn free<R: Role>(memory: &mut Memory<R>, block: u64, size: u64) -> Result<(), Stop> {
     if block & LANE != 0 {
         return Ok(());
     }
     memory.charge(1)?;
+    if R::SURVEYS {
+        if memory.work.result.wrapping_sub(block) < size {
+            (memory.work.result, memory.work.fuel) = (0, 0);
+        }
+        return Ok(());
+    }
     let (class, true_size) = class_of(size);
     if block < u64::from(ROOT) || true_size != size || class >= CLASSES {
         return Err(Trap::Heap.into());

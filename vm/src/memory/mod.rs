@@ -7,6 +7,7 @@
 //! and list heads as well as what the program put there.
 
 pub(crate) mod call_stack;
+pub(crate) mod checksum;
 pub(crate) mod delta;
 pub(crate) mod heap;
 pub(crate) mod held;
@@ -22,7 +23,7 @@ pub(crate) mod work;
 pub use crate::program::abi::LANE;
 #[cfg(pasc_threaded)]
 pub(crate) use role::Paired;
-pub(crate) use role::{First, Role, Second, Single};
+pub(crate) use role::{First, Role, Second, Single, Survey};
 
 use crate::base::barrier::{keep_loop, opaque};
 use crate::base::check::Check;
@@ -149,6 +150,9 @@ impl<'m, R: Role> Memory<'m, R> {
                 crate::seam::session::overlay(self.other, v, 1 - R::SIDE);
             }
         });
+        if R::SURVEYS {
+            return Ok(());
+        }
         if address & LANE == 0 {
             touch(&self.work.delta.unnoted_end);
             if address == 0 || address >= self.work.delta.unnoted_end {

@@ -4,6 +4,8 @@
 pub(crate) trait Role {
     /// Whether control flow is checked, and reads of the state are compared with the other copy.
     const HARDENED: bool;
+    /// Whether it only looks for the block that holds a word; see [`Survey`].
+    const SURVEYS: bool = false;
     /// The number of the lane.
     #[cfg(pasc_probe)]
     const SIDE: u8;
@@ -50,4 +52,16 @@ impl Role for First {
 impl Role for Second {
     const HARDENED: bool = true;
     const SIDE: u8 = 1;
+}
+
+/// Pretends to free a value, to visit its blocks. It writes nothing. The block that holds the word whose address is in
+/// `Work::result` sets that to 0, and ends the visit.
+#[derive(Debug)]
+pub(crate) enum Survey {}
+
+impl Role for Survey {
+    const HARDENED: bool = false;
+    const SURVEYS: bool = true;
+    #[cfg(pasc_probe)]
+    const SIDE: u8 = 0;
 }

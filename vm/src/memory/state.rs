@@ -24,6 +24,7 @@
 //! | 184 … 188 | the progress of a merge (`merge.rs`) |
 //! | [`ROOT`] … | the state's variables, then the heap, up to a multiple of the size of a page of the log |
 
+use super::checksum::{self, PageWords};
 use crate::base::seeded::SplitMix64;
 use crate::program::abi::ROOT;
 use crate::seam::touch;
@@ -75,6 +76,8 @@ fn whole_pages(length: usize) -> usize {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct StateCopy {
     pub(crate) words: Vec<u64>,
+    /// The checksum of each page; empty unless the process repairs. No file contains them.
+    pub(crate) sums: Vec<u64>,
 }
 
 impl StateCopy {
@@ -87,13 +90,59 @@ impl StateCopy {
         let mut seeded = SplitMix64(random_seed);
         words[random..random + 4].fill_with(|| seeded.word());
         words[TOP as usize] = u64::from(ROOT + width);
-        StateCopy { words }
+        StateCopy::of(words)
     }
 
     /// A state with these words, which reach beyond its variables, and zeros to the end of a page.
     pub(crate) fn from_words(mut words: Vec<u64>) -> StateCopy {
         words.resize(whole_pages(words.len()), 0);
-        StateCopy { words }
+        StateCopy::of(words)
+    }
+
+    /// A copy with exactly these words.
+    pub(crate) fn of(words: Vec<u64>) -> StateCopy {
+        let sums = Vec::new();
+        StateCopy { words, sums }
+    }
+
+    /// Computes the checksums, which commits then keep up to date.
+    pub(crate) fn add_checksums(&mut self) {
+        self.sums = self.words.as_chunks().0.iter().map(checksum::of).collect();
+    }
+
+    #[inline]
+    pub(crate) fn has_checksums(&self) -> bool {
+        touch(&self.sums);
+        !self.sums.is_empty()
+    }
+
+    /// The words and the checksum of a page.
+    #[inline]
+    pub(crate) fn page(&self, number: usize) -> Option<(&PageWords, u64)> {
+        touch(&self.sums);
+        let (words, sum) = (
+            self.words().as_chunks().0.get(number)?,
+            self.sums.get(number)?,
+        );
+        touch(words);
+        touch(sum);
+        Some((words, *sum))
+    }
+
+    pub(crate) fn page_mut(&mut self, number: usize) -> Option<(&mut PageWords, &mut u64)> {
+        let (pages, sums) = self.pages_mut();
+        let (words, sum) = (pages.get_mut(number)?, sums.get_mut(number)?);
+        touch(words);
+        touch(sum);
+        Some((words, sum))
+    }
+
+    /// All pages, and their checksums if there are any.
+    #[inline]
+    pub(crate) fn pages_mut(&mut self) -> (&mut [PageWords], &mut [u64]) {
+        touch(&self.words);
+        touch(&self.sums);
+        (self.words.as_chunks_mut().0, &mut self.sums)
     }
 
     pub(crate) fn words(&self) -> &[u64] {
@@ -132,6 +181,10 @@ impl StateCopy {
             touch(epoch);
             *epoch = epoch.wrapping_add(1);
         }
+        if let Some(sum) = self.sums.first_mut() {
+            touch(sum);
+            *sum = sum.wrapping_add(checksum::change(EPOCH as usize, 0, 1));
+        }
     }
 
     /// Makes the state one of this epoch.
@@ -155,6 +208,14 @@ impl StateCopy {
             if length > self.words.capacity() && self.words.try_reserve_exact(more).is_err() {
                 return false;
             }
+            if self.has_checksums() {
+                let room = self.words.capacity() / PAGE_WORDS as usize;
+                let more = room.saturating_sub(self.sums.len());
+                if self.sums.try_reserve_exact(more).is_err() {
+                    return false;
+                }
+                self.sums.resize(length / PAGE_WORDS as usize, 0);
+            }
             self.words.resize(length, 0);
         }
         true
@@ -173,7 +234,7 @@ mod tests {
             copy.words_mut().fill(poison);
             assert!(!copy.is_a_state());
         }
-        assert!(!StateCopy { words: Vec::new() }.is_a_state());
+        assert!(!StateCopy::of(Vec::new()).is_a_state());
     }
 
     #[test]

@@ -5,14 +5,31 @@ use crate::base::error::Refusal;
 use crate::base::trap::Trap;
 use crate::gate::mode::Mode;
 use crate::gate::{Gate, stepped};
-use crate::process::{Failure, Handled, Input, Options, Process, StartError};
+use crate::memory::state::PAGE_WORDS;
+use crate::process::{Failure, Handled, Input, Location, Options, Process, StartError};
 use crate::program::Program;
 use crate::program::host_value::Value;
 use crate::seam::visitor::{Group, Place, Purpose, SHARED, Visit, Visitor};
+use std::collections::BTreeMap;
 
 /// A process under fault injection.
 pub struct Machine<M: Mode> {
     process: Process<M>,
+    /// If the process repairs: the damage that it finds before the inputs with these ordinals.
+    old_damage: Option<BTreeMap<u64, OldDamage>>,
+}
+
+/// A bit that has flipped between two inputs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OldDamage {
+    /// 0 or 1.
+    pub copy: usize,
+    /// The address of the word.
+    pub word: usize,
+    /// Whether it is in the checksum of that word's page instead.
+    pub in_checksum: bool,
+    /// From 0 to 63.
+    pub bit: u32,
 }
 
 /// How a message ended.
@@ -41,11 +58,42 @@ impl<M: Mode> Machine<M> {
         let mut options = options.clone();
         options.records = true;
         let process = Process::start(program, &options.sealed())?;
-        Ok(Machine { process })
+        Ok(Machine::of(process))
+    }
+
+    /// Makes the process repair, find this damage before its inputs, and scrub its whole state after each.
+    pub fn enable_repair(&mut self, old_damage: BTreeMap<u64, OldDamage>) {
+        self.process.enable_repair();
+        self.old_damage = self.process.repairs().then_some(old_damage);
     }
 
     /// Handles an input.
     pub fn handle(&mut self, input: &Input) -> Judged {
+        let Some(old_damage) = &self.old_damage else {
+            return self.judged(input);
+        };
+        if let Some(&OldDamage {
+            copy,
+            word,
+            in_checksum,
+            bit,
+        }) = old_damage.get(&input.ordinal)
+        {
+            match in_checksum {
+                true => self
+                    .process
+                    .flip_checksum(copy, word / PAGE_WORDS as usize, bit),
+                false => self.process.flip(Location::State { copy, word }, bit),
+            };
+        }
+        let end = self.judged(input);
+        // What has left stays out. If the process stops here, the next input shows it.
+        let _ = self.process.scrub(0..usize::MAX);
+        self.process.take_damage();
+        end
+    }
+
+    fn judged(&mut self, input: &Input) -> Judged {
         let end = match self.process.handle(input) {
             Ok(Handled::Done { outputs, .. }) => Ok(outputs.bytes().to_vec()),
             Ok(Handled::Unhandled(_)) => Err(Judged::Unhandled),
@@ -101,6 +149,7 @@ impl<M: Mode> Machine<M> {
             stopped: _, // set once the machine has stopped; a second fault would be needed
             statistics: _, // counts for people
             heartbeat: _, // the host's
+            damage: _,  // reports for people
         } = &mut self.process;
         let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);
@@ -136,7 +185,10 @@ impl<M: Mode> Machine<M> {
 
     /// A machine around a process that recovery made.
     pub fn of(process: Process<M>) -> Machine<M> {
-        Machine { process }
+        Machine {
+            process,
+            old_damage: None,
+        }
     }
 
     /// Makes this machine what the other one is, without giving up its memory. With `constants` also
@@ -149,6 +201,7 @@ impl<M: Mode> Machine<M> {
         }
         for (copy, from) in copies.iter_mut().zip(from_copies) {
             copy.words.clone_from(&from.words);
+            copy.sums.clone_from(&from.sums);
         }
         let (out, from) = (&mut self.process.out, &other.process.out);
         out.frames.clone_from(&from.frames);
@@ -162,10 +215,7 @@ impl<M: Mode> Machine<M> {
         let (lanes, copies) = self.process.gate.parts();
         let (other_lanes, other_copies) = other.process.gate.parts();
         let (out, other_out) = (&self.process.out, &other.process.out);
-        copies
-            .iter()
-            .zip(other_copies)
-            .all(|(a, b)| a.words == b.words)
+        copies == other_copies
             && (lanes.iter().zip(other_lanes)).all(|(a, b)| same_lane(a, b, constants))
             && (&out.frames, &out.record) == (&other_out.frames, &other_out.record)
             && self.process.stopped == other.process.stopped

@@ -21,10 +21,14 @@ use indexmap::set::MutableValues;
 
 impl Visit for StateCopy {
     fn visit(&mut self, v: &mut Visitor) {
-        let StateCopy { words } = self;
+        let StateCopy { words, sums } = self;
         v.kind = Kind::Lasting;
         v.slice("state", words);
         v.length("state.length", words, 0);
+        if !sums.is_empty() {
+            v.slice("checksum", sums);
+            v.length("checksum.length", sums, 0);
+        }
     }
 }
 

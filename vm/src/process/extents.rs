@@ -63,7 +63,7 @@ impl<M: Mode> Process<M> {
 /// Address and bytes.
 type Part = (usize, usize);
 
-fn parts_of(lane: &Lane, copy: &StateCopy) -> [Part; 10] {
+fn parts_of(lane: &Lane, copy: &StateCopy) -> [Part; 11] {
     let work = &lane.work;
     [
         (std::ptr::from_ref(lane).addr(), size_of::<Lane>()),
@@ -76,6 +76,7 @@ fn parts_of(lane: &Lane, copy: &StateCopy) -> [Part; 10] {
         of(&lane.outbox.bytes),
         of(&lane.frame),
         of(&lane.record),
+        of(&copy.sums),
     ]
 }
 

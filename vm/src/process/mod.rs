@@ -10,6 +10,7 @@ mod batch;
 mod describe;
 mod extents;
 pub mod recovery;
+mod repair;
 
 use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};
@@ -17,6 +18,7 @@ use crate::base::trap::Trap;
 pub use crate::codec::input::Input;
 use crate::codec::{frame, params};
 pub use crate::gate::mode::{Lockstep, Mode, Plain, Portable, Sequential};
+pub use crate::gate::repair::Damage;
 use crate::gate::{Emission, Gate, Outcome};
 use crate::lane::LaneParts;
 pub use crate::lane::options::Options;
@@ -31,6 +33,7 @@ use crate::storage::snapshot;
 pub use batch::{Batch, End};
 use describe::describe;
 pub use extents::{Extent, MemoryUse};
+pub use repair::Owner;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -155,6 +158,8 @@ pub struct Process<M: Mode> {
     pub(crate) stopped: bool,
     pub(crate) statistics: Statistics,
     pub(crate) heartbeat: Option<Arc<AtomicU64>>,
+    /// What was found since the host last asked.
+    pub(crate) damage: Vec<Damage>,
 }
 
 /// A place in a process where a fault can be injected.
@@ -231,6 +236,7 @@ impl<M: Mode> Process<M> {
             stopped: false,
             statistics: Statistics::default(),
             heartbeat: options.heartbeat.clone(),
+            damage: Vec::new(),
         })
     }
 
@@ -245,18 +251,17 @@ impl<M: Mode> Process<M> {
     /// match, has lost some to a fault, orders about timers perhaps: it starts the process again from its disk.
     /// [`Process::handle_batch`] sees to that itself.
     pub fn sent(&mut self) -> u64 {
-        self.gate.first().1.words()[SENT as usize]
+        self.bookkeeping(SENT)
     }
 
     /// Ordinal and time of the last input that was committed; a host goes on from there.
     pub fn last_input(&mut self) -> (u64, u64) {
-        let words = self.gate.first().1.words();
-        (words[ORDINAL as usize], words[TIME as usize])
+        (self.bookkeeping(ORDINAL), self.bookkeeping(TIME))
     }
 
     /// Whether `on start` ran, or the program has none and the input that starts it came.
     pub fn has_started(&mut self) -> bool {
-        self.gate.first().1.words()[STARTED as usize] != 0
+        self.bookkeeping(STARTED) != 0
     }
 
     /// The orders of all timers that are set, one after another as in [`Outputs`]: for a host that lost its own after a
@@ -265,7 +270,8 @@ impl<M: Mode> Process<M> {
         if self.stopped {
             return Err(Failure::Stopped);
         }
-        self.gate.armed().map_err(|stop| self.fail(stop))
+        let armed = self.repairing(|process| process.gate.armed());
+        armed.map_err(|stop| self.fail(stop))
     }
 
     /// The redo record of the message that was handled last, empty if nothing was committed or
@@ -287,6 +293,9 @@ impl<M: Mode> Process<M> {
         if self.stopped {
             return Err(Failure::Stopped);
         }
+        if self.repairs() {
+            self.scrub(0..usize::MAX)?;
+        }
         snapshot::take(&self.gate).map_err(|stop| self.fail(stop))
     }
 
@@ -303,6 +312,7 @@ impl<M: Mode> Process<M> {
         self.beat();
         self.out.clear();
         let handled = self.gate.handle(input, &mut self.out);
+        let handled = handled.or_else(|stop| self.handle_again(input, stop));
         self.beat();
         match handled {
             Ok(Outcome::Handled(Some(handler))) => {
@@ -339,8 +349,11 @@ impl<M: Mode> Process<M> {
         if !matches!(kind, Some(HandlerKind::Probe | HandlerKind::Invariant)) {
             return Ok((None, Outputs { bytes: &[] }));
         }
-        self.out.clear();
-        match self.gate.probe(handler, &mut self.out.frames) {
+        let probed = self.repairing(|process| {
+            process.out.clear();
+            process.gate.probe(handler, &mut process.out.frames)
+        });
+        match probed {
             Ok(result) => Ok((
                 result,
                 Outputs {
@@ -370,7 +383,8 @@ impl<M: Mode> Process<M> {
         if self.stopped {
             return Err(Failure::Stopped);
         }
-        self.gate.read(ty, place).map_err(|stop| self.fail(stop))
+        let value = self.repairing(|process| process.gate.read(ty, place));
+        value.map_err(|stop| self.fail(stop))
     }
 
     /// The words of each state copy, for comparisons and fault injection.

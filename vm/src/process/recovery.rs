@@ -212,10 +212,10 @@ impl Upgrade {
             upgrade::carry(old, copy);
         }
         new.run_alone(HandlerKind::Init, 0, &|_, _, _| Ok(()))?;
-        let (lanes, copies) = new.parts_mut();
-        for ((lane, copy), old) in lanes.iter_mut().zip(copies).zip(old) {
-            upgrade::convert_variables(lane, copy, old, types())?;
-        }
+        new.on_each_lane(|lane, copy, side| {
+            let old = old.get(side).ok_or(Trap::State)?;
+            upgrade::convert_variables(lane, copy, old, types())
+        })?;
         let time = old.first().and_then(|copy| copy.words().get(TIME as usize));
         let time = time.copied().unwrap_or(0);
         new.run_alone(HandlerKind::Upgrade, time, &|lane, copy, side| {

@@ -13,12 +13,10 @@ pub(crate) fn replay(
     record: &[u8],
     schema: u64,
 ) -> Result<(), RecoveryError> {
-    let (lanes, copies) = gate.parts_mut();
-    for (lane, copy) in lanes.iter().zip(copies) {
+    gate.on_each_lane(|lane, copy, _| {
         let limit_words = lane.constants.limits.state_words;
-        replay_copy(black_box(record), black_box(schema), copy, limit_words)?;
-    }
-    Ok(())
+        replay_copy(black_box(record), black_box(schema), copy, limit_words)
+    })
 }
 
 /// The content of a record, if it is intact and is the next one for a state with this schema and epoch.

@@ -15,6 +15,7 @@
 
 use super::{RecoveryError, checked, word_at};
 use crate::base::barrier::black_box;
+use crate::base::cores::on_each;
 use crate::base::crc::crc32;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
@@ -47,10 +48,12 @@ pub(crate) fn take(gate: &impl Gate) -> Result<Vec<u8>, Stop> {
     };
     let (mut snapshot, replica) = match gate.parts() {
         ([lane], [copy]) => (bytes_of(lane, copy), None),
-        ([a, b], [copy_a, copy_b]) => (bytes_of(a, copy_a), Some(bytes_of(b, copy_b))),
+        ([a, b], [copy_a, copy_b]) => {
+            on_each(|| bytes_of(a, copy_a), || Some(crc32(&bytes_of(b, copy_b))))
+        }
         _ => return Err(Trap::State.into()),
     };
-    let crc = crc32(replica.as_ref().unwrap_or(&snapshot));
+    let crc = replica.unwrap_or_else(|| crc32(&snapshot));
     snapshot.extend(crc.to_le_bytes());
     Ok(snapshot)
 }
@@ -96,7 +99,7 @@ fn write_snapshot(program: &Program, copy: &StateCopy, out: &mut Vec<u8>) {
 pub fn snapshot_of(program: &Program, words: &[u64]) -> Vec<u8> {
     let mut out = Vec::new();
     let words = words.to_vec();
-    write_snapshot(program, &StateCopy { words }, &mut out);
+    write_snapshot(program, &StateCopy::of(words), &mut out);
     out.extend(crc32fast::hash(&out).to_le_bytes());
     out
 }

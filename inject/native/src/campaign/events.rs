@@ -3,6 +3,7 @@
 use crate::child::protocol::{Event, Given, GivenInput, MOST_INPUTS};
 use crate::error::NativeError;
 use crate::settings::{Settings, Target};
+use pasc_inject::{ModeName, Workload};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
 
@@ -11,8 +12,12 @@ use pasc_vm::process::Options;
 const RECOVERIES: usize = 3;
 const RECORDS: usize = 3;
 
-/// The workload as the process takes it.
-pub(crate) fn given(target: &Target, settings: &Settings) -> Result<Vec<u8>, NativeError> {
+/// The workload as the process takes it. With `repair`, the process repairs, and meets the old damage of that workload.
+pub(crate) fn given(
+    target: &Target,
+    settings: &Settings,
+    repair: Option<&Workload>,
+) -> Result<Vec<u8>, NativeError> {
     match target.inputs.len() {
         0 => return Err(NativeError::NoInputs),
         1..=MOST_INPUTS => {}
@@ -25,6 +30,14 @@ pub(crate) fn given(target: &Target, settings: &Settings) -> Result<Vec<u8>, Nat
     }
     .sealed();
     let limit = |name: &str| Some((name.to_owned(), options.limits.get(name)?));
+    let repair = repair.filter(|_| settings.mode != ModeName::Plain);
+    let mut events = events(target, settings.recovery);
+    for event in &mut events {
+        if let Event::Input(input) = event {
+            let old = repair.and_then(|workload| workload.old_damage(input.ordinal));
+            input.old_damage = old.map(|old| (old.copy, old.word, old.in_checksum, old.bit));
+        }
+    }
     let given = Given {
         mode: settings.mode,
         program: target.program.clone(),
@@ -39,7 +52,8 @@ pub(crate) fn given(target: &Target, settings: &Settings) -> Result<Vec<u8>, Nat
             .filter_map(|row| limit(row.0))
             .collect(),
         digest: options.digest,
-        events: events(target, settings.recovery),
+        events,
+        repairs: repair.is_some(),
     };
     postcard::to_stdvec(&given).map_err(|error| NativeError::Start(error.to_string()))
 }
@@ -57,6 +71,7 @@ pub(crate) fn events(target: &Target, recovery: bool) -> Vec<Event> {
             time: input.time,
             frame: input.frame.clone(),
             crc: input.crc,
+            old_damage: None,
         }));
         if recovery && number % every == RECORDS.min(every) - 1 {
             events.push(Event::Restore);

@@ -26,6 +26,7 @@ use fault::{CODE, CONSTANT, Fault, Place};
 use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
 use nix::unistd::Pid;
 use pasc_inject::Outcome;
+use pasc_inject::Workload;
 use pasc_inject::framework::workers::{BLOCK_SIZE, Workers};
 use reference::Steps;
 use resume::{Outcomes, Saved};
@@ -47,9 +48,19 @@ pub fn run(
     settings: &Settings,
     progress: OnProgress,
 ) -> Result<Vec<Report>, NativeError> {
+    run_with_repair(target, settings, None, progress)
+}
+
+/// Like [`run`]. With a workload from [`Workload::with_repair`], the process repairs and meets its old damage.
+pub fn run_with_repair(
+    target: &Target,
+    settings: &Settings,
+    repair: Option<&Workload>,
+    progress: &(dyn Fn(Progress) + Sync),
+) -> Result<Vec<Report>, NativeError> {
     let campaign = Campaign {
         settings,
-        given: given(target, settings)?,
+        given: given(target, settings, repair)?,
         workers: Workers {
             threads: settings.threads.max(1),
             stack_bytes: STACK_BYTES,

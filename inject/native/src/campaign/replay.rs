@@ -11,6 +11,7 @@ use crate::tracer::code::{Code, Name};
 use crate::tracer::server::Server;
 use crate::tracer::tracee::Tracee;
 use crate::tracer::watchdog::{Watch, with_watchdog};
+use pasc_inject::Workload;
 
 /// How many instructions the two runs are compared.
 const MOST_COMPARED: usize = 200_000;
@@ -22,8 +23,18 @@ const MOST_TURNED: usize = 20_000;
 
 /// Lets one fault happen, by its name.
 pub fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<Replayed, NativeError> {
+    replay_with_repair(target, settings, None, fault)
+}
+
+/// Like [`replay`], for a fault from [`run_with_repair`](super::run_with_repair).
+pub fn replay_with_repair(
+    target: &Target,
+    settings: &Settings,
+    repair: Option<&Workload>,
+    fault: &str,
+) -> Result<Replayed, NativeError> {
     let fault = parse(fault).map_err(NativeError::NoFault)?;
-    let given = given(target, settings)?;
+    let given = given(target, settings, repair)?;
     let inputs = events(target, settings.recovery).len();
     if fault.input as usize >= inputs {
         let why = format!("the trace has inputs 1 to {inputs}");

@@ -7,7 +7,7 @@
 use super::held::{FRAMES, RECORDS, put};
 use super::protocol::{End, Event, GivenInput, Kind};
 use pasc_vm::Program;
-use pasc_vm::process::{self, Batch, Input, Mode, Options, Process, StartError};
+use pasc_vm::process::{self, Batch, Input, Location, Mode, Options, Process, StartError};
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
 use pasc_vm::verify::Verified;
 
@@ -100,6 +100,7 @@ pub(crate) struct Host<M: Mode> {
     /// Outputs of commits up to this epoch left.
     released: u64,
     with_state: bool,
+    repairs: bool,
 }
 
 impl<M: Mode> Host<M> {
@@ -122,11 +123,24 @@ impl<M: Mode> Host<M> {
             snapshot: Vec::new(),
             records: Vec::new(),
             with_state,
+            repairs: false,
         })
+    }
+
+    pub(crate) fn enable_repair(&mut self) {
+        self.process.enable_repair();
+        self.repairs = true;
     }
 
     #[inline(never)]
     fn handle(&mut self, input: &GivenInput) -> Kind {
+        match input.old_damage {
+            Some((copy, word, true, bit)) => self.process.flip_checksum(copy, word / 64, bit),
+            Some((copy, word, false, bit)) => {
+                self.process.flip(Location::State { copy, word }, bit)
+            }
+            None => false,
+        };
         let input = Input {
             ordinal: input.ordinal,
             time: input.time,
@@ -154,6 +168,10 @@ impl<M: Mode> Host<M> {
             self.keep_record();
         }
         self.batch.clear();
+        if self.repairs {
+            // If the process stops here, the next event shows it.
+            let _ = self.process.scrub(0..usize::MAX);
+        }
         kind
     }
 

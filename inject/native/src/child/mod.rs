@@ -165,7 +165,10 @@ fn options(given: &Given) -> Result<Options, String> {
 fn subject<M: Mode + 'static>(given: &Given) -> Result<Box<dyn Subject>, String> {
     let with_state = given.mode == ModeName::Plain;
     let later = given.upgrade.as_ref().unwrap_or(&given.program);
-    let host = Host::<M>::start(&given.program, later, options(given)?, with_state)?;
+    let mut host = Host::<M>::start(&given.program, later, options(given)?, with_state)?;
+    if given.repairs {
+        host.enable_repair();
+    }
     Ok(Box::new(host))
 }
 

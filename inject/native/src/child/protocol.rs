@@ -35,6 +35,8 @@ pub(crate) struct Given {
     /// The digest of the options that these are, made by the tracer.
     pub(crate) digest: Option<u32>,
     pub(crate) events: Vec<Event>,
+    /// Whether the process repairs, and scrubs after each input.
+    pub(crate) repairs: bool,
 }
 
 /// What the host does next.
@@ -55,6 +57,8 @@ pub(crate) struct GivenInput {
     pub(crate) time: u64,
     pub(crate) frame: Vec<u8>,
     pub(crate) crc: u32,
+    /// A bit that flips before it: copy, word, whether it is in that word's checksum instead, and bit.
+    pub(crate) old_damage: Option<(usize, usize, bool, u32)>,
 }
 
 /// Where the tracer finds things in the process.

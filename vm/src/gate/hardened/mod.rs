@@ -2,13 +2,16 @@
 //! which the machine changes lanes (`grain.rs`).
 
 mod phases;
+mod two_cores;
 
 use super::agree::{agree, both};
 use super::dispatch::distances;
 use super::grain::Grain;
+use super::record::needs_sync;
 use super::{Emission, Gate, Outcome, Prepare, words_needed};
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
+use crate::base::cores::has_second_core;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
@@ -47,7 +50,10 @@ impl<G: Grain> HardenedGate<G> {
         let apart = self.apart()?;
         let mut starts = regions.map(|region| region.start.0);
         loop {
-            let end = G::run(&mut self.lanes, &mut self.copies, starts, &apart);
+            let end = match has_second_core() {
+                true => two_cores::run_region(&mut self.lanes, &self.copies, starts, &apart),
+                false => G::run(&mut self.lanes, &mut self.copies, starts, &apart),
+            };
             if !end.is_err_and(Stop::is_error) {
                 return end;
             }
@@ -194,20 +200,40 @@ impl<G: Grain> HardenedGate<G> {
     fn check_choice(&mut self) -> Result<(), Stop> {
         for lane in &mut self.lanes {
             lane.advance();
-            let way = way_to_choice(black_box(lane));
-            touch(&lane.trail);
-            touch(&lane.work.borders);
-            let is_other = |way: &Way| way.trail != lane.trail;
-            if way.as_ref().is_none_or(is_other) && keeps(Check::Trail) {
-                return Err(Trap::Guard.into());
-            }
-            let is_other = |way: &Way| way.borders != lane.work.borders;
-            if way.as_ref().is_none_or(is_other) && keeps(Check::Borders) {
-                return Err(Trap::Stage.into());
-            }
+            Self::check_way(lane)?;
             lane.advance();
         }
         Ok(())
+    }
+
+    #[inline(always)]
+    fn check_way(lane: &Lane) -> Result<(), Stop> {
+        let way = way_to_choice(black_box(lane));
+        touch(&lane.trail);
+        touch(&lane.work.borders);
+        let is_other = |way: &Way| way.trail != lane.trail;
+        if way.as_ref().is_none_or(is_other) && keeps(Check::Trail) {
+            return Err(Trap::Guard.into());
+        }
+        let is_other = |way: &Way| way.borders != lane.work.borders;
+        if way.as_ref().is_none_or(is_other) && keeps(Check::Borders) {
+            return Err(Trap::Stage.into());
+        }
+        Ok(())
+    }
+
+    /// Whether a record must be synced depends on the words that it overwrites, which no lane may have read.
+    fn check_records(&self) -> Result<(), Stop> {
+        let [a, b] = self.lanes.each_ref().map(|lane| {
+            touch(&lane.record);
+            touch(lane.record.as_slice());
+            needs_sync(&lane.record)
+        });
+        if a == b {
+            Ok(())
+        } else {
+            Err(Trap::State.into())
+        }
     }
 
     /// Step 4: everything that the lanes made is equal, and they came to it by the whole handler.
@@ -216,12 +242,19 @@ impl<G: Grain> HardenedGate<G> {
             lane.check_order(Stage::Compare)?;
             lane.advance();
         }
+        self.check_agreement()?;
+        self.lanes.iter_mut().for_each(Lane::advance);
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn check_agreement(&self) -> Result<(), Stop> {
         self.check_buffers()?;
         let tokens = self.check_tokens();
         if tokens.is_err() && keeps(Check::Tokens) {
             return tokens;
         }
-        let [a, b] = &mut self.lanes;
+        let [a, b] = &self.lanes;
         touch(&a.work.fuel);
         touch(&b.work.fuel);
         if a.work.fuel != b.work.fuel && keeps(Check::Fuel) {
@@ -236,8 +269,6 @@ impl<G: Grain> HardenedGate<G> {
         if !a.outbox.agrees_with(&b.outbox) && keeps(Check::Outputs) {
             return Err(Trap::Output.into());
         }
-        a.advance();
-        b.advance();
         Ok(())
     }
 
@@ -373,6 +404,9 @@ impl<G: Grain> Gate for HardenedGate<G> {
     }
 
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
+        if has_second_core() {
+            return self.handle_on_two_cores(input, out);
+        }
         self.run_phases(input, out)
     }
 

@@ -50,9 +50,15 @@ impl<G: Grain> HardenedGate<G> {
         self.enter::<1>(input, out)
     }
 
-    /// Copies and limits fit together; what never changes is compared now and then.
     #[inline(always)]
     fn check_entry(&mut self, input: &Input, _: &mut Emission) -> Phase {
+        self.check_entered(input)?;
+        ON
+    }
+
+    /// Copies and limits fit together; what never changes is compared now and then.
+    #[inline(always)]
+    pub(super) fn check_entered(&self, input: &Input) -> Result<(), Stop> {
         if !self.copies.iter().all(StateCopy::is_a_state) {
             return Err(Trap::State.into());
         }
@@ -70,7 +76,7 @@ impl<G: Grain> HardenedGate<G> {
         {
             return Err(Trap::Constant.into());
         }
-        ON
+        Ok(())
     }
 
     #[inline(always)]
@@ -191,7 +197,9 @@ impl<G: Grain> HardenedGate<G> {
 
     #[inline(always)]
     fn write_record_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        self.write_record::<1>()
+        self.write_record::<1>()?;
+        self.check_records()?;
+        ON
     }
 
     #[inline(always)]

@@ -322,6 +322,12 @@ where
     }
 }
 
+/// [`whole`] for one of two lanes.
+#[inline(never)]
+pub(super) fn alone(cpu: Cpu<Paired>, position: u32) -> Whole {
+    whole(cpu, position)
+}
+
 impl Dispatcher for Threaded {
     #[inline(never)]
     fn plain(lane: &mut Lane, copy: &mut StateCopy, position: u32) -> Result<Next, Stop> {

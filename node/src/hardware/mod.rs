@@ -1,0 +1,140 @@
+//! Looks for damage that no handler would meet, and tells the operator about all damage.
+//!
+//! The loop compares the states in small steps. A background thread checks the machine code and the files.
+
+mod background;
+mod code;
+mod faults;
+mod pace;
+
+pub(crate) use faults::Repaired;
+
+use crate::error::Halt;
+use crate::journal::Journal;
+use crate::logbook::Logbook;
+use crate::processes::Processes;
+use crate::setup::{Restarts, Scrubbing};
+use background::Background;
+use faults::Faults;
+use pace::Pace;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::io;
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+pub(crate) struct Hardware {
+    pace: Option<Pace>,
+    /// The process and page at which the pass continues.
+    next: (usize, usize),
+    last_pass: Option<SystemTime>,
+    background: Background,
+    faults: Faults,
+}
+
+/// The part of `/status` about the hardware.
+#[derive(Clone, Default, Serialize)]
+pub(crate) struct HardwareStatus {
+    /// When the last complete pass over the `state`, the `code` and the `files` ended, in seconds since 1970.
+    pub(crate) scrubbed: BTreeMap<&'static str, u64>,
+    pub(crate) repairs: Vec<Repaired>,
+    /// The faults in memory that the node has survived without a restart.
+    pub(crate) faults: u64,
+    /// The processors of lane A and lane B.
+    pub(crate) cores: Option<[usize; 2]>,
+}
+
+impl Hardware {
+    pub(crate) fn start(
+        scrubbing: &Scrubbing,
+        restarts: Restarts,
+        processes: &mut Processes,
+        journal: &Journal,
+        log: &Logbook,
+    ) -> io::Result<Hardware> {
+        for process in (0..processes.count()).filter(|_| scrubbing.repairs) {
+            processes.machine(process).enable_repair();
+        }
+        let period = Some(scrubbing.memory).filter(|period| !period.is_zero());
+        Ok(Hardware {
+            pace: period.map(Pace::new),
+            next: (0, 0),
+            last_pass: None,
+            background: Background::start(scrubbing, journal, log)?,
+            faults: Faults::new(scrubbing.max_faults, restarts, log),
+        })
+    }
+
+    /// When the next step is due.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.pace.as_ref().map(Pace::deadline)
+    }
+
+    /// Takes the next step if it is due, and reports what the processes have found.
+    pub(crate) fn step(&mut self, processes: &mut Processes) -> Result<(), Halt> {
+        if let Some(pace) = &mut self.pace
+            && let Some(mut budget) = pace.take(|| processes.pages())
+        {
+            let (mut process, mut page) = self.next;
+            while budget > 0 && process < processes.count() {
+                let pages = processes.machine(process).pages();
+                let end = pages.min(page + budget);
+                processes.scrub(process, page..end)?;
+                budget -= end.saturating_sub(page);
+                (process, page) = if end < pages { (process, end) } else { (process + 1, 0) };
+            }
+            if process == processes.count() {
+                (process, self.last_pass) = (0, Some(SystemTime::now()));
+            }
+            self.next = (process, page);
+        }
+        self.report_damage(processes);
+        Ok(())
+    }
+
+    pub(crate) fn report_damage(&mut self, processes: &mut Processes) {
+        for process in 0..processes.count() {
+            let found = processes.machine(process).take_damage();
+            if !found.is_empty() {
+                let address = processes[process].address().to_owned();
+                self.faults.report(&address, processes.machine(process), &found);
+            }
+        }
+    }
+
+    /// Called every second.
+    pub(crate) fn tick(&mut self, journal: &mut Journal) -> Result<(), Halt> {
+        self.background.check_files_if_due(journal);
+        self.faults.remind();
+        match self.background.damaged_code() {
+            Some(why) => Err(Halt::Corrupted(why.to_owned())),
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn has_damaged_code(&self) -> bool {
+        self.background.damaged_code().is_some()
+    }
+
+    pub(crate) fn report_damaged_request(&mut self) {
+        self.faults.report_request();
+    }
+
+    /// Why the node is not ready.
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.faults.problem()
+    }
+
+    pub(crate) fn status(&self) -> HardwareStatus {
+        let [code, files] = self.background.last_passes();
+        let passes = [("state", self.last_pass), ("code", code), ("files", files)];
+        let seconds = |(part, pass): (_, Option<SystemTime>)| {
+            Some((part, pass?.duration_since(UNIX_EPOCH).ok()?.as_secs()))
+        };
+        HardwareStatus {
+            scrubbed: passes.into_iter().filter_map(seconds).collect(),
+            repairs: self.faults.repairs(),
+            faults: self.faults.count(),
+            cores: crate::cores::lane_cores(),
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! Handles a message with each lane on its own core.
+//!
+//! The cores meet three times. First each runs its lane from the input to the redo record; the state does not change
+//! meanwhile, so both compare their reads as usual. Then each compares the lanes. Last, each applies its own log, if its own
+//! comparison succeeded. Only core B computes the checksums of what leaves, so core A cannot approve itself.
+
+use super::HardenedGate;
+use crate::base::barrier::black_box;
+use crate::base::check::Check;
+use crate::base::cores::on_each;
+use crate::base::crc::crc32;
+use crate::base::error::Stop;
+use crate::base::trap::Trap;
+use crate::codec::input::Input;
+use crate::gate::agree::agree;
+use crate::gate::dispatch::{agree_as_a_whole, alone};
+use crate::gate::grain::Grain;
+use crate::gate::{Emission, Outcome, append_with_crc, record};
+use crate::lane::Lane;
+use crate::lane::choice::{handler, next_handler};
+use crate::lane::exec::{Bases, Next};
+use crate::lane::progress::{Stage, UNGUARDED};
+use crate::memory::state::StateCopy;
+use crate::memory::{First, Second};
+use crate::program::{Region, signature};
+use crate::seam::keeps;
+
+/// One lane, as its core runs it.
+struct Side<'s> {
+    lane: &'s mut Lane,
+    own: &'s StateCopy,
+    other: &'s StateCopy,
+    /// Sums up the blocks that the lane has run, and the errors that it has met.
+    way: u64,
+}
+
+/// Whether a handler ran, and the lane's way.
+type Run = (Result<bool, Stop>, u64);
+
+impl Side<'_> {
+    /// The lane has the role `First`, which differs from `Second` only in what fault injection calls it.
+    fn run(mut self, input: &Input) -> Run {
+        (self.handle(black_box(input)), self.way)
+    }
+
+    fn handle(&mut self, input: &Input) -> Result<bool, Stop> {
+        self.lane.enter(input, self.own);
+        self.lane.receive::<First>(self.own, self.other)?;
+        let Some(body) = self.choose()? else {
+            return Ok(false);
+        };
+        self.lane.check_order(Stage::Run)?;
+        self.lane.advance();
+        self.run_region(body)?;
+        let lane = &mut *self.lane;
+        lane.token = lane.work.halt;
+        lane.advance();
+        lane.note_message::<First>(self.own, self.other)?;
+        if lane.makes_records() {
+            record::write_record(
+                &lane.constants,
+                &lane.work.delta,
+                self.own,
+                &mut lane.record,
+            );
+        }
+        Ok(true)
+    }
+
+    /// The body of the first handler whose guard holds.
+    fn choose(&mut self) -> Result<Option<Region>, Stop> {
+        let mut tried = None;
+        while let Some(id) = next_handler(self.lane, tried) {
+            tried = Some(id);
+            let found = handler(&self.lane.constants.program, id)?;
+            let (guard, body) = (found.guard, found.body);
+            self.lane.registers_used = self.lane.registers_used.max(found.registers);
+            match guard {
+                Some(guard) => self.run_region(guard)?,
+                None => self.lane.work.result = UNGUARDED,
+            }
+            if self.lane.note_guard(id) {
+                self.lane.chosen = tried;
+                return Ok(Some(body));
+            }
+        }
+        Ok(None)
+    }
+
+    fn run_region(&mut self, region: Region) -> Result<(), Stop> {
+        let mut start = region.start.0;
+        loop {
+            self.lane.begin_region();
+            let whole = alone(self.lane.cpu::<First>(self.own, self.other), start);
+            self.way = signature::step(self.way, whole.way);
+            match whole.end {
+                Err(stop) if stop.is_error() => {
+                    let position = self.lane.work.error_place.position;
+                    self.way = signature::step(self.way, u64::from(position) << 32 | stop.word());
+                    start = self.lane.undo_failed_attempt()?.ok_or(stop)?;
+                }
+                end => return end.map(drop),
+            }
+        }
+    }
+}
+
+/// Applies a lane's log, if its own core has found that the lanes agree.
+fn commit(lane: &mut Lane, copy: &mut StateCopy, verdict: Result<bool, Stop>) -> Result<(), Stop> {
+    if !verdict? {
+        return Err(Trap::Handler.into());
+    }
+    lane.check_order(Stage::Compare)?;
+    // Compare, choice and record are done.
+    (0..3).for_each(|_| lane.skip_stage());
+    lane.advance();
+    let stamp = lane.stamp();
+    lane.work.delta.apply(stamp, copy)?;
+    lane.advance();
+    Ok(())
+}
+
+/// The checksums of a lane's record and of each of its frames.
+fn checksums(lane: &Lane) -> Vec<u32> {
+    let frames = (0..lane.outbox.len()).filter_map(|index| lane.outbox.frame(index));
+    let all = [lane.record.as_slice()].into_iter().chain(frames);
+    all.map(crc32).collect()
+}
+
+/// Runs a region of a handler that no message belongs to, each lane on its own core.
+pub(super) fn run_region(
+    [lane_a, lane_b]: &mut [Lane; 2],
+    [copy_a, copy_b]: &[StateCopy; 2],
+    [start_a, start_b]: [u32; 2],
+    apart: &Bases,
+) -> Result<Next, Stop> {
+    lane_a.begin_region();
+    lane_b.begin_region();
+    let (a, b) = on_each(
+        || alone(lane_a.cpu::<First>(copy_a, copy_b), start_a),
+        || alone(lane_b.cpu::<Second>(copy_b, copy_a), start_b),
+    );
+    agree_as_a_whole(a, b, apart)
+}
+
+impl<G: Grain> HardenedGate<G> {
+    #[inline(never)]
+    pub(super) fn handle_on_two_cores(
+        &mut self,
+        input: &Input,
+        out: &mut Emission,
+    ) -> Result<Outcome, Stop> {
+        let ([a, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
+        let side = |lane, own, other| Side {
+            lane,
+            own,
+            other,
+            way: 0,
+        };
+        let (a, b) = (side(a, copy_a, copy_b), side(b, copy_b, copy_a));
+        let (a, b) = on_each(|| a.run(input), || b.run(input));
+        let judge = || black_box(&*self).judge(input, [a, b]);
+        let (verdict_a, verdict_b) = on_each(judge, judge);
+        if !agree(verdict_a, verdict_b, Trap::Handler)? {
+            return Ok(Outcome::Unhandled(self.lanes[0].kind));
+        }
+        self.reserve()?;
+        let ([a, b], [copy_a, copy_b]) = (&mut self.lanes, &mut self.copies);
+        let (applied, checksums) = on_each(
+            || commit(a, copy_a, verdict_a),
+            || commit(b, copy_b, verdict_b).map(|()| checksums(b)),
+        );
+        applied?;
+        self.emit_with(input, &checksums?, out)?;
+        Ok(Outcome::Handled(self.lanes[0].choice()))
+    }
+
+    /// Whether a handler ran, if the lanes agree in everything.
+    fn judge(
+        &self,
+        input: &Input,
+        [(end_a, way_a), (end_b, way_b)]: [Run; 2],
+    ) -> Result<bool, Stop> {
+        self.check_entered(input)?;
+        self.apart()?;
+        let [a, b] = &self.lanes;
+        let end = agree(end_a, end_b, Trap::Handler);
+        let is_same =
+            way_a == way_b && a.kind == b.kind && a.work.error_place == b.work.error_place;
+        if !is_same && !end.is_err_and(Stop::is_trap) && keeps(Check::Decision) {
+            return Err(Trap::ControlFlow.into());
+        }
+        if end? {
+            self.check_agreement()?;
+            self.lanes.iter().try_for_each(Self::check_way)?;
+            self.check_records()?;
+        }
+        end
+    }
+
+    /// The bytes of lane A under core B's checksums.
+    fn emit_with(
+        &mut self,
+        input: &Input,
+        checksums: &[u32],
+        out: &mut Emission,
+    ) -> Result<(), Stop> {
+        let residue = self.residue(input);
+        let [a, b] = &mut self.lanes;
+        let (of_record, of_frames) = checksums.split_first().ok_or(Trap::Output)?;
+        if of_frames.len() != a.outbox.len() || !out.frames.is_empty() || !out.record.is_empty() {
+            return Err(Trap::Output.into());
+        }
+        if a.makes_records() {
+            append_with_crc(&a.record, of_record ^ residue, &mut out.record);
+        }
+        let has_record = out.record.is_empty() != b.makes_records();
+        for (index, crc) in of_frames.iter().enumerate() {
+            let frame = a.outbox.frame(index).filter(|_| has_record);
+            append_with_crc(frame.ok_or(Trap::Output)?, crc ^ residue, &mut out.frames);
+        }
+        // Lane B spoils its outbox when the next message enters. It cannot leave without lane A's.
+        a.outbox.spoil(a.poison);
+        Ok(())
+    }
+}
