@@ -101,6 +101,14 @@ enum Command {
     Bench(node::bench::BenchArgs),
     /// Show the status of a running cluster, updated every second
     Watch(node::status::WatchArgs),
+    /// Create an authority, and certificates for nodes and administrators
+    Cert(node::cert::CertArgs),
+    /// Back up a running node, or check a backup
+    Backup(node::backup::BackupArgs),
+    /// Restore the data directory of a node from a backup
+    Restore(node::backup::RestoreArgs),
+    /// Check the files of Apache ZooKeeper, or export data for it
+    Zookeeper(node::zookeeper::ZookeeperArgs),
     /// Show which handlers and source lines take the most time
     #[cfg(feature = "inject")]
     Profile(run::profile::ProfileArgs),
@@ -175,6 +183,10 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Status(args) => node::status::status(args),
         Command::Bench(args) => node::bench::bench(args),
         Command::Watch(args) => node::status::watch(args),
+        Command::Cert(args) => node::cert::cert(args),
+        Command::Backup(args) => node::backup::backup(args),
+        Command::Restore(args) => node::backup::restore(args),
+        Command::Zookeeper(args) => node::zookeeper::zookeeper(args),
         #[cfg(feature = "inject")]
         Command::Profile(args) => run::profile::profile(args),
         Command::Trace(command) => run::trace::trace(command),

@@ -1,11 +1,14 @@
 //! The commands for real servers. This file has `pasc node`, which runs one node of a cluster.
 
+pub(crate) mod backup;
 pub(crate) mod bench;
+pub(crate) mod cert;
 mod logging;
 pub(crate) mod send;
 pub(crate) mod serve;
 pub(crate) mod status;
 pub(crate) mod up;
+pub(crate) mod zookeeper;
 
 use crate::cli::process::run_command;
 use crate::load::cluster;

@@ -6,6 +6,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 
+mod backup;
 #[cfg(target_os = "linux")]
 mod bad_day;
 mod clients;
@@ -13,8 +14,10 @@ mod clusters;
 mod recovery;
 mod serve;
 mod service;
+mod tls;
 mod tutorial;
 mod upgrades;
+mod zoo_cfg;
 
 use common::{command, file, text};
 use std::io::{BufRead, BufReader, Read, Write};

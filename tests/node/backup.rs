@@ -1,0 +1,1 @@
+//! Backups of running nodes, and restoring them.

@@ -1,0 +1,1 @@
+//! TLS between nodes, for administration and on client ports.

@@ -1,0 +1,1 @@
+//! Starting from ZooKeeper's own files, and going back.

@@ -1,0 +1,1 @@
+//! Takes, checks and restores backups of pasc clusters.

@@ -1,0 +1,1 @@
+//! Reads ZooKeeper's configuration, and reads and writes its data files.
