@@ -58,6 +58,9 @@ pub struct Port {
     pub listen: String,
     /// The name of the processes; each listens on its own node.
     pub process: String,
+    /// What the message `Opened` calls the port.
+    #[serde(default)]
+    pub name: String,
 }
 
 /// When outputs leave, and what a crash leaves.

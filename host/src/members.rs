@@ -81,7 +81,10 @@ impl Nodes {
         for (index, name) in nodes.iter().enumerate() {
             self.place(index, name)?;
         }
-        for Port { listen, process } in ports {
+        for Port {
+            listen, process, ..
+        } in ports
+        {
             let kind = kinds.iter().find(|kind| kind.name == *process);
             let kind = kind.ok_or_else(|| format!("[[port]]: {}", no_kind(kinds, process)))?;
             (1..=kind.count).try_for_each(|number| check_socket(&numbered(listen, number)))?;

@@ -34,4 +34,4 @@ pub use error::Failed;
 pub use journal::{create_directory, delete_state, replace_file};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use processes::trace_file;
-pub use setup::{Extras, Level, Peer, Port, Report, Resident, Restarts, Setup};
+pub use setup::{Extras, Level, Peer, Port, PortExtras, Report, Resident, Restarts, Setup};

@@ -40,6 +40,16 @@ pub struct Extras {
     pub metrics: Option<SocketAddr>,
     /// For the metrics.
     pub restarts: Restarts,
+    /// Further settings of the ports for clients, by their index in [`Setup::ports`].
+    pub ports: BTreeMap<usize, PortExtras>,
+}
+
+/// Optional settings of a port for clients.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct PortExtras {
+    /// What `Opened` calls the port.
+    pub name: String,
 }
 
 /// How often a node has restarted by itself.

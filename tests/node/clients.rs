@@ -110,6 +110,25 @@ on Opened(m) { reply Write { data: m.ip.to_bytes() } }
 }
 
 #[test]
+fn a_program_learns_both_ends_of_a_connection_and_ipv4_stays_ipv4() {
+    let folder = folder("node_opened_facts");
+    let program = r#"
+        message Opened { local_port: int, listener: text, tls: bool, port: int, ip: text }
+        message Received { data: bytes }
+        message Write { data: bytes }
+        on Opened(m) { reply Write { data: "{m.ip}:{m.port} {m.listener} {m.local_port} {m.tls}".to_bytes() } }
+    "#;
+    file(&folder, "server.pasc", program);
+    let cluster = "name = 'facts'\nnodes.port = 0\nprocess = [{ name = 'server', program = 'server.pasc' }]\n\
+                   port = [{ listen = '[::ffff:127.0.0.1]:0', process = 'server', name = 'admin' }]";
+    let node = Running::start(&["node", &file(&folder, "cluster.toml", cluster)]);
+    let port = node.wait_for("`server` listens on [::ffff:127.0.0.1]:");
+    let mut client = connect(&format!("127.0.0.1:{port}"));
+    let expected = format!("{} admin {port} false", client.local_addr().unwrap());
+    assert_answer(&mut client, &[], expected.as_bytes());
+}
+
+#[test]
 fn clients_are_served_while_many_timers_fire() {
     let program = r#"
         message Received { data: bytes }

@@ -4,9 +4,11 @@
 //! read its answers is not read either, and one that stalls is cut off.
 
 mod client;
+mod opened;
 mod protocol;
 mod share;
 
+pub(crate) use opened::Arrival;
 pub(crate) use protocol::Protocol;
 
 use crate::clock::{Clock, processor_time};

@@ -1,5 +1,6 @@
 //! The messages between a port and its process, as the program declares them.
 
+use super::opened::{Arrival, Facts};
 use crate::net::header::{self, build_frame};
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame};
@@ -10,8 +11,7 @@ use pasc_vm::types::Type;
 pub(crate) struct Protocol {
     /// `Opened`, if the program wants to know.
     opened: Option<u64>,
-    /// Whether it has the field `ip`.
-    tells_ip: bool,
+    facts: Facts,
     /// `Closed {}`, if the program wants to know.
     closed: Option<u64>,
     received: u64,
@@ -65,18 +65,9 @@ impl Protocol {
         if !fields("Closed").is_empty() {
             return Err("the message `Closed` of a program on a port has no fields".to_owned());
         }
-        let tells_ip = match fields("Opened") {
-            [] => false,
-            [ip] if ip.name == "ip" && matches!(program.types.get(ip.ty), Some(Type::Text)) => true,
-            _ => {
-                let text =
-                    "the message `Opened` of a program on a port has no fields but `ip: text`";
-                return Err(text.to_owned());
-            }
-        };
         Ok(Protocol {
             opened: fingerprint("Opened"),
-            tells_ip,
+            facts: Facts::of(fields("Opened"), &program.types)?,
             closed: fingerprint("Closed"),
             received: bytes("Received")?,
             write: bytes("Write")?,
@@ -87,12 +78,8 @@ impl Protocol {
     }
 
     /// The message that a client has connected, if the program declares it.
-    pub(crate) fn opened(&self, ip: &str, from: &str, to: &str) -> Option<Vec<u8>> {
-        let mut body = Vec::new();
-        if self.tells_ip {
-            body.extend((ip.len() as u32).to_le_bytes());
-            body.extend(ip.as_bytes());
-        }
+    pub(crate) fn opened(&self, arrival: &Arrival, from: &str, to: &str) -> Option<Vec<u8>> {
+        let body = self.facts.encode(arrival);
         Some(build_frame(self.opened?, from, to, &body))
     }
 

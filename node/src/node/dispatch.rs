@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::listeners::Purpose;
-use crate::clients::{Closing, Protocol, Received};
+use crate::clients::{Arrival, Closing, Protocol, Received};
 use crate::error::{Failed, Halt};
 use crate::net::{Route, header};
 use crate::processes::Input;
@@ -18,13 +18,14 @@ use std::hint::black_box;
 impl Node {
     /// Accepts all connections that wait at a port.
     pub(super) fn accept(&mut self, listener: usize) -> Result<(), Halt> {
-        while let Some((stream, purpose)) = self.listeners.accept(listener, &self.log)? {
+        while let Some(stream) = self.listeners.accept(listener, &self.log) {
+            let purpose = self.listeners.purpose(listener)?;
             if !self.make_room(purpose) {
                 self.monitor.count_refused_connection();
                 let text = "refusing connections, because the node may open no more files; raise `ulimit -n`";
                 self.log.remind(Level::Warning, text);
             } else if let Purpose::Clients { process, protocol } = purpose {
-                self.open_client(stream, process, protocol)?;
+                self.open_client(stream, listener, process, protocol)?;
             } else {
                 self.peers.guests().accept(stream, &self.network.poller);
             }
@@ -53,11 +54,16 @@ impl Node {
     fn open_client(
         &mut self,
         stream: TcpStream,
+        listener: usize,
         process: usize,
         protocol: Protocol,
     ) -> Result<(), Halt> {
-        // A client that has already left has no address.
-        let ip = stream.peer_addr().map(|address| address.ip().to_string());
+        let arrival = Arrival {
+            client: stream.peer_addr().ok(),
+            local: stream.local_addr().ok(),
+            listener: self.listeners.name(listener)?,
+            is_encrypted: false,
+        };
         let (port, now) = ((process, protocol), self.clock.now());
         let accepted = self
             .clients
@@ -69,7 +75,7 @@ impl Node {
             self.journal.note_opened(process, number);
         }
         let to = self.processes[process].address();
-        if let Some(opened) = protocol.opened(&ip.unwrap_or_default(), &address, to) {
+        if let Some(opened) = protocol.opened(&arrival, &address, to) {
             self.deliver(process, &opened)?;
         }
         Ok(())

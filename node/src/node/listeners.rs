@@ -6,7 +6,7 @@ use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{Poller, Source};
 use crate::processes::Processes;
-use crate::setup::{Level, Setup};
+use crate::setup::{Extras, Level, Setup};
 use mio::net::{TcpListener, TcpStream};
 use pasc_host::guard::{Damaged, Guarded};
 use std::net::SocketAddr;
@@ -23,21 +23,29 @@ pub(super) enum Purpose {
     Clients { process: usize, protocol: Protocol },
 }
 
+struct Listener {
+    socket: TcpListener,
+    purpose: Guarded<Purpose>,
+    name: Guarded<String>,
+}
+
 pub(super) struct Listeners {
-    all: Vec<(TcpListener, Guarded<Purpose>)>,
+    all: Vec<Listener>,
     /// When to accept connections again, after that failed.
     retry_at: Option<Instant>,
 }
 
 impl Listeners {
-    pub(super) fn bind(setup: &Setup) -> Result<Listeners, Failed> {
-        let mut all = vec![bind(setup.listen, Purpose::Guests)?];
-        for port in &setup.ports {
+    pub(super) fn bind(setup: &Setup, extras: &Extras) -> Result<Listeners, Failed> {
+        let mut all = vec![bind(setup.listen, Purpose::Guests, "")?];
+        for (index, port) in setup.ports.iter().enumerate() {
             let process = port.process;
             let program = &setup.residents[process].origin.program;
             let protocol = Protocol::of(program)
                 .map_err(|error| Failed::Setup(format!("{}: {error}", program.name)))?;
-            all.push(bind(port.listen, Purpose::Clients { process, protocol })?);
+            let extras = extras.ports.get(&index).cloned().unwrap_or_default();
+            let purpose = Purpose::Clients { process, protocol };
+            all.push(bind(port.listen, purpose, &extras.name)?);
         }
         let retry_at = None;
         Ok(Listeners { all, retry_at })
@@ -50,13 +58,13 @@ impl Listeners {
         processes: &Processes,
         log: &Logbook,
     ) -> Result<(), Failed> {
-        for (index, (listener, purpose)) in self.all.iter_mut().enumerate() {
+        for (index, listener) in self.all.iter_mut().enumerate() {
             poller
-                .watch(listener, Source::Listener(index))
+                .watch(&mut listener.socket, Source::Listener(index))
                 .map_err(|error| Failed::Network("a port cannot be watched".to_owned(), error))?;
-            let address = listener.local_addr();
+            let address = listener.socket.local_addr();
             let address = address.map_or_else(|_| "?".to_owned(), |address| address.to_string());
-            let text = match *purpose.unchecked() {
+            let text = match *listener.purpose.unchecked() {
                 Purpose::Guests => format!("listening on {address}"),
                 Purpose::Clients { process, .. } => {
                     format!("`{}` listens on {address}", processes[process].address())
@@ -69,31 +77,33 @@ impl Listeners {
 
     /// The protocol of a process, if it has a port.
     pub(super) fn protocol_of(&self, wanted: usize) -> Option<Protocol> {
-        let mut purposes = self.all.iter().map(|(_, purpose)| *purpose.unchecked());
+        let mut purposes = self.all.iter().map(|port| *port.purpose.unchecked());
         purposes.find_map(|purpose| match purpose {
             Purpose::Clients { process, protocol } if process == wanted => Some(protocol),
             _ => None,
         })
     }
 
+    pub(super) fn purpose(&self, index: usize) -> Result<Purpose, Damaged> {
+        self.all[index].purpose.get().copied()
+    }
+
+    pub(super) fn name(&self, index: usize) -> Result<&str, Damaged> {
+        self.all[index].name.get().map(String::as_str)
+    }
+
     /// Returns the next connection that waits at a port.
-    pub(super) fn accept(
-        &mut self,
-        index: usize,
-        log: &Logbook,
-    ) -> Result<Option<(TcpStream, Purpose)>, Damaged> {
-        let (listener, purpose) = &self.all[index];
-        let purpose = *purpose.get()?;
-        match try_io(|| listener.accept()) {
+    pub(super) fn accept(&mut self, index: usize, log: &Logbook) -> Option<TcpStream> {
+        match try_io(|| self.all[index].socket.accept()) {
             None => {}
-            Some(Ok((stream, _))) => return Ok(Some((stream, purpose))),
+            Some(Ok((stream, _))) => return Some(stream),
             Some(Err(error)) => {
                 let text = format!("a connection was not accepted: {error}");
                 log.frequent(Level::Warning, &text);
                 self.retry_at = Some(Instant::now() + RETRY);
             }
         }
-        Ok(None)
+        None
     }
 
     pub(super) fn retry_at(&self) -> Option<Instant> {
@@ -109,9 +119,12 @@ impl Listeners {
     }
 }
 
-fn bind(address: SocketAddr, purpose: Purpose) -> Result<(TcpListener, Guarded<Purpose>), Failed> {
-    let listener = TcpListener::bind(address).map_err(|error| cannot_listen(address, error))?;
-    Ok((listener, Guarded::new("the setting of a port", purpose)))
+fn bind(address: SocketAddr, purpose: Purpose, name: &str) -> Result<Listener, Failed> {
+    Ok(Listener {
+        socket: TcpListener::bind(address).map_err(|error| cannot_listen(address, error))?,
+        purpose: Guarded::new("the setting of a port", purpose),
+        name: Guarded::new("the name of a port", name.to_owned()),
+    })
 }
 
 pub(super) fn cannot_listen(address: SocketAddr, error: std::io::Error) -> Failed {

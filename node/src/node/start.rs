@@ -29,7 +29,7 @@ impl Node {
     pub fn start_with(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
         let capacity = Capacity::new(&setup)?;
         let poller = Poller::new().map_err(cannot_watch)?;
-        let listeners = Listeners::bind(&setup)?;
+        let listeners = Listeners::bind(&setup, &extras)?;
         let log = Logbook::new(setup.report);
         let monitor = Monitor::new(&setup.name, extras.restarts, capacity.http, poller.waker());
         if let Some(address) = extras.metrics {

@@ -143,12 +143,14 @@ impl Plan {
         Path::new(directory).components().collect()
     }
 
-    fn ports(&self, node: usize) -> Result<Vec<Port>, Failed> {
+    fn ports(&self, node: usize, extras: &mut Extras) -> Result<Vec<Port>, Failed> {
         let mut ports = Vec::new();
         for port in &self.config.port {
             for (process, (member, kind)) in self.on(node).enumerate() {
                 if kind.name == port.process {
                     let listen = self.resolve_own(&numbered(&port.listen, member.number))?;
+                    let extras = extras.ports.entry(ports.len()).or_default();
+                    extras.name = port.name.clone();
                     ports.push(Port { listen, process });
                 }
             }
@@ -212,7 +214,7 @@ impl Plan {
             listen: self.resolve_own(&self.place(node)?)?,
             directory: self.directory().join(&nodes[node]),
             residents,
-            ports: self.ports(node)?,
+            ports: self.ports(node, &mut extras)?,
             peers,
             record: None,
             report: Box::new(|level, text| match level {
@@ -239,7 +241,7 @@ fn secret() -> [u64; 2] {
 
 /// Refuses to listen on an address that other machines can reach.
 pub fn check_is_local(address: SocketAddr) -> Result<(), Failed> {
-    if address.ip().is_loopback() {
+    if address.ip().to_canonical().is_loopback() {
         return Ok(());
     }
     Err(Failed::usage(format!(
