@@ -110,6 +110,9 @@ pub struct Kind {
     /// How many there are.
     #[serde(default = "one")]
     pub count: u32,
+    /// Their numbers, in place of 1 to `count`.
+    #[serde(default)]
+    pub numbers: Vec<u32>,
     /// Their addresses.
     pub address: Option<String>,
     /// Their nodes.
@@ -138,6 +141,16 @@ pub struct Kind {
     /// Whether faults may happen inside.
     #[serde(default = "yes")]
     pub asc: bool,
+}
+
+impl Kind {
+    /// The number of each process.
+    pub fn numbers(&self) -> Vec<u32> {
+        match self.numbers.is_empty() {
+            true => (1..=self.count.max(1)).collect(),
+            false => self.numbers.clone(),
+        }
+    }
 }
 
 fn one() -> u32 {

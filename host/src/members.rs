@@ -39,7 +39,7 @@ impl Members {
     pub fn new(kinds: &[Kind], programs: &[&Program]) -> Result<Members, String> {
         let mut members = Members::default();
         for (index, (kind, program)) in kinds.iter().zip(programs).enumerate() {
-            for number in 1..=kind.count.max(1) {
+            for number in kind.numbers() {
                 let address = address_of(kind, number);
                 check_address(&address)?;
                 if members.all.iter().any(|other| other.address == address) {
@@ -87,7 +87,9 @@ impl Nodes {
         {
             let kind = kinds.iter().find(|kind| kind.name == *process);
             let kind = kind.ok_or_else(|| format!("[[port]]: {}", no_kind(kinds, process)))?;
-            (1..=kind.count).try_for_each(|number| check_socket(&numbered(listen, number)))?;
+            for number in kind.numbers() {
+                check_socket(&numbered(listen, number))?;
+            }
         }
         Ok(())
     }
@@ -172,7 +174,8 @@ pub fn addresses(kinds: &[Kind], name: &str, number: u32) -> Result<Vec<String>,
     };
     let kind = kinds.iter().find(|kind| kind.name == name);
     let kind = kind.ok_or_else(|| no_kind(kinds, name))?;
-    let numbers = (1..=kind.count.max(1)).filter(|number| Some(*number) != without);
+    let numbers = kind.numbers().into_iter();
+    let numbers = numbers.filter(|number| Some(*number) != without);
     Ok(numbers.map(|number| address_of(kind, number)).collect())
 }
 
@@ -199,7 +202,7 @@ pub fn numbered(text: &str, number: u32) -> String {
 fn address_of(kind: &Kind, number: u32) -> String {
     match &kind.address {
         Some(address) => numbered(address, number),
-        None if kind.count <= 1 => kind.name.clone(),
+        None if kind.count <= 1 && kind.numbers.is_empty() => kind.name.clone(),
         None => format!("{}{number}", kind.name),
     }
 }

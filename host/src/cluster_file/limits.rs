@@ -24,8 +24,8 @@ impl Config {
             return Err("a cluster has at least one [[process]]".to_owned());
         }
         self.check_numbers()?;
-        let total: u64 = self.process.iter().map(|kind| u64::from(kind.count)).sum();
-        if total > MAX_ENDPOINTS as u64 {
+        let total: usize = self.process.iter().map(|kind| kind.numbers().len()).sum();
+        if total > MAX_ENDPOINTS {
             return Err(format!(
                 "a cluster has at most {MAX_ENDPOINTS} processes and clients"
             ));
