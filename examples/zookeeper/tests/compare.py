@@ -309,6 +309,9 @@ def main():
     parser.add_argument("--verbose", action="store_true", help="print all requests")
     options = parser.parse_args()
     ours = ensemble(options.port + 10, cluster=options.cluster) if options.ensemble else [Pasc(options.port + 10)]
+    if options.ensemble:
+        # Debian's server is alone, so it lists no members. monitoring.py compares this node.
+        BAD.remove("/zookeeper/config")
     servers = ours + [Debian(options.port + 40)]
     with serving(servers):
         sys.exit(not compare(ours[0], servers[-1], options.requests, options.seed, options.verbose))

@@ -133,6 +133,7 @@ class Debian(Server):
         super().__init__(port)
         self.node, self.measured = node, measured
         self.data = f"{self.directory}/data/version-2"
+        self.keys, self.properties = {}, {}     # further keys of zoo.cfg, and further system properties
 
     @classmethod
     def ensemble(cls, port, measured=False):
@@ -154,6 +155,7 @@ admin.enableServer=false
 localSessionsEnabled={os.environ.get("ZOOKEEPER_LOCAL_SESSION_RO", "false")}
 localSessionsUpgradingEnabled={os.environ.get("ZOOKEEPER_LOCAL_SESSION_RO", "false")}
 """
+        lines += "".join(f"{key}={value}\n" for key, value in self.keys.items())
         if self.node:
             first = self.port - 10 * (self.node - 1)
             lines += "".join(f"server.{n}=127.0.0.1:{first + 10 * n - 9}:{first + 10 * n - 8}\n" for n in (1, 2, 3))
@@ -168,13 +170,15 @@ localSessionsUpgradingEnabled={os.environ.get("ZOOKEEPER_LOCAL_SESSION_RO", "fal
             "zookeeper.DigestAuthenticationProvider.superDigest": SUPER,
             "readonlymode.enabled": "true",
             "file.encoding": "UTF-8",
-        }
+        } | self.properties
         flags = [f"-D{key}={value}" for key, value in properties.items()]
         if self.measured:
             flags += ["-Xmx1000m"]              # the default of zkServer.sh
         else:
             flags += ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]    # starts faster
-        return ["java", "-cp", "/usr/share/java/zookeeper.jar", *flags, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
+        # The AdminServer needs the last two.
+        classes = ":".join(f"/usr/share/java/{name}.jar" for name in ("zookeeper", "servlet-api", "jetty9-util-ajax"))
+        return ["java", "-cp", classes, *flags, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
 
     def settled_memory(self):
         """The live objects on the heap, after a full garbage collection."""

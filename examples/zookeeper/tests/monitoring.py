@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+"""Compares what monitoring tools see of an ensemble with Debian's ZooKeeper: healthy, with a server down, and without a quorum.
+
+Both ensembles get the same settings. Answers must be equal except for figures that vary, such as ports, times and ids.
+Also checks that both limit silent connections in the same way."""
+
+import argparse
+import http.client
+import json
+import re
+import select
+import socket
+
+from client import OPEN, Connection, buffer, long, number, text
+from servers import Debian, add_cluster, ensemble, measure, serving
+
+ADMIN_OFFSET = 3
+MOST_CONNECTIONS = 20
+PATIENCE = 60
+WORDS = ["ruok", "isro", "gtmk", "srvr", "stat", "conf", "cons", "dirs", "dump", "wchs", "wchc", "wchp", "crst", "srst", "envi"]
+# `hash` is not in the whitelist.
+WHITELIST = [*WORDS, "mntr", "stmk"]
+EXACT = ["server_state", "peer_state", "quorum_size", "learners", "synced_followers", "synced_observers", "synced_non_voting_followers",
+         "pending_syncs", "znode_count", "watch_count", "ephemerals_count", "global_sessions", "local_sessions"]  # fmt: skip
+# What an answer may differ in, and what replaces that.
+VARYING = [
+    (r"Zookeeper version: .*", "version"),
+    (r"(?s)Environment:\nzookeeper.version=3\.8\..*", "environment"),
+    (r"Proposal sizes.*\n", ""),
+    (r"(?s)SessionTracker dump:\n.*ephemeral nodes dump", "sessions"),
+    (r"(?s)(Connections dump:\n).*", r"\1"),
+    (r"(data\w*Dir=).*", r"\1"),
+    (r"0x[0-9a-f]+", "0x"),
+    (r"\[\d\]", "[]"),
+    (r"(Latency min/avg/max: )[\d./]+", r"\1"),
+    (r"(Received: |Sent: |_size: |Size=|Port=|serverId=|recved=|sent=|est=|lresp=|lat=|127\.0\.0\.1:)\d[\d:]*", r"\1"),
+]
+
+
+def our_ensemble(port, cluster):
+    hundreds = port // 100
+    params = {
+        "servers": [f"server.{n}=127.0.0.1:{port + 4 + n}:0:participant" for n in (1, 2, 3)],
+        "whitelist": WHITELIST,
+        "admin_port": f"{hundreds}{{n}}{ADMIN_OFFSET}",
+        "max_client_connections": MOST_CONNECTIONS,
+        "init_limit": 4,
+        "sync_limit": 2,
+        "read_only_mode": False,
+        "data_dir": "data",
+    }
+    ports = ", ".join(f'{{ listen = "127.0.0.1:{hundreds}{{n}}{last}", process = "server" }}' for last in (0, ADMIN_OFFSET))
+    settings = [f"process.server.params.{name}={json.dumps(value)}" for name, value in params.items()]
+    return ensemble(port, [*settings, f"port=[{ports}]"], cluster)
+
+
+def their_ensemble(port):
+    servers = Debian.ensemble(port)
+    for server in servers:
+        server.properties = {"readonlymode.enabled": "false"}
+        server.keys = {
+            "4lw.commands.whitelist": ",".join(WHITELIST),
+            "maxClientCnxns": MOST_CONNECTIONS,
+            "admin.enableServer": "true",
+            "admin.serverAddress": "127.0.0.1",
+            "admin.serverPort": server.port + ADMIN_OFFSET,
+        }
+    return servers
+
+
+def shape(answer):
+    """The lines of an answer without what varies. They are sorted, because ZooKeeper lists connections in any order."""
+    for pattern, replacement in VARYING:
+        answer = re.sub(pattern, replacement, answer)
+    return sorted(answer.split("\n"))
+
+
+def metrics(server):
+    return dict(re.findall(r"zk_(\w+)\t(.*)", server.word(b"mntr").decode()))
+
+
+def admin(server, path, method="GET"):
+    """The status of a page, and its content if that is JSON."""
+    connection = http.client.HTTPConnection(server.host, server.port + ADMIN_OFFSET, timeout=PATIENCE)
+    connection.request(method, path)
+    response = connection.getresponse()
+    body = response.read()
+    connection.close()
+    return response.status, json.loads(body) if body and response.headers["Content-Type"] == "application/json" else None
+
+
+def observe_server(server, seen, role):
+    client = Connection(server.port)
+    assert client.call("create", text("/lock") + buffer(b"") + OPEN + number(1))[0] == 0
+    config = client.call("get_data", text("/zookeeper/config") + b"\0")[1]
+    seen[f"{role}: config"] = shape(config[4:-68].decode())
+    assert client.call("get_data", text("/lock") + b"\1")[0] == 0
+    for word in [*WORDS, "hash"]:
+        # A connection counts until the server notices that it is closed.
+        measure.wait_for("earlier connections to close", lambda: metrics(server)["num_alive_connections"] == "2", PATIENCE)
+        seen[f"{role}: {word}"] = shape(server.word(word.encode()).decode())
+    seen[f"{role}: stmk"] = server.word(b"stmk" + long(306))
+    figures, (status, page) = metrics(server), admin(server, "/commands/monitor")
+    seen[f"{role}: mntr"] = {name: figures.get(name) for name in EXACT}
+    seen[f"{role}: monitor"] = status, {name: page.get(name) for name in [*EXACT, "command", "error"]}
+    client.call("close")
+    client.close()
+    return {name: type(value) for name, value in page.items()}
+
+
+def check_silent(server):
+    """Silent connections must count towards the limit, and be closed after a while."""
+    connections = []
+
+    def is_full_after_one_more():
+        connections.append(socket.create_connection((server.host, server.port)))
+        return not server.word(b"ruok")
+
+    measure.wait_for("the limit on connections", is_full_after_one_more, PATIENCE)
+    assert len(connections) > MOST_CONNECTIONS / 2, f"{len(connections)} connections reach the limit"
+    measure.wait_for("them to be closed", lambda: len(select.select(connections, [], [], 0)[0]) == len(connections), PATIENCE)
+    for connection in connections:
+        connection.close()
+
+
+def observe(servers):
+    """What tools see, and the type of each metric."""
+    seen = {}
+    with serving(servers):
+        measure.wait_for("a leader", lambda: [metrics(server).get("synced_followers") for server in servers].count("2") == 1, PATIENCE)
+        leader, follower, other = sorted(servers, key=lambda server: metrics(server)["server_state"] != "leader")
+        types = observe_server(leader, seen, "leader")
+        observe_server(follower, seen, "follower")
+        for method, path in [("GET", "/commands/ruok"), ("HEAD", "/commands/ruok"), ("POST", "/commands/ruok"), ("GET", "/commands/x"),
+                             ("GET", "/commands"), ("GET", "/")]:  # fmt: skip
+            seen[f"{method} {path}"] = admin(leader, path, method)
+        check_silent(follower)
+        other.stop(kill=True)
+        measure.wait_for("one follower", lambda: metrics(leader).get("synced_followers") == "1", PATIENCE)
+        follower.stop(kill=True)
+        measure.wait_for("the loss of the quorum", lambda: not metrics(leader), PATIENCE)
+        for word in WHITELIST[:-1]:
+            seen[f"no quorum: {word}"] = shape(leader.word(word.encode()).decode())
+        seen["no quorum: /commands/ruok"] = admin(leader, "/commands/ruok")
+        seen["no quorum: /commands/monitor"] = admin(leader, "/commands/monitor")[0]
+    return seen, types
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--port", type=int, default=26310, help="the first of 30 free ports; the tens are 10 [default: 26310]")
+    add_cluster(parser)
+    options = parser.parse_args()
+    ours, our_types = observe(our_ensemble(options.port, options.cluster))
+    theirs, their_types = observe(their_ensemble(options.port))
+    ours["types of metrics"], theirs["types of metrics"] = our_types, {name: their_types.get(name) for name in our_types}
+    # Servers do not know the paths of ephemeral nodes if stores hold the tree.
+    skipped = ["leader: dump", "follower: dump"] if options.cluster == "external.toml" else []
+    different = [name for name in theirs if ours[name] != theirs[name] and name not in skipped]
+    for name in different:
+        print(f"{name}\n    ours:   {ours[name]}\n    theirs: {theirs[name]}")
+    measure.verdict(not different, f"{len(different)} of {len(theirs) - len(skipped)} answers differ from ZooKeeper's")
+
+
+if __name__ == "__main__":
+    main()
