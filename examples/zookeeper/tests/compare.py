@@ -105,14 +105,19 @@ class World:
     def ask(self, i, kind, body):
         """What the server sends because of a request, up to the answers to pings that follow it."""
         sessions = {client.session: f"client {j}" for j, client in enumerate(self.clients)}
-        self.clients[i].send(kind, body)
+        sent = self.clients[i].send(kind, body)
         closes = kind in ("close", UNKNOWN) or (kind == "auth" and text("x") in body)
         found = []
         for j in [i] + [j for j in range(CLIENTS) if j != i]:
             if j != i or not closes:
                 self.clients[j].send("ping")
-            while (packet := self.clients[j].receive()) and packet[0] != -2:
+            # On slow disks, our servers let a ping overtake a write.
+            awaited = {-2, sent} if j == i else {-2}
+            while awaited and (packet := self.clients[j].receive()):
                 xid, zxid, error, rest = packet
+                awaited.discard(xid)
+                if xid == -2:
+                    continue
                 self.zxid = max(self.zxid, zxid)
                 if xid == -1:
                     kind_of_event, state = struct.unpack(">ii", rest[:8])
