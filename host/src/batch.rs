@@ -88,6 +88,11 @@ impl Batch {
         self.hasher.update(bytes);
     }
 
+    /// Makes the log refuse this batch, because something that belongs in it was damaged in memory.
+    pub fn spoil(&mut self) {
+        self.add(&[0]);
+    }
+
     /// Whether nothing was added.
     pub fn is_empty(&self) -> bool {
         self.bytes.len() == HEADER_BYTES

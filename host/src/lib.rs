@@ -8,6 +8,7 @@
 //! | `process.rs`, `timers.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
 //! | `commit.rs` | an output waits for exactly the changes before it |
+//! | `deferred.rs` | volatile changes that nobody waits for are saved late, and only their last values |
 //! | `compact.rs` | the log stays bounded while processes go on |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
@@ -23,6 +24,7 @@ pub mod commit;
 pub mod compact;
 pub mod config;
 pub mod control;
+pub mod deferred;
 pub mod disk;
 pub mod guard;
 pub mod log;

@@ -23,6 +23,7 @@ use pasc_host::batch::{Batch, Entry};
 use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
 use pasc_host::config::Durability;
+use pasc_host::deferred::Deferred;
 use prometheus::Histogram;
 use std::collections::BTreeSet;
 use std::mem::{replace, take};
@@ -42,6 +43,9 @@ pub(crate) struct Journal {
     batch: Batch,
     /// An empty batch whose memory the next one reuses.
     spare: Batch,
+    deferred: Deferred,
+    /// The processes whose records are deferred. The notes about their connections must wait with these.
+    deferring: BTreeSet<usize>,
     /// Whether to keep a copy of the files before the batch is written.
     sets_aside: bool,
     /// The connections that processes believe to be open: process and number.
@@ -58,6 +62,8 @@ impl Journal {
             group: GroupCommit::default(),
             batch: Batch::default(),
             spare: Batch::default(),
+            deferred: Deferred::default(),
+            deferring: BTreeSet::new(),
             sets_aside: false,
             connections: connections.iter().copied().collect(),
             sync_started: Instant::now(),
@@ -75,8 +81,34 @@ impl Journal {
         durability: Durability,
         now: u64,
     ) -> Vec<u8> {
-        self.batch.push(process, Entry::Record(record));
+        if self.deferred.takes(record, durability) {
+            self.deferring.insert(process);
+            self.deferred.push(process, Entry::Record(record));
+            if self.deferred.is_due() {
+                self.save_deferred();
+            }
+        } else {
+            self.batch.push(process, Entry::Record(record));
+        }
         self.group.add_record(record, durability, now)
+    }
+
+    /// Moves the deferred entries into the current batch.
+    fn save_deferred(&mut self) {
+        let batch = &mut self.batch;
+        let saved = self.deferred.drain(|of, entry| batch.push(of, entry));
+        if saved.is_err() {
+            self.deferred = Deferred::default();
+            self.batch.spoil();
+            self.group.force();
+        }
+    }
+
+    fn note(&mut self, process: usize, entry: Entry) {
+        match self.deferring.contains(&process) {
+            true => self.deferred.push(process, entry),
+            false => self.batch.push(process, entry),
+        }
     }
 
     /// Holds an output back until the records before it are on disk.
@@ -88,13 +120,13 @@ impl Journal {
     pub(crate) fn note_opened(&mut self, process: usize, number: u64) {
         // Without a disk, nothing would ever empty the batch.
         if self.disk.is_some() && self.connections.insert((process, number)) {
-            self.batch.push(process, Entry::Opened(number));
+            self.note(process, Entry::Opened(number));
         }
     }
 
     pub(crate) fn note_closed(&mut self, process: usize, number: u64) {
         if self.connections.remove(&(process, number)) {
-            self.batch.push(process, Entry::Closed(number));
+            self.note(process, Entry::Closed(number));
         }
     }
 
@@ -105,6 +137,7 @@ impl Journal {
 
     /// Makes the current batch due, even if no output waits for it.
     pub(crate) fn force_sync(&mut self) {
+        self.save_deferred();
         if !self.batch.is_empty() {
             self.group.force();
         }
@@ -119,8 +152,11 @@ impl Journal {
         if self.is_syncing() {
             return Ok(Vec::new());
         }
+        let is_damaged = (self.disk.as_ref()).is_some_and(|disk| disk.writer.is_damaged());
+        if is_damaged {
+            self.save_deferred();
+        }
         if let Some(disk) = &self.disk {
-            let is_damaged = disk.writer.is_damaged();
             let snapshots = is_damaged.then(take_snapshots).transpose()?;
             if self.is_due(clock) || is_damaged {
                 disk.writer.commit(Job {

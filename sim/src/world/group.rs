@@ -10,7 +10,9 @@ use super::sending::destination;
 use crate::config::Durability;
 use crate::process::fault::frames;
 use crate::random::Random;
+use pasc_host::batch::Entry;
 use pasc_host::commit::GroupCommit;
+use pasc_host::deferred::Deferred;
 use pasc_host::timers::Timers;
 use std::mem::take;
 
@@ -29,6 +31,7 @@ pub(super) struct Group {
     /// The size of the batch that is being gathered.
     bytes: usize,
     commit: GroupCommit<Output>,
+    deferred: Deferred,
 }
 
 impl Group {
@@ -36,6 +39,7 @@ impl Group {
     pub(super) fn crash(&mut self, random: &mut Random) {
         self.synced += u64::from(take(&mut self.commit).is_syncing() && random.chance(0.5));
         self.bytes = 0;
+        self.deferred = Deferred::default();
     }
 }
 
@@ -88,14 +92,30 @@ impl World<'_> {
             synced,
             bytes,
             commit,
+            deferred,
         } = &mut self.nodes[usize::from(node)].group;
-        let (host, record) = (&mut self.hosts[member], &self.given.records);
-        let written = host
-            .disk
-            .write(record, *synced, 1 + u64::from(commit.is_syncing()));
+        let record = &self.given.records;
+        let (mut written, mut writers) = (Ok(()), Vec::new());
+        let mut write = |of: usize, entry: Entry| {
+            if let (Entry::Record(record), Ok(())) = (entry, &written) {
+                let takes = 1 + u64::from(commit.is_syncing());
+                written = self.hosts[of].disk.write(record, *synced, takes).map(drop);
+                *bytes += record.len();
+                writers.push(of);
+            }
+        };
+        if deferred.takes(record, durability) {
+            deferred.push(member, Entry::Record(record));
+            if deferred.is_due() {
+                deferred.drain(write).map_err(|error| error.to_string())?;
+            }
+        } else {
+            write(member, Entry::Record(record));
+        }
         written.map_err(|error| error.to_string())?;
-        host.snapshot(*synced)?;
-        *bytes += record.len();
+        for writer in writers {
+            self.hosts[writer].snapshot(*synced)?;
+        }
         let before = commit.deadline();
         let earlier = commit.add_record(record, durability, self.time);
         if let (None, Some(deadline)) = (before, commit.deadline()) {
