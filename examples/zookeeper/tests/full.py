@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Writes until an ensemble runs out of space: first on its disk, then within its limit for state. With more space and after a
-restart, every server must have all acknowledged writes and accept new ones. Needs root, to mount a small disk."""
+"""Writes until an ensemble runs out of space: first on its disk, then within its limit for state. At that limit, all servers must refuse
+new data and go on with everything else. With more space and after a restart, every server must have all acknowledged writes and accept
+new ones. Needs root, to mount a small disk."""
 
 import argparse
 import contextlib
@@ -11,6 +12,7 @@ from client import OPEN, Connection, buffer, number, text
 from servers import add_cluster, ensemble, measure, serving
 
 MOST_NODES = 5000
+QUOTA_EXCEEDED = -125
 
 
 def main():
@@ -20,12 +22,12 @@ def main():
     options = parser.parse_args()
     measure.heading("what is full", "acknowledged writes", "lost")
     with small_disk() as disk, serving(ensemble(options.port, [f"nodes.directory={disk}"], options.cluster)) as servers:
-        count = fill(servers, "No space left on device")
+        count = fill_disk(servers)
         subprocess.check_call(["mount", "-o", "remount,size=500m", disk])
         lost = recover("the disk", servers, count)
     limit = f"process.{'store' if options.cluster == 'external.toml' else 'server'}.limits.state_words=1000000"
     with serving(ensemble(options.port, [limit], options.cluster)) as servers:
-        count = fill(servers, "the state is unchanged")
+        count = fill_state(servers)
         for server in servers:
             server.settings = [setting for setting in server.settings if setting != limit]
         lost += recover("the state", servers, count)
@@ -42,14 +44,27 @@ def small_disk():
             subprocess.check_call(["umount", folder])
 
 
-def fill(servers, error):
-    """Creates nodes until the ensemble gives up with this error. Returns how many it has acknowledged."""
+def fill_disk(servers):
+    """Creates nodes until the ensemble gives up. Returns how many it has acknowledged."""
     client, count = Connection(servers[0].port), 0
     with contextlib.suppress(OSError):
         while count < MOST_NODES:
-            create(client, count)
+            assert create(client, count) == 0
             count += 1
-    measure.wait_for("the error message", lambda: any(error in server.log() for server in servers))
+    measure.wait_for("the error message", lambda: any("No space left on device" in server.log() for server in servers))
+    return count
+
+
+def fill_state(servers):
+    """Creates nodes until the ensemble refuses one. Returns how many it has acknowledged."""
+    client = Connection(servers[0].port)
+    count = next(n for n in range(MOST_NODES) if create(client, n) != 0)
+    for server in servers:
+        client = Connection(server.port)
+        assert create(client, count) == QUOTA_EXCEEDED and "writes that add data are refused" in server.log()
+        assert client.call("get_data", text("/0") + b"\0")[1].startswith(data(0))
+        assert client.call("set_data", text("/0") + data(0) + number(-1))[0] == 0
+        assert client.call("delete", text("/1") + number(-1))[0] == 0 and create(client, 1) == 0
     return count
 
 
@@ -62,14 +77,14 @@ def recover(name, servers, count):
     lost = set()
     for server in servers:
         client = Connection(server.wait().port)
-        create(client, MOST_NODES + server.node)
+        measure.wait_for("a write", lambda client=client, server=server: create(client, MOST_NODES + server.node) == 0)
         lost |= {n for n in range(count) if not client.call("get_data", text(f"/{n}") + b"\0")[1].startswith(data(n))}
     measure.row(name, count, len(lost))
     return len(lost)
 
 
 def create(client, n):
-    assert client.call("create", text(f"/{n}") + data(n) + OPEN + number(0))[0] == 0
+    return client.call("create", text(f"/{n}") + data(n) + OPEN + number(0))[0]
 
 
 def data(n):

@@ -1,23 +1,40 @@
 """Lets the tests of kazoo, a client for Python, start our servers in place of ZooKeeper's. `kazoo_suite.py` loads this."""
 
 import os
+import pathlib
+import subprocess
 import sys
+import tempfile
 import types
 
-from servers import Debian, Pasc, ensemble
+from servers import Debian, ensemble, measure
 
 PORT = int(os.environ.get("ZOOKEEPER_PORT", "24110"))
 IS_DEBIAN = "ZOOKEEPER_DEBIAN" in os.environ
 CLUSTER = os.environ["ZOOKEEPER_CLUSTER"]
 
-# These need encryption, or members that change, or a server that answers without the others.
-LEFT_OUT = ["TestSSLClient", "TestReconfig"]
-if CLUSTER == "external.toml":
-    LEFT_OUT.append("TestReadOnlyMode")
+# Debian's server is not set up for TLS or `reconfig`. With stores, no server can answer without the others.
+LEFT_OUT = ["TestSSLClient", "TestReconfig"] if IS_DEBIAN else ["TestReadOnlyMode"] * (CLUSTER == "external.toml")
+
+# Each server has a second port for TLS, where clients need a certificate.
+SECURE_OFFSET = 3
+CERTIFICATES = tempfile.TemporaryDirectory(prefix="certificates-")
+TLS = pathlib.Path(CERTIFICATES.name, "tls")
 
 
 def pytest_collection_modifyitems(items):
     items[:] = [item for item in items if not any(name in item.nodeid for name in LEFT_OUT)]
+
+
+def settings():
+    """What our servers need for the tests of TLS and `reconfig`."""
+    if not TLS.exists():
+        for command in (["init", "all=127.0.0.1"], ["client", "kazoo"]):
+            subprocess.run([measure.PASC, "cert", *command, "--dir", TLS], check=True, capture_output=True)
+    plain, secure = (f'listen = "127.0.0.1:{PORT // 100}{{n}}{PORT % 10 + offset}", process = "server"' for offset in (0, SECURE_OFFSET))
+    files = f'certificate = "{TLS}/node-all.pem", key = "{TLS}/node-all.key", authority = "{TLS}/ca.pem"'
+    ports = f'port=[{{ {plain} }}, {{ {secure}, tls = true, {files}, client_certificates = "required" }}]'
+    return [ports, "process.server.params.reconfig_enabled=true"]
 
 
 class ManagedServer:
@@ -26,6 +43,7 @@ class ManagedServer:
     def __init__(self, server):
         self.server = server
         self.address = server.address
+        self.secure_address = f"{server.host}:{server.port + SECURE_OFFSET}"
         self.client_port = server.port
 
     @property
@@ -48,7 +66,7 @@ class Cluster:
         self.begin()
 
     def begin(self):
-        servers = Debian.ensemble(PORT) if IS_DEBIAN else ensemble(PORT, cluster=CLUSTER)
+        servers = Debian.ensemble(PORT) if IS_DEBIAN else ensemble(PORT, settings(), CLUSTER)
         self.servers = [ManagedServer(server) for server in servers]
 
     def __iter__(self):
@@ -69,6 +87,10 @@ class Cluster:
         self.begin()
 
     reset = terminate
+
+    def get_ssl_client_configuration(self):
+        files = {"client_key": "client-kazoo.key", "client_cert": "client-kazoo.pem", "ca_cert": "ca.pem"}
+        return {name: (TLS / file).read_bytes() for name, file in files.items()}
 
     def get_logs(self):
         return [server.server.log() for server in self.servers]
