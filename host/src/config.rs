@@ -3,6 +3,7 @@
 use crate::span::Span;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use toml::Value as Toml;
 
 /// Where nodes listen and keep their files when they really run.
@@ -13,6 +14,8 @@ pub struct Nodes {
     pub port: u16,
     /// Nodes that listen elsewhere, with address and port.
     pub listen: BTreeMap<String, String>,
+    /// The IP address on which each node listens, if not that of its own host.
+    pub bind: Option<IpAddr>,
     /// The directory with a directory for each node.
     pub directory: Option<String>,
 }
@@ -22,6 +25,7 @@ impl Default for Nodes {
         Nodes {
             port: 7400,
             listen: BTreeMap::new(),
+            bind: None,
             directory: None,
         }
     }
@@ -61,6 +65,31 @@ pub struct Port {
     /// What the message `Opened` calls the port.
     #[serde(default)]
     pub name: String,
+    /// Whether it speaks TLS.
+    #[serde(default)]
+    pub tls: bool,
+    /// The file of its certificate, if not the node's.
+    pub certificate: Option<String>,
+    /// The file of that certificate's key.
+    pub key: Option<String>,
+    /// The file of the authorities for client certificates, if not the node's.
+    pub authority: Option<String>,
+    /// Whether clients need a certificate.
+    #[serde(default)]
+    pub client_certificates: ClientCertificates,
+}
+
+/// Whether the clients of a TLS port need a certificate.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ClientCertificates {
+    /// They are not asked for one.
+    #[default]
+    None,
+    /// They need none, but one that they show must be valid.
+    Optional,
+    /// They need one.
+    Required,
 }
 
 /// When outputs leave, and what a crash leaves.
@@ -123,6 +152,9 @@ pub struct Kind {
     /// Parameters.
     #[serde(default)]
     pub params: BTreeMap<String, Toml>,
+    /// Parameters whose values real nodes read from these files.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, String>,
     /// Limits.
     #[serde(default)]
     pub limits: BTreeMap<String, u64>,

@@ -33,6 +33,7 @@ pub struct Control {
     wall_clock: Option<u64>,
     booted: Option<u64>,
     observe: Option<u64>,
+    peer: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -51,6 +52,7 @@ impl Control {
             wall_clock: find("WallClock", &[("offset", Some(&Type::Duration))]),
             booted: find("Booted", &[]),
             observe: find("Observe", &[]),
+            peer: find("Peer", &[("line", Some(&Type::Text))]),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -73,6 +75,13 @@ impl Control {
     /// The input that asks a process for its figures.
     pub fn observe(&self, to: &str) -> Option<Vec<u8>> {
         input(self.observe, to, &[])
+    }
+
+    /// The line of an output that tells the host about a further node.
+    pub fn peer<'f>(&self, output: &'f [u8]) -> Option<&'f str> {
+        let frame = Frame::parse(output).ok()?;
+        let is_peer = Some(frame.fingerprint) == self.peer && frame.destination == HOST;
+        str::from_utf8(frame.body.get(4..).filter(|_| is_peer)?).ok()
     }
 
     /// Reads an output that is addressed to the host.

@@ -4,10 +4,11 @@ use crate::config::{Durability, Kind, Nodes, Port, check_socket};
 use crate::values::{coerce, to_json};
 use pasc_traces::json;
 use pasc_traces::near::did_you_mean;
-use pasc_vm::Program;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
+use pasc_vm::types::{Type, TypeId};
+use pasc_vm::{Program, Value};
 use serde_json::Value as Json;
 
 /// One process.
@@ -119,21 +120,44 @@ fn options(
         set.map_err(|error| format!("{}: {error}", kind.name))?;
     }
     for (name, value) in &kind.params {
-        let names = || program.params.iter().map(|param| param.name.as_str());
-        let param = program.params.iter().find(|param| param.name == *name);
-        let param = param.ok_or_else(|| {
-            let hint = did_you_mean(name, names());
-            let (kind, file) = (&kind.name, &kind.program);
-            format!("{kind}: `{file}` has no parameter `{name}`{hint}")
-        })?;
+        let ty = param_type(kind, program, name)?;
         let mut json = to_json(value)?;
         expand(kinds, &mut json, number)?;
-        coerce(&program.types, param.ty, &mut json);
+        coerce(&program.types, ty, &mut json);
         let place = format!("{}: the parameter `{name}`", kind.name);
-        let value = json::read_with_defaults(program, param.ty, &json, &place)?;
+        let value = json::read_with_defaults(program, ty, &json, &place)?;
         options.params.push((name.clone(), value));
     }
+    for name in kind.secrets.keys() {
+        secret_value(kind, program, name, "")?;
+    }
     Ok(options.sealed())
+}
+
+fn param_type(kind: &Kind, program: &Program, name: &str) -> Result<TypeId, String> {
+    let param = program.params.iter().find(|param| param.name == name);
+    param.map(|param| param.ty).ok_or_else(|| {
+        let hint = did_you_mean(name, program.params.iter().map(|param| param.name.as_str()));
+        let (kind, file) = (&kind.name, &kind.program);
+        format!("{kind}: `{file}` has no parameter `{name}`{hint}")
+    })
+}
+
+/// The value of a parameter whose file holds this secret. The error is a sentence.
+pub fn secret_value(
+    kind: &Kind,
+    program: &Program,
+    name: &str,
+    secret: &str,
+) -> Result<Value, String> {
+    match program.types.get(param_type(kind, program, name)?) {
+        Some(Type::Bytes) => Ok(Value::Bytes(secret.into())),
+        Some(Type::Text) => Ok(Value::Text(secret.to_owned())),
+        _ => Err(format!(
+            "{}: the secret `{name}` must be a parameter of the type `text` or `bytes`",
+            kind.name
+        )),
+    }
 }
 
 /// `{n}` in texts, and `@KIND` in lists.

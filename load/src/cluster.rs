@@ -1,11 +1,10 @@
 //! Measures a running cluster with the clients of its cluster file, and checks their answers as the simulator does.
 
 use crate::pace::{Measured, Pace, Stopwatch};
-use pasc_node::Caller;
+use pasc_node::{Caller, Endpoint};
 use pasc_sim::{Cluster, Live};
 use std::collections::hash_map::{Entry, HashMap};
 use std::io;
-use std::net::SocketAddr;
 
 /// Why a cluster could not be measured.
 pub enum Error {
@@ -15,10 +14,10 @@ pub enum Error {
     Io(io::Error),
 }
 
-/// Runs the clients. `address_of` says where a node listens.
+/// Runs the clients. `endpoint_of` says how to reach a node.
 pub fn measure(
     cluster: &Cluster,
-    address_of: &dyn Fn(usize) -> Result<SocketAddr, String>,
+    endpoint_of: &dyn Fn(usize) -> Result<Endpoint, String>,
     pace: Pace,
     checks_answers: bool,
 ) -> Result<Measured, Error> {
@@ -45,7 +44,7 @@ pub fn measure(
                 Entry::Occupied(known) => *known.get(),
                 Entry::Vacant(new) => {
                     owners.push(client);
-                    *new.insert(caller.add(address_of(node).map_err(Error::File)?))
+                    *new.insert(caller.add_endpoint(endpoint_of(node).map_err(Error::File)?))
                 }
             };
             caller.send(connection, &frame);

@@ -1,7 +1,11 @@
 //! Many connections to nodes, for a tool that plays clients: it sends frames and gets the answers.
 
+use crate::endpoint::Endpoint;
+use crate::net::Wire;
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
+use crate::peers::check_answer;
+use crate::tls::{Session, is_refusal};
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read};
@@ -15,13 +19,30 @@ const CHUNK: usize = 64 << 10;
 const PATIENCE: Duration = Duration::from_millis(20);
 
 struct Connection {
-    to: SocketAddr,
-    stream: Option<TcpStream>,
+    to: Endpoint,
+    stream: Option<Wire>,
     reader: FrameReader,
     outgoing: Outgoing,
     is_dirty: bool,
     /// No attempt to connect before that.
     retries: Instant,
+}
+
+impl Connection {
+    /// Gives up the socket. Fails if trying again would not help.
+    fn lose(&mut self, error: io::Error) -> io::Result<()> {
+        let wire = self.stream.take();
+        if is_refusal(&error) {
+            let text = format!("{}: {error}", self.to.address());
+            return Err(io::Error::new(error.kind(), text));
+        }
+        if wire.is_some_and(|wire| wire.session().is_some_and(Session::is_handshaking))
+            && let Some(plain) = self.to.fall_back(&error)
+        {
+            self.to = plain;
+        }
+        Ok(())
+    }
 }
 
 /// Connections that come back when they break.
@@ -47,6 +68,11 @@ impl Caller {
 
     /// Adds a connection to a node; its number. It is made when something is sent.
     pub fn add(&mut self, to: SocketAddr) -> usize {
+        self.add_endpoint(to.into())
+    }
+
+    /// The same for a node that may need TLS.
+    pub fn add_endpoint(&mut self, to: Endpoint) -> usize {
         self.connections.push(Connection {
             to,
             stream: None,
@@ -77,7 +103,7 @@ impl Caller {
             return Err(ErrorKind::WouldBlock.into());
         }
         connection.retries = now + PATIENCE;
-        let stream = std::net::TcpStream::connect(connection.to)?;
+        let stream = std::net::TcpStream::connect(connection.to.address())?;
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
         let mut stream = TcpStream::from_std(stream);
@@ -85,12 +111,13 @@ impl Caller {
         self.poll
             .registry()
             .register(&mut stream, Token(index), both)?;
-        connection.stream = Some(stream);
+        connection.stream = Some(Wire::new(stream, connection.to.session()?));
         (connection.reader, connection.outgoing) = Default::default();
         Ok(())
     }
 
     /// Sends what waits, and hands over the answers that come until then, with the numbers of their connections.
+    /// Fails if a node and this tool do not accept each other's certificates.
     pub fn wait(
         &mut self,
         timeout: Duration,
@@ -98,50 +125,47 @@ impl Caller {
     ) -> io::Result<()> {
         for index in std::mem::take(&mut self.dirty) {
             self.connections[index].is_dirty = false;
-            self.write(index);
+            self.write(index)?;
         }
         match self.poll.poll(&mut self.events, Some(timeout)) {
             Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error),
             _ => {}
         }
-        let happened = self
-            .events
-            .iter()
-            .map(|event| (event.token().0, event.is_writable()));
-        for (index, is_writable) in happened.collect::<Vec<_>>() {
-            if is_writable {
-                self.write(index);
+        let happened = self.events.iter().map(|event| event.token().0);
+        for index in happened.collect::<Vec<_>>() {
+            // Reading comes first: it may finish the handshake, or find the reason for a refusal.
+            if let Err(error) = self.read(index, &mut hand) {
+                self.connections[index].lose(error)?;
             }
-            self.read(index, &mut hand);
+            self.write(index)?;
         }
         Ok(())
     }
 
-    fn write(&mut self, index: usize) {
+    fn write(&mut self, index: usize) -> io::Result<()> {
         let connection = &mut self.connections[index];
-        if let Some(socket) = &mut connection.stream
-            && connection.outgoing.write_to(socket).is_err()
-        {
-            connection.stream = None;
+        let wire = connection.stream.as_mut();
+        match wire.map(|wire| connection.outgoing.write_to(wire)) {
+            Some(Err(error)) => connection.lose(error),
+            _ => Ok(()),
         }
     }
 
-    fn read(&mut self, index: usize, hand: &mut impl FnMut(usize, &[u8])) {
+    fn read(&mut self, index: usize, hand: &mut impl FnMut(usize, &[u8])) -> io::Result<()> {
         let Connection { stream, reader, .. } = &mut self.connections[index];
-        while let Some(socket) = stream {
-            let is_broken = match try_io(|| socket.read(&mut self.buffer)) {
-                None => return,
-                Some(Ok(count)) if count > 0 => {
-                    let bytes = &self.buffer[..count];
-                    reader
-                        .feed(bytes, LONGEST, |frame| hand(index, frame))
-                        .is_err()
-                }
-                Some(_) => true,
-            };
-            if is_broken {
-                *stream = None;
+        while let Some(wire) = stream
+            && let Some(count) = try_io(|| wire.read(&mut self.buffer))
+        {
+            let (bytes, mut checked) = (&self.buffer[..count?], Ok(()));
+            let fed = reader.feed(bytes, LONGEST, |frame| match check_answer(frame) {
+                Ok(()) => hand(index, frame),
+                refused => checked = refused,
+            });
+            checked?;
+            if bytes.is_empty() || fed.is_err() {
+                return Err(ErrorKind::ConnectionAborted.into());
             }
         }
+        Ok(())
     }
 }

@@ -14,10 +14,12 @@
 //! | `processes/` | no output gets lost unnoticed, and the inputs can be recorded for a replay |
 //! | `journal/` | nothing that was synced is forgotten, or the node does not start |
 //! | `net/` | sockets are served in the order in which they became ready |
+//! | `tls/` | no byte passes before the other side's certificate has been checked, and bad new files change nothing |
 
 mod caller;
 mod clients;
 mod clock;
+mod endpoint;
 mod error;
 mod identity;
 mod journal;
@@ -28,10 +30,18 @@ mod peers;
 mod processes;
 mod setup;
 mod status;
+mod tls;
 
 pub use caller::Caller;
+pub use endpoint::Endpoint;
 pub use error::Failed;
 pub use journal::{create_directory, delete_state, replace_file};
+pub use net::Channel;
 pub use node::{Ended, Node, Pulse, Stopper};
+pub use peers::check_answer;
 pub use processes::trace_file;
-pub use setup::{Extras, Level, Peer, Port, PortExtras, Report, Resident, Restarts, Setup};
+pub use setup::{
+    ClientCertificates, Extras, Level, NodeTls, Peer, Port, PortExtras, PortTls, Report, Resident,
+    Restarts, Setup, TlsFiles,
+};
+pub use tls::{Certificate, Role, read_certificates};

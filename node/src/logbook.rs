@@ -10,6 +10,8 @@ const MOST_LINES: u32 = 20;
 /// How often a lasting problem is repeated.
 const REMINDER: Duration = Duration::from_secs(60);
 const MOST_REMINDERS: usize = 100;
+/// Anybody can cause a refusal, so these have their own limit and cannot crowd out other problems.
+const MOST_REFUSALS: usize = 30;
 
 /// A handle to the log. All clones share the limits.
 #[derive(Clone)]
@@ -23,6 +25,8 @@ struct Recent {
     /// Frequent lines in this second, by level.
     lines: [u32; 3],
     reminded: HashMap<String, Instant>,
+    refused: HashMap<String, Instant>,
+    refusals: u64,
 }
 
 impl Logbook {
@@ -55,11 +59,34 @@ impl Logbook {
         }
     }
 
+    /// Counts a connection that was refused because of TLS, and logs it unless the same was logged recently.
+    pub(crate) fn refusal(&self, whom: &str, why: &str) {
+        let text = format!("refused {whom}: {why}");
+        let recent = &mut *self.recent();
+        recent.refusals += 1;
+        if !recent.refused.contains_key(&text) && recent.refused.len() < MOST_REFUSALS {
+            self.write(Level::Warning, &text);
+            recent.refused.insert(text, Instant::now());
+            if recent.refused.len() == MOST_REFUSALS {
+                let text =
+                    "further refusals are only counted for now, in `pasc_tls_refusals_total`";
+                self.write(Level::Warning, text);
+            }
+        }
+    }
+
+    pub(crate) fn refusals(&self) -> u64 {
+        self.recent().refusals
+    }
+
     /// Starts the next second.
     pub(crate) fn tick(&self) {
-        let Recent { lines, reminded } = &mut *self.recent();
-        reminded.retain(|_, when| when.elapsed() < REMINDER);
-        let hidden = std::mem::take(lines).map(|count| count.saturating_sub(MOST_LINES));
+        let recent = &mut *self.recent();
+        for logged in [&mut recent.reminded, &mut recent.refused] {
+            logged.retain(|_, when| when.elapsed() < REMINDER);
+        }
+        let hidden =
+            std::mem::take(&mut recent.lines).map(|count| count.saturating_sub(MOST_LINES));
         if let hidden @ 1.. = hidden.iter().sum::<u32>() {
             let text = format!("{hidden} more log lines within a second were left out");
             self.write(Level::Warning, &text);

@@ -1,6 +1,7 @@
 //! What a node is made from, and what it tells while it runs.
 
 use pasc_host::compact::Origin;
+pub use pasc_host::config::ClientCertificates;
 use pasc_host::config::Durability;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -42,6 +43,8 @@ pub struct Extras {
     pub restarts: Restarts,
     /// Further settings of the ports for clients, by their index in [`Setup::ports`].
     pub ports: BTreeMap<usize, PortExtras>,
+    /// Mutual TLS on the node port.
+    pub tls: Option<NodeTls>,
 }
 
 /// Optional settings of a port for clients.
@@ -50,6 +53,39 @@ pub struct Extras {
 pub struct PortExtras {
     /// What `Opened` calls the port.
     pub name: String,
+    /// With this, the port speaks only TLS.
+    pub tls: Option<PortTls>,
+}
+
+/// PEM files. A node reads them again when they change.
+#[derive(Clone, Debug)]
+pub struct TlsFiles {
+    /// The own certificate, and any intermediate ones.
+    pub certificate: PathBuf,
+    /// Its private key. This may be the same file.
+    pub key: PathBuf,
+    /// The authorities whose certificates are trusted. Only a port that asks for none can do without.
+    pub authority: Option<PathBuf>,
+}
+
+/// TLS on a node port.
+#[derive(Clone, Debug)]
+pub struct NodeTls {
+    /// The own files.
+    pub files: TlsFiles,
+    /// The `host:port` by which others know the node. Its certificate must be valid for that host.
+    pub place: String,
+    /// If not, the node also talks to nodes and tools without TLS.
+    pub is_required: bool,
+}
+
+/// TLS on a port for clients.
+#[derive(Clone, Debug)]
+pub struct PortTls {
+    /// The server's files.
+    pub files: TlsFiles,
+    /// Whether clients need a certificate.
+    pub client_certificates: ClientCertificates,
 }
 
 /// How often a node has restarted by itself.

@@ -7,7 +7,7 @@ use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::cluster_file::merge::{merge, set};
-use pasc_host::cluster_file::{self, Config};
+use pasc_host::cluster_file::{self, Config, Tls};
 use pasc_host::members::Members;
 use pasc_traces::bounded;
 use pasc_vm::Program;
@@ -55,7 +55,7 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Failed> {
     text.map_err(|error| Failed::read(path.display(), &error))
 }
 
-/// Reads and checks a cluster file, and compiles the program of each kind of process. `nodes.directory` is always set.
+/// Reads and checks a cluster file, and compiles the program of each kind of process. Both directories are always set.
 pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Program>), Failed> {
     let inside = path.join("cluster.toml");
     if inside.is_file() {
@@ -92,6 +92,10 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Prog
         let directory = directory::default(path, &config, &members, is_per_file);
         config.nodes.directory = Some(directory.to_string_lossy().into_owned());
     }
+    if let Some(tls) = &mut config.tls {
+        let default = || beside(path, Tls::DIRECTORY).to_string_lossy().into_owned();
+        tls.directory.get_or_insert_with(default);
+    }
     Ok((config, programs))
 }
 
@@ -114,16 +118,7 @@ fn table(path: &Path, files: u32) -> Result<Table, Failed> {
         false => read_text(path)?,
     };
     let mut table: Table = toml::from_str(&text).map_err(|error| Failed::in_file(path, error))?;
-    let kinds = table.get_mut("process").and_then(Value::as_array_mut);
-    for kind in kinds.into_iter().flatten() {
-        if let Some(Value::String(program)) = kind.get_mut("program") {
-            *program = beside(path, program).to_string_lossy().into_owned();
-        }
-    }
-    let nodes = table.get_mut("nodes").and_then(Value::as_table_mut);
-    if let Some(Value::String(directory)) = nodes.and_then(|nodes| nodes.get_mut("directory")) {
-        *directory = beside(path, directory).to_string_lossy().into_owned();
-    }
+    resolve_paths(path, &mut table);
     match table.remove("extends") {
         None => Ok(table),
         Some(Value::String(base)) => {
@@ -139,6 +134,34 @@ fn table(path: &Path, files: u32) -> Result<Table, Failed> {
             Ok(base)
         }
         Some(_) => Err(Failed::in_file(path, "`extends` is the path of a file")),
+    }
+}
+
+/// Makes the paths that a cluster file contains relative to the working directory.
+fn resolve_paths(file: &Path, table: &mut Table) {
+    let resolve = |value: &mut Value| {
+        if let Value::String(path) = value {
+            *path = beside(file, path).to_string_lossy().into_owned();
+        }
+    };
+    for (name, value) in table.iter_mut() {
+        let keys = match name.as_str() {
+            "process" => &["program", "secrets"][..],
+            "nodes" => &["directory"],
+            "tls" | "port" => &Tls::PATHS,
+            _ => continue,
+        };
+        let items = match value {
+            Value::Array(items) => items.as_mut_slice(),
+            value => std::slice::from_mut(value),
+        };
+        let entries = items.iter_mut().filter_map(Value::as_table_mut).flatten();
+        for (_, value) in entries.filter(|(key, _)| keys.contains(&key.as_str())) {
+            match value {
+                Value::Table(files) => files.iter_mut().for_each(|(_, file)| resolve(file)),
+                value => resolve(value),
+            }
+        }
     }
 }
 

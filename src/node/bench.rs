@@ -189,7 +189,11 @@ fn measure_cluster(args: &BenchArgs, file: &Path, pace: Pace) -> Result<Measured
     if !cluster.has_clients() {
         return Err(plan.error("it has no [clients], which say what to ask"));
     }
-    let measured = measure(&cluster, &|node| plan.look_up(node), pace, !args.unchecked);
+    let endpoint_of = |node| {
+        let endpoint = plan.endpoint_at(node, plan.look_up(node)?);
+        endpoint.map_err(|failed| failed.text)
+    };
+    let measured = measure(&cluster, &endpoint_of, pace, !args.unchecked);
     measured.map_err(|error| match error {
         Error::File(text) => plan.error(text),
         Error::Io(error) => Failed::io(error),

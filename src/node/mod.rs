@@ -14,9 +14,10 @@ use crate::cli::process::run_command;
 use crate::load::cluster;
 use clap::Args;
 use logging::LogForm;
-use pasc_cluster::{Plan, check_is_local, restart, supervise};
+use pasc_cluster::{Plan, check_is_protected, restart, supervise};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::quoted;
+use pasc_host::config::Kind;
 use pasc_node::{Resident, trace_file};
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -57,7 +58,11 @@ pub(crate) struct NodeArgs {
 
 /// Runs a node until it is stopped.
 pub(crate) fn node(args: &NodeArgs) -> Result<Code, Failed> {
-    let plan = restart::prepare(|| cluster::plan(&args.cluster, &args.set))?;
+    let plan = restart::prepare(|| {
+        let mut plan = cluster::plan(&args.cluster, &args.set)?;
+        plan.read_secrets(plan.choose(args.name.as_deref())?)?;
+        Ok(plan)
+    })?;
     let index = plan.choose(args.name.as_deref())?;
     logging::start(args.log, plan.members.nodes[index].clone());
     if args.until_stdin_closes {
@@ -78,22 +83,30 @@ fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
     let residents = plan.residents(node);
     if let Some(directory) = &args.record {
         for ((_, kind), resident) in plan.on(node).zip(&residents) {
-            log_replay_command(&kind.program, resident, directory);
+            log_replay_command(kind, resident, directory);
         }
     }
     let (mut setup, mut extras) = plan.setup(node, residents, args.metrics.as_deref())?;
     if !args.insecure {
-        let ports = setup.ports.iter().map(|port| port.listen);
-        ports.chain([setup.listen]).try_for_each(check_is_local)?;
+        check_is_protected(&setup, &extras)?;
     }
     setup.record = args.record.clone();
     extras.restarts = restarts;
     supervise(setup, extras)
 }
 
-fn log_replay_command(file: &str, Resident { origin, .. }: &Resident, directory: &Path) {
+fn log_replay_command(kind: &Kind, Resident { origin, .. }: &Resident, directory: &Path) {
     let trace = trace_file(directory, &origin.options.own_address);
     let trace = quoted(&trace.display().to_string());
-    let command = run_command(file, &origin.program, &origin.options);
+    let mut options = origin.options.clone();
+    options
+        .params
+        .retain(|(name, _)| !kind.secrets.contains_key(name));
+    let mut command = run_command(&kind.program, &origin.program, &options);
+    command.extend(
+        kind.secrets
+            .keys()
+            .map(|name| format!(" --param {name}=SECRET")),
+    );
     log::info!("to repeat it:  {command} --trace {trace}");
 }

@@ -2,17 +2,18 @@
 
 use crate::load::{self, Loaded, cluster};
 use clap::Args;
-use pasc_cluster::remote::{from_json, read_frame};
+use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_host::Span;
 use pasc_lang::StepKind;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Options;
-use std::io::{ErrorKind, Write};
-use std::net::TcpStream;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+
+const LEAST_CONNECT_TIME: Duration = Duration::from_secs(5);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -59,21 +60,23 @@ pub(crate) fn send(args: &SendArgs) -> Result<Code, Failed> {
             from_source(path, &member.options, args)?
         }
     };
-    let address = plan.address(member.node)?;
+    let endpoint = plan.endpoint(member.node)?;
     let unreachable = |error: std::io::Error| {
         let node = &plan.members.nodes[member.node];
-        Failed::io(format!("{node} at {address}: {error}"))
+        Failed::io(format!("{node} at {}: {error}", endpoint.address()))
     };
-    let mut stream = TcpStream::connect(address).map_err(unreachable)?;
-    stream.write_all(&frame).map_err(unreachable)?;
+    let wait = Duration::from_micros(args.wait.0);
+    let mut session =
+        Session::open(&endpoint, wait.max(LEAST_CONNECT_TIME)).map_err(unreachable)?;
+    session.send(&frame).map_err(unreachable)?;
     let whose = Whose {
         program,
         own: &args.from,
     };
-    let until = Instant::now() + Duration::from_micros(args.wait.0);
+    let until = Instant::now() + wait;
     let mut out = Standard::new();
     for received in 0..args.answers {
-        let answer = read_frame(&mut stream, until).map_err(|error| match error.kind() {
+        let answer = session.receive(until).map_err(|error| match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => {
                 let text = format!(
                     "{received} of {} answers within {}",
@@ -86,6 +89,9 @@ pub(crate) fn send(args: &SendArgs) -> Result<Code, Failed> {
         out.write(jsonl::output_line(whose, &answer, true).as_bytes())?;
         out.write(b"\n")?;
         out.flush()?;
+    }
+    if args.answers == 0 {
+        session.close(until).map_err(unreachable)?;
     }
     Ok(Code::Done)
 }

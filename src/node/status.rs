@@ -10,7 +10,6 @@ use pasc_host::Span;
 use serde_json::{Map, Value as Json, json};
 use std::collections::HashMap;
 use std::fmt::Write as _;
-use std::io;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -87,11 +86,12 @@ impl Nodes {
         for (index, name) in plan.members.nodes.iter().enumerate() {
             // A malformed address is an error, but a name that does not resolve is only a node that is down.
             plan.place(index)?;
-            let address = plan
-                .address(index)
-                .map_err(|failed| io::Error::other(failed.text));
-            let answer = address.and_then(remote::status);
-            answers.push((name.clone(), answer.map_err(|error| error.to_string())));
+            let answer = match plan.address(index) {
+                Ok(address) => remote::status(&plan.endpoint_at(index, address)?)
+                    .map_err(|error| error.to_string()),
+                Err(failed) => Err(failed.text),
+            };
+            answers.push((name.clone(), answer));
         }
         Ok(Nodes {
             answers,
@@ -182,7 +182,15 @@ fn health(status: &Json) -> Vec<String> {
             link["refused"].as_str()?
         ))
     });
-    readiness.into_iter().chain(refusals).collect()
+    let tls_problems = list("links").filter_map(|link| {
+        let (node, problem) = (link["node"].as_str()?, link["tls_problem"].as_str()?);
+        Some(format!("has no link to {node}: {problem}"))
+    });
+    readiness
+        .into_iter()
+        .chain(refusals)
+        .chain(tls_problems)
+        .collect()
 }
 
 /// What the program tells of itself: the fields of all objects in a process's status.

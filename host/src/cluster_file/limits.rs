@@ -24,6 +24,7 @@ impl Config {
             return Err("a cluster has at least one [[process]]".to_owned());
         }
         self.check_numbers()?;
+        self.check_tls()?;
         let total: usize = self.process.iter().map(|kind| kind.numbers().len()).sum();
         if total > MAX_ENDPOINTS {
             return Err(format!(

@@ -6,10 +6,12 @@ mod clients;
 mod limits;
 pub mod merge;
 mod range;
+mod tls;
 
 pub use clients::{Ask, Busy, Clients, Meaning, Operation, Redirect, Reply, Suspect};
 pub use limits::{MAX_ENDPOINTS, MOST_OPERATIONS};
 pub use range::Range;
+pub use tls::Tls;
 
 use crate::Span;
 use crate::config::{Kind, Nodes, Port};
@@ -28,6 +30,8 @@ pub struct Config {
     /// Where nodes listen and keep their files. The simulator needs neither.
     #[serde(default)]
     pub nodes: Nodes,
+    /// TLS on the node ports. The simulator leaves it out.
+    pub tls: Option<Tls>,
     /// Ports for clients. The simulator leaves them out.
     #[serde(default)]
     pub port: Vec<Port>,

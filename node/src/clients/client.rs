@@ -5,14 +5,13 @@
 
 use super::protocol::{Command, Protocol, is_end_marker};
 use crate::error::Halt;
-use crate::net::header;
-use crate::net::stream::send;
-use mio::net::TcpStream;
+use crate::net::stream::try_io;
+use crate::net::{Wire, header};
 use pasc_host::guard::checksum;
 use pasc_vm::process::Outputs;
 use std::collections::VecDeque;
 use std::hint::black_box;
-use std::io::{ErrorKind, IoSlice};
+use std::io::{ErrorKind, IoSlice, Write};
 use std::ptr;
 
 /// The most pieces that go to a socket at once.
@@ -152,7 +151,19 @@ impl Client {
     }
 
     /// Writes as much as the socket takes.
-    pub(super) fn write_to(&mut self, socket: &mut TcpStream) -> Flow {
+    pub(super) fn write_to(&mut self, wire: &mut Wire) -> Flow {
+        let flow = self.write_frames(wire);
+        if !matches!(flow, Flow::Done | Flow::Over) {
+            return flow;
+        }
+        match try_io(|| wire.flush()) {
+            None => Flow::Blocked,
+            Some(Ok(())) => flow,
+            Some(Err(_)) => Flow::Over,
+        }
+    }
+
+    fn write_frames(&mut self, wire: &mut Wire) -> Flow {
         if !self.is_intact() {
             return Flow::Damaged;
         }
@@ -182,7 +193,7 @@ impl Client {
             }
             let written = match next.pieces.iter().all(|piece| piece.is_empty()) {
                 true => Ok(0),
-                false => send(socket, &next.pieces[..next.count]),
+                false => wire.write_vectored(&next.pieces[..next.count]),
             };
             let lengths = next.lengths;
             match written {

@@ -14,13 +14,12 @@ pub(crate) use protocol::Protocol;
 use crate::clock::{Clock, processor_time};
 use crate::error::Halt;
 use crate::logbook::Logbook;
-use crate::net::stream::{receive, try_io};
-use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source};
+use crate::net::stream::try_io;
+use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire};
 use crate::processes::{Input, Processes};
 use crate::setup::Level;
 use client::{Client, Flow};
 use mio::event::Event;
-use mio::net::TcpStream;
 use pasc_host::guard::{Damaged, Guarded};
 use protocol::{PREFIX_BYTES, SUFFIX_BYTES};
 use share::{CREDIT, Share, Shares};
@@ -29,7 +28,6 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::io::Read;
 use std::mem::{replace, take};
-use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
 /// The size of the buffer for [`Clients::read`], which has room for a frame around the bytes.
@@ -88,6 +86,12 @@ struct Connection {
     last_written: Option<u64>,
 }
 
+impl Connection {
+    fn has_unsent(&self) -> bool {
+        self.client.unsent_bytes() > 0 || self.socket.wire().has_unsent()
+    }
+}
+
 pub(crate) struct Clients {
     connections: Slab<Connection>,
     last_number: Guarded<u64>,
@@ -131,17 +135,21 @@ impl Clients {
     /// Adds a connection to a process, and returns its number and address. `None` means that it cannot be watched.
     pub(crate) fn accept(
         &mut self,
-        stream: TcpStream,
+        wire: Wire,
         (process, protocol): (usize, Protocol),
         node: &str,
         now: u64,
         network: &mut Network,
     ) -> Result<Option<(u64, String)>, Damaged> {
         let index = self.connections.vacant_key();
-        let Some(socket) = Socket::new(stream, Source::Client(index), &network.poller, &self.log)
+        let Some(mut socket) = Socket::new(wire, Source::Client(index), &network.poller, &self.log)
         else {
             return Ok(None);
         };
+        // The first request may have been read along with the end of the handshake.
+        if socket.wire().session().is_some() {
+            socket.queue_read(&mut network.poller);
+        }
         self.last_number.update(|number| *number += NUMBER_STEP)?;
         let number = *self.last_number.get()?;
         let address = connection_address(node, number);
@@ -185,7 +193,7 @@ impl Clients {
     }
 
     pub(crate) fn has_unsent(&self) -> bool {
-        self.open().any(|open| open.client.unsent_bytes() > 0)
+        self.open().any(Connection::has_unsent)
     }
 
     fn open(&self) -> impl Iterator<Item = &Connection> {
@@ -238,7 +246,7 @@ impl Clients {
         }
         let (process, chunk) = (client.process(), connection.share.chunk);
         let space = &mut buffer[PREFIX_BYTES..PREFIX_BYTES + chunk];
-        Ok(match try_io(|| receive(socket.stream(), space)) {
+        Ok(match try_io(|| socket.wire_mut().read(space)) {
             None => Received::Nothing,
             Some(Ok(0) | Err(_)) => Received::End,
             Some(Ok(count)) => Received::Request(Request {
@@ -333,7 +341,7 @@ impl Clients {
         }
         if !connection.is_blocked {
             let before = client.unsent_bytes();
-            let flow = client.write_to(socket.stream());
+            let flow = client.write_to(socket.wire_mut());
             let sent = before - client.unsent_bytes();
             self.unsent_bytes = self.unsent_bytes.saturating_sub(sent);
             match flow {
@@ -366,7 +374,7 @@ impl Clients {
             if let Some(connection) = open_mut(&mut self.connections, index)
                 && connection.client.number() == number
                 && let before = connection.last_written.take()
-                && connection.client.unsent_bytes() > 0
+                && connection.has_unsent()
             {
                 let written = Some(connection.client.written_bytes());
                 if written == before {
@@ -420,10 +428,7 @@ impl Clients {
         network.routes.remove(client.address().as_bytes());
         self.unsent_bytes = self.unsent_bytes.saturating_sub(client.unsent_bytes());
         client.discard_outputs();
-        if socket.is_ending()
-            || socket.stream().shutdown(Shutdown::Write).is_err()
-            || closing == Closing::CutOff
-        {
+        if socket.wire_mut().finish().is_err() || socket.is_ending() || closing == Closing::CutOff {
             return self.remove(index, &network.poller);
         }
         self.lingering.push_back((Instant::now() + LINGER, index));
@@ -433,7 +438,7 @@ impl Clients {
     /// Discards what a lingering client still sends, until it closes the connection.
     fn discard_input(&mut self, index: usize, buffer: &mut [u8], poller: &mut Poller) {
         let socket = &mut self.connections[index].socket;
-        match try_io(|| socket.stream().read(buffer)) {
+        match try_io(|| socket.wire_mut().read(buffer)) {
             None => {}
             Some(Ok(0) | Err(_)) => self.remove(index, poller),
             Some(Ok(count)) => socket.finish_read(count == buffer.len(), poller),

@@ -104,7 +104,8 @@ pub(crate) fn write_from(
             Some(count) => *written += count,
         }
     }
-    Ok(Flow::Done)
+    let flushed = try_io(|| socket.flush()).transpose()?;
+    Ok(flushed.map_or(Flow::Blocked, |()| Flow::Done))
 }
 
 #[cfg(test)]

@@ -1,13 +1,17 @@
 //! What clients and peers share: one poll, the queues of sockets to read and to write, and the routing table.
 
+mod channel;
 pub(crate) mod framing;
 pub(crate) mod header;
 mod poller;
 mod routes;
 pub(crate) mod stream;
+mod wire;
 
+pub use channel::Channel;
 pub(crate) use poller::{Poller, Socket, Source};
 pub(crate) use routes::{Route, Routes};
+pub(crate) use wire::Wire;
 
 /// The most that is read from a socket at once.
 pub(crate) const READ_BYTES: usize = 64 << 10;

@@ -3,11 +3,11 @@
 //! Events are edge-triggered, so a socket that may have more to read must be queued again. Clients and guests share the
 //! queues, so that neither can starve the other.
 
+use super::Wire;
 use super::stream::keep_alive;
 use crate::logbook::Logbook;
 use crate::setup::Level;
 use mio::event::{self, Event};
-use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token, Waker};
 use std::collections::VecDeque;
 use std::io;
@@ -26,28 +26,36 @@ pub(crate) enum Source {
     Link(usize),
     Client(usize),
     Guest(usize),
+    Handshake(usize),
 }
 
 impl Source {
+    const KINDS: usize = 5;
+    /// Greater indexes do not fit into a token.
+    pub(crate) const MOST_INDEXES: usize = usize::MAX / Source::KINDS;
+
     /// The socket that an event is about. The waker has none.
     pub(crate) fn of(event: &Event) -> Option<Source> {
         let Token(token) = event.token();
-        let source = match token % 4 {
-            0 => Source::Listener(token / 4),
-            1 => Source::Link(token / 4),
-            2 => Source::Client(token / 4),
-            _ => Source::Guest(token / 4),
+        let kind = match token % Source::KINDS {
+            0 => Source::Listener,
+            1 => Source::Link,
+            2 => Source::Client,
+            3 => Source::Guest,
+            _ => Source::Handshake,
         };
-        (event.token() != WAKER).then_some(source)
+        (event.token() != WAKER).then(|| kind(token / Source::KINDS))
     }
 
     fn token(self) -> Token {
-        Token(match self {
-            Source::Listener(index) => 4 * index,
-            Source::Link(index) => 4 * index + 1,
-            Source::Client(index) => 4 * index + 2,
-            Source::Guest(index) => 4 * index + 3,
-        })
+        let (kind, index) = match self {
+            Source::Listener(index) => (0, index),
+            Source::Link(index) => (1, index),
+            Source::Client(index) => (2, index),
+            Source::Guest(index) => (3, index),
+            Source::Handshake(index) => (4, index),
+        };
+        Token(Source::KINDS * index + kind)
     }
 }
 
@@ -83,6 +91,16 @@ impl Poller {
         registry.register(socket, source.token(), interest)
     }
 
+    pub(crate) fn watch_wire(&self, wire: &mut Wire, source: Source) -> io::Result<()> {
+        self.watch(wire.tcp_mut(), source)
+    }
+
+    /// Stops watching a connection. Dropping the result closes it, which ends the watch even after an error.
+    pub(crate) fn unwatch(&self, mut wire: Wire) -> Option<Wire> {
+        self.poll.registry().deregister(wire.tcp_mut()).ok()?;
+        Some(wire)
+    }
+
     pub(crate) fn wait(&mut self, events: &mut Events, timeout: Duration) -> io::Result<()> {
         self.poll.poll(events, Some(timeout))
     }
@@ -106,7 +124,7 @@ impl Poller {
 
 /// A connection that the node has accepted. It is in each queue of the poller at most once.
 pub(crate) struct Socket {
-    stream: TcpStream,
+    wire: Wire,
     source: Source,
     is_read_queued: bool,
     is_write_queued: bool,
@@ -117,21 +135,21 @@ pub(crate) struct Socket {
 impl Socket {
     /// Starts to watch a connection, or logs why that is impossible.
     pub(crate) fn new(
-        mut stream: TcpStream,
+        mut wire: Wire,
         source: Source,
         poller: &Poller,
         log: &Logbook,
     ) -> Option<Socket> {
         // These fail only if the connection is already broken, which the first read shows.
-        let _ = stream.set_nodelay(true);
-        let _ = keep_alive(&stream, KEEPALIVE);
-        if let Err(error) = poller.watch(&mut stream, source) {
+        let _ = wire.tcp().set_nodelay(true);
+        let _ = keep_alive(wire.tcp(), KEEPALIVE);
+        if let Err(error) = poller.watch_wire(&mut wire, source) {
             let text = format!("a connection cannot be watched: {error}");
             log.frequent(Level::Warning, &text);
             return None;
         }
         Some(Socket {
-            stream,
+            wire,
             source,
             is_read_queued: false,
             is_write_queued: false,
@@ -139,8 +157,12 @@ impl Socket {
         })
     }
 
-    pub(crate) fn stream(&mut self) -> &mut TcpStream {
-        &mut self.stream
+    pub(crate) fn wire(&self) -> &Wire {
+        &self.wire
+    }
+
+    pub(crate) fn wire_mut(&mut self) -> &mut Wire {
+        &mut self.wire
     }
 
     pub(crate) fn is_ending(&self) -> bool {
@@ -182,7 +204,7 @@ impl Socket {
 
     /// Queues another read if the last one filled its buffer, or if the end of the stream is still to be read.
     pub(crate) fn finish_read(&mut self, filled_buffer: bool, poller: &mut Poller) {
-        if filled_buffer || self.is_ending {
+        if filled_buffer || self.is_ending || self.wire.has_ended() {
             self.queue_read(poller);
         }
     }
@@ -192,9 +214,8 @@ impl Socket {
         self.is_write_queued = false;
     }
 
-    /// Stops watching the connection. Dropping the result closes it, which ends the watch even after an error.
-    pub(crate) fn unwatch(mut self, poller: &Poller) -> Option<TcpStream> {
-        poller.poll.registry().deregister(&mut self.stream).ok()?;
-        Some(self.stream)
+    /// See [`Poller::unwatch`].
+    pub(crate) fn unwatch(self, poller: &Poller) -> Option<Wire> {
+        poller.unwatch(self.wire)
     }
 }

@@ -9,7 +9,7 @@ const ENTRIES_PER_TICK: usize = 100_000;
 
 #[derive(Default)]
 pub(super) struct Audit {
-    /// The checksum of the settings at the start.
+    /// The checksum of the settings.
     settings: u64,
     /// How many ticks to skip before timers and routes are audited again.
     skips: u8,
@@ -20,15 +20,25 @@ impl Audit {
         Audit { settings, skips: 0 }
     }
 
+    pub(super) fn check_settings(&self, settings: u64) -> Result<(), Damaged> {
+        let is_intact = settings == self.settings;
+        is_intact
+            .then_some(())
+            .ok_or(Damaged("a setting of the node"))
+    }
+
+    /// Follows a deliberate change.
+    pub(super) fn accept_settings(&mut self, settings: u64) {
+        self.settings = settings;
+    }
+
     pub(super) fn tick(
         &mut self,
         settings: u64,
         routes: &Routes,
         processes: &Processes,
     ) -> Result<(), Damaged> {
-        if settings != self.settings {
-            return Err(Damaged("a setting of the node"));
-        }
+        self.check_settings(settings)?;
         if let Some(skips) = self.skips.checked_sub(1) {
             self.skips = skips;
             return Ok(());

@@ -5,6 +5,8 @@ use crate::setup::Setup;
 
 /// Descriptors for the standard streams, the poll, the log and compaction.
 const RESERVED: usize = 24;
+/// Each direction of a link may need a second descriptor while it reconnects.
+const PER_LINK: usize = 2;
 /// HTTP connections, at least and at most.
 const HTTP: [usize; 2] = [8, 64];
 /// Connections to the node port for tools, besides those of the peers.
@@ -21,8 +23,7 @@ pub(super) struct Capacity {
 
 impl Capacity {
     pub(super) fn new(setup: &Setup) -> Result<Capacity, Failed> {
-        // Each direction of a link may need a second descriptor while it reconnects.
-        let links = 2 * setup.peers.len();
+        let links = PER_LINK * setup.peers.len();
         let limit = raise_file_limit();
         let http = (limit / 16).clamp(HTTP[0], HTTP[1]);
         let reserved = RESERVED + 2 * http + links + setup.ports.len() + setup.residents.len();
@@ -38,6 +39,12 @@ impl Capacity {
             guests: limit - reserved,
             http,
         })
+    }
+
+    /// Makes room for a link that the setup did not have.
+    pub(super) fn reserve_link(&mut self) {
+        self.clients = self.clients.saturating_sub(2 * PER_LINK);
+        self.guests = self.guests.saturating_sub(PER_LINK);
     }
 }
 

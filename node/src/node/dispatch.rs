@@ -1,13 +1,11 @@
 //! The path of a message: from a socket to a process, from there through the journal, and out to a socket.
 
 use super::Node;
-use super::listeners::Purpose;
-use crate::clients::{Arrival, Closing, Protocol, Received};
+use crate::clients::{Closing, Received};
 use crate::error::{Failed, Halt};
 use crate::net::{Route, header};
 use crate::processes::Input;
 use crate::setup::Level;
-use mio::net::TcpStream;
 use pasc_host::config::Durability;
 use pasc_host::control::Event;
 use pasc_vm::frame::Frame;
@@ -16,71 +14,6 @@ use std::hint::black_box;
 
 /// From sockets to processes.
 impl Node {
-    /// Accepts all connections that wait at a port.
-    pub(super) fn accept(&mut self, listener: usize) -> Result<(), Halt> {
-        while let Some(stream) = self.listeners.accept(listener, &self.log) {
-            let purpose = self.listeners.purpose(listener)?;
-            if !self.make_room(purpose) {
-                self.monitor.count_refused_connection();
-                let text = "refusing connections, because the node may open no more files; raise `ulimit -n`";
-                self.log.remind(Level::Warning, text);
-            } else if let Purpose::Clients { process, protocol } = purpose {
-                self.open_client(stream, listener, process, protocol)?;
-            } else {
-                self.peers.guests().accept(stream, &self.network.poller);
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns whether another connection fits. Silent ones on the node port give way.
-    fn make_room(&mut self, purpose: Purpose) -> bool {
-        let capacity = match purpose {
-            Purpose::Guests => self.capacity.guests,
-            Purpose::Clients { .. } => self.capacity.clients,
-        };
-        let guests = self.peers.guests();
-        while self.clients.count_sockets() + guests.count() >= capacity {
-            let Some(oldest) = guests.oldest_silent() else {
-                return false;
-            };
-            if let Some(http) = guests.evict(oldest, &mut self.network) {
-                self.monitor.serve(http);
-            }
-        }
-        true
-    }
-
-    fn open_client(
-        &mut self,
-        stream: TcpStream,
-        listener: usize,
-        process: usize,
-        protocol: Protocol,
-    ) -> Result<(), Halt> {
-        let arrival = Arrival {
-            client: stream.peer_addr().ok(),
-            local: stream.local_addr().ok(),
-            listener: self.listeners.name(listener)?,
-            is_encrypted: false,
-        };
-        let (port, now) = ((process, protocol), self.clock.now());
-        let accepted = self
-            .clients
-            .accept(stream, port, &self.name, now, &mut self.network)?;
-        let Some((number, address)) = accepted else {
-            return Ok(());
-        };
-        if protocol.has_closed() {
-            self.journal.note_opened(process, number);
-        }
-        let to = self.processes[process].address();
-        if let Some(opened) = protocol.opened(&arrival, &address, to) {
-            self.deliver(process, &opened)?;
-        }
-        Ok(())
-    }
-
     pub(super) fn read_client(
         &mut self,
         client: usize,
@@ -207,14 +140,17 @@ impl Node {
     }
 
     /// Acts on a message from a process to its host.
-    fn handle_control(&mut self, process: usize, frame: &[u8]) -> Result<(), Failed> {
+    fn handle_control(&mut self, process: usize, frame: &[u8]) -> Result<(), Halt> {
+        if let Some(line) = self.processes[process].control().peer(frame) {
+            return Ok(self.add_peer(line)?);
+        }
         let process = &self.processes[process];
         let Some((event, line)) = process.control().event(frame) else {
             return Ok(());
         };
         let text = format!("{}: {line}", process.address());
         match event {
-            Event::Misconfigured => return Err(Failed::Setup(text)),
+            Event::Misconfigured => return Err(Failed::Setup(text).into()),
             Event::Notice => self.log.frequent(Level::Info, &text),
             Event::Alarm | Event::Diverged => {
                 self.monitor.count_alarm();

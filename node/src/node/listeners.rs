@@ -7,14 +7,19 @@ use crate::net::stream::try_io;
 use crate::net::{Poller, Source};
 use crate::processes::Processes;
 use crate::setup::{Extras, Level, Setup};
+use crate::tls::{Credentials, Usage, Watched};
 use mio::net::{TcpListener, TcpStream};
 use pasc_host::guard::{Damaged, Guarded};
 use std::net::SocketAddr;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// How long to wait after a connection could not be accepted.
 const RETRY: Duration = Duration::from_millis(100);
+
+/// The index of the node port.
+pub(super) const NODE_PORT: usize = 0;
 
 /// Who connects to a port.
 #[derive(Clone, Copy, Hash)]
@@ -27,6 +32,8 @@ struct Listener {
     socket: TcpListener,
     purpose: Guarded<Purpose>,
     name: Guarded<String>,
+    /// Set on a port for clients that speaks TLS.
+    tls: Option<Arc<Watched>>,
 }
 
 pub(super) struct Listeners {
@@ -36,7 +43,7 @@ pub(super) struct Listeners {
 }
 
 impl Listeners {
-    pub(super) fn bind(setup: &Setup, extras: &Extras) -> Result<Listeners, Failed> {
+    pub(super) fn bind(setup: &Setup, extras: &Extras, log: &Logbook) -> Result<Listeners, Failed> {
         let mut all = vec![bind(setup.listen, Purpose::Guests, "")?];
         for (index, port) in setup.ports.iter().enumerate() {
             let process = port.process;
@@ -45,7 +52,13 @@ impl Listeners {
                 .map_err(|error| Failed::Setup(format!("{}: {error}", program.name)))?;
             let extras = extras.ports.get(&index).cloned().unwrap_or_default();
             let purpose = Purpose::Clients { process, protocol };
-            all.push(bind(port.listen, purpose, &extras.name)?);
+            let tls = extras
+                .tls
+                .map(|tls| Watched::start(tls.files, Usage::Port(tls.client_certificates), log));
+            all.push(Listener {
+                tls: tls.transpose().map_err(Failed::Setup)?,
+                ..bind(port.listen, purpose, &extras.name)?
+            });
         }
         let retry_at = None;
         Ok(Listeners { all, retry_at })
@@ -67,7 +80,11 @@ impl Listeners {
             let text = match *listener.purpose.unchecked() {
                 Purpose::Guests => format!("listening on {address}"),
                 Purpose::Clients { process, .. } => {
-                    format!("`{}` listens on {address}", processes[process].address())
+                    let tls = listener.tls.as_ref().map_or("", |_| " with TLS");
+                    format!(
+                        "`{}` listens{tls} on {address}",
+                        processes[process].address()
+                    )
                 }
             };
             log.write(Level::Info, &text);
@@ -90,6 +107,15 @@ impl Listeners {
 
     pub(super) fn name(&self, index: usize) -> Result<&str, Damaged> {
         self.all[index].name.get().map(String::as_str)
+    }
+
+    /// The credentials of a port for clients, if it speaks TLS.
+    pub(super) fn credentials(&self, index: usize) -> Option<Arc<Credentials>> {
+        self.all[index].tls.as_ref().map(|tls| tls.current())
+    }
+
+    pub(super) fn all_credentials(&self) -> impl Iterator<Item = Arc<Credentials>> {
+        (0..self.all.len()).filter_map(|index| self.credentials(index))
     }
 
     /// Returns the next connection that waits at a port.
@@ -124,6 +150,7 @@ fn bind(address: SocketAddr, purpose: Purpose, name: &str) -> Result<Listener, F
         socket: TcpListener::bind(address).map_err(|error| cannot_listen(address, error))?,
         purpose: Guarded::new("the setting of a port", purpose),
         name: Guarded::new("the name of a port", name.to_owned()),
+        tls: None,
     })
 }
 

@@ -4,9 +4,12 @@
 //! The parts decide what happens to their own state. This file gives the order, and `dispatch.rs` carries messages from
 //! one part to another.
 
+mod arrivals;
 mod audit;
 mod capacity;
 mod dispatch;
+mod growth;
+mod handshakes;
 mod listeners;
 mod start;
 
@@ -22,6 +25,7 @@ use crate::setup::Level;
 use crate::status::{Monitor, ProcessStatus};
 use audit::Audit;
 use capacity::Capacity;
+use handshakes::Handshakes;
 use listeners::Listeners;
 use mio::event::Event;
 use mio::{Events, Waker};
@@ -79,7 +83,10 @@ pub struct Node {
     network: Network,
     processes: Processes,
     listeners: Listeners,
+    handshakes: Handshakes,
     peers: Peers,
+    /// How many links come from the setup. The others follow them.
+    known_peers: usize,
     clients: Clients,
     /// Dropped after `peers`, which shares its notes, so that the last note is saved before the directory is unlocked.
     journal: Journal,
@@ -156,6 +163,7 @@ impl Node {
         for listener in self.listeners.take_retries() {
             self.accept(listener)?;
         }
+        self.continue_handshakes()?;
         if !self.journal.is_full() {
             self.read_sockets(buffer)?;
             self.fire_timers()?;
@@ -184,6 +192,7 @@ impl Node {
     fn idle_time(&self) -> Duration {
         let takes_inputs = !self.journal.is_full();
         if self.processes.has_queued()
+            || self.handshakes.has_queued()
             || self.network.poller.has_queued_writes()
             || takes_inputs && self.network.poller.queued_reads() > 0
             || self.journal.needs_commit(&self.clock)
@@ -216,10 +225,10 @@ impl Node {
             Some(Source::Link(link)) => self.peers.handle_link_event(link, poller)?,
             Some(Source::Client(client)) => self.clients.handle_event(client, event, poller),
             Some(Source::Guest(guest)) => {
-                if let Some(http) = self.peers.guests().handle_event(guest, event, poller) {
-                    self.monitor.serve(http);
-                }
+                let visitor = self.peers.guests().handle_event(guest, event, poller);
+                self.hand_over(visitor);
             }
+            Some(Source::Handshake(handshake)) => self.handshakes.handle_event(handshake),
             None => {}
         }
         Ok(())
@@ -281,7 +290,7 @@ impl Node {
             match source {
                 Source::Client(client) => self.write_client(client)?,
                 Source::Guest(guest) => self.peers.guests().write(guest, &mut self.network),
-                Source::Listener(_) | Source::Link(_) => {}
+                Source::Listener(_) | Source::Link(_) | Source::Handshake(_) => {}
             }
         }
         self.peers.write_links();
@@ -328,7 +337,8 @@ impl Node {
         let settings = self.settings_checksum();
         self.audit
             .tick(settings, &self.network.routes, &self.processes)?;
-        self.peers.tick(&mut self.network.poller)?;
+        self.handshakes.tick();
+        self.peers.tick(&mut self.network)?;
         if let Some(problem) = self.journal.problem() {
             self.log.remind(Level::Error, &problem);
         }
@@ -337,7 +347,13 @@ impl Node {
 
     /// Covers everything that the cluster file has decided.
     fn settings_checksum(&self) -> u64 {
-        checksum(&(&self.name, &self.processes, &self.peers, self.capacity))
+        checksum(&(
+            &self.name,
+            &self.processes,
+            &self.peers,
+            self.known_peers,
+            self.capacity,
+        ))
     }
 
     /// Sends `Observe` to each process that declares it, and reports the replies along with the state of the parts.
@@ -353,6 +369,11 @@ impl Node {
             let process = &self.processes[index];
             statuses.push(ProcessStatus::new(process, statistics, replies));
         }
+        let credentials = self
+            .listeners
+            .all_credentials()
+            .chain(self.peers.credentials());
+        self.monitor.note_certificates(credentials);
         let (clients, peers, journal) = (&self.clients, &self.peers, &self.journal);
         Ok(self
             .monitor

@@ -2,6 +2,7 @@
 
 use super::audit::Audit;
 use super::capacity::Capacity;
+use super::handshakes::Handshakes;
 use super::listeners::{Listeners, cannot_listen};
 use super::{Node, Pulse, cannot_watch};
 use crate::clients::{Clients, connection_address};
@@ -9,11 +10,13 @@ use crate::error::Failed;
 use crate::journal::{Journal, Opener};
 use crate::logbook::Logbook;
 use crate::net::{Network, Poller, Route, Routes};
-use crate::peers::{Link, Membership, Peers};
+use crate::peers::{Link, Membership, Peers, Trust};
 use crate::processes::Processes;
-use crate::setup::{Extras, Level, Peer, Resident, Setup};
+use crate::setup::{Extras, Level, NodeTls, Peer, Resident, Setup};
 use crate::status::Monitor;
+use crate::tls::{NodeName, Usage, Watched};
 use pasc_host::control::HOST;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// A start is logged with a warning if wall time and elapsed time differ by more microseconds.
@@ -29,9 +32,19 @@ impl Node {
     pub fn start_with(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
         let capacity = Capacity::new(&setup)?;
         let poller = Poller::new().map_err(cannot_watch)?;
-        let listeners = Listeners::bind(&setup, &extras)?;
-        let log = Logbook::new(setup.report);
-        let monitor = Monitor::new(&setup.name, extras.restarts, capacity.http, poller.waker());
+        let log = Logbook::new(std::mem::replace(&mut setup.report, Box::new(|_, _| ())));
+        let trust = extras.tls.take().map(|tls| trust(tls, &setup.name, &log));
+        let trust = trust.transpose()?;
+        let listeners = Listeners::bind(&setup, &extras, &log)?;
+        let requires_tls = trust.as_ref().is_some_and(Trust::is_required);
+        let monitor = Monitor::new(
+            &setup.name,
+            extras.restarts,
+            capacity.http,
+            requires_tls,
+            poller.waker(),
+            &log,
+        );
         if let Some(address) = extras.metrics {
             let address = monitor
                 .listen(address)
@@ -59,17 +72,22 @@ impl Node {
         voters.retain(|name| !extras.diskless.contains(name));
         voters.extend(journal.notes().map(|_| setup.name.clone()));
         let membership = Membership::new(opened.identity, voters, journal.notes(), &log);
+        let known_peers = setup.peers.len();
         let links = setup.peers.into_iter().map(|peer| {
             let host = extras.hosts.remove(&peer.name);
-            Link::new(peer, host, residents, &log)
+            Link::new(peer, host, &processes, &log)
         });
+
+        let peers = Peers::new(membership, links.collect(), trust, residents, &log);
 
         let mut node = Node {
             name: setup.name,
             network: Network { poller, routes },
             processes,
             listeners,
-            peers: Peers::new(membership, links.collect(), residents, &log),
+            handshakes: Handshakes::new(&log),
+            peers,
+            known_peers,
             clients: Clients::new(&opened.connections, &clock, &log),
             journal,
             monitor,
@@ -113,6 +131,14 @@ impl Node {
             }
         }
     }
+}
+
+fn trust(tls: NodeTls, node: &str, log: &Logbook) -> Result<Trust, Failed> {
+    // Only the cluster files of the others know the host of a node that has no address of its own here.
+    let is_anywhere = |place: SocketAddr| place.ip().is_unspecified();
+    let name = (!tls.place.parse().is_ok_and(is_anywhere)).then(|| NodeName::new(node, &tls.place));
+    let watched = Watched::start(tls.files, Usage::Node(name), log).map_err(Failed::Setup)?;
+    Ok(Trust::new(watched, tls.is_required))
 }
 
 /// The routes to the host and to all processes of the cluster.

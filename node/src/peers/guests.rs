@@ -1,11 +1,12 @@
-//! The connections to the node port. A guest is another node, a tool that sends frames, or an HTTP client that has not
-//! been recognised yet.
+//! The connections to the node port. A guest is another node, a tool that sends frames, or a client of HTTP or TLS that
+//! has not been recognised yet. After its handshake, a TLS client becomes a guest again.
 
 use crate::logbook::Logbook;
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
-use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source};
+use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire};
 use crate::setup::Level;
+use crate::tls::{self, Certificate, Credentials};
 use mio::event::Event;
 use mio::net::TcpStream;
 use pasc_vm::frame::MAGIC;
@@ -17,7 +18,7 @@ use std::time::Instant;
 /// Who is at the other end.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Standing {
-    /// It connected at this time, and has not shown yet whether it speaks HTTP or frames.
+    /// It connected at this time, and has not shown yet which protocol it speaks.
     Silent(Instant),
     /// A tool, or a node of an earlier release.
     Anonymous,
@@ -25,6 +26,12 @@ pub(super) enum Standing {
     Peer(usize),
     /// A node whose frames are ignored.
     Refused,
+}
+
+/// A guest that speaks no frames.
+pub(crate) enum Visitor {
+    Http(Wire),
+    Tls(TcpStream),
 }
 
 /// The result of one read from a guest.
@@ -38,6 +45,9 @@ pub(crate) struct Arrivals {
 struct Guest {
     socket: Socket,
     standing: Standing,
+    certificate: Option<Certificate>,
+    /// For the log. A socket forgets it when the other side resets the connection.
+    ip: Option<IpAddr>,
     reader: FrameReader,
     outgoing: Outgoing,
     /// The addresses whose replies go to this connection.
@@ -57,11 +67,14 @@ impl Guests {
         }
     }
 
-    pub(crate) fn accept(&mut self, stream: TcpStream, poller: &Poller) {
+    pub(crate) fn accept(&mut self, wire: Wire, poller: &Poller) {
+        let (certificate, ip) = (wire.certificate(), wire.ip());
         let source = Source::Guest(self.all.vacant_key());
-        if let Some(socket) = Socket::new(stream, source, poller, &self.log) {
+        if let Some(socket) = Socket::new(wire, source, poller, &self.log) {
             self.all.insert(Guest {
                 socket,
+                certificate,
+                ip,
                 standing: Standing::Silent(Instant::now()),
                 reader: FrameReader::default(),
                 outgoing: Outgoing::default(),
@@ -74,13 +87,13 @@ impl Guests {
         self.all.len()
     }
 
-    /// Returns the connection if it turns out to speak HTTP.
+    /// Returns the connection if it turns out to speak no frames.
     pub(crate) fn handle_event(
         &mut self,
         index: usize,
         event: &Event,
         poller: &mut Poller,
-    ) -> Option<TcpStream> {
+    ) -> Option<Visitor> {
         let guest = self.all.get_mut(index)?;
         if let Standing::Silent(_) = guest.standing {
             guest.socket.note_end(event);
@@ -90,16 +103,27 @@ impl Guests {
         None
     }
 
-    /// Decides by the first bytes, once and for all, whether a guest speaks HTTP or frames.
-    fn detect_protocol(&mut self, index: usize, poller: &mut Poller) -> Option<TcpStream> {
+    /// Decides by the first bytes, once and for all, which protocol a guest speaks.
+    fn detect_protocol(&mut self, index: usize, poller: &mut Poller) -> Option<Visitor> {
         let guest = &mut self.all[index];
         let mut first = [0; MAGIC.len()];
-        match try_io(|| guest.socket.stream().peek(&mut first))? {
+        let is_plain = guest.socket.wire().session().is_none();
+        match try_io(|| guest.socket.wire_mut().peek(&mut first))? {
+            Ok(0) | Err(_) => _ = self.all.remove(index).socket.unwatch(poller),
+            Ok(_) if is_plain && first[0] == tls::FIRST_BYTE => {
+                let (tcp, _) = self.all.remove(index).socket.unwatch(poller)?.into_parts();
+                return Some(Visitor::Tls(tcp));
+            }
             Ok(count) if first[0].is_ascii_uppercase() && first[..count] != MAGIC[..count] => {
-                return self.all.remove(index).socket.unwatch(poller);
+                return self
+                    .all
+                    .remove(index)
+                    .socket
+                    .unwatch(poller)
+                    .map(Visitor::Http);
             }
             // A lone `P` may still become `POST`.
-            Ok(1) if first[0] == MAGIC[0] && !guest.socket.is_ending() => {}
+            Ok(1) if is_plain && first[0] == MAGIC[0] && !guest.socket.is_ending() => {}
             _ => {
                 guest.standing = Standing::Anonymous;
                 guest.socket.queue_read(poller);
@@ -119,13 +143,36 @@ impl Guests {
         silent.min().map(|(_, index)| index)
     }
 
-    /// Closes a silent connection, unless its first bytes have just arrived. Returns it if they are HTTP.
-    pub(crate) fn evict(&mut self, index: usize, network: &mut Network) -> Option<TcpStream> {
-        let http = self.detect_protocol(index, &mut network.poller);
+    /// Closes a silent connection, unless its first bytes have just arrived. Returns it if they are no frame.
+    pub(crate) fn evict(&mut self, index: usize, network: &mut Network) -> Option<Visitor> {
+        let visitor = self.detect_protocol(index, &mut network.poller);
         if let Some(Standing::Silent(_)) = self.standing(index) {
             self.remove(index, network);
         }
-        http
+        visitor
+    }
+
+    /// Closes the connections that have had the time for a handshake, and have not begun one.
+    pub(super) fn close_silent(&mut self, network: &mut Network) {
+        let is_late = |guest: &Guest| matches!(guest.standing, Standing::Silent(since) if since.elapsed() > tls::HANDSHAKE_TIME);
+        let late = self
+            .all
+            .iter()
+            .filter(|(_, guest)| guest.certificate.is_none() && is_late(guest));
+        for index in late.map(|(index, _)| index).collect::<Vec<_>>() {
+            self.remove(index, network);
+        }
+    }
+
+    /// The guests whose certificates new credentials do not accept, each with the reason.
+    pub(super) fn find_untrusted(&self, credentials: &Credentials) -> Vec<(usize, String)> {
+        let untrusted = self.all.iter().filter_map(|(index, guest)| {
+            let error = credentials
+                .check_client(guest.socket.wire().session()?)
+                .err()?;
+            Some((index, error.to_string()))
+        });
+        untrusted.collect()
     }
 
     /// Reads once. [`Guests::finish_read`] must follow when the frames have been delivered.
@@ -141,7 +188,7 @@ impl Guests {
         if let Standing::Silent(_) = guest.standing {
             return None;
         }
-        let read = try_io(|| guest.socket.stream().read(&mut buffer[..READ_BYTES]))?;
+        let read = try_io(|| guest.socket.wire_mut().read(&mut buffer[..READ_BYTES]))?;
         let Ok(count @ 1..) = read else {
             self.remove(index, network);
             return None;
@@ -192,7 +239,7 @@ impl Guests {
     pub(crate) fn write(&mut self, index: usize, network: &mut Network) {
         if let Some(guest) = self.all.get_mut(index) {
             guest.socket.begin_write();
-            let written = guest.outgoing.write_to(guest.socket.stream());
+            let written = guest.outgoing.write_to(guest.socket.wire_mut());
             if written.is_err() || guest.outgoing.unsent_bytes() > MOST_UNSENT_BYTES {
                 self.remove(index, network);
             }
@@ -201,7 +248,8 @@ impl Guests {
 
     pub(crate) fn has_unsent(&self) -> bool {
         let mut guests = self.all.iter();
-        guests.any(|(_, guest)| guest.outgoing.unsent_bytes() > 0)
+        guests
+            .any(|(_, guest)| guest.outgoing.unsent_bytes() > 0 || guest.socket.wire().has_unsent())
     }
 
     pub(super) fn standing(&self, index: usize) -> Option<Standing> {
@@ -214,15 +262,22 @@ impl Guests {
         }
     }
 
-    pub(super) fn ip(&mut self, index: usize) -> Option<IpAddr> {
-        let address = self.all.get_mut(index)?.socket.stream().peer_addr();
-        address.ok().map(|address| address.ip())
+    pub(super) fn certificate(&self, index: usize) -> Option<&Certificate> {
+        self.all.get(index)?.certificate.as_ref()
+    }
+
+    /// What the log calls a guest.
+    pub(super) fn describe(&self, index: usize, name: &str) -> String {
+        let ip = self.all.get(index).and_then(|guest| guest.ip);
+        ip.map_or_else(|| name.to_owned(), |ip| format!("{name} at {ip}"))
     }
 
     pub(super) fn remove(&mut self, index: usize, network: &mut Network) {
-        let Some(guest) = self.all.try_remove(index) else {
+        let Some(mut guest) = self.all.try_remove(index) else {
             return;
         };
+        // The connection may be broken already.
+        let _ = guest.socket.wire_mut().finish();
         guest.socket.unwatch(&network.poller);
         for address in &guest.addresses {
             if network.routes.get(address) == Some(Route::Guest(index)) {

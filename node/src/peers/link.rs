@@ -1,17 +1,22 @@
 //! The connection over which this node sends frames to another one. It comes back when it breaks.
 //!
 //! Each attempt resolves the peer's name, connects and says `Hello`. Frames follow once the peer has answered. A peer that
-//! has never answered may run an earlier release, so it gets them at once.
+//! has never answered may run an earlier release, so it gets them at once, unless it speaks TLS.
+//!
+//! With TLS, the handshake comes before `Hello`. If TLS is not required and the peer knows none, one attempt goes without.
 
 use super::backlog::Backlog;
 use super::membership::Membership;
-use super::signal::{LONGEST, Progress, Signal};
+use super::signal::{LONGEST, Progress, Signal, denial};
+use super::trust::Trust;
 use crate::identity::Identity;
 use crate::logbook::Logbook;
 use crate::net::framing::{Flow, FrameReader, Outgoing};
 use crate::net::stream::{give_up_after, keep_alive, try_io};
-use crate::net::{Poller, Source};
-use crate::setup::{Level, Peer, Resident};
+use crate::net::{Poller, Source, Wire};
+use crate::processes::Processes;
+use crate::setup::{Level, Peer};
+use crate::tls::{HANDSHAKE_TIME, NodeName, is_refusal, is_unanswered};
 use mio::Waker;
 use mio::net::TcpStream;
 use pasc_host::guard::Damaged;
@@ -37,12 +42,13 @@ enum State {
     /// The next attempt is due then.
     Down(Instant),
     Resolving(Receiver<io::Result<Vec<SocketAddr>>>),
-    Connecting(TcpStream),
+    /// Since then.
+    Connecting(Wire, Instant),
     Up(Connection),
 }
 
 struct Connection {
-    stream: TcpStream,
+    wire: Wire,
     since: Instant,
     answers: FrameReader,
     /// Signals and introductions, which leave before the backlog.
@@ -65,6 +71,10 @@ pub(crate) struct Link {
     backlog: Backlog,
     /// Why the peer and this node refuse each other.
     refusal: Option<String>,
+    /// Why the latest attempt with TLS has failed.
+    tls_problem: Option<String>,
+    /// Whether the next attempt goes without TLS.
+    falls_back: bool,
     /// Whether the log says that the connection is lost.
     is_missed: bool,
     log: Logbook,
@@ -75,10 +85,13 @@ pub(crate) struct Link {
 pub(crate) struct LinkStatus {
     pub(crate) node: String,
     pub(crate) connected: bool,
+    pub(crate) encrypted: bool,
     pub(crate) waiting_bytes: u64,
     pub(crate) lost: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) refused: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) tls_problem: Option<String>,
 }
 
 /// Covers the settings, which never change.
@@ -99,11 +112,11 @@ impl Link {
     pub(crate) fn new(
         peer: Peer,
         host: Option<String>,
-        residents: &[Resident],
+        processes: &Processes,
         log: &Logbook,
     ) -> Link {
         Link {
-            introductions: introductions(residents, &peer),
+            introductions: introductions(processes, &peer),
             peer,
             host,
             addresses: Vec::new(),
@@ -112,6 +125,8 @@ impl Link {
             attempt: 0,
             backlog: Backlog::new(),
             refusal: None,
+            tls_problem: None,
+            falls_back: false,
             is_missed: false,
             log: log.clone(),
         }
@@ -122,9 +137,17 @@ impl Link {
     }
 
     /// The peer's address as the cluster file has it.
-    fn place(&self) -> String {
+    pub(super) fn place(&self) -> String {
         let fixed = || self.peer.listen.to_string();
         self.host.clone().unwrap_or_else(fixed)
+    }
+
+    pub(super) fn node_name(&self) -> NodeName {
+        NodeName::new(self.node(), &self.place())
+    }
+
+    fn is_encrypted(&self) -> bool {
+        matches!(&self.state, State::Up(connection) if connection.wire.session().is_some())
     }
 
     fn is_up(&self) -> bool {
@@ -136,9 +159,11 @@ impl Link {
         LinkStatus {
             node: self.peer.name.clone(),
             connected: self.is_up(),
+            encrypted: self.is_up() && self.is_encrypted(),
             waiting_bytes: self.backlog.unsent_bytes() as u64,
             lost: self.backlog.lost(),
             refused: self.refusal.clone(),
+            tls_problem: self.tls_problem.clone(),
         }
     }
 
@@ -158,7 +183,7 @@ impl Link {
     }
 
     /// Takes the next step towards a connection, if one is due.
-    pub(super) fn reconnect(&mut self, poller: &Poller, source: Source) {
+    pub(super) fn reconnect(&mut self, trust: Option<&Trust>, poller: &Poller, source: Source) {
         let found = match (&self.state, &self.host) {
             (State::Down(when), _) if *when > Instant::now() => return,
             (State::Down(_), None) => Ok(vec![self.peer.listen]),
@@ -182,19 +207,59 @@ impl Link {
                 self.log.remind(Level::Warning, &text);
             }
         }
-        match self.connect(poller, source) {
-            Ok(stream) => self.state = State::Connecting(stream),
-            Err(_) => self.fail(),
+        match self.connect(trust, poller, source) {
+            Ok(wire) => self.state = State::Connecting(wire, Instant::now()),
+            Err(error) => self.handle_error(&error, trust),
         }
     }
 
-    fn connect(&mut self, poller: &Poller, source: Source) -> io::Result<TcpStream> {
+    fn connect(
+        &mut self,
+        trust: Option<&Trust>,
+        poller: &Poller,
+        source: Source,
+    ) -> io::Result<Wire> {
+        let falls_back = std::mem::take(&mut self.falls_back);
+        let trust = trust.filter(|trust| trust.is_required() || !falls_back);
+        let session = trust.map(|trust| trust.credentials().connect(&self.node_name()));
         self.attempt += 1;
         let turn = (self.attempt as usize).checked_rem(self.addresses.len());
         let mut stream = TcpStream::connect(self.addresses[turn.ok_or(io::ErrorKind::NotFound)?])?;
         give_up_after(&stream, SILENCE)?;
         poller.watch(&mut stream, source)?;
-        Ok(stream)
+        Ok(Wire::new(stream, session.transpose()?))
+    }
+
+    /// Continues at another address.
+    pub(super) fn redirect(&mut self, place: &str) {
+        self.host = Some(place.to_owned());
+        self.addresses.clear();
+        self.fail();
+    }
+
+    /// Reconnects if the connection rests on earlier credentials. That loses no frames.
+    pub(super) fn renew(&mut self) {
+        if self.is_encrypted() || matches!(self.state, State::Connecting(..)) {
+            self.state = State::Down(Instant::now());
+        }
+    }
+
+    /// Gives up the connection or the attempt after an error, and reports it if TLS is the cause.
+    pub(super) fn handle_error(&mut self, error: &io::Error, trust: Option<&Trust>) {
+        let is_plain_peer = is_unanswered(error)
+            && matches!(&self.state, State::Connecting(wire, _) if wire.session().is_some());
+        self.falls_back = is_plain_peer && trust.is_some_and(|trust| !trust.is_required());
+        self.tls_problem = match is_plain_peer && !self.falls_back {
+            true => {
+                Some("it does not answer with TLS; does its cluster file have `[tls]`?".to_owned())
+            }
+            false => is_refusal(error).then(|| error.to_string()),
+        };
+        if let Some(why) = &self.tls_problem {
+            let whom = format!("the link to {} at {}", self.node(), self.place());
+            self.log.refusal(&whom, why);
+        }
+        self.lose();
     }
 
     /// Gives up the connection or the attempt.
@@ -207,23 +272,24 @@ impl Link {
         self.patience = (2 * self.patience).min(PATIENCE[1]);
     }
 
-    /// Greets the peer if the connection is new, and appends its answers. Returns false if the connection has ended.
+    /// Greets the peer if the connection is new, and appends its answers. The inner error has ended the connection.
     pub(super) fn handle_event(
         &mut self,
         membership: &Membership,
         answers: &mut Vec<Signal>,
-    ) -> Result<bool, Damaged> {
-        let Ok(is_new) = self.finish_connecting() else {
-            return Ok(false);
+    ) -> Result<io::Result<()>, Damaged> {
+        let is_new = match self.finish_connecting() {
+            Ok(is_new) => is_new,
+            Err(error) => return Ok(Err(error)),
         };
         if is_new && let State::Up(connection) = &mut self.state {
             let hello = Signal::Hello(membership.hello(&self.peer.name, self.attempt)?);
             connection.preamble.push(&hello.to_frame());
-            if !membership.identity()?.has_met(&self.peer.name) {
+            if !self.is_encrypted() && !membership.identity()?.has_met(&self.peer.name) {
                 self.start_sending(false, None)?;
             }
         }
-        Ok(self.receive(answers).is_ok())
+        Ok(self.receive(answers))
     }
 
     /// Acts on an answer of the peer. Returns the peer's identity if both nodes accept each other.
@@ -236,7 +302,7 @@ impl Link {
             Signal::Welcome { identity, progress } => (identity, Some(progress)),
             Signal::Refused { identity } => (identity, None),
             Signal::Received(below) => return self.backlog.acknowledge(below).map(|_| None),
-            Signal::Hello(_) | Signal::Resume(_) => return Ok(None),
+            Signal::Hello(_) | Signal::Resume(_) | Signal::Denied(_) => return Ok(None),
         };
         let checked = membership.identity()?.check(&other);
         self.refusal = checked.and(other.check_name(self.node())).err();
@@ -251,7 +317,7 @@ impl Link {
     }
 
     /// Gives up a connection that has broken, and logs that if it was in use.
-    pub(super) fn lose(&mut self) {
+    fn lose(&mut self) {
         if self.is_up() {
             self.is_missed = true;
             let text = format!("lost the connection to {}", self.node());
@@ -270,9 +336,10 @@ impl Link {
 
     /// Returns true if the connection has just been made.
     fn finish_connecting(&mut self) -> io::Result<bool> {
-        let State::Connecting(stream) = &self.state else {
+        let State::Connecting(wire, _) = &mut self.state else {
             return Ok(false);
         };
+        let stream = wire.tcp();
         if let Some(error) = stream.take_error()? {
             return Err(error);
         }
@@ -281,10 +348,13 @@ impl Link {
         }
         stream.set_nodelay(true)?;
         keep_alive(stream, SILENCE)?;
+        if try_io(|| wire.handshake()).transpose()?.is_none() {
+            return Ok(false);
+        }
         let since = Instant::now();
-        if let State::Connecting(stream) = std::mem::replace(&mut self.state, State::Down(since)) {
+        if let State::Connecting(wire, _) = std::mem::replace(&mut self.state, State::Down(since)) {
             self.state = State::Up(Connection {
-                stream,
+                wire,
                 since,
                 answers: FrameReader::default(),
                 preamble: Outgoing::default(),
@@ -305,9 +375,10 @@ impl Link {
             return Ok(());
         };
         connection.is_welcome = is_welcome;
+        self.tls_problem = None;
         // If the socket is broken, the next write says so.
         let _ = give_up_after(
-            &connection.stream,
+            connection.wire.tcp(),
             if is_welcome { SILENCE } else { LONG_SILENCE },
         );
         if !std::mem::replace(&mut connection.is_sending, true) {
@@ -321,10 +392,8 @@ impl Link {
     /// Appends the signals that have arrived. Fails if the connection has ended.
     fn receive(&mut self, arrived: &mut Vec<Signal>) -> io::Result<()> {
         let mut buffer = [0; 1024];
-        while let State::Up(Connection {
-            stream, answers, ..
-        }) = &mut self.state
-            && let Some(count) = try_io(|| stream.read(&mut buffer))
+        while let State::Up(Connection { wire, answers, .. }) = &mut self.state
+            && let Some(count) = try_io(|| wire.read(&mut buffer))
         {
             let bytes = &buffer[..count?];
             let mut is_intact = !bytes.is_empty();
@@ -333,6 +402,9 @@ impl Link {
                 // Answers to a sender that the peer has no link to also come this way.
                 None => is_intact &= pasc_vm::frame::Frame::parse(frame).is_ok(),
             });
+            if let Some(Signal::Denied(why)) = arrived.last() {
+                return Err(denial(why));
+            }
             if fed.is_err() || !is_intact {
                 return Err(io::ErrorKind::ConnectionAborted.into());
             }
@@ -347,9 +419,9 @@ impl Link {
     /// Writes as much as the connection takes.
     pub(super) fn write(&mut self) {
         if let State::Up(connection) = &mut self.state {
-            let written = match connection.preamble.write_to(&mut connection.stream) {
+            let written = match connection.preamble.write_to(&mut connection.wire) {
                 Ok(Flow::Done) if connection.is_sending => {
-                    self.backlog.write_to(&mut connection.stream)
+                    self.backlog.write_to(&mut connection.wire)
                 }
                 written => written,
             };
@@ -363,6 +435,9 @@ impl Link {
     pub(super) fn tick(&mut self) -> Result<(), Damaged> {
         // A flipped bit must not postpone the next attempt for ever.
         self.hurry(Instant::now() + PATIENCE[1]);
+        if matches!(&self.state, State::Connecting(_, since) if since.elapsed() > HANDSHAKE_TIME) {
+            self.fail();
+        }
         if let State::Up(Connection {
             is_sending: true,
             is_welcome: false,
@@ -380,12 +455,12 @@ impl Link {
 }
 
 /// The frames by which the processes of this node introduce themselves to those of a peer.
-fn introductions(residents: &[Resident], peer: &Peer) -> Vec<u8> {
+fn introductions(processes: &Processes, peer: &Peer) -> Vec<u8> {
     let mut frames = Vec::new();
-    for resident in residents {
+    for process in processes.iter() {
         for to in &peer.processes {
             // Without it, only messages that are the same in both versions get through.
-            let frame = introduction(&resident.origin.program, &resident.address(), to);
+            let frame = introduction(process.program(), process.address(), to);
             frames.extend(frame.unwrap_or_default());
         }
     }

@@ -9,10 +9,13 @@ mod inflow;
 mod link;
 mod membership;
 mod signal;
+mod trust;
 
-pub(crate) use guests::{Arrivals, Guests};
+pub(crate) use guests::{Arrivals, Guests, Visitor};
 pub(crate) use link::{Link, LinkStatus};
 pub(crate) use membership::Membership;
+pub use signal::check_answer;
+pub(crate) use trust::Trust;
 
 use crate::identity::Identity;
 use crate::logbook::Logbook;
@@ -37,12 +40,15 @@ pub(crate) struct Peers {
     inflows: Vec<Guarded<Inflow>>,
     /// The longest frame that a guest may send.
     longest: usize,
+    trust: Option<Trust>,
+    log: Logbook,
 }
 
 /// Covers the settings, which never change.
 impl Hash for Peers {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         (&self.membership, &self.links, self.longest).hash(hasher);
+        self.trust.as_ref().map(Trust::is_required).hash(hasher);
     }
 }
 
@@ -50,6 +56,7 @@ impl Peers {
     pub(crate) fn new(
         membership: Membership,
         links: Vec<Link>,
+        trust: Option<Trust>,
         residents: &[Resident],
         log: &Logbook,
     ) -> Peers {
@@ -63,6 +70,8 @@ impl Peers {
                 .iter()
                 .map(limit)
                 .fold(signal::LONGEST, usize::max),
+            trust,
+            log: log.clone(),
         }
     }
 
@@ -75,7 +84,12 @@ impl Peers {
     }
 
     /// Does the work of each second.
-    pub(crate) fn tick(&mut self, poller: &mut Poller) -> Result<(), Damaged> {
+    pub(crate) fn tick(&mut self, network: &mut Network) -> Result<(), Damaged> {
+        self.follow_credentials(network);
+        if self.requires_tls() {
+            self.guests.close_silent(network);
+        }
+        let poller = &mut network.poller;
         self.links.iter_mut().try_for_each(Link::tick)?;
         self.acknowledge_all(poller)?;
         self.update_identity(None, poller)
@@ -102,6 +116,34 @@ impl Peers {
         links.position(|link| link.node().as_bytes() == node)
     }
 
+    pub(crate) fn count_links(&self) -> usize {
+        self.links.len()
+    }
+
+    /// Adds a link to a further node, and returns its index.
+    pub(crate) fn add_link(&mut self, link: Link, network: &mut Network) -> usize {
+        self.disconnect(link.node(), network);
+        self.links.push(link);
+        self.links.len() - 1
+    }
+
+    /// Gives a link another address, if it has a different one.
+    pub(crate) fn redirect(&mut self, link: usize, place: &str, network: &mut Network) {
+        if self.links[link].place() != place {
+            self.links[link].redirect(place);
+            let node = self.links[link].node().to_owned();
+            self.disconnect(&node, network);
+        }
+    }
+
+    /// Makes a node connect again, so that its certificate is checked against what is known about it now.
+    fn disconnect(&mut self, node: &str, network: &mut Network) {
+        let inflow = self.find_inflow(node);
+        if let Some(guest) = inflow.and_then(|inflow| self.guest_of(inflow)) {
+            self.guests.remove(guest, network);
+        }
+    }
+
     pub(crate) fn send(&mut self, link: usize, frame: &[u8]) {
         self.links[link].send(frame);
     }
@@ -117,7 +159,7 @@ impl Peers {
 
     pub(crate) fn reconnect(&mut self, poller: &Poller) {
         for (index, link) in self.links.iter_mut().enumerate() {
-            link.reconnect(poller, Source::Link(index));
+            link.reconnect(self.trust.as_ref(), poller, Source::Link(index));
         }
     }
 
@@ -127,15 +169,15 @@ impl Peers {
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
         let mut answers = Vec::new();
-        let is_alive = self.links[link].handle_event(&self.membership, &mut answers)?;
+        let received = self.links[link].handle_event(&self.membership, &mut answers)?;
         for answer in answers {
             if let Some(other) = self.links[link].handle_answer(answer, &mut self.membership)? {
                 self.update_identity(Some(&other), poller)?;
             }
         }
-        match is_alive {
-            true => self.links[link].report_recovery(),
-            false => self.links[link].lose(),
+        match received {
+            Ok(()) => self.links[link].report_recovery(),
+            Err(error) => self.links[link].handle_error(&error, self.trust.as_ref()),
         }
         Ok(())
     }
@@ -154,7 +196,8 @@ impl Peers {
         buffer: &mut [u8],
         network: &mut Network,
     ) -> Option<Arrivals> {
-        self.guests.read(guest, buffer, self.longest, network)
+        let longest = self.longest_frame(guest, network)?;
+        self.guests.read(guest, buffer, longest, network)
     }
 
     pub(crate) fn finish_read(
@@ -185,9 +228,17 @@ impl Peers {
             _ if sender == HOST.as_bytes() => {
                 return self.handle_signal(guest, frame, network).map(|()| false);
             }
-            Some(Standing::Peer(inflow)) => self.count(inflow, Some(frame), &mut network.poller)?,
+            Some(Standing::Peer(inflow)) => {
+                self.count(inflow, Some(frame), &mut network.poller)?;
+                if !self.may_speak_for(guest, inflow, sender, network)? {
+                    return Ok(false);
+                }
+            }
             // Tools send no `Hello`. Nor do nodes of earlier releases, whose links begin with an introduction.
             Some(Standing::Anonymous) => {
+                if !self.may_administer(guest, network) {
+                    return Ok(false);
+                }
                 if header::fingerprint(frame) == Some(INTRODUCTION)
                     && let Some(Route::Link(link)) = network.routes.get(sender)
                     && let name = self.links[link].node().to_owned()
@@ -230,6 +281,9 @@ impl Peers {
         hello: &Hello,
         network: &mut Network,
     ) -> Result<(), Damaged> {
+        if !self.may_link(guest, &hello.identity.node, network) {
+            return Ok(());
+        }
         let (identity, other) = (self.membership.identity()?.clone(), &hello.identity);
         if let Err(why) = identity.check(other).and(identity.check_name(&hello.to)) {
             self.refuse(guest, &other.node, &why);
@@ -255,10 +309,14 @@ impl Peers {
         self.welcome(index, &mut network.poller)
     }
 
+    fn find_inflow(&self, node: &str) -> Option<usize> {
+        let mut inflows = self.inflows.iter();
+        inflows.position(|inflow| inflow.unchecked().node() == node)
+    }
+
     /// Returns the index of a node's inflow, which is out of range if there are too many.
     fn find_or_add_inflow(&mut self, node: &str) -> usize {
-        let mut inflows = self.inflows.iter();
-        let known = inflows.position(|inflow| inflow.unchecked().node() == node);
+        let known = self.find_inflow(node);
         let index = known.unwrap_or(self.inflows.len());
         if known.is_none() && index < MOST_INFLOWS {
             let inflow = Guarded::new("the position of a link", Inflow::default());
@@ -268,8 +326,7 @@ impl Peers {
     }
 
     fn refuse(&mut self, guest: usize, name: &str, why: &str) {
-        let ip = self.guests.ip(guest);
-        let whom = ip.map_or_else(|| name.to_owned(), |ip| format!("{name} at {ip}"));
+        let whom = self.guests.describe(guest, name);
         self.membership.note_refusal(&whom, why);
         self.guests.set_standing(guest, Standing::Refused);
     }

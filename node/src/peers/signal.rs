@@ -4,10 +4,12 @@
 //! sender of a link numbers all other frames from 0, across reconnects.
 
 use crate::identity::Identity;
-use crate::net::header::build_frame;
+use crate::net::header::{self, build_frame};
+use crate::tls::refusal;
 use pasc_host::control::HOST;
 use pasc_vm::frame::Frame;
 use serde::{Deserialize, Serialize};
+use std::io;
 
 /// Takes the place of the fingerprint.
 const VERSION: u64 = 1;
@@ -26,6 +28,8 @@ pub(super) enum Signal {
     },
     /// Answers `Hello`. The receiver ignores the rest of the connection.
     Refused { identity: Identity },
+    /// Says why a certificate does not allow what its holder has tried. The receiver then closes the connection.
+    Denied(String),
     /// Gives the number of the next frame.
     Resume(u64),
     /// Acknowledges all frames below this number.
@@ -64,4 +68,20 @@ impl Signal {
             .ok()
             .filter(|_| frame.fingerprint == VERSION)
     }
+}
+
+/// Fails if a frame that a tool has received is a node's refusal.
+pub fn check_answer(frame: &[u8]) -> io::Result<()> {
+    let signal = (header::sender(frame) == Some(HOST.as_bytes())).then(|| Signal::parse(frame));
+    match signal.flatten() {
+        Some(Signal::Denied(why)) => Err(denial(&why)),
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn denial(why: &str) -> io::Error {
+    refusal(format!(
+        "it refuses us: {}",
+        why.replacen("its certificate", "our certificate", 1)
+    ))
 }

@@ -18,6 +18,11 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
                 link.connected.into(),
             ),
             (
+                "link_encrypted",
+                "Whether the link to a node is up and uses TLS.",
+                link.encrypted.into(),
+            ),
+            (
                 "link_waiting_bytes",
                 "Bytes not yet sent to a node.",
                 link.waiting_bytes,
@@ -30,6 +35,13 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
         ] {
             out.add(name, help, &[("node", &link.node)], value as f64);
         }
+    }
+    for (file, expires) in &status.certificates_expire {
+        let (name, help) = (
+            "certificate_expiry_timestamp_seconds",
+            "When a certificate in use expires.",
+        );
+        out.add(name, help, &[("file", file)], *expires as f64);
     }
     for process in &status.processes {
         out.add_process(process);
@@ -62,6 +74,11 @@ impl Families {
                 "refused_links_total",
                 "Links refused for a wrong identity.",
                 status.refused_links,
+            ),
+            (
+                "tls_refusals_total",
+                "Connections and messages refused because of TLS.",
+                status.tls_refusals,
             ),
             (
                 "refused_connections_total",

@@ -12,16 +12,18 @@ pub(crate) use report::ProcessStatus;
 use crate::clients::Clients;
 use crate::clock::Clock;
 use crate::journal::Journal;
+use crate::logbook::Logbook;
+use crate::net::Wire;
 use crate::peers::{LinkStatus, Peers};
 use crate::setup::Restarts;
+use crate::tls::Credentials;
 use mio::Waker;
-use mio::net::TcpStream;
 use pasc_host::guard::Damaged;
 use report::Status;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Instant, UNIX_EPOCH};
 use web::Web;
 
 pub(crate) struct Monitor {
@@ -29,6 +31,7 @@ pub(crate) struct Monitor {
     started: Instant,
     /// The node's name, and the counts that no other part keeps.
     own: Status,
+    log: Logbook,
 }
 
 impl Monitor {
@@ -36,7 +39,9 @@ impl Monitor {
         node: &str,
         restarts: Restarts,
         most_connections: usize,
+        requires_tls: bool,
         waker: Arc<Waker>,
+        log: &Logbook,
     ) -> Monitor {
         let own = Status {
             node: node.to_owned(),
@@ -44,9 +49,10 @@ impl Monitor {
             ..Status::default()
         };
         Monitor {
-            web: Web::new(own.clone(), most_connections, waker),
+            web: Web::new(own.clone(), most_connections, requires_tls, waker, log),
             started: Instant::now(),
             own,
+            log: log.clone(),
         }
     }
 
@@ -56,8 +62,18 @@ impl Monitor {
     }
 
     /// Answers an HTTP request that has come to the node port.
-    pub(crate) fn serve(&self, stream: TcpStream) {
-        self.web.serve(stream.into());
+    pub(crate) fn serve(&self, wire: Wire) {
+        self.web.serve_node_port(wire);
+    }
+
+    /// Remembers when the certificates in use expire.
+    pub(crate) fn note_certificates(&mut self, all: impl Iterator<Item = Arc<Credentials>>) {
+        let expiry = |credentials: Arc<Credentials>| {
+            let expires = credentials.certificate().expires.duration_since(UNIX_EPOCH);
+            let file = credentials.file().display().to_string();
+            (file, expires.unwrap_or_default().as_secs())
+        };
+        self.own.certificates_expire = all.map(expiry).collect();
     }
 
     /// The monitor already answers during recovery, but that does not count as uptime.
@@ -104,6 +120,7 @@ impl Monitor {
             syncs: journal.syncs(),
             disk_repairs: journal.repairs(),
             refused_links: peers.membership().refusals(),
+            tls_refusals: self.log.refusals(),
             processes,
             links,
             sync_latency: journal.sync_latency(),

@@ -13,6 +13,7 @@ use pasc_vm::{Program, Value, wire};
 use prometheus::Histogram;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
+use std::collections::BTreeMap;
 
 #[derive(Clone, Default, Serialize)]
 pub(super) struct Status {
@@ -31,6 +32,9 @@ pub(super) struct Status {
     pub(super) alarms: u64,
     pub(super) refused_connections: u64,
     pub(super) refused_links: u64,
+    pub(super) tls_refusals: u64,
+    /// When the certificate from each file expires, in seconds since 1970.
+    pub(super) certificates_expire: BTreeMap<String, u64>,
     pub(super) processes: Vec<ProcessStatus>,
     pub(super) links: Vec<LinkStatus>,
     #[serde(skip)]

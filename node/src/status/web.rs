@@ -2,9 +2,13 @@
 //!
 //! Each request has a thread, which asks the loop for its status. If the loop is stuck, the request gets the last known
 //! status, marked as not ready.
+//!
+//! Probes and metrics are open to everybody. The status has the programs' own texts, so with TLS it needs an administrator.
 
 use super::metrics;
 use super::report::Status;
+use crate::logbook::Logbook;
+use crate::net::{Channel, Wire};
 use mio::Waker;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -31,13 +35,29 @@ pub(super) struct Web {
     /// Beyond this many connections, a new one replaces the oldest, so that idle ones cannot lock probes out.
     most_connections: usize,
     port: Mutex<Option<SocketAddr>>,
+    requires_tls: bool,
+    log: Logbook,
+}
+
+/// What a client may ask for. Each level includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Access {
+    Probes,
+    Status,
+    Admin,
 }
 
 /// Status line, content type and body.
 type Response = (&'static str, &'static str, String);
 
 impl Web {
-    pub(super) fn new(first: Status, most_connections: usize, waker: Arc<Waker>) -> Arc<Web> {
+    pub(super) fn new(
+        first: Status,
+        most_connections: usize,
+        requires_tls: bool,
+        waker: Arc<Waker>,
+        log: &Logbook,
+    ) -> Arc<Web> {
         Arc::new(Web {
             waker,
             is_wanted: AtomicBool::new(false),
@@ -46,6 +66,8 @@ impl Web {
             connections: Mutex::default(),
             most_connections,
             port: Mutex::default(),
+            requires_tls,
+            log: log.clone(),
         })
     }
 
@@ -69,7 +91,9 @@ impl Web {
                 for stream in listener.incoming() {
                     match (stream, web.upgrade()) {
                         (_, None) => return,
-                        (Ok(stream), Some(web)) => web.serve(stream),
+                        (Ok(stream), Some(web)) => {
+                            web.serve_anybody(Channel::new(stream, None), Access::Status)
+                        }
                         (Err(_), _) => thread::sleep(ACCEPT_AGAIN),
                     }
                 }
@@ -77,8 +101,18 @@ impl Web {
         Ok(address)
     }
 
-    /// Answers one request in the background.
-    pub(super) fn serve(self: &Arc<Web>, stream: TcpStream) {
+    pub(super) fn serve_node_port(self: &Arc<Web>, wire: Wire) {
+        let is_admin = wire.certificate().is_some_and(|it| it.is_admin());
+        match Channel::from_wire(wire) {
+            // No number of other connections may replace this one.
+            Ok(channel) if is_admin => self.serve(channel, Access::Admin),
+            Ok(channel) => self.serve_anybody(channel, Access::Admin),
+            Err(_) => {}
+        }
+    }
+
+    /// Serves a client that has not shown an administrator's certificate. `access` applies unless TLS is required.
+    fn serve_anybody(self: &Arc<Web>, channel: Channel, access: Access) {
         let mut connections = lock(&self.connections);
         connections.retain(|connection| connection.strong_count() > 0);
         if let Some(surplus) = connections.len().checked_sub(self.most_connections) {
@@ -90,19 +124,26 @@ impl Web {
                 let _ = old.shutdown(Shutdown::Both);
             }
         }
-        let (web, stream) = (self.clone(), Arc::new(stream));
-        connections.push(Arc::downgrade(&stream));
-        // Any failure closes the connection, which is all that can be done about it.
-        let _ = thread::Builder::new().spawn(move || web.answer(&stream));
+        connections.push(Arc::downgrade(channel.socket()));
+        let is_limited = self.requires_tls || channel.is_encrypted();
+        self.serve(channel, if is_limited { Access::Probes } else { access });
     }
 
-    fn answer(&self, mut stream: &TcpStream) -> io::Result<()> {
-        stream.set_nonblocking(false)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
-        let (method, path) = read_request(stream)?.unwrap_or_default();
+    /// Answers one request in the background.
+    fn serve(self: &Arc<Web>, channel: Channel, access: Access) {
+        let web = self.clone();
+        // Any failure closes the connection, which is all that can be done about it.
+        let _ = thread::Builder::new().spawn(move || web.answer(channel, access));
+    }
+
+    fn answer(&self, mut stream: Channel, access: Access) -> io::Result<()> {
+        stream.socket().set_read_timeout(Some(PATIENCE))?;
+        stream.socket().set_write_timeout(Some(PATIENCE))?;
+        let (method, path) = read_request(&mut stream)?.unwrap_or_default();
+        let path = path.split('?').next().unwrap_or_default();
         let (status, kind, body) = match method.as_str() {
-            "GET" | "HEAD" => self.get(path.split('?').next().unwrap_or_default())?,
+            "GET" | "HEAD" if access < needed_access(path) => self.forbid(path, &stream),
+            "GET" | "HEAD" => self.get(path)?,
             "" => (
                 "400 Bad Request",
                 TEXT,
@@ -121,8 +162,17 @@ impl Web {
         );
         stream.write_all(response.as_bytes())?;
         // Closing a socket with unread bytes would discard the response.
-        stream.shutdown(Shutdown::Write)?;
+        stream.finish()?;
         io::copy(&mut stream.take(64 * MOST_BYTES as u64), &mut io::sink()).map(drop)
+    }
+
+    fn forbid(&self, path: &str, channel: &Channel) -> Response {
+        let why = format!("{path} needs an administrator's certificate, on the node port");
+        if let Ok(from) = channel.socket().peer_addr() {
+            let whom = format!("a request from {}", from.ip().to_canonical());
+            self.log.refusal(&whom, &why);
+        }
+        ("403 Forbidden", TEXT, why + "\n")
     }
 
     fn get(&self, path: &str) -> io::Result<Response> {
@@ -178,8 +228,15 @@ impl Drop for Web {
     }
 }
 
+fn needed_access(path: &str) -> Access {
+    match path {
+        "/status" => Access::Status,
+        _ => Access::Probes,
+    }
+}
+
 /// Returns the method and the path, or `None` if the request is malformed or too long.
-fn read_request(mut stream: &TcpStream) -> io::Result<Option<(String, String)>> {
+fn read_request(stream: &mut Channel) -> io::Result<Option<(String, String)>> {
     let (mut bytes, mut length) = (vec![0; MOST_BYTES], 0);
     while length < MOST_BYTES
         && let count @ 1.. = stream.read(&mut bytes[length..])?

@@ -1,14 +1,16 @@
 //! Runs the nodes that a cluster file describes as real processes, and talks to them.
 //!
 //! A [`Plan`] turns the file into the setup of one node. [`supervise`] runs that node and restarts it after
-//! corruption, and [`local`] runs all nodes as child processes.
+//! corruption, and [`local`] runs all nodes as child processes. [`authority`] issues their certificates.
 
+pub mod authority;
 pub mod local;
+mod names;
 mod plan;
 pub mod remote;
 #[cfg_attr(not(unix), path = "restart/elsewhere.rs")]
 pub mod restart;
 mod supervise;
 
-pub use plan::{Plan, check_is_local};
+pub use plan::{Plan, check_is_local, check_is_protected};
 pub use supervise::supervise;

@@ -1,33 +1,84 @@
 //! Talks to a running node: messages over its own protocol, and its status over HTTP.
 
 use pasc_console::exit::Failed;
+use pasc_node::{Channel, Endpoint, check_answer};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::{Program, frame};
-use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 
 /// How long a node may take to report its status.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// The most that is read of the head of a response, or of an error's text.
+const MOST_HEAD_BYTES: u64 = 16 << 10;
+const MOST_FRAME_BYTES: usize = 1 << 30;
 
-/// The next frame, if it comes in time.
-pub fn read_frame(stream: &mut TcpStream, until: Instant) -> io::Result<Vec<u8>> {
-    let mut frame = vec![0; 8];
-    let mut filled = 0;
-    while filled < frame.len() {
-        let left = until.saturating_duration_since(Instant::now());
-        stream.set_read_timeout(Some(left.max(Duration::from_millis(1))))?;
-        match stream.read(&mut frame[filled..])? {
-            0 => return Err(io::Error::other("the node closed the connection")),
-            count => filled += count,
+/// A connection that carries frames to and from a node.
+pub struct Session {
+    channel: Channel,
+}
+
+impl Session {
+    /// Connects to a node, which may take this long.
+    pub fn open(endpoint: &Endpoint, timeout: Duration) -> io::Result<Session> {
+        let channel = endpoint.connect(timeout)?;
+        channel.socket().set_write_timeout(None)?;
+        Ok(Session { channel })
+    }
+
+    /// Sends a frame.
+    pub fn send(&mut self, frame: &[u8]) -> io::Result<()> {
+        let sent = self.channel.write_all(frame);
+        // A node that refuses the certificate says why before it closes the connection.
+        sent.or_else(|error| self.find_refusal(Instant::now()).and(Err(error)))
+    }
+
+    /// The next frame, if it comes in time.
+    pub fn receive(&mut self, until: Instant) -> io::Result<Vec<u8>> {
+        let mut frame = vec![0; 8];
+        let mut filled = 0;
+        while filled < frame.len() {
+            let left = until.saturating_duration_since(Instant::now());
+            let socket = self.channel.socket();
+            socket.set_read_timeout(Some(left.max(Duration::from_millis(1))))?;
+            match self.channel.read(&mut frame[filled..])? {
+                0 => return Err(self.closed()),
+                count => filled += count,
+            }
+            if filled == 8 {
+                let length = frame::length(&frame).filter(|length| *length <= MOST_FRAME_BYTES);
+                let length = length.ok_or_else(|| io::Error::other("the answer is no message"))?;
+                frame.resize(length, 0);
+            }
         }
-        if filled == 8 {
-            let length = frame::length(&frame).filter(|length| *length <= 1 << 30);
-            let length = length.ok_or_else(|| io::Error::other("the answer is no message"))?;
-            frame.resize(length, 0);
+        check_answer(&frame).map(|()| frame)
+    }
+
+    /// Ends a session that expects no answer. Fails if the node has refused the certificate.
+    pub fn close(mut self, until: Instant) -> io::Result<()> {
+        if !self.channel.is_encrypted() {
+            return Ok(());
+        }
+        // The node may have closed the connection already.
+        let _ = self.channel.finish();
+        self.find_refusal(until)
+    }
+
+    fn find_refusal(&mut self, until: Instant) -> io::Result<()> {
+        match self.receive(until) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(error),
+            _ => Ok(()),
         }
     }
-    Ok(frame)
+
+    fn closed(&self) -> io::Error {
+        io::Error::other(match self.channel.is_encrypted() {
+            true => "the node closed the connection",
+            false => {
+                "the node closed the connection; if it uses TLS, this cluster file needs `[tls]` too"
+            }
+        })
+    }
 }
 
 /// The frame of a message that is written as JSON.
@@ -54,18 +105,36 @@ pub fn from_json(
 }
 
 /// What a node reports about itself.
-pub fn status(address: SocketAddr) -> io::Result<serde_json::Value> {
-    let mut stream = TcpStream::connect_timeout(&address, PATIENCE)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    write!(stream, "GET /status HTTP/1.1\r\nHost: {address}\r\n\r\n")?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response)?;
-    let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
-    match head.split(' ').nth(1) {
-        Some("200") => Ok(serde_json::from_str(body)?),
-        _ => Err(io::Error::other(format!(
-            "unexpected answer `{}`",
-            head.lines().next().unwrap_or("")
-        ))),
+pub fn status(endpoint: &Endpoint) -> io::Result<serde_json::Value> {
+    Ok(serde_json::from_reader(get(
+        endpoint, "/status", PATIENCE,
+    )?)?)
+}
+
+/// Asks a node for an HTTP path, and returns the body. The timeout applies to each read.
+pub fn get(endpoint: &Endpoint, path: &str, timeout: Duration) -> io::Result<BufReader<Channel>> {
+    let mut channel = endpoint.connect(timeout)?;
+    let request = format!(
+        "GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n",
+        endpoint.address()
+    );
+    // If the node has refused the certificate, only reading tells why.
+    let sent = channel.write_all(request.as_bytes());
+    let mut response = BufReader::new(channel).take(MOST_HEAD_BYTES);
+    let is_head = |line: &io::Result<String>| !line.as_ref().is_ok_and(String::is_empty);
+    let head: Vec<_> = response
+        .by_ref()
+        .lines()
+        .take_while(is_head)
+        .collect::<Result<_, _>>()?;
+    sent?;
+    let first = head.first().map_or("", String::as_str);
+    if first.split(' ').nth(1) == Some("200") {
+        return Ok(response.into_inner());
     }
+    let text = io::read_to_string(response).unwrap_or_default();
+    Err(io::Error::other(match text.trim() {
+        "" => format!("unexpected answer `{first}`"),
+        text => text.to_owned(),
+    }))
 }

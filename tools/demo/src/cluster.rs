@@ -436,7 +436,7 @@ impl Drop for Cluster<'_> {
 fn leader(ports: impl Iterator<Item = u16>) -> Option<usize> {
     let ballot = |port| {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let status = remote::status(address).ok()?;
+        let status = remote::status(&address.into()).ok()?;
         let mut observed = status["processes"]
             .as_array()?
             .iter()

@@ -1,12 +1,12 @@
 //! A customer with an account in a cluster, who asks for the balance again and again, and knows what is right.
 
 use pasc_cluster::Plan;
-use pasc_cluster::remote::{from_json, read_frame};
+use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::Failed;
 use pasc_traces::{Whose, jsonl};
 use serde_json::{Value as Json, json};
-use std::io::{self, Write};
-use std::net::{Ipv4Addr, TcpStream};
+use std::io::{self};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 use std::thread::sleep;
@@ -54,7 +54,7 @@ pub(crate) struct Customer {
     plan: Arc<Plan>,
     /// The kind of the gateway.
     gateway: usize,
-    stream: TcpStream,
+    session: Session,
     /// The number of the last call.
     number: i64,
     balance: i64,
@@ -68,7 +68,11 @@ impl Customer {
         Ok(Customer {
             index,
             gateway: gateway.kind,
-            stream: TcpStream::connect((Ipv4Addr::LOCALHOST, port)).map_err(lost)?,
+            session: Session::open(
+                &SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into(),
+                Duration::from_secs(60),
+            )
+            .map_err(lost)?,
             number: 0,
             balance: CUSTOMERS[index].1,
             plan,
@@ -116,11 +120,11 @@ impl Customer {
         let body = json!({ "number": self.number, "command": command });
         let call = json!({ "type": "Call", "body": body }).to_string();
         let call = from_json(program, [own, GATEWAY], &call)?;
-        self.stream.write_all(&call).map_err(lost)?;
+        self.session.send(&call).map_err(lost)?;
         loop {
             // The gateway asks the servers again until one answers.
             let until = Instant::now() + Duration::from_secs(3600);
-            let answer = read_frame(&mut self.stream, until).map_err(lost)?;
+            let answer = self.session.receive(until).map_err(lost)?;
             let answer = jsonl::output_line(Whose { program, own }, &answer, true);
             let answer: Json = serde_json::from_str(&answer).unwrap_or_default();
             if answer["body"]["number"] == self.number {

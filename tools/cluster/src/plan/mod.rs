@@ -1,5 +1,10 @@
 //! From a cluster file to what one of its nodes needs.
 
+mod secrets;
+mod tls;
+
+pub use tls::{check_is_local, check_is_protected};
+
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::Config;
 use pasc_host::compact::Origin;
@@ -9,6 +14,7 @@ use pasc_node::{Extras, Level, Peer, Port, Resident, Setup};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
+use secrets::Secret;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -27,6 +33,7 @@ pub struct Plan {
     pub programs: Vec<Program>,
     /// The processes and their nodes.
     pub members: Members,
+    secrets: Vec<Secret>,
 }
 
 impl Plan {
@@ -41,6 +48,7 @@ impl Plan {
             config,
             programs,
             members,
+            secrets: Vec::new(),
         })
     }
 
@@ -51,8 +59,9 @@ impl Plan {
             .collect::<Result<Vec<_>, _>>()
             .map_err(io::Error::other)?;
         let config = toml::to_string(&self.config).map_err(io::Error::other)?;
-        let mut bytes = postcard::to_stdvec(&(self.path.as_os_str(), config, programs))
-            .map_err(io::Error::other)?;
+        let mut bytes =
+            postcard::to_stdvec(&(self.path.as_os_str(), config, programs, &self.secrets))
+                .map_err(io::Error::other)?;
         bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
         Ok(bytes)
     }
@@ -63,17 +72,20 @@ impl Plan {
         if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
             return None;
         }
-        let (path, config, programs): (std::ffi::OsString, &str, Vec<&[u8]>) =
+        let (path, config, programs, secrets): (std::ffi::OsString, &str, Vec<&[u8]>, _) =
             postcard::from_bytes(bytes).ok()?;
         let programs = programs
             .into_iter()
             .map(|bytes| pasc_vm::file::read(bytes).ok());
-        Plan::new(
+        let plan = Plan::new(
             path.as_ref(),
             toml::from_str(config).ok()?,
             programs.collect::<Option<_>>()?,
-        )
-        .ok()
+        );
+        Some(Plan {
+            secrets,
+            ..plan.ok()?
+        })
     }
 
     /// The index of the node with this name, or of the only node.
@@ -114,6 +126,15 @@ impl Plan {
         place.map_err(|error| self.error(error))
     }
 
+    fn listen_address(&self, node: usize) -> Result<SocketAddr, Failed> {
+        let place = self.place(node)?;
+        let port = place.rsplit(':').next().and_then(|port| port.parse().ok());
+        match self.config.nodes.bind.zip(port) {
+            Some(address) => Ok(address.into()),
+            None => self.resolve_own(&place),
+        }
+    }
+
     /// Resolves an address to listen on.
     fn resolve_own(&self, address: &str) -> Result<SocketAddr, Failed> {
         check_socket(address).map_err(Failed::usage)?;
@@ -151,6 +172,7 @@ impl Plan {
                     let listen = self.resolve_own(&numbered(&port.listen, member.number))?;
                     let extras = extras.ports.entry(ports.len()).or_default();
                     extras.name = port.name.clone();
+                    extras.tls = self.port_tls(node, port);
                     ports.push(Port { listen, process });
                 }
             }
@@ -165,6 +187,7 @@ impl Plan {
                 hash_key: secret(),
                 // Traces hold no greater numbers.
                 random_seed: secret()[0] >> 1,
+                params: self.params(member),
                 ..member.options.clone()
             };
             Resident {
@@ -191,6 +214,7 @@ impl Plan {
         let mut extras = Extras::default();
         extras.cluster = self.config.name.clone();
         extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
+        extras.tls = self.node_tls(node)?;
         let mut peers = Vec::new();
         for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
             let place = self.place(other)?;
@@ -211,7 +235,7 @@ impl Plan {
         }
         let setup = Setup {
             name: nodes[node].clone(),
-            listen: self.resolve_own(&self.place(node)?)?,
+            listen: self.listen_address(node)?,
             directory: self.directory().join(&nodes[node]),
             residents,
             ports: self.ports(node, &mut extras)?,
@@ -237,15 +261,4 @@ fn resolve(address: &str) -> Result<SocketAddr, String> {
 /// Numbers that nobody else knows. The standard library seeds its hashers from the system's source of them.
 fn secret() -> [u64; 2] {
     [0, 1].map(|half| RandomState::new().hash_one(half))
-}
-
-/// Refuses to listen on an address that other machines can reach.
-pub fn check_is_local(address: SocketAddr) -> Result<(), Failed> {
-    if address.ip().to_canonical().is_loopback() {
-        return Ok(());
-    }
-    Err(Failed::usage(format!(
-        "{address} can be reached from other machines, but connections are neither encrypted nor \
-         authenticated; allow it with `--insecure`"
-    )))
 }

@@ -1,0 +1,76 @@
+//! How a tool reaches a node: its address and, with TLS, the administrator's certificate.
+
+use crate::net::Channel;
+use crate::setup::NodeTls;
+use crate::tls::{Credentials, NodeName, Session, Usage, is_unanswered};
+use std::io;
+use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The node port of a node.
+#[derive(Clone)]
+pub struct Endpoint {
+    address: SocketAddr,
+    tls: Option<(Arc<Credentials>, NodeName)>,
+    allows_plain: bool,
+}
+
+/// A node without TLS.
+impl From<SocketAddr> for Endpoint {
+    fn from(address: SocketAddr) -> Endpoint {
+        Endpoint {
+            address,
+            tls: None,
+            allows_plain: true,
+        }
+    }
+}
+
+impl Endpoint {
+    /// A node that must prove to be `node`. `tls` has the administrator's files and the node's place. The error is a sentence.
+    pub fn with_tls(address: SocketAddr, node: &str, tls: &NodeTls) -> Result<Endpoint, String> {
+        let credentials = Credentials::load(&tls.files, Usage::Admin)?;
+        Ok(Endpoint {
+            address,
+            tls: Some((Arc::new(credentials), NodeName::new(node, &tls.place))),
+            allows_plain: !tls.is_required,
+        })
+    }
+
+    /// Where the node listens.
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Connects and checks the node's certificate. The timeout also applies to each later read and write.
+    pub fn connect(&self, timeout: Duration) -> io::Result<Channel> {
+        let mut socket = TcpStream::connect_timeout(&self.address, timeout)?;
+        socket.set_nodelay(true)?;
+        socket.set_read_timeout(Some(timeout))?;
+        socket.set_write_timeout(Some(timeout))?;
+        let Some(mut session) = self.session()? else {
+            return Ok(Channel::new(socket, None));
+        };
+        let Err(error) = session.handshake(&mut socket) else {
+            return Ok(Channel::new(socket, Some(session)));
+        };
+        match self.fall_back(&error) {
+            Some(plain) => plain.connect(timeout),
+            None if is_unanswered(&error) => Err(io::Error::other(
+                "it does not answer with TLS; does its cluster file have `[tls]`?",
+            )),
+            None => Err(error),
+        }
+    }
+
+    pub(crate) fn session(&self) -> io::Result<Option<Session>> {
+        let tls = self.tls.as_ref();
+        tls.map(|(own, node)| own.connect(node)).transpose()
+    }
+
+    /// The same node without TLS, if a handshake that has failed in this way allows that.
+    pub(crate) fn fall_back(&self, error: &io::Error) -> Option<Endpoint> {
+        (self.allows_plain && is_unanswered(error)).then(|| self.address.into())
+    }
+}

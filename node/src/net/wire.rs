@@ -1,0 +1,115 @@
+//! A non-blocking connection, with or without TLS.
+//!
+//! Both kinds behave alike: a read that does not fill its buffer has taken all that had arrived. The one difference is that
+//! TLS holds the last bytes back until a flush succeeds.
+
+use super::stream::{receive, send};
+use crate::tls::{Certificate, Session};
+use mio::net::TcpStream;
+use std::io::{self, ErrorKind, IoSlice, Read, Write};
+use std::net::{IpAddr, Shutdown};
+
+pub(crate) struct Wire {
+    tcp: TcpStream,
+    session: Option<Session>,
+    /// Whether a read has stopped at an error or at the end, which only the next read can return.
+    has_ended: bool,
+}
+
+impl Wire {
+    pub(crate) fn new(tcp: TcpStream, session: Option<Session>) -> Wire {
+        Wire {
+            tcp,
+            session,
+            has_ended: false,
+        }
+    }
+
+    pub(crate) fn into_parts(self) -> (TcpStream, Option<Session>) {
+        (self.tcp, self.session)
+    }
+
+    pub(crate) fn tcp(&self) -> &TcpStream {
+        &self.tcp
+    }
+
+    pub(super) fn tcp_mut(&mut self) -> &mut TcpStream {
+        &mut self.tcp
+    }
+
+    pub(crate) fn session(&self) -> Option<&Session> {
+        self.session.as_ref()
+    }
+
+    pub(crate) fn certificate(&self) -> Option<Certificate> {
+        self.session()?.certificate()
+    }
+
+    /// The other side's address, unless it has already left.
+    pub(crate) fn ip(&self) -> Option<IpAddr> {
+        Some(self.tcp.peer_addr().ok()?.ip().to_canonical())
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.has_ended
+    }
+
+    pub(crate) fn has_unsent(&self) -> bool {
+        self.session().is_some_and(Session::has_unsent)
+    }
+
+    pub(crate) fn handshake(&mut self) -> io::Result<()> {
+        let session = self.session.as_mut();
+        session.map_or(Ok(()), |session| session.handshake(&mut self.tcp))
+    }
+
+    pub(crate) fn peek(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        match &mut self.session {
+            Some(session) => session.peek(&mut self.tcp)?.read(into),
+            None => self.tcp.peek(into),
+        }
+    }
+
+    /// Ends the sending direction.
+    pub(crate) fn finish(&mut self) -> io::Result<()> {
+        if let Some(session) = &mut self.session {
+            session.finish(&mut self.tcp);
+        }
+        self.tcp.shutdown(Shutdown::Write)
+    }
+}
+
+impl Read for Wire {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let Some(session) = &mut self.session else {
+            return receive(&mut self.tcp, into);
+        };
+        let mut count = session.read(&mut self.tcp, into)?;
+        while count < into.len() && !self.has_ended {
+            match session.read(&mut self.tcp, &mut into[count..]) {
+                Ok(more @ 1..) => count += more,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
+                _ => self.has_ended = true,
+            }
+        }
+        Ok(count)
+    }
+}
+
+impl Write for Wire {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.write_vectored(&[IoSlice::new(bytes)])
+    }
+
+    fn write_vectored(&mut self, pieces: &[IoSlice]) -> io::Result<usize> {
+        match &mut self.session {
+            Some(session) => session.write(&mut self.tcp, pieces),
+            None => send(&mut self.tcp, pieces),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let session = self.session.as_mut();
+        session.map_or(Ok(()), |session| session.flush(&mut self.tcp))
+    }
+}

@@ -1,0 +1,28 @@
+//! TLS: the files that hold a certificate, what a certificate allows its holder to do, and one encrypted connection.
+//!
+//! The handshake shows only that a trusted authority has signed a certificate. Whether the holder is a certain node or
+//! an administrator is decided afterwards, by the names in the [`Certificate`].
+
+mod certificate;
+mod credentials;
+mod pem;
+mod refusal;
+mod session;
+mod version1;
+mod watched;
+
+pub use certificate::{Certificate, Role};
+pub use pem::read_certificates;
+
+pub(crate) use certificate::NodeName;
+pub(crate) use credentials::{Credentials, Usage};
+pub(crate) use refusal::{is_refusal, is_unanswered, refusal};
+pub(crate) use session::Session;
+pub(crate) use watched::Watched;
+
+use std::time::Duration;
+
+/// The first byte of a connection that speaks TLS.
+pub(crate) const FIRST_BYTE: u8 = 0x16;
+/// How long a handshake may take.
+pub(crate) const HANDSHAKE_TIME: Duration = Duration::from_secs(10);

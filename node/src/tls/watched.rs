@@ -1,0 +1,109 @@
+//! Credentials that follow their files.
+//!
+//! A thread compares the content of the files, so it does not matter how they are replaced, and a file system that hangs
+//! does not stop the loop. New files are used once they have stopped changing, and never if they are worse than the old.
+
+use super::credentials::{Credentials, Usage};
+use super::pem::Pems;
+use crate::logbook::Logbook;
+use crate::setup::{Level, TlsFiles};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+const POLL: Duration = Duration::from_millis(500);
+/// The certificate in use is checked after this many polls.
+const POLLS_PER_CHECK: u64 = 120;
+/// The log warns during the last of this many parts of a certificate's life.
+const PARTS_OF_LIFE: u32 = 10;
+
+pub(crate) struct Watched {
+    files: TlsFiles,
+    usage: Usage,
+    current: Mutex<Arc<Credentials>>,
+    log: Logbook,
+}
+
+impl Watched {
+    /// Fails if the files are unusable. A certificate that others will refuse is only logged, so that the node is
+    /// running when a better one arrives.
+    pub(crate) fn start(
+        files: TlsFiles,
+        usage: Usage,
+        log: &Logbook,
+    ) -> Result<Arc<Watched>, String> {
+        let watched = Arc::new(Watched {
+            current: Mutex::new(Arc::new(Credentials::load(&files, usage.clone())?)),
+            files,
+            usage,
+            log: log.clone(),
+        });
+        watched.report_flaws();
+        let weak = Arc::downgrade(&watched);
+        let thread = thread::Builder::new().name("tls".to_owned());
+        let started = thread.spawn(move || watch(&weak));
+        started.map_err(|error| format!("certificates cannot be watched: {error}"))?;
+        Ok(watched)
+    }
+
+    pub(crate) fn current(&self) -> Arc<Credentials> {
+        self.lock().clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Arc<Credentials>> {
+        self.current.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn reload(&self, pems: Pems) -> Result<(), String> {
+        let old = self.current();
+        if pems == *old.pems() {
+            return Ok(());
+        }
+        let new = Credentials::new(pems, self.usage.clone())?;
+        new.check_own().or_else(|flaw| match old.check_own() {
+            Ok(()) => Err(flaw),
+            Err(_) => Ok(()),
+        })?;
+        let text = format!("reloaded {} and its TLS files", new.file().display());
+        *self.lock() = Arc::new(new);
+        self.log.write(Level::Info, &text);
+        self.report_flaws();
+        Ok(())
+    }
+
+    fn report_flaws(&self) {
+        let current = self.current();
+        let own = current.certificate();
+        let since = |time| own.expires.duration_since(time).unwrap_or_default();
+        let left = since(SystemTime::now());
+        if let Err(flaw) = current.check_own() {
+            self.log.remind(Level::Error, &flaw);
+        } else if left < since(own.begins) / PARTS_OF_LIFE {
+            let (file, hours) = (current.file().display(), left.as_secs() / 3600);
+            let text = format!("the certificate in {file} expires in {hours} h; renew it");
+            self.log.remind(Level::Warning, &text);
+        }
+    }
+}
+
+/// Runs until the credentials are dropped.
+fn watch(watched: &Weak<Watched>) {
+    let mut before = None;
+    for poll in 1_u64.. {
+        thread::sleep(POLL);
+        let Some(watched) = watched.upgrade() else {
+            return;
+        };
+        let found = Pems::read(&watched.files);
+        if before.as_ref() == Some(&found)
+            && let Err(why) = found.clone().and_then(|pems| watched.reload(pems))
+        {
+            let text = format!("still using the earlier TLS files, because {why}");
+            watched.log.remind(Level::Error, &text);
+        }
+        before = Some(found);
+        if poll % POLLS_PER_CHECK == 0 {
+            watched.report_flaws();
+        }
+    }
+}

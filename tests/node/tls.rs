@@ -1,1 +1,0 @@
-//! TLS between nodes, for administration and on client ports.

@@ -1,0 +1,213 @@
+//! TLS and secrets. The nodes run `relay.pasc`, with certificates from `pasc cert`, rcgen and OpenSSL.
+
+mod cert;
+mod files;
+mod links;
+mod ports;
+
+use crate::common::{Ran, command, file, folder, pasc, text};
+use crate::{PATIENCE, Running, connect, free_ports};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use std::fs;
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+/// The nodes `n1`, `n2` and so on, with the processes `p1`, `p2` and so on, and their certificates in `tls`.
+struct Cluster {
+    folder: PathBuf,
+    /// Has `[tls]`, and extends `plain.toml`.
+    file: String,
+    port: u16,
+}
+
+type Client = StreamOwned<ClientConnection, TcpStream>;
+
+impl Cluster {
+    fn new(name: &str, nodes: u16) -> Cluster {
+        // One more port is for a node that joins.
+        let (folder, port) = (folder(&format!("tls_{name}")), free_ports(nodes + 1));
+        file(&folder, "relay.pasc", include_str!("relay.pasc"));
+        let plain = format!(
+            "name = 'relay'\nnodes = {{ port = {port}, directory = 'data' }}\n\
+             process = [{{ name = 'p', address = 'p{{n}}', node = 'n{{n}}', program = 'relay.pasc', count = {nodes} }}]\n"
+        );
+        file(&folder, "plain.toml", plain);
+        let file = file(&folder, "cluster.toml", "extends = 'plain.toml'\n[tls]\n");
+        succeeded(pasc(&["cert", "init", "--cluster", &file]));
+        Cluster { folder, file, port }
+    }
+
+    fn path(&self, name: &str) -> String {
+        text(&self.folder.join(name))
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    /// The same cluster with further settings.
+    fn with(&self, name: &str, settings: &str) -> Cluster {
+        let content = format!("extends = 'cluster.toml'\n{settings}\n");
+        file(&self.folder, name, content);
+        self.using(name)
+    }
+
+    /// The same cluster with another certificate for its nodes and its tools.
+    fn holding(&self, stem: &str) -> Cluster {
+        let settings = format!(
+            "tls = {{ certificate = '{stem}.pem', key = '{stem}.key', admin_certificate = '{stem}.pem', admin_key = '{stem}.key' }}"
+        );
+        self.with("holding.toml", &settings)
+    }
+
+    fn using(&self, name: &str) -> Cluster {
+        Cluster {
+            folder: self.folder.clone(),
+            file: self.path(name),
+            port: self.port,
+        }
+    }
+
+    fn spawn(&self, node: &str, args: &[&str]) -> Running {
+        Running::start(&[&["node", &self.file, "--name", node], args].concat())
+    }
+
+    fn start(&self, node: &str) -> Running {
+        let running = self.spawn(node, &[]);
+        running.wait_for("listening on ");
+        running
+    }
+
+    /// The error with which `n1` refuses to start.
+    fn refusal(&self) -> String {
+        let ran = pasc(&["node", &self.file, "--name", "n1"]);
+        assert_ne!(ran.code, 0);
+        ran.err
+    }
+
+    fn cert(&self, args: &[&str]) -> Ran {
+        pasc(&[&["cert", "--dir", &self.path("tls")], args].concat())
+    }
+
+    fn send(&self, to: &str, message: &str) -> Ran {
+        pasc(&["send", &self.file, to, message, "--wait", "60s"])
+    }
+
+    fn relay(&self, from: &str, to: &str, word: &str) {
+        let message =
+            format!(r#"{{"type": "Relay", "body": {{"target": "{to}", "word": "{word}"}}}}"#);
+        succeeded(self.send(from, &message));
+    }
+
+    /// Checks that a message gets from one process to another, whose node is `receiver`.
+    fn assert_reaches(&self, from: &str, to: &str, receiver: &Running) {
+        let node = from[1..].parse().unwrap();
+        self.await_metric(
+            node,
+            &format!("pasc_link_connected{{node=\"n{}\"}} 1", &to[1..]),
+        );
+        self.relay(from, to, "hello");
+        receiver.wait_for(&format!("heard hello from {from}"));
+    }
+
+    fn address(&self, node: u16) -> String {
+        format!("127.0.0.1:{}", self.port + node - 1)
+    }
+
+    fn await_metric(&self, node: u16, line: &str) {
+        let start = Instant::now();
+        while !get(connect(&self.address(node)), "/metrics").contains(line) {
+            assert!(start.elapsed() < PATIENCE, "never saw: {line}");
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    }
+
+    /// A TLS client that trusts `tls/ca.pem`, and may have a certificate.
+    fn client(&self, address: &str, stem: Option<&str>) -> Client {
+        let mut roots = RootCertStore::empty();
+        let certificates = |name: &str| {
+            let all = CertificateDer::pem_file_iter(self.path(name)).unwrap();
+            all.map(Result::unwrap).collect::<Vec<_>>()
+        };
+        roots.add_parsable_certificates(certificates("tls/ca.pem"));
+        let builder = ClientConfig::builder().with_root_certificates(roots);
+        let config = match stem {
+            None => builder.with_no_client_auth(),
+            Some(stem) => {
+                let key = PrivateKeyDer::from_pem_file(self.path(&format!("{stem}.key")));
+                let chain = certificates(&format!("{stem}.pem"));
+                builder.with_client_auth_cert(chain, key.unwrap()).unwrap()
+            }
+        };
+        let tls = ClientConnection::new(config.into(), "127.0.0.1".try_into().unwrap());
+        StreamOwned::new(tls.unwrap(), connect(address))
+    }
+
+    /// Writes `STEM.pem` and `STEM.key`, signed by the cluster's authority.
+    fn forge(&self, stem: &str, host: &str, role: Option<&str>, last_year: i32) {
+        let signer = rcgen::KeyPair::from_pem(&self.read("tls/ca.key")).unwrap();
+        let issuer = rcgen::Issuer::from_ca_cert_pem(&self.read("tls/ca.pem"), signer).unwrap();
+        let mut params = rcgen::CertificateParams::new([host.to_owned()]).unwrap();
+        let role = role.map(|role| rcgen::SanType::URI(role.try_into().unwrap()));
+        params.subject_alt_names.extend(role);
+        params.not_after = rcgen::date_time_ymd(last_year, 1, 1);
+        let key = rcgen::KeyPair::generate().unwrap();
+        let certificate = params.signed_by(&key, &issuer).unwrap();
+        file(&self.folder, &format!("{stem}.key"), key.serialize_pem());
+        file(&self.folder, &format!("{stem}.pem"), certificate.pem());
+    }
+
+    /// Creates another authority in `other`, with the same nodes.
+    fn create_other_authority(&self) {
+        let mut init = command(&["cert", "init", "--cluster", &self.file, "--dir", "other"]);
+        assert!(
+            init.current_dir(&self.folder)
+                .output()
+                .unwrap()
+                .status
+                .success()
+        );
+    }
+
+    /// Runs OpenSSL with a full stop as its input, and returns its output if it succeeds.
+    fn openssl(&self, args: &str) -> Option<String> {
+        let input = fs::File::open(file(&self.folder, "input", ".")).unwrap();
+        let mut openssl = Command::new("openssl");
+        openssl.args(args.split(' ')).current_dir(&self.folder);
+        let ran = openssl.stdin(input).stderr(Stdio::null()).output().unwrap();
+        ran.status
+            .success()
+            .then(|| String::from_utf8(ran.stdout).unwrap())
+    }
+}
+
+#[track_caller]
+fn succeeded(ran: Ran) -> String {
+    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
+    ran.out
+}
+
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in: {text}");
+}
+
+#[track_caller]
+fn assert_fails(ran: &Ran, part: &str) {
+    assert_ne!(ran.code, 0, "{}", ran.out);
+    assert_has(&ran.err, part);
+}
+
+fn exchange(mut stream: impl Read + Write, request: &str) -> io::Result<String> {
+    stream.write_all(request.as_bytes())?;
+    io::read_to_string(stream)
+}
+
+fn get(stream: impl Read + Write, path: &str) -> String {
+    exchange(stream, &format!("GET {path} HTTP/1.1\r\n\r\n")).unwrap()
+}
