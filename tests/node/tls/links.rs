@@ -153,7 +153,7 @@ fn a_new_node_learns_the_identity_and_is_heard_once_it_is_known() {
     n1.wait_for("has no process `p2` on n2");
 
     let add = |line: &str| succeeded(cluster.send("p1", &format!("Add {{ line: \"{line}\" }}")));
-    add("n2 127.0.0.1:1 p1");
+    add(&format!("n2 {} p1", cluster.address(2)));
     n1.wait_for("the address `p1` is taken");
     add(&format!("n2 localhost:{} p2", cluster.port + 1));
     n1.wait_for("refused n2 at 127.0.0.1: its certificate is not valid for localhost");

@@ -135,6 +135,7 @@ impl Cluster {
             all.map(Result::unwrap).collect::<Vec<_>>()
         };
         roots.add_parsable_certificates(certificates("tls/ca.pem"));
+        #[allow(deprecated, reason = "only one provider is built in")]
         let builder = ClientConfig::builder().with_root_certificates(roots);
         let config = match stem {
             None => builder.with_no_client_auth(),

@@ -153,8 +153,9 @@ fn tls_settings_that_would_have_no_effect_are_refused() {
 #[test]
 fn only_required_tls_replaces_the_flag_insecure() {
     let cluster = Cluster::new("insecure", 1);
-    // No machine has this address, so a node that is allowed to listen there fails a step later.
-    let open = "nodes.bind = '192.0.2.1'\n";
+    // The port is taken, so a node that is allowed to listen fails a step later.
+    let _taken = std::net::TcpListener::bind(cluster.address(1)).unwrap();
+    let open = "nodes.bind = '0.0.0.0'\n";
     assert_has(
         &cluster.with("open.toml", open).refusal(),
         "cannot listen on",
