@@ -6,15 +6,20 @@ use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{Poller, Source};
 use crate::processes::Processes;
-use crate::setup::{Level, Setup};
+use crate::setup::{Extras, Level, Setup};
+use crate::tls::{Credentials, Usage, Watched};
 use mio::net::{TcpListener, TcpStream};
 use pasc_host::guard::{Damaged, Guarded};
 use std::net::SocketAddr;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// How long to wait after a connection could not be accepted.
 const RETRY: Duration = Duration::from_millis(100);
+
+/// The index of the node port.
+pub(super) const NODE_PORT: usize = 0;
 
 /// Who connects to a port.
 #[derive(Clone, Copy, Hash)]
@@ -23,21 +28,37 @@ pub(super) enum Purpose {
     Clients { process: usize, protocol: Protocol },
 }
 
+struct Listener {
+    socket: TcpListener,
+    purpose: Guarded<Purpose>,
+    name: Guarded<String>,
+    /// Set on a port for clients that speaks TLS.
+    tls: Option<Arc<Watched>>,
+}
+
 pub(super) struct Listeners {
-    all: Vec<(TcpListener, Guarded<Purpose>)>,
+    all: Vec<Listener>,
     /// When to accept connections again, after that failed.
     retry_at: Option<Instant>,
 }
 
 impl Listeners {
-    pub(super) fn bind(setup: &Setup) -> Result<Listeners, Failed> {
-        let mut all = vec![bind(setup.listen, Purpose::Guests)?];
-        for port in &setup.ports {
+    pub(super) fn bind(setup: &Setup, extras: &Extras, log: &Logbook) -> Result<Listeners, Failed> {
+        let mut all = vec![bind(setup.listen, Purpose::Guests, "")?];
+        for (index, port) in setup.ports.iter().enumerate() {
             let process = port.process;
             let program = &setup.residents[process].origin.program;
             let protocol = Protocol::of(program)
                 .map_err(|error| Failed::Setup(format!("{}: {error}", program.name)))?;
-            all.push(bind(port.listen, Purpose::Clients { process, protocol })?);
+            let extras = extras.ports.get(&index).cloned().unwrap_or_default();
+            let purpose = Purpose::Clients { process, protocol };
+            let tls = extras
+                .tls
+                .map(|tls| Watched::start(tls.files, Usage::Port(tls.client_certificates), log));
+            all.push(Listener {
+                tls: tls.transpose().map_err(Failed::Setup)?,
+                ..bind(port.listen, purpose, &extras.name)?
+            });
         }
         let retry_at = None;
         Ok(Listeners { all, retry_at })
@@ -50,16 +71,20 @@ impl Listeners {
         processes: &Processes,
         log: &Logbook,
     ) -> Result<(), Failed> {
-        for (index, (listener, purpose)) in self.all.iter_mut().enumerate() {
+        for (index, listener) in self.all.iter_mut().enumerate() {
             poller
-                .watch(listener, Source::Listener(index))
+                .watch(&mut listener.socket, Source::Listener(index))
                 .map_err(|error| Failed::Network("a port cannot be watched".to_owned(), error))?;
-            let address = listener.local_addr();
+            let address = listener.socket.local_addr();
             let address = address.map_or_else(|_| "?".to_owned(), |address| address.to_string());
-            let text = match *purpose.unchecked() {
+            let text = match *listener.purpose.unchecked() {
                 Purpose::Guests => format!("listening on {address}"),
                 Purpose::Clients { process, .. } => {
-                    format!("`{}` listens on {address}", processes[process].address())
+                    let tls = listener.tls.as_ref().map_or("", |_| " with TLS");
+                    format!(
+                        "`{}` listens{tls} on {address}",
+                        processes[process].address()
+                    )
                 }
             };
             log.write(Level::Info, &text);
@@ -69,31 +94,42 @@ impl Listeners {
 
     /// The protocol of a process, if it has a port.
     pub(super) fn protocol_of(&self, wanted: usize) -> Option<Protocol> {
-        let mut purposes = self.all.iter().map(|(_, purpose)| *purpose.unchecked());
+        let mut purposes = self.all.iter().map(|port| *port.purpose.unchecked());
         purposes.find_map(|purpose| match purpose {
             Purpose::Clients { process, protocol } if process == wanted => Some(protocol),
             _ => None,
         })
     }
 
+    pub(super) fn purpose(&self, index: usize) -> Result<Purpose, Damaged> {
+        self.all[index].purpose.get().copied()
+    }
+
+    pub(super) fn name(&self, index: usize) -> Result<&str, Damaged> {
+        self.all[index].name.get().map(String::as_str)
+    }
+
+    /// The credentials of a port for clients, if it speaks TLS.
+    pub(super) fn credentials(&self, index: usize) -> Option<Arc<Credentials>> {
+        self.all[index].tls.as_ref().map(|tls| tls.current())
+    }
+
+    pub(super) fn all_credentials(&self) -> impl Iterator<Item = Arc<Credentials>> {
+        (0..self.all.len()).filter_map(|index| self.credentials(index))
+    }
+
     /// Returns the next connection that waits at a port.
-    pub(super) fn accept(
-        &mut self,
-        index: usize,
-        log: &Logbook,
-    ) -> Result<Option<(TcpStream, Purpose)>, Damaged> {
-        let (listener, purpose) = &self.all[index];
-        let purpose = *purpose.get()?;
-        match try_io(|| listener.accept()) {
+    pub(super) fn accept(&mut self, index: usize, log: &Logbook) -> Option<TcpStream> {
+        match try_io(|| self.all[index].socket.accept()) {
             None => {}
-            Some(Ok((stream, _))) => return Ok(Some((stream, purpose))),
+            Some(Ok((stream, _))) => return Some(stream),
             Some(Err(error)) => {
                 let text = format!("a connection was not accepted: {error}");
                 log.frequent(Level::Warning, &text);
                 self.retry_at = Some(Instant::now() + RETRY);
             }
         }
-        Ok(None)
+        None
     }
 
     pub(super) fn retry_at(&self) -> Option<Instant> {
@@ -109,9 +145,13 @@ impl Listeners {
     }
 }
 
-fn bind(address: SocketAddr, purpose: Purpose) -> Result<(TcpListener, Guarded<Purpose>), Failed> {
-    let listener = TcpListener::bind(address).map_err(|error| cannot_listen(address, error))?;
-    Ok((listener, Guarded::new("the setting of a port", purpose)))
+fn bind(address: SocketAddr, purpose: Purpose, name: &str) -> Result<Listener, Failed> {
+    Ok(Listener {
+        socket: TcpListener::bind(address).map_err(|error| cannot_listen(address, error))?,
+        purpose: Guarded::new("the setting of a port", purpose),
+        name: Guarded::new("the name of a port", name.to_owned()),
+        tls: None,
+    })
 }
 
 pub(super) fn cannot_listen(address: SocketAddr, error: std::io::Error) -> Failed {
