@@ -3,13 +3,14 @@
 use crate::config::ModeName;
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::process::{
-    self, Batch, Failure, Input, Location, Lockstep, Options, Plain, Process, Sequential,
-    StartError, Statistics,
+    self, Batch, Damage, Failure, Input, Location, Lockstep, Options, Owner, Plain, Process,
+    Sequential, StartError, Statistics,
 };
 use pasc_vm::program::HandlerId;
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
+use std::ops::Range;
 
 /// How an input ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -96,6 +97,31 @@ impl Machine {
     /// The state; an error if its copies differ.
     pub fn state(&mut self) -> Result<Value, Failure> {
         each!(Machine, self, process => process.state())
+    }
+
+    /// From now on it repairs damaged state; see [`Process::enable_repair`].
+    pub fn enable_repair(&mut self) {
+        each!(Machine, self, process => process.enable_repair());
+    }
+
+    /// How many pages its state has.
+    pub fn pages(&self) -> usize {
+        each!(Machine, self, process => process.pages())
+    }
+
+    /// Checks these pages of its state; see [`Process::scrub`].
+    pub fn scrub(&mut self, pages: Range<usize>) -> Result<(), Failure> {
+        each!(Machine, self, process => process.scrub(pages))
+    }
+
+    /// The damage that it has found since the last call.
+    pub fn take_damage(&mut self) -> Vec<Damage> {
+        each!(Machine, self, process => process.take_damage())
+    }
+
+    /// What a word of its state belongs to; see [`Process::owner`].
+    pub fn owner(&mut self, word: usize, steps: u64) -> Owner {
+        each!(Machine, self, process => process.owner(word, steps))
     }
 
     /// Whether it has begun its work, in this run or an earlier one.

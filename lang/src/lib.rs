@@ -46,6 +46,7 @@ pub use typed::MAX_REGISTERS;
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
 
 use pasc_vm::Program;
+use pasc_vm::cores;
 use std::hint::black_box;
 
 /// Checks a program and its tests as far as compiling them goes; without errors there
@@ -83,10 +84,16 @@ fn compile_eliding(source: &SourceFile, elides: bool) -> Result<Compiled, Vec<Di
         let program = codegen::generate(&module, &files, elides)?;
         Ok(Compiled { program, warnings })
     };
-    let mut compiled = once()?;
+    let (mut compiled, again) = match cores::has_second_core() {
+        true => {
+            let (first, second) = cores::on_each(once, once);
+            (first?, second)
+        }
+        false => (once()?, once()),
+    };
     seal(
         &mut compiled.program,
-        once().map(|again| again.program),
+        again.map(|again| again.program),
         source,
     );
     Ok(compiled)

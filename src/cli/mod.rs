@@ -53,3 +53,9 @@ pub(crate) fn left_out(command: &str, feature: &str) -> Failed {
         "this build has no `pasc {command}`; build pasc with the Cargo feature `{feature}`"
     ))
 }
+
+/// Acts on `--two-cores`. Call it before any program is compiled.
+pub(crate) fn use_two_cores() -> Result<[usize; 2], Failed> {
+    pasc_node::use_two_cores()
+        .map_err(|why| Failed::usage(format!("`--two-cores` is not possible here: {why}")))
+}

@@ -100,15 +100,25 @@ pub(crate) struct RunArgs {
     /// - `frame@12`: byte 12 of the input
     #[arg(long, verbatim_doc_comment, value_name = "INPUT:PLACE:BIT", help_heading = FAULTS)]
     flip: Vec<String>,
+    /// Repair a damaged copy of the state, as a node does, instead of trapping
+    #[arg(long, help_heading = FAULTS)]
+    repair: bool,
+    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    #[arg(long, help_heading = FAULTS)]
+    two_cores: bool,
 }
 
 pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
+    if args.two_cores {
+        crate::cli::use_two_cores()?;
+    }
     let settings = Settings {
         mode: args.mode,
         timers: args.timers,
         until: args.until,
         skips_malformed: args.skip_malformed || args.malformed.as_deref() == Some("skip"),
         checks_invariants: args.check,
+        repairs: args.repair,
         flips: &args.flip,
         output: args.output,
         expect: args.expect.as_deref(),

@@ -5,10 +5,10 @@ use crate::workloads::{ADDER, ADDER_TRACE, example, example_parts, own_program, 
 use pasc_inject::{Check, ModeName, Settings, run};
 use pasc_vm::process::{Batch, Input, Location, Lockstep, Options, Owner, Process};
 
+type Fault<'f> = &'f dyn Fn(&mut Process<Lockstep>);
+
 /// Runs an example with one fault before each input, and returns all that it sends and saves.
-fn run_damaged(
-    name: &str,
-) -> impl FnMut(&dyn Fn(&mut Process<Lockstep>), bool) -> (Batch, Vec<u8>) {
+fn run_damaged(name: &str) -> impl FnMut(Fault, bool) -> (Batch, Vec<u8>) {
     let (program, options, inputs) = example_parts(name);
     let options = Options {
         records: true,
@@ -38,7 +38,7 @@ fn any_bit_of_the_state_or_its_checksums_can_flip_before_each_input() {
         let mut run = run_damaged(name);
         let (right, snapshot) = run(&|_| {}, false);
         let words = u64::from_le_bytes(snapshot[16..24].try_into().unwrap()) as usize;
-        let mut check = |what: String, damage: &dyn Fn(&mut Process<Lockstep>)| {
+        let mut check = |what: String, damage: Fault| {
             let (batch, state) = run(damage, true);
             let is_right = batch.frames == right.frames && batch.records == right.records;
             assert!(is_right && state == snapshot, "{name}: {what}");

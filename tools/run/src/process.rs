@@ -6,6 +6,7 @@ use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
+use pasc_vm::process::Owner;
 use pasc_vm::process::{Failure, Location, Mode, Options, StartError, Statistics};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::{Program, Value};
@@ -125,6 +126,9 @@ pub(crate) trait Process<'p> {
     fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure>;
     fn state(&mut self) -> Result<Value, Failure>;
     fn flip(&mut self, location: Location, bit: u32) -> bool;
+    fn enable_repair(&mut self);
+    /// A sentence for each repair since the last call.
+    fn take_repairs(&mut self) -> Vec<String>;
     fn counts(&mut self) -> Counts<'_>;
 }
 
@@ -160,6 +164,26 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
 
     fn flip(&mut self, location: Location, bit: u32) -> bool {
         self.process.flip(location, bit)
+    }
+
+    fn enable_repair(&mut self) {
+        self.process.enable_repair();
+    }
+
+    fn take_repairs(&mut self) -> Vec<String> {
+        let found = self.process.take_damage().into_iter();
+        let repairs = found.filter_map(|damage| {
+            let (copy, word, bit) = (['A', 'B'][damage.copy?], damage.word, damage.bit);
+            let place = match self.process.owner(word, u64::MAX) {
+                _ if damage.in_checksum => "a checksum".to_owned(),
+                Owner::Variable(name) => format!("variable `{name}`"),
+                _ => "the state".to_owned(),
+            };
+            Some(format!(
+                "repaired {place}, copy {copy}, word {word}, bit {bit}"
+            ))
+        });
+        repairs.collect()
     }
 
     fn counts(&mut self) -> Counts<'_> {

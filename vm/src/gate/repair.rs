@@ -92,7 +92,7 @@ pub(crate) fn repair(
     }
     // Either the words or the checksums stay, as witnesses against a fault in here.
     let mut writes_sums = sum_a != sum_b;
-    for side in 0..2 {
+    for side in [0, 1] {
         point!("repair", |v: &mut crate::seam::Visitor| {
             super::stepped::visit_all(v, &mut [], copies);
             v.side = crate::seam::visitor::SHARED;

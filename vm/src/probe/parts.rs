@@ -25,10 +25,8 @@ impl Visit for StateCopy {
         v.kind = Kind::Lasting;
         v.slice("state", words);
         v.length("state.length", words, 0);
-        if !sums.is_empty() {
-            v.slice("checksum", sums);
-            v.length("checksum.length", sums, 0);
-        }
+        v.slice("checksum", sums);
+        v.length("checksum.length", sums, 0);
     }
 }
 

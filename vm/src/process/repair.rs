@@ -85,11 +85,6 @@ impl<M: Mode> Process<M> {
         std::mem::take(&mut self.damage)
     }
 
-    /// Whether [`Process::take_damage`] would return anything.
-    pub fn has_damage(&self) -> bool {
-        !self.damage.is_empty()
-    }
-
     /// Finds what a word belongs to, by walking through the variables. Each walk ends after `steps`; a block takes about five.
     pub fn owner(&mut self, word: usize, steps: u64) -> Owner {
         let (lane, copy) = self.gate.first();

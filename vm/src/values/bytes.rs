@@ -15,6 +15,9 @@ use crate::program::abi::{MAX_BYTES, header};
 use crate::seam::{point, touch};
 use std::cmp::Ordering;
 
+/// A block is reused for a shorter string if it has at most four times the words that it needs, and this many more.
+const SPARE_WORDS: u64 = 64;
+
 /// Fewer than eight bytes as a word, without a call: pieces that overlap, as they say the same.
 #[inline(always)]
 fn short_word(bytes: &[u8]) -> u64 {
@@ -283,7 +286,7 @@ fn copy_block(
 }
 
 /// Makes the word at `place` refer to the same bytes as `value`. In the state that is the
-/// place's own block, in place if it is large enough.
+/// place's own block, in place unless it is too small or far too large.
 pub(crate) fn assign(memory: &mut Memory<impl Role>, place: u64, value: u64) -> Result<(), Stop> {
     if place & LANE != 0 {
         let own = own(memory, value)?;
@@ -295,13 +298,14 @@ pub(crate) fn assign(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
     }
     let length = len(memory, value)?;
     let capacity = if old == 0 { 0 } else { memory.read(old)? >> 32 };
-    if old != 0 && capacity >= words_of(length) {
+    let fitting = words_of(length)..=4 * words_of(length) + SPARE_WORDS;
+    if old != 0 && fitting.contains(&capacity) {
         return copy_block(memory, value, old, length, capacity);
     }
-    if length == 0 {
-        return Ok(()); // nothing was there
-    }
     free(memory, place)?;
+    if length == 0 {
+        return Ok(());
+    }
     let (block, size) = heap::alloc(memory, place, 1 + words_of(length))?;
     memory.write(place, block)?;
     copy_block(memory, value, block, length, size - 1)

@@ -24,7 +24,10 @@ pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Co
     let mut trace = Reader::open_for(trace, all.clone())?;
     let flips = flip::Flips::read(settings.flips, &all, settings.mode)?;
     let processes = subjects.iter().map(|subject| subject.start(settings.mode));
-    let processes = processes.collect::<Result<_, _>>()?;
+    let mut processes = processes.collect::<Result<Vec<_>, _>>()?;
+    if settings.repairs {
+        processes.iter_mut().for_each(|it| it.enable_repair());
+    }
     let sink = sink::Sink::open(settings, all)?;
     let mut world = world::World::new(settings, processes, flips, sink);
     let ended = world.feed(&mut trace);

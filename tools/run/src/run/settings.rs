@@ -17,6 +17,8 @@ pub struct Settings<'a> {
     pub skips_malformed: bool,
     /// Whether invariants are checked after every input.
     pub checks_invariants: bool,
+    /// Whether processes repair damaged state instead of trapping.
+    pub repairs: bool,
     /// Bits to flip, each as `INPUT:PLACE:BIT`.
     pub flips: &'a [String],
     /// The format of the outputs.

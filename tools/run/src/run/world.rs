@@ -257,6 +257,9 @@ impl<'a> World<'a> {
             record = self.members[index].numbered(&record);
         }
         let handled = self.members[index].handle(&record);
+        for repair in self.members[index].take_repairs() {
+            say(format!("warning: {place}: {repair}"));
+        }
         let handled = match handled {
             Ok(handled) => handled,
             Err(failure) => return self.stop(index, ended(&place, &failure)),

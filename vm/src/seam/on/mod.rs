@@ -1,6 +1,6 @@
 //! The seam in builds with fault injection.
 
-pub mod defect;
+pub(crate) mod defect;
 mod draw;
 pub(crate) mod followed;
 pub(crate) mod recording;
