@@ -1,0 +1,200 @@
+//! A node repairs flipped bits, finds damage that nobody reads, and can run its lanes on two cores.
+
+#![cfg(all(target_arch = "x86_64", feature = "inject"))]
+
+use super::{Cluster, Probe, until};
+use crate::common::{pasc, root, text};
+use crate::{assert_closed, connect};
+use pasc_inject_native::attach::{find_word, flip_word, read_word};
+use std::io::Write;
+use std::os::unix::fs::FileExt;
+use std::process::Command;
+
+/// The value of `secret` in `probe.pasc`, after the word `hide`.
+const SECRET: u64 = 2 * 1_234_567_890_123_456_789;
+
+fn pid(node: &Probe) -> i32 {
+    node.running.child.id().cast_signed()
+}
+
+/// The addresses of `secret` in both copies of the state. The next variable tells them from buffers.
+fn hide_secret(node: &Probe) -> [u64; 2] {
+    node.ask("hide");
+    let mut places = find_word(pid(node), SECRET).unwrap();
+    node.ask("mark");
+    let is_at = |place: u64, word| read_word(pid(node), place).is_ok_and(|found| found == word);
+    places.retain(|place| is_at(*place, SECRET) && is_at(place + 8, SECRET + 1));
+    places.try_into().unwrap()
+}
+
+fn metric(node: &Probe, name: &str) -> Option<f64> {
+    let metrics = node.get("/metrics");
+    let line = metrics.lines().find_map(|line| line.strip_prefix(name))?;
+    line.trim().parse().ok()
+}
+
+#[test]
+fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
+    let cluster = Cluster::new("repair", 1);
+    let node = cluster.start(1, &["--set=nodes.scrub=0s", "--set=nodes.max_faults=4"]);
+    let places = hide_secret(&node);
+    for bit in [3, 61] {
+        assert!(node.get("/ready").contains("200 OK"));
+        let mut lines = places.map(|place| {
+            flip_word(pid(&node), place, bit).unwrap();
+            assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
+            node.running.wait_for("repaired `p1`: ")
+        });
+        lines.sort();
+        for (line, copy) in lines.iter().zip(["A", "B"]) {
+            assert!(line.starts_with(&format!("variable `secret`, copy {copy}, word ")));
+            assert!(line.ends_with(&format!(", bit {bit}")) && line.len() < 50, "{line}");
+        }
+    }
+    let labels = "{process=\"p1\",variable=\"secret\",copy=\"B\"}";
+    node.await_metric(&format!("pasc_repairs_total{labels} 2"));
+    node.await_metric(&format!("pasc_last_repaired_bit{labels} 61"));
+    node.await_metric("pasc_corruptions_total{place=\"memory\"} 4");
+    node.await_metric("pasc_restarts_total{cause=\"trap\"} 0");
+    assert!(node.get("/ready").contains("replace this machine"));
+    assert_eq!(node.ask("add"), 1);
+}
+
+#[test]
+fn scrubbing_finds_damage_that_nobody_reads() {
+    let cluster = Cluster::new("scrub", 1);
+    let mut node = cluster.start(1, &[]);
+    let places = hide_secret(&node);
+    flip_word(pid(&node), places[0], 7).unwrap();
+    node.running.wait_for("repaired `p1`: variable `secret`");
+    assert_eq!(read_word(pid(&node), places[0]).unwrap(), SECRET);
+    let pass = "pasc_last_scrub_timestamp_seconds{part=\"state\"}";
+    until(pass, || metric(&node, pass) > Some(1e9));
+
+    // Only the checksums notice if both copies agree on a wrong value.
+    node.running.signal("STOP");
+    let stat = format!("/proc/{}/stat", pid(&node));
+    until("a stopped node", || std::fs::read_to_string(&stat).unwrap().contains(") T "));
+    for place in places {
+        flip_word(pid(&node), place, 7).unwrap();
+    }
+    node.running.signal("CONT");
+    node.running.wait_for("cannot repair `p1`");
+    node.await_restart("trap");
+    assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
+}
+
+#[test]
+fn a_node_that_may_not_repair_restarts() {
+    let cluster = Cluster::new("no_repair", 1);
+    let mut node = cluster.start(1, &["--set=nodes.repair=false"]);
+    flip_word(pid(&node), hide_secret(&node)[1], 0).unwrap();
+    node.await_restart("trap");
+    assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
+}
+
+#[test]
+fn a_node_whose_machine_code_changes_stops_for_good() {
+    let cluster = Cluster::new("code", 1);
+    let mut node = cluster.start(1, &["--set=nodes.scrub=1s"]);
+    let pass = "pasc_last_scrub_timestamp_seconds{part=\"code\"}";
+    until(pass, || metric(&node, pass).is_some());
+    // The padding in the header of the executable is as protected as its code, and does no harm.
+    let maps = std::fs::read_to_string(format!("/proc/{}/maps", pid(&node))).unwrap();
+    let first = maps.lines().find(|line| line.ends_with("/pasc")).unwrap();
+    let start = u64::from_str_radix(first.split_once('-').unwrap().0, 16).unwrap();
+    flip_word(pid(&node), start + 8, 20).unwrap();
+    node.running.wait_for("/pasc has changed in memory");
+    assert_eq!(node.running.child.wait().unwrap().code(), Some(4));
+}
+
+#[test]
+fn scrubbing_replaces_files_that_have_rotted() {
+    let cluster = Cluster::new("rot", 1);
+    let node = cluster.start(1, &["--set=nodes.scrub_files=1s"]);
+    let pass = "pasc_last_scrub_timestamp_seconds{part=\"files\"}";
+    until(pass, || metric(&node, pass).is_some());
+    node.await_metric("pasc_corruptions_total{place=\"disk\"} 0");
+    for (file, offset) in [("snapshot-p1", 300), ("log-2", 200)] {
+        (0..10).for_each(|_| _ = node.ask("add"));
+        let path = cluster.data(&format!("p1/{file}"));
+        let rotting = std::fs::File::options().write(true).open(path).unwrap();
+        rotting.write_all_at(b"rot", offset).unwrap();
+        assert!(node.running.wait_for("found damaged files").contains(file));
+        node.running.wait_for("replaced the damaged files");
+    }
+    drop(node);
+    assert_eq!(cluster.start(1, &[]).ask("count"), 20);
+}
+
+#[test]
+fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
+    let cluster = Cluster::new("way_in", 1);
+    let node = cluster.start(1, &[]);
+    let address = node.client.peer_addr().unwrap().to_string();
+    // The flip turns this word into `add`.
+    for read in [1, 2] {
+        cluster.fault("flip-read", read);
+        let mut client = connect(&address);
+        client.write_all(b"`dd").unwrap();
+        assert_closed(client, "");
+        node.running.wait_for("a client's request was damaged in memory");
+    }
+    cluster.fault("flip-read", 0);
+    assert_eq!(node.ask("count"), 0);
+}
+
+/// The error of `--two-cores` on this machine, if it has only one.
+fn lacks_cores() -> bool {
+    let example = text(&root().join("examples/counter"));
+    let (program, trace) = (format!("{example}/counter.pasc"), format!("{example}/trace.jsonl"));
+    let ran = pasc(&["run", &program, "--trace", &trace, "--two-cores"]);
+    assert!(ran.code == 0 || ran.err.contains("`--two-cores` is not possible here"));
+    ran.code != 0
+}
+
+#[test]
+fn two_cores_give_the_answers_of_one() {
+    for name in ["paxos", "resp", "zookeeper"].into_iter().filter(|_| !lacks_cores()) {
+        let example = text(&root().join("examples").join(name));
+        let (program, trace) = (format!("{example}/{name}.pasc"), format!("{example}/trace.jsonl"));
+        let ran = pasc(&["run", &program, "--trace", &trace, "--two-cores", "--repair"]);
+        let expected = std::fs::read_to_string(format!("{example}/expected.jsonl")).unwrap();
+        assert_eq!(ran.out, expected, "{name}: {}", ran.err);
+    }
+}
+
+#[test]
+fn a_node_keeps_its_two_cores_through_repairs_and_restarts_or_refuses() {
+    let cluster = Cluster::new("cores", 1);
+    let own = std::fs::read_to_string("/proc/self/status").unwrap();
+    let allowed = own.split("Cpus_allowed_list:\t").nth(1).unwrap();
+    let mut confined = Command::new("taskset");
+    let one = allowed.split(|c: char| !c.is_ascii_digit()).next().unwrap();
+    confined.args(["-c", one, env!("CARGO_BIN_EXE_pasc")]);
+    let mut refused = cluster.spawn(confined, 1, &["--two-cores"]);
+    refused.wait_for("only one physical core");
+    assert_eq!(refused.child.wait().unwrap().code(), Some(2));
+    if lacks_cores() {
+        return;
+    }
+
+    let mut node = cluster.start(1, &["--two-cores"]);
+    for count in 1..3 {
+        flip_word(pid(&node), hide_secret(&node)[0], 1).unwrap();
+        assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
+        assert_eq!(node.ask("add"), count);
+        let cores = ["A", "B"].map(|lane| metric(&node, &format!("pasc_lane_core{{lane=\"{lane}\"}}")));
+        assert_ne!(cores[0].unwrap(), cores[1].unwrap());
+        let tasks = std::fs::read_dir(format!("/proc/{}/task", pid(&node))).unwrap();
+        let mut files = tasks.map(|task| task.unwrap().path().join("status"));
+        let read = |file: &_| std::fs::read_to_string(file).unwrap_or_default();
+        let second = files.find(|file| read(file).contains("lane-b")).unwrap();
+        let pinned = format!("Cpus_allowed_list:\t{}\n", cores[1].unwrap());
+        assert!(read(&second).contains(&pinned));
+        until("the second thread asleep", || read(&second).contains("(sleeping)"));
+        node.ask("forget");
+        node.running.signal("SEGV");
+        node.await_restart("crash");
+    }
+}
