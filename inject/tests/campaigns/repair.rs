@@ -2,8 +2,11 @@
 
 use crate::short_or_full;
 use crate::workloads::{ADDER, ADDER_TRACE, example, example_parts, own_program, program};
-use pasc_inject::{Check, ModeName, Settings, run};
+use pasc_inject::{Change, Check, ModeName, OldDamage, Place, Settings, is_intact, run};
 use pasc_vm::process::{Batch, Input, Location, Lockstep, Options, Owner, Process};
+use pasc_vm::program::abi::ROOT;
+use pasc_vm_probed as probed;
+use pasc_vm_probed::probe::{Judged, Machine, Plan, session};
 
 type Fault<'f> = &'f dyn Fn(&mut Process<Lockstep>);
 
@@ -129,22 +132,53 @@ fn no_new_fault_is_silent_after_old_damage_or_during_its_repair() {
 }
 
 #[test]
-fn every_fault_in_a_repair_is_caught_and_old_damage_needs_the_comparison_of_reads() {
-    let mut silent_without_reads = 0;
+fn every_fault_in_a_repair_is_caught() {
+    let only = ["repair.", "checksum", "apply.", "value.read"];
+    let settings = Settings {
+        only: only.map(str::to_owned).to_vec(),
+        ..Settings::default()
+    };
     for seed in 0..short_or_full(4, 40) {
-        let workload = program("adder", ADDER, ADDER_TRACE);
-        let workload = workload.with_repair(seed).unwrap();
-        let only = ["repair.", "checksum", "apply.", "value.read"];
-        let mut settings = Settings {
-            only: only.map(str::to_owned).to_vec(),
-            ..Settings::default()
-        };
+        let workload = program("adder", ADDER, ADDER_TRACE)
+            .with_repair(seed)
+            .unwrap();
         let report = run(&workload, &settings, &|_, _| {}).unwrap();
         assert_eq!(report.sdc_list, [], "seed {seed}");
         assert!(report.by_site.contains_key("repair"), "seed {seed}");
-        (settings.without, settings.only) = (Some(Check::StateRead), vec!["value.read".to_owned()]);
-        let report = run(&workload, &settings, &|_, _| {});
-        silent_without_reads += report.map_or(0, |report| report.counts.sdc);
     }
-    assert!(silent_without_reads > 0);
+}
+
+#[test]
+fn old_damage_and_the_same_flip_in_the_other_lane_need_the_comparison_of_reads() {
+    let (program, options, inputs) = example_parts("counter");
+    let program = postcard::from_bytes(&postcard::to_stdvec(&program).unwrap()).unwrap();
+    let options = probed::Options::reproducible(&options.own_address);
+    let input = probed::Input::new(inputs[0].ordinal, inputs[0].time, &inputs[0].frame);
+    let start = || Machine::<probed::Lockstep>::start(&program, &options).unwrap();
+    let right = start().handle(&input);
+    let (word, bit) = (ROOT as usize, 4);
+    let old = OldDamage {
+        copy: 0,
+        word,
+        in_checksum: false,
+        bit,
+    };
+    let read = Place {
+        side: 1,
+        name: "value.read",
+        index: 0,
+    };
+    for without in [None, Some(Check::StateRead)] {
+        session::remove(without);
+        let is_silent = |step| {
+            let mut machine = start();
+            machine.enable_repair([(input.ordinal, old)].into());
+            let flip = pasc_inject::Fault::At(read, Change::Flip(bit as u8));
+            session::inject(Plan::once(step, flip, 100_000));
+            let end = machine.handle(&input);
+            session::injected();
+            matches!(&end, Judged::Done { record, .. } if end != right && is_intact(record))
+        };
+        assert_eq!((0..1000).any(is_silent), without.is_some());
+    }
 }
