@@ -2,8 +2,8 @@
 
 use crate::net::Channel;
 use crate::setup::NodeTls;
-use crate::tls::{Credentials, NodeName, Session, Usage, is_unanswered};
-use std::io;
+use crate::tls::{Credentials, NodeName, Session, UNANSWERED, Usage, is_unanswered};
+use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,9 +57,11 @@ impl Endpoint {
         };
         match self.fall_back(&error) {
             Some(plain) => plain.connect(timeout),
-            None if is_unanswered(&error) => Err(io::Error::other(
-                "it does not answer with TLS; does its cluster file have `[tls]`?",
-            )),
+            None if is_unanswered(&error) => Err(io::Error::other(UNANSWERED)),
+            None if error.kind() == ErrorKind::WouldBlock => {
+                let text = format!("no TLS handshake within {timeout:?}");
+                Err(io::Error::new(ErrorKind::TimedOut, text))
+            }
             None => Err(error),
         }
     }

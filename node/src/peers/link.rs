@@ -16,7 +16,7 @@ use crate::net::stream::{give_up_after, keep_alive, try_io};
 use crate::net::{Poller, Source, Wire};
 use crate::processes::Processes;
 use crate::setup::{Level, Peer};
-use crate::tls::{HANDSHAKE_TIME, NodeName, is_refusal, is_unanswered};
+use crate::tls::{HANDSHAKE_TIME, NodeName, UNANSWERED, is_refusal, is_unanswered};
 use mio::Waker;
 use mio::net::TcpStream;
 use pasc_host::guard::Damaged;
@@ -244,15 +244,23 @@ impl Link {
         }
     }
 
+    /// Ends a fallback, because the peer has shown that it speaks TLS. It may have been stopping when it did not answer.
+    pub(super) fn insist_on_tls(&mut self) {
+        self.falls_back = false;
+        if let State::Connecting(wire, _) | State::Up(Connection { wire, .. }) = &self.state
+            && wire.session().is_none()
+        {
+            self.state = State::Down(Instant::now());
+        }
+    }
+
     /// Gives up the connection or the attempt after an error, and reports it if TLS is the cause.
     pub(super) fn handle_error(&mut self, error: &io::Error, trust: Option<&Trust>) {
         let is_plain_peer = is_unanswered(error)
             && matches!(&self.state, State::Connecting(wire, _) if wire.session().is_some());
         self.falls_back = is_plain_peer && trust.is_some_and(|trust| !trust.is_required());
         self.tls_problem = match is_plain_peer && !self.falls_back {
-            true => {
-                Some("it does not answer with TLS; does its cluster file have `[tls]`?".to_owned())
-            }
+            true => Some(UNANSWERED.to_owned()),
             false => is_refusal(error).then(|| error.to_string()),
         };
         if let Some(why) = &self.tls_problem {

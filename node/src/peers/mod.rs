@@ -305,6 +305,9 @@ impl Peers {
         self.guests.set_standing(guest, Standing::Peer(index));
         if let Some(link) = self.find_link(other.node.as_bytes()) {
             self.links[link].hurry(Instant::now());
+            if self.guests.certificate(guest).is_some() {
+                self.links[link].insist_on_tls();
+            }
         }
         self.welcome(index, &mut network.poller)
     }

@@ -16,7 +16,7 @@ pub use pem::read_certificates;
 
 pub(crate) use certificate::NodeName;
 pub(crate) use credentials::{Credentials, Usage};
-pub(crate) use refusal::{is_refusal, is_unanswered, refusal};
+pub(crate) use refusal::{UNANSWERED, is_refusal, is_unanswered, refusal};
 pub(crate) use session::Session;
 pub(crate) use watched::Watched;
 

@@ -3,6 +3,10 @@
 use rustls::{AlertDescription as Alert, CertificateError, Error};
 use std::io::{self, ErrorKind};
 
+/// Explains an error for which [`is_unanswered`] holds.
+pub(crate) const UNANSWERED: &str =
+    "it does not answer with TLS; does its cluster file have `[tls]`?";
+
 /// Whether one side has refused the other. The error then says why.
 pub(crate) fn is_refusal(error: &io::Error) -> bool {
     // A local firewall causes the same kind of error.

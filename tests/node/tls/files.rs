@@ -153,6 +153,8 @@ fn secrets_come_from_files_and_show_nowhere() {
     assert_has(&cluster.refusal(), "password");
     file(&cluster.folder, "password", "\n");
     assert_has(&cluster.refusal(), "the secret `password` is empty");
+    file(&cluster.folder, "password", "hunter2 \n");
+    assert_has(&cluster.refusal(), "ends with white space");
     let misspelt = cluster.with(
         "misspelt.toml",
         "[[process]]\nname = 'p'\nsecrets.pasword = 'password'",

@@ -23,10 +23,11 @@ impl Plan {
                 let text = bounded::read_text(&path, MOST_BYTES, "a secret");
                 let text = text.map_err(|error| Failed::read(path.display(), &error))?;
                 let secret = text.trim_end_matches(['\r', '\n']);
-                // An empty password usually means that none is needed.
-                if secret.is_empty() {
-                    let problem = format!("the secret `{name}` is empty");
-                    return Err(Failed::in_file(&path, problem));
+                if let Some(problem) = problem(secret) {
+                    return Err(Failed::in_file(
+                        &path,
+                        format!("the secret `{name}` {problem}"),
+                    ));
                 }
                 secrets.push((member.address.clone(), name.clone(), secret.to_owned()));
             }
@@ -49,5 +50,14 @@ impl Plan {
             params.extend(value.map(|value| (name.clone(), value)));
         }
         params
+    }
+}
+
+/// An empty password usually means that none is needed, and nobody can tell whether a stray space is meant.
+fn problem(secret: &str) -> Option<&'static str> {
+    match secret.trim() {
+        "" => Some("is empty"),
+        trimmed if trimmed != secret => Some("begins or ends with white space; remove it"),
+        _ => None,
     }
 }
