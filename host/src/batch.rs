@@ -118,8 +118,13 @@ impl Batch {
 
     /// Empties it, to be filled again.
     pub fn clear(&mut self) {
+        self.clear_keeping(KEPT_BYTES);
+    }
+
+    /// Like [`Batch::clear`], but keeps up to this much memory.
+    pub(crate) fn clear_keeping(&mut self, bytes: usize) {
         self.bytes.truncate(HEADER_BYTES);
-        self.bytes.shrink_to(KEPT_BYTES);
+        self.bytes.shrink_to(bytes);
         self.hasher.reset();
     }
 }

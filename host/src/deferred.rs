@@ -67,7 +67,7 @@ impl Deferred {
                 save(process, entry);
             }
         }
-        self.entries.clear();
+        self.entries.clear_keeping(2 * MOST_BYTES);
         self.is_due = false;
         crcs.is_empty().then_some(()).ok_or(DAMAGED)
     }

@@ -10,6 +10,7 @@ The speed of a virtual machine drifts, so each ratio is the median over pairs of
 import argparse
 import json
 import pathlib
+import re
 import statistics
 import subprocess
 import sys
@@ -23,6 +24,7 @@ PAIRS = [("external", "external, plain"), ("internal", "internal, plain"), ("int
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--shares", default="0,25,50,75,100", help="percentages of writes [default: 0,25,50,75,100]")
+    parser.add_argument("--only", choices=ENSEMBLES, help="compare only this ensemble with ZooKeeper")
     parser.add_argument("--clients", type=int, default=96, help="clients of all three servers together [default: 96]")
     parser.add_argument("--keys", type=int, default=10, help="nodes per client [default: 10]")
     parser.add_argument("--seconds", type=int, default=5, help="how long to measure each time; enough for two snapshots [default: 5]")
@@ -33,7 +35,9 @@ def main():
     parser.add_argument("--svg", help="draw the results in this file")
     options = parser.parse_args()
     shares = [int(share) for share in options.shares.split(",")]
-    running = {name: start(options.port + 100 * index) for index, (name, start) in enumerate(ENSEMBLES.items())}
+    order = [name for name in ORDER if options.only in (None, name) or name == DEBIAN]
+    running = {name: start(options.port + 100 * index) for index, (name, start) in enumerate(ENSEMBLES.items()) if name in order}
+    written = dict.fromkeys(running, 0)
     samples = {name: {share: [] for share in shares} for name in running}
     with serving(sum(running.values(), [])):
         for name, servers in running.items():
@@ -41,12 +45,17 @@ def main():
         for turn in range(options.rounds):
             print(f"round {turn + 1} of {options.rounds}", file=sys.stderr)
             for share in shares:
-                for name in reversed(ORDER) if turn % 2 else ORDER:
+                for name in reversed(order) if turn % 2 else order:
+                    before = disk_bytes(running[name])
                     samples[name][share].append(sample(options, running[name], share, options.seconds))
+                    written[name] += (disk_bytes(running[name]) - before) * (share == 100)
     results = {name: {share: median(taken) for share, taken in of.items()} for name, of in samples.items()}
     print_table(shares, results)
-    for name, other in PAIRS:
+    for name, other in [(options.only, DEBIAN)] if options.only else PAIRS:
         print(f"\n{name} to {other}:", *(f"{ratio:.2f}" for ratio in ratios(samples, name, other)))
+    for name in running if 100 in shares else []:
+        writes = sum(per_second * options.seconds + options.clients * options.keys for per_second, *_ in samples[name][100])
+        print(f"\n{name}: a server writes {written[name] / writes:,.0f} bytes to disk for each write")
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
     if options.svg:
@@ -65,6 +74,12 @@ def sample(options, servers, share, seconds, attempts=3):
         print("repeating this sample of ZooKeeper", file=sys.stderr)
         return sample(options, [server.wait(60) for server in servers], share, seconds, attempts - 1)
     return report["per_second"], report["latency_us"]["p50"] / 1000, report["latency_us"]["p99"] / 1000
+
+
+def disk_bytes(servers):
+    """How much a server has written to disk, on average."""
+    counters = (pathlib.Path(f"/proc/{server.process.pid}/io").read_text() for server in servers)
+    return statistics.mean(int(re.search(r"^write_bytes: (\d+)", text, re.MULTILINE)[1]) for text in counters)
 
 
 def ratios(samples, name, other):
