@@ -14,6 +14,7 @@ use pasc_vm::recovery::RecoverError;
 use std::fmt;
 use std::hint::black_box;
 use std::io::{self, ErrorKind, Read};
+use std::ops::Range;
 
 /// What names of snapshots begin with, and those of snapshots that are not known to be intact yet.
 const SNAPSHOT: &str = "snapshot-";
@@ -23,6 +24,8 @@ const RESIDUE: u32 = 0x2144_df1c;
 
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
 const EPOCH_AT: usize = 32;
+/// Where a snapshot has the state of the random generator, which is the words 8 to 11.
+const RANDOM: Range<usize> = 88..120;
 
 /// What a process is made from.
 #[derive(Clone, Debug)]
@@ -147,8 +150,17 @@ pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine,
 
 /// Like [`restore`], but writes nothing. Also returns whether the state was converted, and so needs a new snapshot.
 pub fn load<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<(Machine, bool), Lost> {
-    let address = &origin.options.own_address;
-    let lost = |error| Lost::Process(address.clone(), error);
+    load_from(disk, log, &origin.options.own_address, origin)
+}
+
+/// Like [`load`], but takes over the state that the process `address` has saved.
+pub fn load_from<D: Disk>(
+    disk: &D,
+    log: &Log,
+    address: &str,
+    origin: &Origin,
+) -> Result<(Machine, bool), Lost> {
+    let lost = |error| Lost::Process(address.to_owned(), error);
     let snapshot = read_snapshot(disk, address, Vec::new())?;
     let restoring = Restoring::new(origin.mode, &origin.program, &origin.options, &snapshot);
     drop(snapshot);
@@ -162,6 +174,35 @@ pub fn load<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<(Machine, b
         return Err(Unusable::Missing(name(oldest.saturating_sub(1))).into());
     }
     Ok((machine, is_upgrade))
+}
+
+/// Gives a process the random generator that it would have after a first start. Otherwise, all processes that are
+/// restored from one backup would draw the same numbers, and repeat those that the original has drawn since.
+pub fn reseed(mut machine: Machine, origin: &Origin) -> Result<Machine, RecoverError> {
+    let Origin {
+        program,
+        mode,
+        options,
+    } = origin;
+    let mut fresh = Machine::start(*mode, program, options).map_err(RecoverError::Start)?;
+    let fresh = fresh.snapshot().map_err(RecoverError::Failure)?;
+    let mut snapshot = machine.snapshot().map_err(RecoverError::Failure)?;
+    drop(machine);
+    // The CRC is patched by the difference, so that it still reveals damage elsewhere.
+    let end = snapshot.len() - 4;
+    let rest = (end - RANDOM.end) as u64;
+    let effect = |snapshot: &[u8]| {
+        let mut hasher = crc32fast::Hasher::new();
+        hasher.update(&snapshot[RANDOM]);
+        hasher.combine(&crc32fast::Hasher::new_with_initial_len(0, rest));
+        hasher.finalize()
+    };
+    let change = effect(&snapshot) ^ effect(&fresh);
+    snapshot[RANDOM].copy_from_slice(&fresh[RANDOM]);
+    for (byte, change) in snapshot[end..].iter_mut().zip(change.to_le_bytes()) {
+        *byte ^= change;
+    }
+    Restoring::new(*mode, program, options, &snapshot)?.finish()
 }
 
 /// Replaces the snapshots and the log's files before `before`, which may be damaged, with snapshots taken from memory.

@@ -18,6 +18,8 @@ pub struct Nodes {
     pub bind: Option<IpAddr>,
     /// The directory with a directory for each node.
     pub directory: Option<String>,
+    /// Lets a new cluster start once a majority of its nodes is running.
+    pub bootstrap: bool,
 }
 
 impl Default for Nodes {
@@ -27,6 +29,7 @@ impl Default for Nodes {
             listen: BTreeMap::new(),
             bind: None,
             directory: None,
+            bootstrap: false,
         }
     }
 }

@@ -2,7 +2,9 @@
 
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::process::Outputs;
 use pasc_vm::types::Type;
+use serde::{Deserialize, Serialize};
 
 /// The address of the host.
 pub const HOST: &str = "#node";
@@ -27,6 +29,25 @@ const EVENTS: [(&str, Event); 4] = [
     ("Misconfigured", Event::Misconfigured),
 ];
 
+/// What the processes of a node say about a backup.
+#[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Verdict {
+    /// Whether the node holds all data of its cluster, so that any other node can take over its state.
+    pub is_replica: bool,
+    /// Why acknowledged writes may be missing.
+    pub problem: Option<String>,
+}
+
+impl Verdict {
+    /// Combines the replies of several processes. Without any, the node speaks only for itself.
+    pub fn of_all(verdicts: Vec<Verdict>) -> Verdict {
+        Verdict {
+            is_replica: !verdicts.is_empty() && verdicts.iter().all(|it| it.is_replica),
+            problem: verdicts.into_iter().find_map(|it| it.problem),
+        }
+    }
+}
+
 /// The fingerprints of the control messages that a program declares.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Control {
@@ -34,6 +55,10 @@ pub struct Control {
     booted: Option<u64>,
     observe: Option<u64>,
     peer: Option<u64>,
+    backup_wanted: Option<u64>,
+    backup_verdict: Option<u64>,
+    restored: Option<u64>,
+    founding: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -53,6 +78,16 @@ impl Control {
             booted: find("Booted", &[]),
             observe: find("Observe", &[]),
             peer: find("Peer", &[("line", Some(&Type::Text))]),
+            backup_wanted: find("BackupWanted", &[("since", Some(&Type::Duration))]),
+            backup_verdict: find(
+                "BackupVerdict",
+                &[
+                    ("is_replica", Some(&Type::Bool)),
+                    ("problem", Some(&Type::Text)),
+                ],
+            ),
+            restored: find("Restored", &[("is_new_cluster", Some(&Type::Bool))]),
+            founding: find("Founding", &[]),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -82,6 +117,33 @@ impl Control {
         let frame = Frame::parse(output).ok()?;
         let is_peer = Some(frame.fingerprint) == self.peer && frame.destination == HOST;
         str::from_utf8(frame.body.get(4..).filter(|_| is_peer)?).ok()
+    }
+
+    /// The input that asks whether the process has every write that its cluster acknowledged before the time `since`.
+    pub fn backup_wanted(&self, to: &str, since: u64) -> Option<Vec<u8>> {
+        input(self.backup_wanted, to, &since.to_le_bytes())
+    }
+
+    /// Finds the reply to [`Control::backup_wanted`] among the outputs.
+    pub fn backup_verdict(&self, outputs: &[u8]) -> Option<Verdict> {
+        let frame = Outputs::new(outputs)
+            .filter_map(|output| Frame::parse(output).ok())
+            .find(|frame| Some(frame.fingerprint) == self.backup_verdict)?;
+        let problem = str::from_utf8(frame.body.get(5..)?).ok()?;
+        Some(Verdict {
+            is_replica: frame.body[0] != 0,
+            problem: (!problem.is_empty()).then(|| problem.to_owned()),
+        })
+    }
+
+    /// The input that tells a process that its state comes from a backup, perhaps from that of another replica.
+    pub fn restored(&self, to: &str, is_new_cluster: bool) -> Option<Vec<u8>> {
+        input(self.restored, to, &[is_new_cluster.into()])
+    }
+
+    /// The input that allows a process to start a new cluster with a majority of its members.
+    pub fn founding(&self, to: &str) -> Option<Vec<u8>> {
+        input(self.founding, to, &[])
     }
 
     /// Reads an output that is addressed to the host.

@@ -99,6 +99,11 @@ impl Hosted {
         Some(order)
     }
 
+    /// Gives up the timers, and returns the process.
+    pub fn into_machine(self) -> Machine {
+        self.machine
+    }
+
     /// The process itself.
     pub fn machine(&mut self) -> &mut Machine {
         &mut self.machine

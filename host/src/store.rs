@@ -148,6 +148,16 @@ impl<D: Disk> Store<D> {
         self.header.unchecked().file
     }
 
+    /// The addresses of the processes, by their numbers. Those that keep nothing have an empty one.
+    pub fn processes(&self) -> &[String] {
+        &self.header.unchecked().processes
+    }
+
+    /// The number of the last batch.
+    pub fn last(&self) -> u64 {
+        self.last
+    }
+
     /// How many bytes the current file of the log has.
     pub fn length(&self) -> u64 {
         self.length

@@ -142,7 +142,7 @@ fn read(clock: ClockId) -> u64 {
     clock_gettime(clock).map_or(0, |time| Duration::from(time).as_micros() as u64)
 }
 
-fn wall_time() -> u64 {
+pub(crate) fn wall_time() -> u64 {
     let time = SystemTime::now().duration_since(UNIX_EPOCH);
     time.unwrap_or(Duration::ZERO).as_micros() as u64
 }

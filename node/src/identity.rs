@@ -3,6 +3,8 @@
 //! Each new data directory draws a random token. Nodes pool their tokens until they have those of a majority, the
 //! founders; the identity is then settled. Any two majorities share a node, so two settled nodes belong to the same
 //! cluster exactly if they share a token. This needs no coordinator, and nodes can start or upgrade in any order.
+//!
+//! Nodes that are restored from a backup found a new identity in the same way, so the nodes of the old cluster refuse them.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +23,12 @@ pub(crate) struct Identity {
     settled: bool,
     /// The nodes that have shown an identity, with their tokens. Only the others may still run an earlier release.
     met: BTreeMap<String, String>,
+    /// The backup that the cluster was restored from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    backup: Option<String>,
+    /// Whether this node got its state from that backup, and not from a peer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_restored: bool,
 }
 
 /// What a node has when it gets its identity.
@@ -48,7 +56,40 @@ impl Identity {
             founders: founder.into_iter().collect(),
             settled: false,
             met: BTreeMap::new(),
+            backup: None,
+            is_restored: false,
         }
+    }
+
+    /// The identity of a node of a new cluster that continues from a backup.
+    pub(crate) fn restored(cluster: &str, node: &str, backup: &str, has_state: bool) -> Identity {
+        Identity {
+            backup: Some(backup.to_owned()),
+            is_restored: has_state,
+            ..Identity::new(cluster, node, Holdings::EmptyDirectory)
+        }
+    }
+
+    /// The identity of a node that returns to this cluster with old state. Its new token makes it no founder.
+    pub(crate) fn rejoining(&self, node: &str) -> Option<Identity> {
+        self.settled.then(|| Identity {
+            node: node.to_owned(),
+            token: format!("{:016x}", random()),
+            is_restored: false,
+            ..self.clone()
+        })
+    }
+
+    /// Whether this directory is as old as the cluster's identity. No node that has voted under another identity can
+    /// join, and a node that has lost its disk since has another token, so a founder has forgotten no vote.
+    pub(crate) fn is_founder(&self) -> bool {
+        let own = self.founders.iter().filter(|(_, node)| *node == self.node);
+        self.settled && !self.inherited && own.map(|(token, _)| token).eq([&self.token])
+    }
+
+    /// Whether the processes may start the cluster with a majority. After a restore, only nodes with the data may.
+    pub(crate) fn may_found(&self, bootstraps: bool) -> bool {
+        self.is_founder() && (self.is_restored || bootstraps && self.backup.is_none())
     }
 
     /// The short form for people, once it is settled.
@@ -63,6 +104,7 @@ impl Identity {
 
     /// Checks that another node may belong to the same cluster. The error gives the cause and advice.
     pub(crate) fn check(&self, other: &Identity) -> Result<(), String> {
+        self.check_backup(other).and(other.check_backup(self))?;
         let is_same = match self.settled && other.settled {
             true => !self.founders.is_disjoint(&other.founders),
             // An embedder need not name its cluster.
@@ -96,6 +138,25 @@ impl Identity {
         }
     }
 
+    /// A restored node accepts only nodes from the same backup, and empty ones that belong to no cluster yet.
+    fn check_backup(&self, other: &Identity) -> Result<(), String> {
+        let (restored, node) = (&self.node, &other.node);
+        match (&self.backup, &other.backup) {
+            (None, _) => Ok(()),
+            (Some(_), None) if !other.settled && !other.inherited => Ok(()),
+            (Some(ours), Some(theirs)) if ours == theirs => Ok(()),
+            (Some(ours), Some(theirs)) => Err(format!(
+                "{restored} continues from the backup {ours}, but {node} from {theirs}. \
+                 Restore all nodes from the same backup"
+            )),
+            (Some(ours), None) => Err(format!(
+                "{restored} belongs to a new cluster that was restored from the backup {ours}, but {node} does not. \
+                 To restore the whole cluster, restore {node} from that backup too. \
+                 To keep the cluster of {node}, restore {restored} with `--rejoin`, or start it with an empty directory"
+            )),
+        }
+    }
+
     /// A node may bring data without an identity only once, when it is upgraded. Later, that data could be anybody's.
     fn check_data(&self, other: &Identity) -> Result<(), String> {
         let is_replaced = self
@@ -115,6 +176,7 @@ impl Identity {
     /// Learns from a node that has passed [`Identity::check`].
     pub(crate) fn meet(&mut self, other: &Identity) {
         self.met.insert(other.node.clone(), other.token.clone());
+        self.backup = self.backup.take().or_else(|| other.backup.clone());
         if other.settled {
             for (node, token) in &other.met {
                 self.met
@@ -176,6 +238,41 @@ mod tests {
         let mut late = Identity::new("prod", "e", Holdings::EmptyDirectory);
         late.meet(&ours);
         assert!(late.check(&stray).is_err() && stray.check(&ours).is_err());
+    }
+
+    #[test]
+    fn a_node_that_lost_its_disk_is_no_founder() {
+        let nodes = five();
+        let cluster = founded(&nodes[..3]);
+        assert!(cluster.may_found(true) && !cluster.may_found(false));
+        let mut empty = Identity::new("prod", "b", Holdings::EmptyDirectory);
+        let mut early = empty.clone();
+        empty.meet(&cluster);
+        // A peer that has pooled the lost token, but has not heard that the identity is settled.
+        let mut unsettled = nodes[0].clone();
+        nodes[1..3].iter().for_each(|other| unsettled.meet(other));
+        early.meet(&unsettled);
+        early.settle();
+        for node in [empty, early, cluster.rejoining("a").unwrap()] {
+            assert!(node.check(&cluster).is_ok() && !node.may_found(true));
+        }
+    }
+
+    #[test]
+    fn a_restored_cluster_takes_in_only_empty_nodes_and_those_of_its_backup() {
+        let restored = |node, backup| Identity::restored("prod", node, backup, true);
+        let (first, old) = (restored("a", "1"), founded(&five()));
+        let new = founded(&[first.clone(), restored("b", "1")]);
+        assert!(new.may_found(false) && new.check(&restored("c", "1")).is_ok());
+        for stranger in [old, restored("c", "2")] {
+            for ours in [&first, &new] {
+                assert!(ours.check(&stranger).is_err() && stranger.check(ours).is_err());
+            }
+        }
+        assert!(new.check(&founded(&[restored("c", "1")])).is_err());
+        let empty = Identity::new("prod", "c", Holdings::EmptyDirectory);
+        assert_eq!(first.check(&empty), Ok(()));
+        assert!(!founded(&[empty, first]).may_found(true));
     }
 
     #[test]

@@ -9,6 +9,7 @@
 //! | --- | --- |
 //! | `node/` | the loop: each turn is one batch, and its outputs leave once its records are on disk |
 //! | `status/` | the operator sees what is wrong, even if the disk hangs |
+//! | `backup/` | a backup holds the files as they were after one batch, and the loop never waits for it |
 //! | `clients/` | a client gets the bytes that the process wrote for it, or its connection is closed |
 //! | `peers/` | frames between nodes keep their order, losses are counted, and other clusters are refused |
 //! | `processes/` | no output gets lost unnoticed, and the inputs can be recorded for a replay |
@@ -16,6 +17,7 @@
 //! | `net/` | sockets are served in the order in which they became ready |
 //! | `tls/` | no byte passes before the other side's certificate has been checked, and bad new files change nothing |
 
+pub mod backup;
 mod caller;
 mod clients;
 mod clock;
@@ -32,10 +34,13 @@ mod setup;
 mod status;
 mod tls;
 
+pub use backup::{Lineage, Offline};
 pub use caller::Caller;
 pub use endpoint::Endpoint;
 pub use error::Failed;
-pub use journal::{create_directory, delete_state, replace_file};
+pub use journal::{
+    create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,
+};
 pub use net::Channel;
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;

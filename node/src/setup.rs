@@ -45,6 +45,8 @@ pub struct Extras {
     pub ports: BTreeMap<usize, PortExtras>,
     /// Mutual TLS on the node port.
     pub tls: Option<NodeTls>,
+    /// Lets a new cluster start once a majority of its nodes is running.
+    pub bootstrap: bool,
 }
 
 /// Optional settings of a port for clients.

@@ -1,17 +1,208 @@
-//! `pasc backup`.
+//! `pasc backup` and `pasc restore`.
 
+use crate::load::cluster;
+use clap::Args;
+use pasc_backup::{Archive, Figures, Restore, Restored, Take};
+use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
+use pasc_console::output::Standard;
+use pasc_console::report::{grouped, say};
+use pasc_host::Span;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
-#[derive(clap::Args)]
-pub(crate) struct BackupArgs {}
+const BACKUP_EXAMPLES: &str = "\
+Examples:
+  Back up the cluster that `pasc serve zookeeper` runs:
+    pasc backup zookeeper-data/cluster.toml monday.backup
 
-pub(crate) fn backup(_: &BackupArgs) -> Result<Code, Failed> {
-    Ok(Code::Usage)
+  Read that backup back, on any machine:
+    pasc backup --check builtin:zookeeper/cluster.toml monday.backup";
+
+const RESTORE_EXAMPLES: &str = "\
+Examples:
+  Restore a whole cluster. Stop all nodes, and run this for each node on its machine:
+    pasc restore cluster.toml monday.backup --name n1
+
+  Restore one member while the others are running:
+    pasc restore cluster.toml monday.backup --name n2 --rejoin
+
+  For `pasc serve`, add `--restore` to the usual options:
+    pasc serve zookeeper --config zoo.cfg --restore monday.backup";
+
+#[derive(Args)]
+#[command(after_help = BACKUP_EXAMPLES)]
+pub(crate) struct BackupArgs {
+    /// The cluster file
+    cluster: PathBuf,
+    /// The backup to write, or to check
+    file: PathBuf,
+    /// Take no backup, but verify the checksums of this one and load its state
+    #[arg(long, conflicts_with_all = ["name", "wait", "force", "replace", "no_load"])]
+    check: bool,
+    /// Ask only this node [default: the first that has all writes, or else all nodes]
+    #[arg(long, value_name = "NODE")]
+    name: Option<String>,
+    /// How long each node may take to catch up with its cluster
+    #[arg(long, value_name = "DURATION", default_value = "15s", value_parser = Span::parse)]
+    wait: Span,
+    /// Write the backup even if acknowledged writes may be missing, as without a quorum
+    #[arg(long)]
+    force: bool,
+    /// Replace the file if it exists
+    #[arg(long)]
+    replace: bool,
+    /// Verify only the checksums of the new backup; loading it takes as much memory as a node does
+    #[arg(long)]
+    no_load: bool,
+    /// Override a setting of the cluster file, such as `nodes.port=9000`
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
 }
 
-#[derive(clap::Args)]
-pub(crate) struct RestoreArgs {}
+#[derive(Args)]
+#[command(after_help = RESTORE_EXAMPLES)]
+pub(crate) struct RestoreArgs {
+    /// The cluster file
+    pub(crate) cluster: PathBuf,
+    /// A backup, or the directory of a stopped node
+    pub(crate) backup: PathBuf,
+    /// The node to restore; can be repeated [default: all nodes, unless they have addresses in `nodes.listen`]
+    #[arg(long, value_name = "NODE")]
+    pub(crate) name: Vec<String>,
+    /// Return to the running cluster that the backup came from, instead of founding a new one
+    #[arg(long)]
+    pub(crate) rejoin: bool,
+    /// Move existing state aside, to NODE.replaced-N
+    #[arg(long)]
+    pub(crate) replace: bool,
+    /// Override a setting of the cluster file, such as `nodes.directory=/data`
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(crate) set: Vec<String>,
+}
 
-pub(crate) fn restore(_: &RestoreArgs) -> Result<Code, Failed> {
-    Ok(Code::Usage)
+/// Takes or checks a backup.
+pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
+    let plan = &cluster::plan(&args.cluster, &args.set)?;
+    let (archive, figures) = if args.check {
+        let archive = Archive::open(plan, &args.file)?;
+        let check = |saved| pasc_backup::check(plan, &archive, saved);
+        let figures = archive.parts.iter().map(check).collect::<Result<_, _>>()?;
+        (archive, figures)
+    } else {
+        check_target(&args.file, args.replace)?;
+        let chosen = args.name.as_deref().map(|name| plan.choose(Some(name)));
+        let take = Take {
+            plan,
+            node: chosen.transpose()?,
+            wait: Duration::from_micros(args.wait.0),
+            forces: args.force,
+            loads: !args.no_load,
+        };
+        take.run(&args.file)?
+    };
+    let mut out = Standard::new();
+    out.write(describe(&args.file, &archive, &figures).as_bytes())?;
+    out.flush()?;
+    warn_of_gaps(&archive);
+    Ok(Code::Done)
+}
+
+fn check_target(file: &Path, replaces: bool) -> Result<(), Failed> {
+    let problem = match file.metadata() {
+        Ok(found) if !found.is_file() => "a backup must be a regular file",
+        Ok(_) if !replaces => "the file exists; add `--check` to check it, or `--replace`",
+        _ if file == Path::new("-") => "a backup cannot be written to stdout",
+        _ => return Ok(()),
+    };
+    Err(Failed::in_file(file, problem))
+}
+
+fn describe(file: &Path, archive: &Archive, figures: &[Vec<Figures>]) -> String {
+    let mut text = String::new();
+    for (index, saved) in archive.parts.iter().enumerate() {
+        let part = &saved.part;
+        let bytes: u64 = part.files.iter().map(|(_, length)| length).sum();
+        text += &format!("{} at {}", part.node, date(part.taken));
+        if bytes > 0 {
+            text += &format!(", {} bytes", grouped(bytes));
+        }
+        text += "\n";
+        for (address, replies) in figures.get(index).into_iter().flatten() {
+            let fields = replies.iter().filter_map(|it| it.as_object()).flatten();
+            let numbers = fields.filter(|(_, value)| value.is_number());
+            let numbers = numbers.map(|(name, value)| format!("  {name} {value}"));
+            text += &format!("  {address} loaded{}\n", numbers.collect::<String>());
+        }
+    }
+    let verdict = match archive.gaps.is_empty() {
+        true => "intact, with every write that was acknowledged before the backup began",
+        false => "intact",
+    };
+    text + &format!("{}: {verdict}\n", file.display())
+}
+
+fn date(seconds: u64) -> String {
+    // The formatter ends with the year 9999.
+    let time = UNIX_EPOCH + Duration::from_secs(seconds.min(253_402_300_799));
+    humantime::format_rfc3339_seconds(time).to_string()
+}
+
+fn warn_of_gaps(archive: &Archive) {
+    for gap in &archive.gaps {
+        say(format!(
+            "warning: acknowledged writes may be missing: {gap}"
+        ));
+    }
+}
+
+/// Writes the directories of nodes.
+pub(crate) fn restore(args: &RestoreArgs) -> Result<Code, Failed> {
+    let plan = &cluster::plan(&args.cluster, &args.set)?;
+    let nodes = &chosen_nodes(plan, args)?;
+    let archive = &Archive::open(plan, &args.backup)?;
+    let restore = Restore {
+        plan,
+        archive,
+        nodes,
+        rejoins: args.rejoin,
+        replaces: args.replace,
+    };
+    restore.run(report)?;
+    if args.rejoin {
+        say("start the node now; it catches up with the others before it votes");
+        return Ok(Code::Done);
+    }
+    warn_of_gaps(archive);
+    if nodes.len() < plan.members.nodes.len() {
+        say("this is a new cluster: restore the other nodes from the same backup, then start all");
+    }
+    Ok(Code::Done)
+}
+
+fn chosen_nodes(plan: &Plan, args: &RestoreArgs) -> Result<Vec<usize>, Failed> {
+    let is_local = plan.config.nodes.listen.is_empty();
+    match args.name.as_slice() {
+        [] if is_local && !args.rejoin => Ok((0..plan.members.nodes.len()).collect()),
+        [] => Ok(vec![plan.choose(None)?]),
+        names => {
+            let nodes = names.iter().map(|name| plan.choose(Some(name)));
+            let nodes: std::collections::BTreeSet<_> = nodes.collect::<Result<_, _>>()?;
+            Ok(Vec::from_iter(nodes))
+        }
+    }
+}
+
+fn report(restored: Restored) {
+    let (node, directory) = (restored.node, restored.directory.display());
+    if let Some(aside) = restored.aside {
+        say(format!(
+            "{node}: the old state is now in {}",
+            aside.display()
+        ));
+    }
+    say(match restored.source {
+        Some(source) => format!("{node}: restored the state of {source} to {directory}"),
+        None => format!("warning: {node} starts empty, because the backup has no state for it"),
+    });
 }

@@ -69,7 +69,7 @@ fn locked(file: File) -> io::Result<File> {
 }
 
 /// The names of the node's files in a directory.
-pub(super) fn own_files(directory: &Path) -> io::Result<Vec<String>> {
+pub fn own_files(directory: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name().into_string().ok();
@@ -132,6 +132,20 @@ pub fn delete_state(directories: &[PathBuf]) -> Result<(), (&Path, io::Error)> {
     let locks = existing().map(|path| Lock::new(path).map_err(|error| (path, error)));
     let _locks = locks.collect::<Result<Vec<_>, _>>()?;
     existing().try_for_each(|path| blank(path).map_err(|error| (path, error)))
+}
+
+/// Whether a data directory holds anything that a node has saved.
+pub fn has_state(directory: &Path) -> io::Result<bool> {
+    let is_used = directory.exists() && !is_blank(directory);
+    Ok(is_used && own_files(directory)?.iter().any(|name| name != LOCK))
+}
+
+/// Moves the saved state into a directory beside this one, and returns its path. Fails if a node is running.
+pub fn set_state_aside(directory: &Path) -> io::Result<PathBuf> {
+    let _lock = Lock::new(directory)?;
+    let aside = sibling(directory, "replaced", u32::MAX)?;
+    fs::rename(directory, &aside)?;
+    Ok(aside)
 }
 
 /// Moves a damaged directory out of the way, and returns its new path.

@@ -3,16 +3,20 @@
 //! Records gather in a batch while a thread writes and syncs the previous one. The journal holds each output back until
 //! the records before it are on disk. Methods that return bytes return the outputs that may leave now, in order.
 
+mod create;
+mod cut;
 mod directory;
 mod files;
 mod notes;
 mod open;
 mod writer;
 
-pub use directory::delete_state;
+pub(crate) use create::create_state;
+pub(crate) use cut::{Cut, CutReceiver};
+pub use directory::{delete_state, has_state, own_files, set_state_aside};
 pub(crate) use files::create_file;
 pub use files::{create_directory, replace_file};
-pub(crate) use notes::{IDENTITY, Notes};
+pub(crate) use notes::{IDENTITY, Notes, read as read_note};
 pub(crate) use open::Opener;
 pub(crate) use writer::Snapshots;
 
@@ -48,6 +52,8 @@ pub(crate) struct Journal {
     deferring: BTreeSet<usize>,
     /// Whether to keep a copy of the files before the batch is written.
     sets_aside: bool,
+    /// The backups that wait for the current batch.
+    cuts: Vec<CutReceiver>,
     /// The connections that processes believe to be open: process and number.
     connections: BTreeSet<(usize, u64)>,
     sync_started: Instant,
@@ -65,6 +71,7 @@ impl Journal {
             deferred: Deferred::default(),
             deferring: BTreeSet::new(),
             sets_aside: false,
+            cuts: Vec::new(),
             connections: connections.iter().copied().collect(),
             sync_started: Instant::now(),
             syncs: 0,
@@ -135,6 +142,15 @@ impl Journal {
         self.sets_aside = self.disk.is_some();
     }
 
+    /// Hands the files over as they are after the current batch.
+    pub(crate) fn cut(&mut self, receive: CutReceiver) {
+        if self.disk.is_none() {
+            return receive(Err(std::io::Error::other("this node keeps no state")));
+        }
+        self.force_sync();
+        self.cuts.push(receive);
+    }
+
     /// Makes the current batch due, even if no output waits for it.
     pub(crate) fn force_sync(&mut self) {
         self.save_deferred();
@@ -163,6 +179,7 @@ impl Journal {
                     batch: replace(&mut self.batch, take(&mut self.spare)),
                     sets_aside: take(&mut self.sets_aside),
                     snapshots,
+                    cuts: take(&mut self.cuts),
                 });
                 self.group.start_sync();
                 self.sync_started = Instant::now();
@@ -203,7 +220,9 @@ impl Journal {
     }
 
     fn is_due(&self, clock: &Clock) -> bool {
-        self.sets_aside || self.group.is_due(self.batch.length(), clock.now())
+        self.sets_aside
+            || !self.cuts.is_empty()
+            || self.group.is_due(self.batch.length(), clock.now())
     }
 
     /// Whether a commit would start a sync or release outputs.

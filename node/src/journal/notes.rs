@@ -22,7 +22,7 @@ struct Note<T> {
 }
 
 /// Reads a note, or returns `None` if there is no such file.
-pub(super) fn read<T: DeserializeOwned>(files: &Files, name: &str) -> io::Result<Option<T>> {
+pub(crate) fn read<T: DeserializeOwned>(files: &impl Disk, name: &str) -> io::Result<Option<T>> {
     let bytes = match files.read(name) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         bytes => bytes?,

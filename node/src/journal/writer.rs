@@ -1,5 +1,6 @@
 //! A thread that writes the log, so that the node goes on while the disk is busy.
 
+use super::cut::{Cut, CutReceiver};
 use super::directory::copy_aside;
 use super::files::Files;
 use crate::logbook::Logbook;
@@ -38,6 +39,8 @@ pub(super) struct Job {
     pub(super) sets_aside: bool,
     /// If the files are damaged: the state after this batch.
     pub(super) snapshots: Option<Snapshots>,
+    /// The backups that want the files as they are after this batch.
+    pub(super) cuts: Vec<CutReceiver>,
 }
 
 /// A batch that is on the disk, empty again; or why it is not.
@@ -156,6 +159,9 @@ impl Worker {
         }
         while let Ok(mut job) = jobs.recv() {
             let written = self.write(&mut job);
+            for receive in job.cuts.drain(..).filter(|_| written.is_ok()) {
+                receive(Cut::open(self.shared.needs.files.path(), &self.store));
+            }
             job.batch.clear();
             let failed = written.is_err();
             if done.send(written.map(|()| job.batch)).is_err()

@@ -6,6 +6,7 @@
 
 mod arrivals;
 mod audit;
+mod backups;
 mod capacity;
 mod dispatch;
 mod growth;
@@ -172,6 +173,7 @@ impl Node {
         if self.monitor.wants_report() {
             self.publish_status()?;
         }
+        self.answer_backup_requests()?;
         self.commit()?;
         self.write_sockets()
     }
@@ -339,6 +341,7 @@ impl Node {
             .tick(settings, &self.network.routes, &self.processes)?;
         self.handshakes.tick();
         self.peers.tick(&mut self.network)?;
+        self.announce_founding()?;
         if let Some(problem) = self.journal.problem() {
             self.log.remind(Level::Error, &problem);
         }

@@ -71,7 +71,13 @@ impl Node {
         let mut voters: Vec<_> = setup.peers.iter().map(|peer| peer.name.clone()).collect();
         voters.retain(|name| !extras.diskless.contains(name));
         voters.extend(journal.notes().map(|_| setup.name.clone()));
-        let membership = Membership::new(opened.identity, voters, journal.notes(), &log);
+        let membership = Membership::new(
+            opened.identity,
+            voters,
+            extras.bootstrap,
+            journal.notes(),
+            &log,
+        );
         let known_peers = setup.peers.len();
         let links = setup.peers.into_iter().map(|peer| {
             let host = extras.hosts.remove(&peer.name);

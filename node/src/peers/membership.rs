@@ -12,11 +12,17 @@ use std::time::{Duration, Instant};
 
 /// How long a majority of new nodes waits for the others, which may already have an identity.
 const FOUNDING: Duration = Duration::from_secs(2);
+/// The same if that majority will then serve without the others.
+const BOOTSTRAP: Duration = Duration::from_secs(5);
 
 pub(crate) struct Membership {
     identity: Guarded<Identity>,
     /// The nodes with a data directory.
     voters: Vec<String>,
+    /// Whether a new cluster may start with a majority.
+    bootstraps: bool,
+    /// Whether [`Membership::take_founding`] has seen the identity settled.
+    is_announced: bool,
     /// Random for each start of the node.
     run: u64,
     /// Since when a majority of the voters are founders.
@@ -29,7 +35,7 @@ pub(crate) struct Membership {
 /// Covers the settings, which never change.
 impl Hash for Membership {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (&self.voters, self.run).hash(hasher);
+        (&self.voters, self.bootstraps, self.run).hash(hasher);
     }
 }
 
@@ -37,12 +43,15 @@ impl Membership {
     pub(crate) fn new(
         identity: Identity,
         voters: Vec<String>,
+        bootstraps: bool,
         notes: Option<Arc<Notes>>,
         log: &Logbook,
     ) -> Membership {
         Membership {
             identity: Guarded::new("the identity of the cluster", identity),
             voters,
+            bootstraps,
+            is_announced: false,
             run: random(),
             majority_since: None,
             refusals: 0,
@@ -53,6 +62,20 @@ impl Membership {
 
     pub(crate) fn identity(&self) -> Result<&Identity, Damaged> {
         self.identity.get()
+    }
+
+    /// Whether the processes may start the cluster with a majority. True at most once, when the identity is settled.
+    pub(crate) fn take_founding(&mut self) -> Result<bool, Damaged> {
+        let identity = self.identity.get()?;
+        if identity.id().is_none() || std::mem::replace(&mut self.is_announced, true) {
+            return Ok(false);
+        }
+        if self.bootstraps {
+            let text = "the cluster exists now, so remove `--bootstrap` or `nodes.bootstrap` before the next start; \
+                        with it, a majority that loses its disks may start again without the data";
+            self.log.write(Level::Warning, text);
+        }
+        Ok(identity.may_found(self.bootstraps))
     }
 
     /// How many links were refused.
@@ -87,7 +110,8 @@ impl Membership {
             let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
             if 2 * founders > voters {
                 let since = self.majority_since.get_or_insert_with(Instant::now);
-                if founders == voters || since.elapsed() >= FOUNDING {
+                let patience = if self.bootstraps { BOOTSTRAP } else { FOUNDING };
+                if founders == voters || since.elapsed() >= patience {
                     identity.settle();
                 }
             }

@@ -79,6 +79,10 @@ impl Peers {
         &self.membership
     }
 
+    pub(crate) fn membership_mut(&mut self) -> &mut Membership {
+        &mut self.membership
+    }
+
     pub(crate) fn guests(&mut self) -> &mut Guests {
         &mut self.guests
     }

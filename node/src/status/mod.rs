@@ -9,6 +9,7 @@ mod web;
 
 pub(crate) use report::ProcessStatus;
 
+use crate::backup::Desk;
 use crate::clients::Clients;
 use crate::clock::Clock;
 use crate::journal::Journal;
@@ -64,6 +65,11 @@ impl Monitor {
     /// Answers an HTTP request that has come to the node port.
     pub(crate) fn serve(&self, wire: Wire) {
         self.web.serve_node_port(wire);
+    }
+
+    /// The requests for a backup that have come over HTTP.
+    pub(crate) fn backups(&self) -> &Desk {
+        &self.web.backups
     }
 
     /// Remembers when the certificates in use expire.

@@ -7,6 +7,7 @@
 
 use super::metrics;
 use super::report::Status;
+use crate::backup::{self, Desk};
 use crate::logbook::Logbook;
 use crate::net::{Channel, Wire};
 use mio::Waker;
@@ -27,6 +28,7 @@ const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
 const TEXT: &str = "text/plain; charset=utf-8";
 
 pub(super) struct Web {
+    pub(super) backups: Desk,
     waker: Arc<Waker>,
     is_wanted: AtomicBool,
     latest: Mutex<Arc<Status>>,
@@ -59,6 +61,7 @@ impl Web {
         log: &Logbook,
     ) -> Arc<Web> {
         Arc::new(Web {
+            backups: Desk::new(&first.node, waker.clone()),
             waker,
             is_wanted: AtomicBool::new(false),
             latest: Mutex::new(Arc::new(first)),
@@ -140,9 +143,13 @@ impl Web {
         stream.socket().set_read_timeout(Some(PATIENCE))?;
         stream.socket().set_write_timeout(Some(PATIENCE))?;
         let (method, path) = read_request(&mut stream)?.unwrap_or_default();
-        let path = path.split('?').next().unwrap_or_default();
+        let (path, query) = path.split_once('?').unwrap_or((&path, ""));
         let (status, kind, body) = match method.as_str() {
             "GET" | "HEAD" if access < needed_access(path) => self.forbid(path, &stream),
+            "GET" if path == backup::TARGET => {
+                self.backups.respond(query, &mut stream)?;
+                return stream.finish();
+            }
             "GET" | "HEAD" => self.get(path)?,
             "" => (
                 "400 Bad Request",
@@ -231,6 +238,7 @@ impl Drop for Web {
 fn needed_access(path: &str) -> Access {
     match path {
         "/status" => Access::Status,
+        backup::TARGET => Access::Admin,
         _ => Access::Probes,
     }
 }

@@ -262,3 +262,19 @@ fn bench_measures_a_cluster_with_tls_and_says_why_it_is_refused() {
         "is not an administrator's",
     );
 }
+
+#[test]
+fn only_an_administrator_gets_a_backup() {
+    let cluster = Cluster::new("backups", 1);
+    let node = cluster.spawn("n1", &["--metrics", "127.0.0.1:0"]);
+    let metrics = node.wait_for("metrics are at http://");
+    node.wait_for("listening on ");
+    let (address, target) = (cluster.address(1), "pasc:backup?0");
+    for address in [&address, &metrics.replace("/metrics", "")] {
+        assert_has(&get(connect(address), target), "403 Forbidden");
+    }
+    let as_node = cluster.client(&address, Some("tls/node-n1"));
+    assert_has(&get(as_node, target), "403 Forbidden");
+    let backup = ["backup", &cluster.file, &cluster.path("backup")];
+    assert_has(&succeeded(pasc(&backup)), "intact");
+}

@@ -1,1 +1,15 @@
-//! Takes, checks and restores backups of pasc clusters.
+//! Takes, checks and restores backups of clusters.
+//!
+//! A backup holds the files of one or more nodes. If a node's programs confirm that it is a *replica*, which has all
+//! acknowledged writes of its cluster, that node is enough, and every other node can take over its state. Otherwise, the
+//! backup holds all nodes, and each gets its own state back.
+
+mod archive;
+mod load;
+mod restore;
+mod take;
+
+pub use archive::{Archive, Saved};
+pub use load::{Figures, check, load};
+pub use restore::{Restore, Restored};
+pub use take::Take;

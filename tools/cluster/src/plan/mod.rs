@@ -215,6 +215,7 @@ impl Plan {
         extras.cluster = self.config.name.clone();
         extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
         extras.tls = self.node_tls(node)?;
+        extras.bootstrap = self.config.nodes.bootstrap;
         let mut peers = Vec::new();
         for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
             let place = self.place(other)?;

@@ -1,0 +1,131 @@
+//! Answers requests for a backup, on the threads of the HTTP server.
+//!
+//! Such a thread asks the loop again and again, until the processes have every acknowledged write or the client's time is
+//! up. It then gets the open files and sends them, so the loop waits for neither the disk nor the client.
+
+use super::format::{self, Item, Part};
+use crate::clock::wall_time;
+use crate::journal::Cut;
+use mio::Waker;
+use pasc_host::control::Verdict;
+use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The target of the request; its query is the number of milliseconds to wait. It is no path, so that nobody can get the
+/// data by pointing a browser, or a service that fetches URLs, at a node without TLS.
+pub const TARGET: &str = "pasc:backup";
+
+const RETRY: Duration = Duration::from_millis(50);
+const LONGEST_WAIT: Duration = Duration::from_secs(3600);
+/// How long the loop and the disk may take for one attempt.
+const STUCK: Duration = Duration::from_secs(10);
+
+/// One attempt.
+pub(crate) struct Request {
+    /// The node's time at the first attempt; `None` if this is the first.
+    pub(crate) since: Option<u64>,
+    /// Whether the files are wanted even if writes may be missing.
+    pub(crate) is_last: bool,
+    answer: Sender<Answer>,
+}
+
+enum Answer {
+    NotYet { since: u64 },
+    Files(Verdict, io::Result<Cut>),
+}
+
+// A thread that has given up needs no answer.
+impl Request {
+    pub(crate) fn postpone(self, since: u64) {
+        let _ = self.answer.send(Answer::NotYet { since });
+    }
+
+    pub(crate) fn grant(self, verdict: Verdict, cut: io::Result<Cut>) {
+        let _ = self.answer.send(Answer::Files(verdict, cut));
+    }
+}
+
+pub(crate) struct Desk {
+    node: String,
+    waker: Arc<Waker>,
+    requests: Mutex<Vec<Request>>,
+    has_requests: AtomicBool,
+}
+
+impl Desk {
+    pub(crate) fn new(node: &str, waker: Arc<Waker>) -> Desk {
+        Desk {
+            node: node.to_owned(),
+            waker,
+            requests: Mutex::default(),
+            has_requests: AtomicBool::new(false),
+        }
+    }
+
+    /// The attempts that wait for the loop.
+    pub(crate) fn take_requests(&self) -> Vec<Request> {
+        if !self.has_requests.swap(false, Ordering::SeqCst) {
+            return Vec::new();
+        }
+        std::mem::take(&mut self.requests.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Writes the whole HTTP response.
+    pub(crate) fn respond(&self, wait_ms: &str, out: &mut dyn Write) -> io::Result<()> {
+        let wait = Duration::from_millis(wait_ms.parse().unwrap_or(0));
+        let (verdict, Cut(files)) = match self.wait_for_files(wait.min(LONGEST_WAIT)) {
+            Ok(granted) => granted,
+            Err(error) => {
+                let head = "HTTP/1.1 503 Service Unavailable\r\nConnection: close";
+                return write!(out, "{head}\r\n\r\n{error}\n");
+            }
+        };
+        out.write_all(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")?;
+        format::write_start(out)?;
+        let lengths = files.iter().map(|(name, bytes, _)| (name.clone(), *bytes));
+        let part = Part {
+            node: self.node.clone(),
+            taken: wall_time() / 1_000_000,
+            verdict,
+            files: lengths.collect(),
+            ..Part::default()
+        };
+        Item::Part(part).write(out)?;
+        for (_, length, mut file) in files {
+            format::write_file(&mut file, length, out)?;
+        }
+        out.flush()
+    }
+
+    fn wait_for_files(&self, wait: Duration) -> io::Result<(Verdict, Cut)> {
+        let (began, mut since) = (Instant::now(), None);
+        loop {
+            match self.ask(since, began.elapsed() >= wait)? {
+                Answer::NotYet { since: time } => since = Some(time),
+                Answer::Files(verdict, cut) => return Ok((verdict, cut?)),
+            }
+            thread::sleep(RETRY);
+        }
+    }
+
+    fn ask(&self, since: Option<u64>, is_last: bool) -> io::Result<Answer> {
+        let (answer, answers) = channel();
+        let requests = || self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        requests().push(Request {
+            since,
+            is_last,
+            answer,
+        });
+        self.has_requests.store(true, Ordering::SeqCst);
+        // The loop also wakes up by itself every second.
+        let _ = self.waker.wake();
+        answers.recv_timeout(STUCK).map_err(|_| {
+            requests().clear();
+            io::Error::other("the node is stuck, or its disk hangs")
+        })
+    }
+}

@@ -1,1 +1,0 @@
-//! Backups of running nodes, and restoring them.

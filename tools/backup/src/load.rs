@@ -1,0 +1,96 @@
+//! Loads the processes of a backup with the programs of a cluster file. They are matched by their `name` in that file.
+
+use crate::archive::{Archive, Saved};
+use pasc_cluster::Plan;
+use pasc_console::exit::Failed;
+use pasc_host::compact::Origin;
+use pasc_host::config::Durability;
+use pasc_host::control::{Control, HOST};
+use pasc_host::members::Member;
+use pasc_node::Offline;
+use pasc_traces::{Whose, jsonl};
+use pasc_vm::process::Outputs;
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+/// The address of a process, and its replies to `Observe` as JSON.
+pub type Figures = (String, Vec<serde_json::Value>);
+
+/// For the address of each process of a node that keeps its state, its name in the cluster file.
+pub(crate) fn kinds_on(plan: &Plan, node: usize) -> BTreeMap<String, String> {
+    plan.on(node)
+        .filter(|(_, kind)| kind.durability != Durability::None)
+        .map(|(member, kind)| (member.address.clone(), kind.name.clone()))
+        .collect()
+}
+
+/// Whether all these kinds of processes are among those.
+pub(crate) fn is_subset(some: &BTreeMap<String, String>, all: &BTreeMap<String, String>) -> bool {
+    some.values().all(|kind| all.values().any(|it| it == kind))
+}
+
+/// Loads each node of a backup file, or the node of a directory, under its own addresses.
+pub fn load(plan: &Plan, path: &Path) -> Result<Vec<Offline>, Failed> {
+    let archive = Archive::open(plan, path)?;
+    let loaded = archive.parts.iter().map(|saved| load_part(plan, saved));
+    loaded
+        .collect::<io::Result<_>>()
+        .map_err(|error| archive.error(error))
+}
+
+/// Loads one node of a backup as a restore would, and asks its processes for their figures.
+pub fn check(plan: &Plan, archive: &Archive, saved: &Saved) -> Result<Vec<Figures>, Failed> {
+    let figures = || {
+        let mut offline = load_part(plan, saved)?;
+        let mut figures = Vec::new();
+        for (address, kind) in &saved.part.kinds {
+            let program = &plan.programs[member_for(plan, address, kind)?.kind];
+            let outputs = match Control::of(program).observe(address) {
+                Some(input) => offline.deliver(address, &input)?,
+                None => &[],
+            };
+            let whose = Whose {
+                program,
+                own: address,
+            };
+            let lines = Outputs::new(outputs).map(|it| jsonl::output_line(whose, it, false));
+            let lines = lines.filter_map(|line| serde_json::from_str(&line).ok());
+            let replies = lines.filter(|line: &serde_json::Value| line["to"] == HOST);
+            let bodies = replies.map(|mut line| line["body"].take());
+            figures.push((address.clone(), bodies.collect()));
+        }
+        offline.restore(true)?;
+        Ok(figures)
+    };
+    figures().map_err(|error: io::Error| archive.error(error))
+}
+
+pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> io::Result<Offline> {
+    let mut heirs = Vec::new();
+    for (address, kind) in &saved.part.kinds {
+        let member = member_for(plan, address, kind)?;
+        let mut options = member.options.clone();
+        options.own_address = address.clone();
+        let origin = Origin {
+            program: plan.programs[member.kind].clone(),
+            mode: plan.config.process[member.kind].mode,
+            options: options.sealed(),
+        };
+        heirs.push((address.as_str(), origin));
+    }
+    Offline::load(&saved.files, &saved.part.node, &heirs)
+}
+
+/// The process of this kind that has this address, or else any other.
+fn member_for<'p>(plan: &'p Plan, address: &str, kind: &str) -> io::Result<&'p Member> {
+    let members = plan.members.all.iter();
+    members
+        .filter(|member| plan.config.process[member.kind].name == kind)
+        .min_by_key(|member| member.address != address)
+        .ok_or_else(|| {
+            io::Error::other(format!(
+                "it holds a process `{kind}`, which the cluster file does not have"
+            ))
+        })
+}

@@ -1,0 +1,195 @@
+//! Takes a backup from running nodes. The file gets its name only when it is complete, synced and checked.
+
+use crate::archive::Archive;
+use crate::load::{Figures, check, is_subset, kinds_on};
+use pasc_cluster::{Plan, remote};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::unfinished::Unfinished;
+use pasc_node::backup::TARGET;
+use pasc_node::backup::format::{self, End, Item, Part};
+use std::collections::BTreeMap;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// How long a node may stay silent, beyond the time that it waits for its cluster.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// How to take a backup.
+pub struct Take<'t> {
+    /// The cluster.
+    pub plan: &'t Plan,
+    /// The only node to ask.
+    pub node: Option<usize>,
+    /// How long each node may take to catch up.
+    pub wait: Duration,
+    /// Whether to go on although acknowledged writes may be missing.
+    pub forces: bool,
+    /// Whether to load the state before the file gets its name.
+    pub loads: bool,
+}
+
+/// The file that is being written.
+struct Output {
+    file: File,
+    parts: Vec<Part>,
+    /// Unlike the errors of a node, this one ends the backup.
+    error: Option<io::Error>,
+}
+
+impl Take<'_> {
+    /// Writes the backup, and returns it with the figures of each part.
+    pub fn run(&self, path: &Path) -> Result<(Archive, Vec<Vec<Figures>>), Failed> {
+        let failed = |error| Failed::write(path.display(), &error);
+        let ((file, temporary), unfinished) = Unfinished::create(path, create).map_err(failed)?;
+        let mut output = Output {
+            file,
+            parts: Vec::new(),
+            error: None,
+        };
+        format::write_start(&mut output.file).map_err(failed)?;
+        let gaps = self.collect(&mut output);
+        output.error.take().map_or(Ok(()), Err).map_err(failed)?;
+        let (parts, gaps) = (output.parts.len(), gaps?);
+        let end = Item::End(End { parts, gaps }).write(&mut output.file);
+        end.and_then(|()| output.file.sync_all()).map_err(failed)?;
+
+        let archive = Archive::open(self.plan, &temporary)?;
+        let loaded = archive.parts.iter().filter(|_| self.loads);
+        let figures = loaded.map(|saved| check(self.plan, &archive, saved));
+        let figures = figures.collect::<Result<_, _>>()?;
+        unfinished.finish().map_err(failed)?;
+        let directory = temporary.parent().filter(|it| *it != Path::new(""));
+        let directory = File::open(directory.unwrap_or(Path::new(".")));
+        directory.and_then(|it| it.sync_all()).map_err(failed)?;
+        Ok((archive, figures))
+    }
+
+    /// Asks one node after the other, until the output has all data. Returns why writes may be missing.
+    fn collect(&self, output: &mut Output) -> Result<Vec<String>, Failed> {
+        let (plan, mut problems) = (self.plan, BTreeMap::new());
+        let names = &plan.members.nodes;
+        let asked = || (0..names.len()).filter(|node| self.node.is_none_or(|only| only == *node));
+        for node in asked() {
+            if output.lacks(plan, node)
+                && let Err(error) = self.fetch(node, false, output)
+            {
+                problems.insert(node, format!("{}: {error}", names[node]));
+            }
+        }
+        problems.retain(|node, _| output.lacks(plan, *node));
+        let mut gaps: Vec<String> = problems.values().cloned().collect();
+        for node in problems.keys().filter(|_| self.forces) {
+            if output.lacks(plan, *node) {
+                // `gaps` already says what is wrong with this node.
+                let _ = self.fetch(*node, true, output);
+            }
+        }
+        if !gaps.is_empty() && (!self.forces || output.parts.is_empty()) {
+            return Err(self.refusal(&gaps));
+        }
+        if output.parts.is_empty() {
+            return Err(plan.error("there is nothing to back up: no such process keeps its state"));
+        }
+        let unasked = (0..names.len()).filter(|node| !problems.contains_key(node));
+        let unasked = unasked.filter(|node| gaps.is_empty() && output.lacks(plan, *node));
+        let unasked: Vec<_> = unasked.map(|node| names[node].as_str()).collect();
+        if !unasked.is_empty() {
+            gaps.push(format!("it lacks the data of {}", unasked.join(", ")));
+        }
+        Ok(gaps)
+    }
+
+    fn refusal(&self, gaps: &[String]) -> Failed {
+        let reasons = gaps.join("\n  ");
+        let text = match self.forces {
+            true => format!("no backup was written, because no node sent its files:\n  {reasons}"),
+            false => format!(
+                "no backup was written, because acknowledged writes could be missing:\n  {reasons}\n\
+                 Add `--force` to save what the running nodes have"
+            ),
+        };
+        Failed::new(Code::Undecided, text)
+    }
+
+    fn fetch(&self, node: usize, forces: bool, output: &mut Output) -> io::Result<()> {
+        let wait = if forces { Duration::ZERO } else { self.wait };
+        let endpoint = self.plan.endpoint(node);
+        let endpoint = endpoint.map_err(|failed| io::Error::other(failed.text))?;
+        let target = format!("{TARGET}?{}", wait.as_millis());
+        let mut input = remote::get(&endpoint, &target, wait + PATIENCE)?;
+        format::read_start(&mut input)?;
+        let Item::Part(mut part) = Item::read(&mut input)? else {
+            return Err(format::damaged());
+        };
+        part.kinds = kinds_on(self.plan, node);
+        let snapshots = part.files.iter().map(|(name, _)| name);
+        let snapshots = snapshots.filter(|name| name.starts_with("snapshot-"));
+        if part.node != self.plan.members.nodes[node] || snapshots.count() != part.kinds.len() {
+            let text = format!(
+                "{} answered, and does not match the cluster file",
+                part.node
+            );
+            return Err(io::Error::other(text));
+        }
+        match &part.verdict.problem {
+            Some(problem) if !forces => Err(io::Error::other(problem.clone())),
+            _ => output.add(part, &mut input),
+        }
+    }
+}
+
+impl Output {
+    /// Whether a node keeps state that no part has.
+    fn lacks(&self, plan: &Plan, node: usize) -> bool {
+        let (name, kinds) = (&plan.members.nodes[node], kinds_on(plan, node));
+        let covers = |part: &Part| {
+            part.node == *name || part.verdict.is_replica && is_subset(&kinds, &part.kinds)
+        };
+        !kinds.is_empty() && self.error.is_none() && !self.parts.iter().any(covers)
+    }
+
+    /// Appends a part, or nothing if the node breaks off.
+    fn add(&mut self, part: Part, input: &mut dyn Read) -> io::Result<()> {
+        let start = self.file.stream_position()?;
+        let copied = self.copy(&part, input);
+        if copied.is_ok() {
+            self.parts.push(part);
+        } else {
+            self.file.set_len(start)?;
+            self.file.seek(SeekFrom::Start(start))?;
+        }
+        copied
+    }
+
+    fn copy(&mut self, part: &Part, input: &mut dyn Read) -> io::Result<()> {
+        Item::Part(part.clone()).write(self)?;
+        for (_, length) in &part.files {
+            let crc = format::read_file(input, *length, self)?;
+            self.write_all(&crc.to_le_bytes())?;
+        }
+        Ok(())
+    }
+}
+
+impl Write for Output {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match self.file.write_all(bytes) {
+            Ok(()) => Ok(bytes.len()),
+            Err(error) => Err(self.error.insert(error).kind().into()),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn create(path: &Path) -> io::Result<(File, PathBuf)> {
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let file = options.write(true).create_new(true).open(path)?;
+    Ok((file, path.to_owned()))
+}
