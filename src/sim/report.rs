@@ -26,7 +26,7 @@ impl Verdict {
 }
 
 /// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: [(&str, &str); 31] = [
+const COUNTS: [(&str, &str); 32] = [
     ("crashes", "node crashes"),
     ("partitions", "network partitions"),
     ("lost", "messages lost by the network"),
@@ -38,6 +38,7 @@ const COUNTS: [(&str, &str); 31] = [
     ("one_way", "lasting one-way partitions"),
     ("lost_disks", "lost disks"),
     ("stale_disks", "stale disks"),
+    ("restores", "restores from a backup"),
     ("clock_steps", "clock steps"),
     ("split", "splits of client bytes"),
     ("corrupt", "corrupted words of state"),

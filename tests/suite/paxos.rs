@@ -172,3 +172,10 @@ fn applications_and_gateways_pass_their_tests() {
         assert_eq!(ran.code, 0, "{}", ran.err);
     }
 }
+
+#[test]
+fn a_restored_cluster_has_every_acknowledged_command() {
+    let (code, report) = sim("restore.toml --seed 1 --seeds 3");
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    assert!(report["least"]["restores"].as_u64() > Some(0), "{report}");
+}

@@ -177,8 +177,10 @@ pub struct Faults {
     pub one_way: Range<u32>,
     /// Restarts with an empty disk.
     pub lost_disks: Range<u32>,
-    /// Restarts from a backup.
+    /// Restarts from an old copy of the disk.
     pub stale_disks: Range<u32>,
+    /// Backups, each followed by a restore of the node or of all nodes.
+    pub restores: Range<u32>,
     /// Steps of a wall clock.
     pub clock_steps: Range<u32>,
     /// How long an outage lasts.
@@ -193,7 +195,7 @@ pub struct Faults {
 
 impl Faults {
     /// The faults that affect whole nodes, with their keys.
-    pub fn of_nodes(&self) -> [(&'static str, &Range<u32>); 7] {
+    pub fn of_nodes(&self) -> [(&'static str, &Range<u32>); 8] {
         [
             ("faults.pauses", &self.pauses),
             ("faults.slow_disks", &self.slow_disks),
@@ -201,6 +203,7 @@ impl Faults {
             ("faults.one_way", &self.one_way),
             ("faults.lost_disks", &self.lost_disks),
             ("faults.stale_disks", &self.stale_disks),
+            ("faults.restores", &self.restores),
             ("faults.clock_steps", &self.clock_steps),
         ]
     }
@@ -246,6 +249,7 @@ impl Default for Faults {
             one_way: Range::One(0),
             lost_disks: Range::One(0),
             stale_disks: Range::One(0),
+            restores: Range::One(0),
             clock_steps: Range::One(0),
             lasts: Range::Between([Span(1_000_000), Span(30_000_000)]),
             slow_sync: Range::Between([Span(50_000), Span(1_000_000)]),

@@ -9,6 +9,7 @@ use crate::config::Durability;
 use disk::Disk;
 use fault::{Effect, Injected, Pair, frames, handle_after_fault, is_intact};
 use machine::{End, Probed, of_copies, recover};
+use pasc_host::compact::{Origin, reseed};
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
 use pasc_inject::catch_quietly;
@@ -189,6 +190,43 @@ impl<'c> Process<'c> {
     /// It will restart without memory.
     pub(crate) fn lose_disk(&mut self) {
         self.anew = true;
+    }
+
+    /// A snapshot, unless it is down or has just had a fault.
+    pub(crate) fn backup(&mut self) -> Option<Vec<u8>> {
+        match &mut self.body {
+            Body::Shipped(shipped) if !self.wary => shipped.snapshot().ok(),
+            _ => None,
+        }
+    }
+
+    /// Replaces its disk with the state of a backup, which has had `Restored`. The error is a sentence.
+    pub(crate) fn restore(
+        &mut self,
+        snapshot: &[u8],
+        is_new_cluster: bool,
+        now: u64,
+    ) -> Result<(), String> {
+        let (mode, address) = (self.kind.mode, &self.options.own_address);
+        let origin = Origin {
+            program: self.kind.program.clone(),
+            mode,
+            options: self.options.clone(),
+        };
+        let machine = recover(mode, self.program, &self.options, snapshot, &[]);
+        let machine = machine.and_then(|machine| reseed(machine, &origin));
+        let mut machine = machine.map_err(|error| error.to_string())?;
+        if let Some(input) = self.kind.control.restored(address, is_new_cluster) {
+            let (ordinal, time) = machine.last_input();
+            let input = Input::new(ordinal + 1, now.max(time), &input);
+            let end = machine.handle(input, &mut Batch::default()).into();
+            if let End::Error(why) | End::Stopped(why) = end {
+                return Err(format!("{address} cannot be restored: {why}"));
+            }
+        }
+        let snapshot = machine.snapshot().map_err(|error| error.to_string())?;
+        self.disk = Disk::new(address, &snapshot)?;
+        Ok(())
     }
 
     /// The time of the last input that it remembers.

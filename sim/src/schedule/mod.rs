@@ -5,7 +5,7 @@
 
 mod outages;
 
-pub use outages::{Outage, Restart};
+pub use outages::{Outage, Restart, Scope};
 
 use crate::cluster::Cluster;
 use crate::config::{Cut, Draw, Durability, MOST_OPERATIONS, Range};

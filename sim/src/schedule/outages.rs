@@ -41,6 +41,27 @@ pub enum Outage {
         /// How long it stays down.
         down: u64,
     },
+    /// The node is backed up once its programs allow it. Later, nodes are restored from that backup.
+    Restore {
+        /// Which nodes.
+        scope: Scope,
+        /// The time between backup and restore.
+        age: u64,
+        /// How long they stay down.
+        down: u64,
+    },
+}
+
+/// What is restored from the backup of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Scope {
+    /// That node, which rejoins its cluster.
+    Member,
+    /// All nodes, as a new cluster.
+    AllNodes,
+    /// That node, as a new cluster in which the others start empty.
+    OneNode,
 }
 
 /// A restart during which the wall clock steps.
@@ -65,6 +86,7 @@ impl Outage {
             }
             Outage::LostDisk { .. } => ("lost_disks", ["lost disk", "lost disks"]),
             Outage::StaleDisk { .. } => ("stale_disks", ["stale disk", "stale disks"]),
+            Outage::Restore { .. } => ("restores", ["restore", "restores"]),
         }
     }
 
@@ -73,7 +95,7 @@ impl Outage {
         match self {
             Outage::SlowSync { takes, .. } => takes,
             Outage::LostDisk { down } => down,
-            Outage::StaleDisk { age, down } => age.max(down),
+            Outage::StaleDisk { age, down } | Outage::Restore { age, down, .. } => age.max(down),
             _ => 0,
         }
     }
@@ -111,7 +133,9 @@ fn outages(cluster: &Cluster, random: &mut Random) -> Vec<Happening> {
             let (aim, kind) = (aim(cluster, random), kind(random));
             let lasts = match kind {
                 // The node needs time to get its data back before the cluster can spare another.
-                Outage::LostDisk { .. } | Outage::StaleDisk { .. } => faults.lasts.ends()[1].0,
+                Outage::LostDisk { .. } | Outage::StaleDisk { .. } | Outage::Restore { .. } => {
+                    faults.lasts.ends()[1].0
+                }
                 _ => faults.lasts.draw(random),
             };
             all.push(Happening::Outage { aim, kind, lasts });
@@ -132,6 +156,11 @@ fn outages(cluster: &Cluster, random: &mut Random) -> Vec<Happening> {
         down: faults.down.draw(random),
     });
     add(faults.stale_disks, &|random| Outage::StaleDisk {
+        age: faults.backup_age.draw(random),
+        down: faults.down.draw(random),
+    });
+    add(faults.restores, &|random| Outage::Restore {
+        scope: [Scope::Member, Scope::AllNodes, Scope::OneNode][random.below(3) as usize],
         age: faults.backup_age.draw(random),
         down: faults.down.draw(random),
     });

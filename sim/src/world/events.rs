@@ -61,6 +61,7 @@ impl World<'_> {
                 self.restore(index, down);
                 Ok(())
             }
+            Event::Backup { index, age, down } => self.continue_restore(index, age, down),
             Event::Heal { index } => self.heal(index),
         }
     }

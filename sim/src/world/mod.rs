@@ -14,6 +14,7 @@ mod net;
 mod node;
 mod outage;
 mod queue;
+mod restore;
 mod sending;
 mod stream;
 
@@ -113,6 +114,8 @@ struct World<'c> {
     has_whole_nodes: bool,
     /// Outages that have begun and not ended, by their index in the schedule.
     outages: BTreeMap<usize, outage::Active>,
+    /// Those among them that are restores, until the nodes stop.
+    restores: BTreeMap<usize, restore::Restoring>,
     /// When a crash, partition or outage last began or ended.
     changed: u64,
     liveness: liveness::Liveness,
@@ -182,11 +185,11 @@ impl<'c> World<'c> {
             nodes: schedule
                 .clocks
                 .iter()
-                .copied()
-                .map(node::Node::new)
+                .map(|clock| node::Node::new(*clock, cluster.config.nodes.bootstrap))
                 .collect(),
             has_whole_nodes: schedule.needs_whole_nodes(cluster),
             outages: BTreeMap::new(),
+            restores: BTreeMap::new(),
             changed: 0,
             liveness: liveness::Liveness::default(),
             unread: BTreeMap::new(),

@@ -27,10 +27,12 @@ pub(super) struct Node {
     pub(super) slow_by: u64,
     /// No sync finishes before this time.
     pub(super) hung_until: u64,
+    /// Whether its processes get `Founding`: it may start the cluster with a majority, and has had its disk ever since.
+    pub(super) is_founder: bool,
 }
 
 impl Node {
-    pub(super) fn new(clock: Clock) -> Node {
+    pub(super) fn new(clock: Clock, is_founder: bool) -> Node {
         Node {
             clock: NodeClock::new(clock),
             group: Group::default(),
@@ -39,6 +41,7 @@ impl Node {
             backlog: None,
             slow_by: 0,
             hung_until: 0,
+            is_founder,
         }
     }
 }
@@ -90,6 +93,9 @@ impl<'c> World<'c> {
     pub(super) fn stop(&mut self, member: usize, why: &str) {
         self.count("stopped");
         self.hosts[member].stopped();
+        if self.cluster.kind_of(member).anew {
+            self.nodes[usize::from(self.homes[member])].is_founder = false;
+        }
         if self.has_whole_nodes {
             let down = self.cluster.config.faults.restart.draw(&mut self.chance);
             let why = format!("{}: {why}", self.cluster.address(member));
@@ -175,7 +181,10 @@ impl<'c> World<'c> {
         }
         let offset = self.clock_of(member).offset(self.time);
         let control = self.cluster.kind_of(member).control;
-        for input in control.boot(self.cluster.address(member), offset) {
+        let address = self.cluster.address(member);
+        let is_founder = self.nodes[usize::from(self.homes[member])].is_founder;
+        let founding = control.founding(address).filter(|_| is_founder);
+        for input in control.boot(address, offset).into_iter().chain(founding) {
             self.handle_from_host(member, &input)?;
         }
         Ok(())

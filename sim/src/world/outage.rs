@@ -33,22 +33,26 @@ impl World<'_> {
             return false;
         }
         let (key, [name, _]) = kind.names();
-        self.count(key);
+        // A restore counts once it has got its backup.
+        if !matches!(kind, Outage::Restore { .. }) {
+            self.count(key);
+        }
         self.note_node(node, &format!("{name} begins{}", self.details(node, kind)));
         self.apply(node, kind, true);
-        let (mut ends, mut backup) = (self.time + lasts, None);
+        let (mut ends, mut backup) = (Some(self.time + lasts), None);
         match kind {
             Outage::Pause => self.nodes[node].backlog = Some(Vec::new()),
-            Outage::HungSync => self.nodes[node].hung_until = ends,
+            Outage::HungSync => self.nodes[node].hung_until = self.time + lasts,
             Outage::LostDisk { down } => {
-                ends += down;
+                ends = Some(self.time + down + lasts);
+                self.nodes[node].is_founder = false;
                 self.halt(node, "its node loses its disk", down);
                 self.nodes[node].clock.anchor = None;
                 self.members_of(node)
                     .for_each(|member| self.hosts[member].lose_disk());
             }
             Outage::StaleDisk { age, down } => {
-                ends += age + down;
+                ends = Some(self.time + age + down + lasts);
                 let disks = self
                     .members_of(node)
                     .map(|member| self.hosts[member].disk.backup());
@@ -59,10 +63,18 @@ impl World<'_> {
                 self.queue
                     .push(self.time + age, Event::Restore { index, down });
             }
+            Outage::Restore { scope, age, down } => {
+                ends = None;
+                self.begin_restore(index, node, scope, lasts);
+                self.queue
+                    .push(self.time, Event::Backup { index, age, down });
+            }
             Outage::SlowSync { .. } | Outage::Deaf | Outage::DeafTo(_) | Outage::Mute => {}
         }
         self.outages.insert(index, Active { node, kind, backup });
-        self.queue.push(ends, Event::Heal { index });
+        if let Some(ends) = ends {
+            self.queue.push(ends, Event::Heal { index });
+        }
         true
     }
 

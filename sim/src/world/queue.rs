@@ -49,6 +49,8 @@ pub(super) enum Event {
     Piece { from: u16, to: u16 },
     /// The outage with this index in the schedule restores its backup.
     Restore { index: usize, down: u64 },
+    /// The restore with this index in the schedule takes its next step.
+    Backup { index: usize, age: u64, down: u64 },
     /// The outage with this index in the schedule ends.
     Heal { index: usize },
 }
