@@ -2,6 +2,9 @@
 
     python3 import.py /var/lib/zookeeper 127.0.0.1:2181
 
+To replace a ZooKeeper server with all its stats and sessions, use `pasc serve zookeeper --config zoo.cfg` instead. This script
+writes as a client, so it can also add nodes to an existing tree. Restart the clients of the old server afterwards.
+
 It reads the data directory of a ZooKeeper 3.8 server: the latest valid snapshot, and the transactions after it. Stop the
 server first. For an ensemble, stop all servers, and use the directory with the highest zxid; --dry-run prints the zxid.
 

@@ -39,7 +39,8 @@ pub(super) fn start(form: LogForm, node: String) {
             }
         }
     });
-    builder.init();
+    // `pasc serve` has started the log already.
+    let _ = builder.try_init();
 }
 
 /// Keeps text from clients and peers from starting a new line or controlling the terminal.

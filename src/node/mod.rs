@@ -58,10 +58,19 @@ pub(crate) struct NodeArgs {
 
 /// Runs a node until it is stopped.
 pub(crate) fn node(args: &NodeArgs) -> Result<Code, Failed> {
+    node_after(args, |_, _| Ok(()))
+}
+
+/// The same, but first passes the plan and the node to `prepare`. An automatic restart skips that.
+fn node_after(
+    args: &NodeArgs,
+    prepare: impl FnOnce(&Plan, usize) -> Result<(), Failed>,
+) -> Result<Code, Failed> {
     let plan = restart::prepare(|| {
         let mut plan = cluster::plan(&args.cluster, &args.set)?;
-        plan.read_secrets(plan.choose(args.name.as_deref())?)?;
-        Ok(plan)
+        let index = plan.choose(args.name.as_deref())?;
+        plan.read_secrets(index)?;
+        prepare(&plan, index).map(|()| plan)
     })?;
     let index = plan.choose(args.name.as_deref())?;
     logging::start(args.log, plan.members.nodes[index].clone());

@@ -101,6 +101,26 @@ fn members_find_each_other() {
 }
 
 #[test]
+fn certificates_and_passwords_come_from_files() {
+    let (folder, port) = (folder("serve_secrets"), free_ports(7));
+    let tls = text(&folder.join("tls"));
+    pasc(&["cert", "init", "--dir", &tls, "simplekv=127.0.0.1"]);
+    file(&folder, "password", "hunter2\n");
+    let server = serve(&folder, port, "simplekv --tls tls --password-file password");
+    let mut client = connect(&server.wait_for("` listens on "));
+    assert_answer(&mut client, &[b"AUTH hunter2\r\n"], b"+OK\r\n");
+    let cluster = folder.join("simplekv-data/cluster.toml");
+    await_ready(&cluster, 1);
+    assert!(!fs::read_to_string(cluster).unwrap().contains("hunter2"));
+    let mut plain = connect(&format!("127.0.0.1:{}", port + 4));
+    assert_answer(
+        &mut plain,
+        &[b"GET /status HTTP/1.1\r\n\r\n"],
+        b"HTTP/1.1 403",
+    );
+}
+
+#[test]
 fn wrong_options_change_nothing() {
     let folder = folder("serve_wrong");
     file(&folder, "cluster.toml", "name = 'mine'\n");
@@ -111,6 +131,7 @@ fn wrong_options_change_nothing() {
         ("--id 1 --members a,a", "twice"),
         ("--id 1 --members a:b", "no address with a port"),
         ("--nodes 5", "two ports of its own"),
+        ("--password-file a", "only for simplekv"),
     ] {
         let (code, line) = refusal(serve(&folder, 1, &format!("zookeeper {args}")));
         assert!(code == Some(2) && line.contains(says), "{args}: {line}");

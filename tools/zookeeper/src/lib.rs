@@ -1,1 +1,18 @@
-//! Reads ZooKeeper's configuration, and reads and writes its data files.
+//! What the ZooKeeper server needs in Rust, so that it can replace Apache ZooKeeper and make way for it again.
+//!
+//! [`ZooCfg`] turns `zoo.cfg` into a cluster file, [`DataFiles`] reads snapshots and transaction logs, and a [`Handover`]
+//! imports and exports them.
+
+mod config;
+mod directories;
+mod export;
+mod files;
+mod handover;
+mod import;
+mod program;
+
+pub use config::{Directories, ZooCfg};
+pub use export::{Report, Source, export_to};
+pub use files::tree::Tree;
+pub use files::{DataFiles, Loaded};
+pub use handover::Handover;

@@ -1,0 +1,95 @@
+//! The data directory of `pasc serve`. It holds the cluster file, and a directory for each node on this machine.
+
+use super::layout::Layout;
+use pasc_console::exit::Failed;
+use pasc_host::log::MARK;
+use std::fs::{self, File, TryLockError};
+use std::path::Path;
+
+pub(crate) const FILE: &str = "cluster.toml";
+/// Starts the first line of the cluster file; the rest of the line names the server and its nodes.
+const HEADING: &str = "# `pasc serve` rewrites this file at each start. This directory holds ";
+
+/// Creates the data directory, and keeps other servers out of it.
+pub(super) fn lock(data: &Path) -> Result<File, Failed> {
+    let failed = |error| Failed::write(data.display(), &error);
+    if data.exists() && !data.is_dir() {
+        return Err(Failed::file(data.display(), "not a directory"));
+    }
+    pasc_node::create_directory(data).map_err(failed)?;
+    let directory = File::open(data).map_err(failed)?;
+    match directory.try_lock() {
+        Ok(()) => Ok(directory),
+        Err(TryLockError::Error(error)) => Err(failed(error)),
+        Err(TryLockError::WouldBlock) => Err(Failed::file(
+            data.display(),
+            "another server uses this directory; choose a different one with `--data`",
+        )),
+    }
+}
+
+/// Writes the cluster file, unless the directory belongs to a different server, which would seem to have lost its data.
+pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), Failed> {
+    let Layout { own_nodes, .. } = layout;
+    let text = format!("{HEADING}{}\n{}", layout.role, layout.cluster_file);
+    let cluster = &data.join(FILE);
+    let refuse = |why: String| {
+        let advice =
+            "Nothing was changed. Check the options, or choose a different directory with `--data`";
+        Err(Failed::usage(format!(
+            "{}: {why}. {advice}",
+            data.display()
+        )))
+    };
+    let before = match fs::exists(cluster) {
+        Ok(false) => String::new(),
+        _ => crate::load::cluster::read_text(cluster)?,
+    };
+    if before == text {
+        return Ok(());
+    }
+    let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
+    match (role(&before), &layout.role) {
+        (None, _) if !before.is_empty() => {
+            return refuse("it has a cluster.toml that `pasc serve` did not write".to_owned());
+        }
+        (Some(old), new) if !is_same_role(old, new, may_grow) && !stored.is_empty() => {
+            return refuse(format!("it holds {old}, but the options describe {new}"));
+        }
+        _ => {}
+    }
+    match stored.iter().find(|node| !own_nodes.contains(node)) {
+        Some(node) => refuse(format!("it holds the state of another node, `{node}`")),
+        None if before.is_empty() && (1..own_nodes.len()).contains(&stored.len()) => refuse(
+            format!("it has no {FILE}, and only the nodes {}", stored.join(", ")),
+        ),
+        None if data.join(MARK).exists() => {
+            refuse("it is the directory of one node; name the directory above it".to_owned())
+        }
+        None => pasc_node::replace_file(data, FILE, text.as_bytes())
+            .map_err(|error| Failed::write(cluster.display(), &error)),
+    }
+}
+
+fn role(cluster_file: &str) -> Option<&str> {
+    cluster_file.lines().next()?.strip_prefix(HEADING)
+}
+
+/// In a cluster that may grow or shrink, `member 2 of 3 of zookeeper` is the same as `member 2 of 5 of zookeeper`.
+fn is_same_role(old: &str, new: &str, may_grow: bool) -> bool {
+    let (mut old_parts, mut new_parts) = (old.split(" of "), new.split(" of "));
+    old == new
+        || may_grow && old_parts.next() == new_parts.next() && old_parts.last() == new_parts.last()
+}
+
+/// The nodes that have saved state in a directory. Copies that were set aside have a dot in their names.
+fn stored_nodes(data: &Path) -> std::io::Result<Vec<String>> {
+    let mut nodes = Vec::new();
+    for entry in fs::read_dir(data)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if !name.contains('.') && data.join(&name).join(MARK).exists() {
+            nodes.push(name);
+        }
+    }
+    Ok(nodes)
+}

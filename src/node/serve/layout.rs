@@ -1,0 +1,239 @@
+//! Turns the options of `pasc serve`, and ZooKeeper's `zoo.cfg`, into a cluster file that extends a built-in one.
+
+use super::options::{MOST_NODES, ServeArgs, Server};
+use pasc_console::exit::Failed;
+use pasc_host::cluster_file::merge::merge;
+use pasc_host::config::check_socket;
+use pasc_zookeeper::ZooCfg;
+use std::fmt::Display;
+use std::net::SocketAddr;
+use std::path::Path;
+use toml::{Table, Value, toml};
+
+/// The distance from the client port to the node port, as in Redis Cluster.
+const NODE_PORT_OFFSET: u16 = 10_000;
+
+/// What runs on this machine.
+pub(super) struct Layout {
+    /// Says which server and which member this is, as in `member 2 of 3 of zookeeper`.
+    pub(super) role: String,
+    pub(super) own_nodes: Vec<String>,
+    pub(super) cluster_file: Table,
+}
+
+impl Layout {
+    pub(super) fn from_options(args: &ServeArgs, data: &Path) -> Result<Layout, Failed> {
+        let count = args.members.len().max(args.nodes.unwrap_or(1).into());
+        let port = args.port.unwrap_or(match args.server {
+            Server::Zookeeper => 2181,
+            Server::Simplekv => 6379,
+        });
+        let node_port = node_port(args, port)?;
+        let addresses = args.addresses(node_port)?;
+        let mut layout = match args.id {
+            _ if count == 1 => Layout::single(args.server, node_port),
+            Some(id) => Layout::cluster(args.server, format!("member {id} of {count}"), [id]),
+            None => Layout::cluster(args.server, format!("{count} nodes"), 1..=count),
+        };
+        if count > 1 {
+            layout.set_count(args.server, count, node_port);
+        }
+        for (number, address) in (1..).zip(&addresses) {
+            let node = match count {
+                1 => args.server.name().to_owned(),
+                _ => format!("n{number}"),
+            };
+            let listen = Table::from_iter([(node, address.as_str().into())]);
+            layout.add(toml! { nodes = { listen = listen } });
+        }
+        layout.add_client_port(args, port)?;
+        if args.server == Server::Zookeeper {
+            let servers = server_lines(args, &addresses, port, node_port);
+            layout.add(toml! {
+                [[process]]
+                name = "server"
+                params = { servers = servers, data_dir = (absolute(data)?), reconfig_enabled = (args.reconfig) }
+            });
+        }
+        layout.add_security(args)
+    }
+
+    pub(super) fn from_zoo_cfg(args: &ServeArgs, zoo_cfg: &ZooCfg) -> Result<Layout, Failed> {
+        let mut layout = match zoo_cfg.id() {
+            Some(_) if args.node_port.is_some() => {
+                let text = "`--node-port` is not for an ensemble; its nodes use the first port of `server.N`";
+                return Err(Failed::usage(text));
+            }
+            Some(id) => Layout::cluster(args.server, format!("member {id}"), [id]),
+            None => Layout::single(args.server, node_port(args, zoo_cfg.client_port())?),
+        };
+        layout.add(zoo_cfg.tables());
+        layout.add_security(args)
+    }
+
+    /// A single node is named after its server, so that its directory cannot be mistaken for another's.
+    fn single(server: Server, node_port: u16) -> Layout {
+        let name = server.name();
+        let base = match server {
+            Server::Zookeeper => "single",
+            Server::Simplekv => "cluster",
+        };
+        Layout {
+            role: format!("a single node of {name}"),
+            own_nodes: vec![name.to_owned()],
+            cluster_file: toml! {
+                extends = (format!("builtin:{name}/{base}.toml"))
+                nodes = { directory = ".", port = node_port }
+                process = [{ name = (server.process()), count = 1, node = name }]
+            },
+        }
+    }
+
+    fn cluster(server: Server, role: String, own: impl IntoIterator<Item: Display>) -> Layout {
+        let name = server.name();
+        Layout {
+            role: format!("{role} of {name}"),
+            own_nodes: own.into_iter().map(|number| format!("n{number}")).collect(),
+            cluster_file: toml! {
+                extends = (format!("builtin:{name}/cluster.toml"))
+                nodes = { directory = "." }
+            },
+        }
+    }
+
+    fn add(&mut self, tables: Table) {
+        merge(&mut self.cluster_file, tables);
+    }
+
+    fn set_count(&mut self, server: Server, count: usize, node_port: u16) {
+        let replica = (server == Server::Zookeeper).then_some("replica");
+        for name in [server.process()].into_iter().chain(replica) {
+            self.add(toml! {
+                nodes = { port = node_port }
+                process = [{ name = name, count = (count as i64) }]
+            });
+        }
+    }
+
+    fn add_client_port(&mut self, args: &ServeArgs, port: u16) -> Result<(), Failed> {
+        let listen = SocketAddr::new(args.bind, port);
+        if !args.insecure && args.tls.is_none() {
+            pasc_cluster::check_is_local(listen)?;
+        }
+        let mut listen = listen.to_string();
+        if self.own_nodes.len() > 1 {
+            listen.truncate(listen.len() - port.to_string().len());
+            listen += &format!("{{n+{}}}", port - 1);
+        }
+        let mut table = toml! {
+            listen = listen
+            process = (args.server.process())
+        };
+        if args.client_tls {
+            table.extend(toml! { tls = true });
+        }
+        if args.client_certificates {
+            table.extend(toml! { client_certificates = "required" });
+        }
+        self.add(toml! { port = [table] });
+        Ok(())
+    }
+
+    /// The cluster file names the files with keys and secrets, so that the other commands find them too.
+    fn add_security(mut self, args: &ServeArgs) -> Result<Layout, Failed> {
+        if let Some(directory) = &args.tls {
+            self.add(toml! { tls = { directory = (absolute(directory)?) } });
+        }
+        if args.tls_optional {
+            self.add(toml! { tls = { required = false } });
+        }
+        let files = [
+            ("password", &args.password_file),
+            ("super_digest", &args.super_digest_file),
+        ];
+        for (parameter, file) in files {
+            if let Some(file) = file {
+                let secrets = Table::from_iter([(parameter.to_owned(), absolute(file)?)]);
+                self.add(
+                    toml! { process = [{ name = (args.server.process()), secrets = secrets }] },
+                );
+            }
+        }
+        Ok(self)
+    }
+}
+
+fn absolute(path: &Path) -> Result<Value, Failed> {
+    let whole = std::path::absolute(path).map_err(|error| Failed::read(path.display(), &error))?;
+    Ok(whole.to_string_lossy().as_ref().into())
+}
+
+/// The first node port, given the first client port.
+fn node_port(args: &ServeArgs, port: u16) -> Result<u16, Failed> {
+    let Some(node_port) = args.node_port.or(port.checked_add(NODE_PORT_OFFSET)) else {
+        let text = format!("{port} + {NODE_PORT_OFFSET} is not a port; add `--node-port`");
+        return Err(Failed::usage(text));
+    };
+    let nodes = args.nodes.unwrap_or(1);
+    if port.abs_diff(node_port) < nodes || port.max(node_port) > u16::MAX - (nodes - 1) {
+        let text = "`--port` and `--node-port` must leave each node two ports of its own";
+        return Err(Failed::usage(text));
+    }
+    Ok(node_port)
+}
+
+/// The members as ZooKeeper lists them for clients. Curator connects to the client addresses, so these are left out unless
+/// they are certain.
+fn server_lines(args: &ServeArgs, members: &[String], port: u16, node_port: u16) -> Vec<String> {
+    let line = |index: usize, node: &str, client: Option<String>| {
+        let client = client.map(|it| format!(";{it}")).unwrap_or_default();
+        format!("server.{}={node}:0:participant{client}", index + 1)
+    };
+    let have_equal_ports = members
+        .iter()
+        .all(|it| it.ends_with(&format!(":{node_port}")));
+    let remote = members.iter().enumerate().map(|(index, member)| {
+        let is_certain = have_equal_ports && !args.bind.is_loopback();
+        line(index, member, is_certain.then(|| format!("0.0.0.0:{port}")))
+    });
+    let local = (0..args.nodes.unwrap_or(0)).map(|index| {
+        let client = SocketAddr::new(args.bind, port + index).to_string();
+        let node = format!("127.0.0.1:{}", node_port + index);
+        line(
+            index.into(),
+            &node,
+            (!args.bind.is_unspecified()).then_some(client),
+        )
+    });
+    remote.chain(local).collect()
+}
+
+impl ServeArgs {
+    /// The address of each member, with a port.
+    fn addresses(&self, node_port: u16) -> Result<Vec<String>, Failed> {
+        let count = self.members.len();
+        if count > MOST_NODES.into() {
+            let text = format!("`--members` can name up to {MOST_NODES} members");
+            return Err(Failed::usage(text));
+        }
+        if let Some(id) = self.id.filter(|id| !(1..=count).contains(&(*id).into())) {
+            let text = format!("`--id` is {id}, but must be from 1 to {count}");
+            return Err(Failed::usage(text));
+        }
+        let mut addresses = Vec::new();
+        for member in self.members.iter().map(|member| member.trim()) {
+            let address = match member.trim_matches(['[', ']']).parse() {
+                Ok(ip) => SocketAddr::new(ip, node_port).to_string(),
+                Err(_) if member.contains(':') => member.to_owned(),
+                Err(_) => format!("{member}:{node_port}"),
+            };
+            check_socket(&address)
+                .map_err(|error| Failed::usage(format!("`--members`: {error}")))?;
+            if addresses.contains(&address) {
+                return Err(Failed::usage(format!("`--members` names {address} twice")));
+            }
+            addresses.push(address);
+        }
+        Ok(addresses)
+    }
+}

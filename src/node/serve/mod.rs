@@ -1,0 +1,112 @@
+//! `pasc serve`: runs a built-in server.
+//!
+//! It turns its options into a cluster file in the data directory, and runs that file as `pasc node` or `pasc up` would.
+//! So the other commands, such as `pasc status`, work on the server too.
+
+mod directory;
+mod layout;
+mod options;
+
+pub(super) use directory::FILE;
+pub(crate) use options::ServeArgs;
+
+use super::backup::{RestoreArgs, restore};
+use super::up::UpArgs;
+use super::{NodeArgs, logging, node, node_after, up};
+use layout::Layout;
+use pasc_console::exit::{Code, Failed};
+use pasc_zookeeper::{Handover, ZooCfg};
+use std::path::Path;
+
+/// Runs a server until it is stopped.
+pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
+    args.check()?;
+    if let Some(path) = &args.config {
+        return replace_zookeeper(args, &ZooCfg::read(path, args.tls.is_some())?);
+    }
+    let default = || format!("{}-data", args.server.name()).into();
+    let data = args.data.clone().unwrap_or_else(default);
+    let layout = Layout::from_options(args, &data)?;
+    let _lock = directory::lock(&data)?;
+    directory::save(&data, &layout, args.reconfig)?;
+    match (&args.restore, layout.own_nodes.as_slice()) {
+        (Some(backup), _) => restore_nodes(args, &data, &layout, backup),
+        (None, [name]) => node(&node_args(args, &data, name)),
+        (None, _) => up::up(&UpArgs {
+            cluster: data.join(FILE),
+            set: settings(args),
+            fresh: false,
+            insecure: args.insecure,
+        }),
+    }
+}
+
+/// Runs one server with ZooKeeper's settings, and with its data unless ours is newer.
+fn replace_zookeeper(args: &ServeArgs, zoo_cfg: &ZooCfg) -> Result<Code, Failed> {
+    let layout = Layout::from_zoo_cfg(args, zoo_cfg)?;
+    let is_private = zoo_cfg.has_private_node_port();
+    if !is_private && !args.insecure && !layout.cluster_file.contains_key("tls") {
+        return Err(Failed::usage(
+            "anyone who reaches the port between the members could read and change all data; \
+             protect it with `--tls DIRECTORY`, or allow it with `--insecure`",
+        ));
+    }
+    let name = &layout.own_nodes[0];
+    logging::start(args.log, name.clone());
+    zoo_cfg
+        .warnings
+        .iter()
+        .for_each(|line| log::warn!("{line}"));
+    let data = args.data.clone().unwrap_or(zoo_cfg.directories.own());
+    let _lock = directory::lock(&data)?;
+    directory::save(&data, &layout, true)?;
+    let handover = || Handover::new(&zoo_cfg.directories, data.join(name));
+    if let Some(backup) = &args.restore {
+        let code = restore_nodes(args, &data, &layout, backup)?;
+        return handover()?.keep_state().map(|()| code);
+    }
+    let mut own = node_args(args, &data, name);
+    own.metrics = own.metrics.or_else(|| zoo_cfg.metrics());
+    // The operator has chosen the addresses for clients in `zoo.cfg`.
+    own.insecure |= is_private;
+    if args.bootstrap {
+        own.set
+            .push("process.server.params.majority_suffices=true".to_owned());
+    }
+    node_after(&own, |plan, node| handover()?.take_over(plan, node))
+}
+
+/// The settings that apply to this start only.
+fn settings(args: &ServeArgs) -> Vec<String> {
+    let bootstrap = args.bootstrap.then(|| "nodes.bootstrap=true".to_owned());
+    args.set.iter().cloned().chain(bootstrap).collect()
+}
+
+fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {
+    NodeArgs {
+        cluster: data.join(FILE),
+        name: Some(name.to_owned()),
+        set: settings(args),
+        insecure: args.insecure,
+        metrics: args.metrics.clone(),
+        record: None,
+        log: args.log,
+        until_stdin_closes: false,
+    }
+}
+
+fn restore_nodes(
+    args: &ServeArgs,
+    data: &Path,
+    layout: &Layout,
+    backup: &Path,
+) -> Result<Code, Failed> {
+    restore(&RestoreArgs {
+        cluster: data.join(FILE),
+        backup: backup.to_owned(),
+        name: layout.own_nodes.clone(),
+        rejoin: args.rejoin,
+        replace: args.replace,
+        set: args.set.clone(),
+    })
+}

@@ -1,0 +1,161 @@
+//! The options of `pasc serve`.
+
+use crate::node::logging::LogForm;
+use clap::{Args, ValueEnum, value_parser};
+use pasc_console::exit::Failed;
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+pub(super) const MOST_NODES: u16 = 9;
+
+const EXAMPLES: &str = "\
+Examples:
+  One server for ZooKeeper clients on port 2181:
+    pasc serve zookeeper
+
+  Three nodes for Redis clients on this machine, on the ports 6379 to 6381:
+    pasc serve simplekv --nodes 3
+
+  In place of a stopped ZooKeeper server, with its settings and data:
+    pasc serve zookeeper --config /etc/zookeeper/conf/zoo.cfg
+
+  The second of three members of an ensemble:
+    pasc serve zookeeper --id 2 --members zk1,zk2,zk3 --bind 0.0.0.0 --tls /etc/pasc/tls";
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum Server {
+    /// A server for ZooKeeper clients
+    Zookeeper,
+    /// A key-value store for Redis clients
+    Simplekv,
+}
+
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ServeArgs {
+    /// The server to run
+    pub(super) server: Server,
+    /// ZooKeeper's zoo.cfg; at the first start, the server imports ZooKeeper's data
+    #[arg(long, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["port", "bind", "nodes", "members", "id", "client_tls"])]
+    pub(super) config: Option<PathBuf>,
+    /// Port for clients; further local nodes use the next ones [default: 2181 for zookeeper, 6379 for simplekv]
+    #[arg(long, value_parser = value_parser!(u16).range(1..))]
+    pub(super) port: Option<u16>,
+    /// Address for clients; `0.0.0.0` accepts them from everywhere
+    #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
+    pub(super) bind: IpAddr,
+    /// Directory for the saved state [default: SERVER-data, or with `--config`, `pasc` in `dataLogDir`]
+    #[arg(long, value_name = "DIRECTORY")]
+    pub(super) data: Option<PathBuf>,
+    /// Run a cluster of this many nodes on this machine
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=MOST_NODES.into()))]
+    #[arg(conflicts_with_all = ["members", "metrics", "log"])]
+    pub(super) nodes: Option<u16>,
+    /// The members of a cluster on several machines, in the same order on each
+    #[arg(
+        long,
+        value_name = "HOST[:PORT],…",
+        value_delimiter = ',',
+        requires = "id"
+    )]
+    pub(super) members: Vec<String>,
+    /// Position of this machine in `--members`, starting at 1
+    #[arg(long, value_name = "NUMBER", requires = "members")]
+    pub(super) id: Option<u16>,
+    /// Port for other nodes and for `pasc status` [default: the client port plus 10000]
+    #[arg(long, value_name = "PORT", value_parser = value_parser!(u16).range(1..))]
+    pub(super) node_port: Option<u16>,
+    /// Let a new cluster start with a majority of its members; use it for the first start only
+    #[arg(long)]
+    pub(super) bootstrap: bool,
+    /// Let ZooKeeper clients change the members with `reconfig`, and let `--members` change between starts
+    #[arg(long, conflicts_with = "config")]
+    pub(super) reconfig: bool,
+    /// Use TLS between nodes, with the certificates that `pasc cert` has put into this directory
+    #[arg(long, value_name = "DIRECTORY")]
+    pub(super) tls: Option<PathBuf>,
+    /// Also accept nodes without TLS, while a running cluster switches to it
+    #[arg(long, requires = "tls")]
+    pub(super) tls_optional: bool,
+    /// Use TLS on the port for clients too
+    #[arg(long, requires = "tls")]
+    pub(super) client_tls: bool,
+    /// Accept only clients with a certificate from the same authority
+    #[arg(long, requires = "client_tls")]
+    pub(super) client_certificates: bool,
+    /// File with the password for Redis clients
+    #[arg(long, value_name = "FILE")]
+    pub(super) password_file: Option<PathBuf>,
+    /// File with the digest of ZooKeeper's super user, as in `super:HASH`
+    #[arg(long, value_name = "FILE")]
+    pub(super) super_digest_file: Option<PathBuf>,
+    /// Restore this backup into the data directory, and exit
+    #[arg(long, value_name = "FILE")]
+    pub(super) restore: Option<PathBuf>,
+    /// With `--restore`: the other members are still running, and this one rejoins them
+    #[arg(long, requires = "restore")]
+    pub(super) rejoin: bool,
+    /// With `--restore`: replace the state that the directory already has
+    #[arg(long, requires = "restore")]
+    pub(super) replace: bool,
+    /// Allow unencrypted and unauthenticated connections from other machines
+    #[arg(long)]
+    pub(super) insecure: bool,
+    /// Also serve /metrics, /ready, /health and /status at this address, which accepts no messages
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(super) metrics: Option<String>,
+    /// Format of the log on stderr
+    #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
+    pub(super) log: LogForm,
+    /// Override a setting of the cluster file, such as `process.server.params.tick=3000000`
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(super) set: Vec<String>,
+}
+
+impl Server {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Server::Zookeeper => "zookeeper",
+            Server::Simplekv => "simplekv",
+        }
+    }
+
+    /// The process that serves the clients.
+    pub(super) fn process(self) -> &'static str {
+        match self {
+            Server::Zookeeper => "server",
+            Server::Simplekv => "store",
+        }
+    }
+}
+
+impl ServeArgs {
+    /// Refuses the options of the other server.
+    pub(super) fn check(&self) -> Result<(), Failed> {
+        let options = [
+            ("--config", self.config.is_some(), Server::Zookeeper),
+            ("--reconfig", self.reconfig, Server::Zookeeper),
+            (
+                "--super-digest-file",
+                self.super_digest_file.is_some(),
+                Server::Zookeeper,
+            ),
+            (
+                "--password-file",
+                self.password_file.is_some(),
+                Server::Simplekv,
+            ),
+        ];
+        match options
+            .iter()
+            .find(|(_, is_given, server)| *is_given && *server != self.server)
+        {
+            Some((option, _, server)) => Err(Failed::usage(format!(
+                "`{option}` is only for {}",
+                server.name()
+            ))),
+            None => Ok(()),
+        }
+    }
+}
