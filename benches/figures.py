@@ -100,6 +100,21 @@ def machine() -> None:
     require_no_silent_fault(totals["hardened"])
 
 
+def repair() -> None:
+    """random faults at both levels in processes that repair, each after old damage"""
+    heading("level", "example", "runs", "with an effect", "silent")
+    for example in EXHAUSTED_EXAMPLES:
+        reports = [inject(example, "hardened", f"--repair={seed}", "--samples", 25_000, "--seed", seed)[0] for seed in range(4)]
+        row("machine", f"`{example}`", *outcomes(reports))
+        require_no_silent_fault(reports)
+    reports = inject(SAMPLED_EXAMPLE, "hardened", "--repair", "--level", "native", "--samples", 3 * SAMPLES_PER_KIND, "--seed", 1)
+    row("processor", f"`{SAMPLED_EXAMPLE}`", *outcomes(reports))
+    require_no_silent_fault(reports)
+    print()
+    script("benches/repairs.py simplekv")
+    script("benches/repairs.py zookeeper")
+
+
 def processor() -> None:
     """random faults in the registers, memory and machine code of the binary"""
     options = ["--level", "native", "--samples", SAMPLES_PER_KIND, "--seed", 1]
@@ -146,13 +161,18 @@ def cpu_ns_per_message(program: str, trace: pathlib.Path, mode: str) -> float:
     return 1e9 * (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) / MESSAGES
 
 
+def write_trace(folder: str, program: object, message: Callable[[int], Message], count: int) -> pathlib.Path:
+    lines, frames = pathlib.Path(folder, "trace.jsonl"), pathlib.Path(folder, f"{count}.frames")
+    with lines.open("w") as file:
+        for name, body in map(message, range(count)):
+            print(json.dumps({"from": "client", "type": name, "body": body}), file=file)
+    pasc("trace", "convert", program, lines, frames)
+    return frames
+
+
 def compare_modes(program: str, message: Callable[[int], Message]) -> None:
     with tempfile.TemporaryDirectory() as folder:
-        lines, frames = pathlib.Path(folder, "trace.jsonl"), pathlib.Path(folder, "trace.frames")
-        with lines.open("w") as file:
-            for name, body in map(message, range(MESSAGES)):
-                print(json.dumps({"from": "client", "type": name, "body": body}), file=file)
-        pasc("trace", "convert", program, lines, frames)
+        frames = write_trace(folder, program, message, MESSAGES)
         rounds = [[cpu_ns_per_message(program, frames, mode) for mode in MODES] for _ in range(ROUNDS)]
     medians = (round(statistics.median(times)) for times in zip(*rounds, strict=True))
     row(f"`{program}`", *medians, f"{statistics.median(hardened / plain for hardened, plain in rounds):.2f}")
@@ -165,13 +185,62 @@ def cost() -> None:
     compare_modes("benches/programs/kv/program.pasc", put_or_get)
 
 
+def pipelines(length: int) -> Callable[[int], Message]:
+    """A client that sends SET, GET, HSET and LPUSH in turn, this many commands at once."""
+
+    def command(number: int) -> str:
+        key = f"key:{number // 4 * 7919 % 100_000:012}"
+        words = [["SET", key, "xxx"], ["GET", key], ["HSET", "hash", key, "xxx"], ["LPUSH", "list", "xxx"]][number % 4]
+        return f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+
+    def message(number: int) -> Message:
+        data = "".join(map(command, range(number * length, (number + 1) * length)))
+        return ("Received", {"data": data}) if number else ("Opened", {})
+
+    return message
+
+
+def hardware() -> None:
+    """the cost of checksums, and two cores against one; needs valgrind and an idle machine"""
+    heading("program", "instructions with checksums", "µs on one core", "µs on two", "throughput on two")
+    kv = "examples/simplekv/simplekv.pasc"
+    for title, source, message, count in [
+        ("Paxos acceptor", "examples/acceptor/acceptor.pasc", accept, 200_000),
+        ("key-value store", "benches/programs/kv/program.pasc", put_or_get, 200_000),
+        ("SimpleKV, 1 command", kv, pipelines(1), 60_000),
+        ("SimpleKV, 16 commands", kv, pipelines(16), 6_000),
+    ]:
+        with tempfile.TemporaryDirectory() as folder:
+            program = pathlib.Path(folder, pathlib.Path(source).stem + ".pascb")
+            pasc("build", source, "-o", program)
+            empty, short, long = (write_trace(folder, program, message, size) for size in (1, count // 20, count))
+            counts = [instructions(program, short, *options) - instructions(program, empty, *options) for options in ([], ["--repair"])]
+            rounds = [[seconds(program, long, *cores) - seconds(program, empty, *cores) for cores in ([], ["--two-cores"])] for _ in range(5)]
+        times = (f"{1e6 * statistics.median(times) / count:.1f}" for times in zip(*rounds, strict=True))
+        row(title, f"{counts[1] / counts[0] - 1:+.1%}", *times, f"{statistics.median(one / two for one, two in rounds):.2f}")
+
+
+def instructions(program: pathlib.Path, trace: pathlib.Path, *options: str) -> int:
+    """What the virtual machine executes for a trace."""
+    valgrind = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*machines*Gate*handle*"]
+    command = [*valgrind, os.environ["PASC"], "run", str(program), "--trace", str(trace), "--output", "frames", *options]
+    done = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=True)
+    return int(re.findall(r"Collected : (\d+)", done.stderr)[0])
+
+
+def seconds(program: pathlib.Path, trace: pathlib.Path, *options: str) -> float:
+    start = time.monotonic()
+    pasc("run", program, "--trace", trace, "--output", "frames", "--repair", *options)
+    return time.monotonic() - start
+
+
 def speed() -> None:
     """throughput next to Redis and ZooKeeper; needs an idle machine"""
     script(f"{SIMPLEKV}/versus.py speed --keys 100000 --rounds 3")
     script(f"{ZOOKEEPER}/shares.py --shares 0,50,100 --rounds 3 --seconds 3 --warmup 60")
 
 
-PARTS = {part.__name__: part for part in [machine, processor, servers, memory, cost, speed]}
+PARTS = {part.__name__: part for part in [machine, processor, servers, repair, memory, cost, hardware, speed]}
 
 
 def choose_binary() -> str:

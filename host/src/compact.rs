@@ -20,10 +20,10 @@ use std::ops::Range;
 const SNAPSHOT: &str = "snapshot-";
 const NEXT: &str = "next-";
 /// The CRC-32 of any bytes that end with their own CRC-32.
-const RESIDUE: u32 = 0x2144_df1c;
+pub(crate) const RESIDUE: u32 = 0x2144_df1c;
 
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
-const EPOCH_AT: usize = 32;
+pub(crate) const EPOCH_AT: usize = 32;
 /// Where a snapshot has the state of the random generator, which is the words 8 to 11.
 const RANDOM: Range<usize> = 88..120;
 
@@ -108,7 +108,7 @@ fn replace_snapshot<D: Disk>(disk: &D, address: &str, snapshot: &[u8]) -> Result
     written.map_err(|error| Unusable::Io(name, error).into())
 }
 
-fn crc_of(mut file: impl Read) -> io::Result<u32> {
+pub(crate) fn crc_of(mut file: impl Read) -> io::Result<u32> {
     let mut hasher = crc32fast::Hasher::new();
     let mut piece = vec![0; 64 << 10];
     loop {
@@ -236,11 +236,23 @@ fn retire<D: Disk>(disk: &D, files: impl IntoIterator<Item = u64>) -> Result<(),
 /// The merge runs twice. Each snapshot gets the bytes of the second run and the CRC of the first, so a fault in either
 /// run is detected when the file is read back.
 pub fn compact<D: Disk>(disk: &D, processes: &[Origin], before: u64) -> Result<u64, Lost> {
+    compact_with(disk, processes, before, |_| ())
+}
+
+/// Like [`compact`], but calls `before_run` with 0 and 1 before the two runs, which can then use different cores.
+pub fn compact_with<D: Disk>(
+    disk: &D,
+    processes: &[Origin],
+    before: u64,
+    before_run: impl Fn(usize),
+) -> Result<u64, Lost> {
+    before_run(0);
     let (first, files) = merge(disk, processes, before, Vec::new())?;
     let crcs: Vec<Option<[u8; 4]>> = first
         .iter()
         .map(|bytes| bytes.last_chunk().copied())
         .collect();
+    before_run(1);
     let (second, same_files) = merge(disk, black_box(processes), black_box(before), first)?;
     let (mut replaced, mut size) = (0, 0);
     for ((origin, mut snapshot), crc) in processes.iter().zip(second).zip(&crcs) {

@@ -18,6 +18,14 @@ pub struct Nodes {
     pub bind: Option<IpAddr>,
     /// The directory with a directory for each node.
     pub directory: Option<String>,
+    /// Whether a node repairs damaged state, instead of restarting.
+    pub repair: bool,
+    /// The longest time that a pass over a node's memory takes; 0 turns it off.
+    pub scrub: Span,
+    /// The time between two passes over a node's files; 0 turns them off.
+    pub scrub_files: Span,
+    /// This many faults within an hour make a node unready; 0 means no limit.
+    pub max_faults: u32,
     /// Lets a new cluster start once a majority of its nodes is running.
     pub bootstrap: bool,
 }
@@ -29,6 +37,10 @@ impl Default for Nodes {
             listen: BTreeMap::new(),
             bind: None,
             directory: None,
+            repair: true,
+            scrub: Span(60_000_000),
+            scrub_files: Span(3_600_000_000),
+            max_faults: 10,
             bootstrap: false,
         }
     }

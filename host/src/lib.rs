@@ -10,6 +10,7 @@
 //! | `commit.rs` | an output waits for exactly the changes before it |
 //! | `deferred.rs` | volatile changes that nobody waits for are saved late, and only their last values |
 //! | `compact.rs` | the log stays bounded while processes go on |
+//! | `verify.rs` | damage to the files is found before a restart needs them |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
 //! | `guard.rs` | damage to the host's own variables is noticed |
@@ -37,5 +38,6 @@ pub mod store;
 pub mod timers;
 pub mod trace;
 pub mod values;
+pub mod verify;
 
 pub use span::Span;

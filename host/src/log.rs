@@ -470,14 +470,19 @@ pub(crate) fn header<D: Disk>(disk: &D, file: u64) -> Result<Stored, Unusable> {
 fn open<D: Disk>(disk: &D, file: &str) -> Result<(Stored, usize, impl Read), Unusable> {
     let failed = |error| Unusable::Io(file.to_owned(), error);
     let mut reader = BufReader::with_capacity(BUFFER, disk.reader(file).map_err(failed)?);
-    let mut bytes = Vec::new();
-    read_item(&mut reader, &mut bytes).map_err(failed)?;
-    let (header, length) = Stored::parse(&bytes).ok_or_else(|| damaged(file, 0))?;
+    let (header, length) = read_header(&mut reader, file)?;
     Ok((header, length, reader))
 }
 
+/// The header at the start of a file, and its length.
+pub(crate) fn read_header(reader: &mut impl Read, file: &str) -> Result<(Stored, usize), Unusable> {
+    let mut bytes = Vec::new();
+    read_item(reader, &mut bytes).map_err(|error| Unusable::Io(file.to_owned(), error))?;
+    Stored::parse(&bytes).ok_or_else(|| damaged(file, 0))
+}
+
 /// Reads the next header or batch. Both have their length in the bytes 4 to 8.
-fn read_item(reader: &mut impl Read, bytes: &mut Vec<u8>) -> io::Result<()> {
+pub(crate) fn read_item(reader: &mut impl Read, bytes: &mut Vec<u8>) -> io::Result<()> {
     bytes.resize(8, 0);
     reader.read_exact(bytes)?;
     let length = u32::from_le_bytes([bytes[4], bytes[5], bytes[6], bytes[7]]);
@@ -485,7 +490,7 @@ fn read_item(reader: &mut impl Read, bytes: &mut Vec<u8>) -> io::Result<()> {
     rest.read_to_end(bytes).map(drop)
 }
 
-fn damaged(file: &str, offset: usize) -> Unusable {
+pub(crate) fn damaged(file: &str, offset: usize) -> Unusable {
     let file = file.to_owned();
     Unusable::Damaged { file, offset }
 }

@@ -22,7 +22,10 @@ pub fn verify(files: impl IntoIterator<Item = (String, impl Read)>) -> Result<()
             last_batch = stored.header.after;
             oldest = Some(stored);
         } else if let Some(Stored { header, epochs }) = &oldest
-            && let Some(process) = header.processes.iter().position(|it| snapshot_name(it) == file)
+            && let Some(process) = header
+                .processes
+                .iter()
+                .position(|it| snapshot_name(it) == file)
         {
             let mut start = [0; EPOCH_AT + 8];
             reader.read_exact(&mut start).map_err(failed)?;

@@ -2,7 +2,7 @@
 //!
 //! A waiting thread spins briefly, because waking a sleeping one takes longer than many messages, and then sleeps.
 
-use pasc_vm::cores::{SecondCore, set_second_core};
+use pasc_vm::cores::{SecondCore, has_second_core, set_second_core};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
 use std::sync::{OnceLock, mpsc};
@@ -20,8 +20,9 @@ static CORES: OnceLock<[usize; 2]> = OnceLock::new();
 /// From now on, hardened processes on this thread run lane B on another physical core. Returns the numbers of both
 /// processors, or a sentence that says why there are no two.
 pub fn use_two_cores() -> Result<[usize; 2], String> {
-    if CORES.get().is_some() {
-        return Err("two cores are already in use".to_owned());
+    if let Some(cores) = lane_cores() {
+        let is_ours = has_second_core().then_some(cores);
+        return is_ours.ok_or_else(|| "another thread already uses two cores".to_owned());
     }
     let cores @ [first, second] = system::choose()?;
     let job: &'static Job = Box::leak(Box::default());

@@ -253,7 +253,7 @@ mod tests {
         nodes[1..3].iter().for_each(|other| unsettled.meet(other));
         early.meet(&unsettled);
         early.settle();
-        for node in [empty, early, cluster.rejoining("a").unwrap()] {
+        for node in [empty, early, cluster.rejoining("a").expect("it is settled")] {
             assert!(node.check(&cluster).is_ok() && !node.may_found(true));
         }
     }

@@ -10,6 +10,7 @@
 //! | `node/` | the loop: each turn is one batch, and its outputs leave once its records are on disk |
 //! | `status/` | the operator sees what is wrong, even if the disk hangs |
 //! | `backup/` | a backup holds the files as they were after one batch, and the loop never waits for it |
+//! | `hardware/` | damage is found even where nobody reads, and the operator learns where it was |
 //! | `clients/` | a client gets the bytes that the process wrote for it, or its connection is closed |
 //! | `peers/` | frames between nodes keep their order, losses are counted, and other clusters are refused |
 //! | `processes/` | no output gets lost unnoticed, and the inputs can be recorded for a replay |
@@ -21,8 +22,10 @@ pub mod backup;
 mod caller;
 mod clients;
 mod clock;
+mod cores;
 mod endpoint;
 mod error;
+mod hardware;
 mod identity;
 mod journal;
 mod logbook;
@@ -36,6 +39,7 @@ mod tls;
 
 pub use backup::{Lineage, Offline};
 pub use caller::Caller;
+pub use cores::{release_core, use_two_cores};
 pub use endpoint::Endpoint;
 pub use error::Failed;
 pub use journal::{
@@ -47,6 +51,6 @@ pub use peers::check_answer;
 pub use processes::trace_file;
 pub use setup::{
     ClientCertificates, Extras, Level, NodeTls, Peer, Port, PortExtras, PortTls, Report, Resident,
-    Restarts, Setup, TlsFiles,
+    Restarts, Scrubbing, Setup, TlsFiles,
 };
 pub use tls::{Certificate, Role, read_certificates};

@@ -3,9 +3,11 @@
 use pasc_host::compact::Origin;
 pub use pasc_host::config::ClientCertificates;
 use pasc_host::config::Durability;
+use pasc_host::config::Nodes;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// A node with everything it needs to know.
 pub struct Setup {
@@ -45,8 +47,36 @@ pub struct Extras {
     pub ports: BTreeMap<usize, PortExtras>,
     /// Mutual TLS on the node port.
     pub tls: Option<NodeTls>,
+    /// What the node does about damaged memory and files.
+    pub scrubbing: Scrubbing,
     /// Lets a new cluster start once a majority of its nodes is running.
     pub bootstrap: bool,
+}
+
+/// What a node does about damaged memory and files.
+#[derive(Clone, Debug)]
+pub struct Scrubbing {
+    pub(crate) repairs: bool,
+    pub(crate) memory: Duration,
+    pub(crate) files: Duration,
+    pub(crate) max_faults: usize,
+}
+
+impl From<&Nodes> for Scrubbing {
+    fn from(nodes: &Nodes) -> Scrubbing {
+        Scrubbing {
+            repairs: nodes.repair,
+            memory: Duration::from_micros(nodes.scrub.0),
+            files: Duration::from_micros(nodes.scrub_files.0),
+            max_faults: nodes.max_faults as usize,
+        }
+    }
+}
+
+impl Default for Scrubbing {
+    fn default() -> Scrubbing {
+        Scrubbing::from(&Nodes::default())
+    }
 }
 
 /// Optional settings of a port for clients.

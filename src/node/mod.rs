@@ -51,6 +51,9 @@ pub(crate) struct NodeArgs {
     /// Format of the log on stderr
     #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
     pub(crate) log: LogForm,
+    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    #[arg(long)]
+    pub(crate) two_cores: bool,
     /// Stop once stdin is closed, as it is when the parent process ends
     #[arg(long, hide = true)]
     pub(crate) until_stdin_closes: bool,
@@ -66,6 +69,7 @@ fn node_after(
     args: &NodeArgs,
     prepare: impl FnOnce(&Plan, usize) -> Result<(), Failed>,
 ) -> Result<Code, Failed> {
+    let cores = args.two_cores.then(crate::cli::use_two_cores).transpose()?;
     let plan = restart::prepare(|| {
         let mut plan = cluster::plan(&args.cluster, &args.set)?;
         let index = plan.choose(args.name.as_deref())?;
@@ -74,6 +78,9 @@ fn node_after(
     })?;
     let index = plan.choose(args.name.as_deref())?;
     logging::start(args.log, plan.members.nodes[index].clone());
+    if let Some([a, b]) = cores {
+        log::info!("lane A runs on core {a}, and lane B on core {b}");
+    }
     if args.until_stdin_closes {
         std::thread::spawn(|| {
             // Whatever comes, and errors too, mean the same as the end.

@@ -37,7 +37,7 @@ fn a_flipped_bit_reaches_a_customer_only_without_protection() {
             "crashes.",
             "loses its network",
             flip,
-            "notices, and stops",
+            "notices, repairs the bit",
             "$10,471.25  correct",
         ],
     );

@@ -31,7 +31,7 @@ use std::mem::{replace, take};
 use std::time::{Duration, Instant};
 
 /// The size of the buffer for [`Clients::read`], which has room for a frame around the bytes.
-pub(crate) const BUFFER_BYTES: usize = PREFIX_BYTES + READ_BYTES + SUFFIX_BYTES;
+pub(crate) const BUFFER_BYTES: usize = PREFIX_BYTES + READ_BYTES + SUFFIX_BYTES + READ_BYTES;
 /// A client is not read while more than this waits for it.
 const PAUSE_BYTES: usize = 1 << 20;
 /// While more than this waits for all clients together, only those are read for which nothing waits.
@@ -50,6 +50,8 @@ pub(crate) enum Received<'b> {
     Request(Request<'b>),
     /// The client will send nothing more.
     End,
+    /// The two reads of the client's bytes differ.
+    Damaged,
 }
 
 pub(crate) struct Request<'b> {
@@ -245,16 +247,23 @@ impl Clients {
             return Err(Damaged("the connection of a client").into());
         }
         let (process, chunk) = (client.process(), connection.share.chunk);
+        let (buffer, witness) = buffer.split_at_mut(BUFFER_BYTES - READ_BYTES);
         let space = &mut buffer[PREFIX_BYTES..PREFIX_BYTES + chunk];
-        Ok(match try_io(|| socket.wire_mut().read(space)) {
-            None => Received::Nothing,
-            Some(Ok(0) | Err(_)) => Received::End,
-            Some(Ok(count)) => Received::Request(Request {
-                process,
-                frame: client.frame_request(buffer, count, processes[process].address())?,
-                filled_buffer: count == chunk,
-            }),
-        })
+        let count = match try_io(|| socket.wire_mut().read_twice(space, &mut witness[..chunk])) {
+            None => return Ok(Received::Nothing),
+            Some(Ok(0) | Err(_)) => return Ok(Received::End),
+            Some(Ok(count)) => count,
+        };
+        let frame = client.frame_request(buffer, count, processes[process].address())?;
+        // The frame has its CRC by now, so the lanes notice any later flip.
+        if !frame[..frame.len() - SUFFIX_BYTES].ends_with(&witness[..count]) {
+            return Ok(Received::Damaged);
+        }
+        Ok(Received::Request(Request {
+            process,
+            frame,
+            filled_buffer: count == chunk,
+        }))
     }
 
     /// Queues the next read after a request, if the socket may have more.

@@ -40,7 +40,11 @@ pub(super) struct Background {
 }
 
 impl Background {
-    pub(super) fn start(scrubbing: &Scrubbing, journal: &Journal, log: &Logbook) -> io::Result<Background> {
+    pub(super) fn start(
+        scrubbing: &Scrubbing,
+        journal: &Journal,
+        log: &Logbook,
+    ) -> io::Result<Background> {
         let findings = Arc::new(Findings::default());
         let (keeps_checking_code, stopped) = channel();
         if cfg!(target_os = "linux") && !scrubbing.memory.is_zero() {
@@ -48,12 +52,18 @@ impl Background {
             let (findings, log) = (findings.clone(), log.clone());
             spawn("code", move || {
                 if let Err(error) = check_code(period, &findings, &stopped) {
-                    log.write(Level::Warning, &format!("cannot check the machine code: {error}"));
+                    log.write(
+                        Level::Warning,
+                        &format!("cannot check the machine code: {error}"),
+                    );
                 }
             })?;
         }
         let mut cuts = None;
-        if let Some(checker) = journal.file_checker().filter(|_| !scrubbing.files.is_zero()) {
+        if let Some(checker) = journal
+            .file_checker()
+            .filter(|_| !scrubbing.files.is_zero())
+        {
             let ((sender, receiver), findings) = (channel(), findings.clone());
             spawn("files", move || check_files(&checker, &findings, receiver))?;
             cuts = Some(sender);

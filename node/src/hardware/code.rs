@@ -25,14 +25,13 @@ impl Code {
         let maps = fs::read_to_string("/proc/self/maps")?;
         let all: Vec<_> = maps.lines().filter_map(parse).collect();
         let has_code = |path| all.iter().any(|other| (other.0, other.1) == ("r-xp", path));
-        let fixed = all.iter().filter(|(mode, path, ..)| {
-            matches!(*mode, "r-xp" | "r--p") && has_code(*path)
-        });
-        let page_bytes = nix::unistd::sysconf(nix::unistd::SysconfVar::PAGE_SIZE)?;
+        let fixed = all
+            .iter()
+            .filter(|(mode, path, ..)| matches!(*mode, "r-xp" | "r--p") && has_code(*path));
         Ok(Code {
             memory: File::open("/proc/self/mem")?,
             page_map: File::open("/proc/self/pagemap")?,
-            page_bytes: page_bytes.map_or(4096, i64::cast_unsigned),
+            page_bytes: page_bytes()?,
             mappings: fixed
                 .map(|(_, path, offset, range)| ((*path).to_owned(), *offset, range.clone()))
                 .collect(),
@@ -47,9 +46,17 @@ impl Code {
             let (first, end) = (range.start / self.page_bytes, range.end / self.page_bytes);
             let mut entries = vec![0; 8 * (end - first) as usize];
             self.page_map.read_exact_at(&mut entries, 8 * first)?;
-            let entries = entries.as_chunks().0.iter().map(|entry| u64::from_ne_bytes(*entry));
-            for (number, _) in (first..).zip(entries).filter(|(_, entry)| entry & PRESENT != 0) {
-                self.memory.read_exact_at(&mut page, number * self.page_bytes)?;
+            let entries = entries
+                .as_chunks()
+                .0
+                .iter()
+                .map(|entry| u64::from_ne_bytes(*entry));
+            for (number, _) in (first..)
+                .zip(entries)
+                .filter(|(_, entry)| entry & PRESENT != 0)
+            {
+                self.memory
+                    .read_exact_at(&mut page, number * self.page_bytes)?;
                 let crc = crc32fast::hash(&page);
                 if *self.checksums.entry(number).or_insert(crc) != crc {
                     let offset = offset + (number - first) * self.page_bytes;
@@ -69,5 +76,19 @@ fn parse(line: &str) -> Option<(&str, &str, u64, Range<u64>)> {
     let mut fields = line.split(' ');
     let (start, end) = fields.next()?.split_once('-')?;
     let (mode, offset) = (fields.next()?, hex(fields.next()?)?);
-    Some((mode, &line[line.find('/')?..], offset, hex(start)?..hex(end)?))
+    Some((
+        mode,
+        &line[line.find('/')?..],
+        offset,
+        hex(start)?..hex(end)?,
+    ))
+}
+
+fn page_bytes() -> io::Result<u64> {
+    let facts = fs::read_to_string("/proc/self/smaps")?;
+    let line = facts
+        .lines()
+        .find_map(|line| line.strip_prefix("KernelPageSize:"));
+    let kib = line.and_then(|line| line.trim().strip_suffix(" kB")?.parse::<u64>().ok());
+    Ok(1024 * kib.ok_or(io::ErrorKind::Unsupported)?)
 }

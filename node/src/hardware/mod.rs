@@ -7,15 +7,13 @@ mod code;
 mod faults;
 mod pace;
 
-pub(crate) use faults::Repaired;
-
 use crate::error::Halt;
 use crate::journal::Journal;
 use crate::logbook::Logbook;
 use crate::processes::Processes;
 use crate::setup::{Restarts, Scrubbing};
 use background::Background;
-use faults::Faults;
+use faults::{Faults, Repaired};
 use pace::Pace;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -80,7 +78,11 @@ impl Hardware {
                 let end = pages.min(page + budget);
                 processes.scrub(process, page..end)?;
                 budget -= end.saturating_sub(page);
-                (process, page) = if end < pages { (process, end) } else { (process + 1, 0) };
+                (process, page) = if end < pages {
+                    (process, end)
+                } else {
+                    (process + 1, 0)
+                };
             }
             if process == processes.count() {
                 (process, self.last_pass) = (0, Some(SystemTime::now()));
@@ -96,7 +98,8 @@ impl Hardware {
             let found = processes.machine(process).take_damage();
             if !found.is_empty() {
                 let address = processes[process].address().to_owned();
-                self.faults.report(&address, processes.machine(process), &found);
+                self.faults
+                    .report(&address, processes.machine(process), &found);
             }
         }
     }

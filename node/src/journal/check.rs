@@ -32,7 +32,9 @@ impl FileChecker {
                 || error.to_string().contains("Too many open files")
                 || error.kind() == ErrorKind::OutOfMemory);
         if !lacks_descriptors {
-            self.with_node(|shared| shared.found_damage(&format!("found damaged files: {problem}")));
+            self.with_node(|shared| {
+                shared.found_damage(&format!("found damaged files: {problem}"))
+            });
         }
         !lacks_descriptors
     }

@@ -3,6 +3,7 @@
 //! Records gather in a batch while a thread writes and syncs the previous one. The journal holds each output back until
 //! the records before it are on disk. Methods that return bytes return the outputs that may leave now, in order.
 
+mod check;
 mod create;
 mod cut;
 mod directory;
@@ -11,6 +12,7 @@ mod notes;
 mod open;
 mod writer;
 
+pub(crate) use check::FileChecker;
 pub(crate) use create::create_state;
 pub(crate) use cut::{Cut, CutReceiver};
 pub use directory::{delete_state, has_state, own_files, set_state_aside};
@@ -244,6 +246,11 @@ impl Journal {
         if let Some(disk) = &self.disk {
             disk.notes.save(notes::CLOCK, anchor);
         }
+    }
+
+    pub(crate) fn file_checker(&self) -> Option<FileChecker> {
+        let disk = self.disk.as_ref()?;
+        Some(FileChecker(disk.writer.shared()))
     }
 
     pub(crate) fn notes(&self) -> Option<Arc<Notes>> {

@@ -3,18 +3,20 @@
 use super::cut::{Cut, CutReceiver};
 use super::directory::copy_aside;
 use super::files::Files;
+use crate::cores::{move_to_lane, release_core};
 use crate::logbook::Logbook;
 use crate::setup::Level;
 use mio::Waker;
 use pasc_host::batch::Batch;
-use pasc_host::compact::{Lost, Origin, compact, rewrite};
+use pasc_host::compact::{Lost, Origin, compact_with, rewrite};
 use pasc_host::log::{Log, Unusable};
 use pasc_host::store::Store;
 use prometheus::{Histogram, HistogramOpts};
 use std::io::{self, ErrorKind};
-use std::sync::Arc;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 
 /// The log is compacted once it exceeds both this size and a quarter of the snapshots. Compaction rewrites the snapshots,
@@ -62,7 +64,7 @@ pub(super) struct Needs {
     pub(super) logbook: Logbook,
 }
 
-struct Shared {
+pub(super) struct Shared {
     needs: Needs,
     is_damaged: AtomicBool,
     latency: Histogram,
@@ -126,6 +128,10 @@ impl Writer {
         self.shared.is_damaged.load(Ordering::SeqCst)
     }
 
+    pub(super) fn shared(&self) -> Weak<Shared> {
+        Arc::downgrade(&self.shared)
+    }
+
     pub(super) fn latency(&self) -> Histogram {
         self.shared.latency.clone()
     }
@@ -153,6 +159,7 @@ struct Worker {
 
 impl Worker {
     fn run(mut self, jobs: &Receiver<Job>, done: &Sender<Written>) {
+        release_core();
         if self.is_long() {
             // If that fails, the log is only longer than it has to be.
             let _ = self.start_compaction();
@@ -227,7 +234,7 @@ impl Worker {
 
 impl Shared {
     fn compact(&self, before: u64) -> u64 {
-        let size = compact(&self.needs.files, &self.needs.origins, before);
+        let size = compact_with(&self.needs.files, &self.needs.origins, before, move_to_lane);
         release_memory();
         size.unwrap_or_else(|lost| {
             let text = format!("the log cannot be shortened: {lost}");
@@ -241,7 +248,11 @@ impl Shared {
         })
     }
 
-    fn found_damage(&self, text: &str) {
+    pub(super) fn directory(&self) -> &Path {
+        self.needs.files.path()
+    }
+
+    pub(super) fn found_damage(&self, text: &str) {
         self.is_damaged.store(true, Ordering::SeqCst);
         self.needs.logbook.write(
             Level::Error,

@@ -9,9 +9,9 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 #[cfg(target_os = "linux")]
-pub(crate) use counted::{give_up_after, receive, send};
+pub(crate) use counted::{give_up_after, peek, receive, send};
 #[cfg(not(target_os = "linux"))]
-pub(crate) use plain::{give_up_after, receive, send};
+pub(crate) use plain::{give_up_after, peek, receive, send};
 
 /// Repeats a call that was interrupted. Returns `None` if it would block.
 pub(crate) fn try_io<T>(mut call: impl FnMut() -> io::Result<T>) -> Option<io::Result<T>> {
@@ -67,9 +67,17 @@ mod counted {
 
     /// How many bytes were read; 0 means that the client will send nothing more.
     pub(crate) fn receive(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {
+        receive_with(socket, into, MsgFlags::empty())
+    }
+
+    /// Like [`receive`], but leaves the bytes in the socket.
+    pub(crate) fn peek(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {
+        receive_with(socket, into, MsgFlags::MSG_PEEK)
+    }
+
+    fn receive_with(socket: &TcpStream, into: &mut [u8], flags: MsgFlags) -> io::Result<usize> {
         let mut headers = MultiHeaders::<()>::preallocate(1, None);
         let mut into = [IoSliceMut::new(into)];
-        let flags = MsgFlags::empty();
         let received = recvmmsg(socket.as_raw_fd(), &mut headers, [&mut into], flags, None)?;
         one(received.map(|message| message.bytes))
     }
@@ -97,5 +105,9 @@ mod plain {
 
     pub(crate) fn receive(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {
         socket.read(into)
+    }
+
+    pub(crate) fn peek(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {
+        socket.peek(into)
     }
 }

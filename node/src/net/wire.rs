@@ -3,7 +3,7 @@
 //! Both kinds behave alike: a read that does not fill its buffer has taken all that had arrived. The one difference is that
 //! TLS holds the last bytes back until a flush succeeds.
 
-use super::stream::{receive, send};
+use super::stream::{peek, receive, send};
 use crate::tls::{Certificate, Session};
 use mio::net::TcpStream;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
@@ -67,6 +67,19 @@ impl Wire {
         match &mut self.session {
             Some(session) => session.peek(&mut self.tcp)?.read(into),
             None => self.tcp.peek(into),
+        }
+    }
+
+    /// Reads the same bytes into two buffers of equal size, each from the kernel. TLS decrypts them only once.
+    pub(crate) fn read_twice(&mut self, into: &mut [u8], witness: &mut [u8]) -> io::Result<usize> {
+        if self.session.is_some() {
+            let count = self.read(into)?;
+            witness[..count].copy_from_slice(&into[..count]);
+            return Ok(count);
+        }
+        match peek(&mut self.tcp, witness)? {
+            0 => Ok(0),
+            count => receive(&mut self.tcp, &mut into[..count]),
         }
     }
 

@@ -27,6 +27,10 @@ impl Node {
         {
             Received::Nothing => {}
             Received::End => self.hang_up(client)?,
+            Received::Damaged => {
+                self.hardware.report_damaged_request();
+                self.hang_up(client)?;
+            }
             Received::Request(request) => {
                 let began = self.clock.now();
                 let is_handled = self.deliver(request.process, request.frame)?;

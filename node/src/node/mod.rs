@@ -16,7 +16,9 @@ mod start;
 
 use crate::clients::{BUFFER_BYTES, Clients, Closing};
 use crate::clock::Clock;
+use crate::cores;
 use crate::error::{Failed, Halt};
+use crate::hardware::Hardware;
 use crate::journal::Journal;
 use crate::logbook::Logbook;
 use crate::net::{Network, Source};
@@ -96,6 +98,7 @@ pub struct Node {
     log: Logbook,
     capacity: Capacity,
     audit: Audit,
+    hardware: Hardware,
     last_tick: u64,
     /// The record and the outputs of the latest input.
     results: Batch,
@@ -124,12 +127,19 @@ impl Node {
         handled.sum::<u64>() > USEFUL_INPUTS
     }
 
+    /// Whether its machine code has changed in memory. A restart would map the same pages again.
+    pub fn has_damaged_code(&self) -> bool {
+        self.hardware.has_damaged_code()
+    }
+
     /// Serves until the node is stopped, or cannot go on.
     pub fn run(&mut self) -> Result<Ended, Failed> {
         self.pulse.fetch_or(1, Ordering::Relaxed);
-        match self.serve() {
+        let served = self.serve();
+        self.hardware.report_damage(&mut self.processes);
+        match served {
             Ok(()) => Ok(Ended::Stopped),
-            Err(Halt::Corrupted(why)) => Ok(Ended::Corrupted(why)),
+            Err(Halt::Corrupted(why)) => Ok(Ended::Corrupted(why + &cores::describe())),
             Err(Halt::Failed(failed)) if failed.is_corruption() => {
                 Ok(Ended::Corrupted(failed.to_string()))
             }
@@ -175,7 +185,8 @@ impl Node {
         }
         self.answer_backup_requests()?;
         self.commit()?;
-        self.write_sockets()
+        self.write_sockets()?;
+        self.hardware.step(&mut self.processes)
     }
 
     /// Waits until something happens or is due.
@@ -211,6 +222,7 @@ impl Node {
             self.peers.next_reconnect(),
             self.clients.next_deadline(),
             self.listeners.retry_at(),
+            self.hardware.deadline(),
         ];
         let next_tick = now.min(self.last_tick) + TICK;
         let due = times.into_iter().flatten().fold(next_tick, u64::min);
@@ -336,6 +348,7 @@ impl Node {
         self.last_tick = now;
         self.clock.slew()?;
         self.log.tick();
+        self.hardware.tick(&mut self.journal)?;
         let settings = self.settings_checksum();
         self.audit
             .tick(settings, &self.network.routes, &self.processes)?;
@@ -378,9 +391,14 @@ impl Node {
             .chain(self.peers.credentials());
         self.monitor.note_certificates(credentials);
         let (clients, peers, journal) = (&self.clients, &self.peers, &self.journal);
-        Ok(self
-            .monitor
-            .publish(statuses, clients, peers, journal, &self.clock)?)
+        Ok(self.monitor.publish(
+            statuses,
+            clients,
+            peers,
+            journal,
+            &self.clock,
+            &self.hardware,
+        )?)
     }
 
     /// Gets all records to the disk, and then all outputs to the sockets.

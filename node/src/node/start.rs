@@ -7,6 +7,7 @@ use super::listeners::{Listeners, cannot_listen};
 use super::{Node, Pulse, cannot_watch};
 use crate::clients::{Clients, connection_address};
 use crate::error::Failed;
+use crate::hardware::Hardware;
 use crate::journal::{Journal, Opener};
 use crate::logbook::Logbook;
 use crate::net::{Network, Poller, Route, Routes};
@@ -64,8 +65,17 @@ impl Node {
         let opened = opener.open()?;
         let (residents, recording, clock) =
             (&setup.residents, setup.record.as_deref(), opened.clock);
-        let processes = Processes::new(opened.processes, residents, recording, &clock, &log)?;
+        let mut processes = Processes::new(opened.processes, residents, recording, &clock, &log)?;
         let journal = Journal::new(opened.disk, &opened.connections);
+        let hardware = Hardware::start(
+            &extras.scrubbing,
+            extras.restarts,
+            &mut processes,
+            &journal,
+            &log,
+        );
+        let hardware =
+            hardware.map_err(|error| Failed::Setup(format!("cannot start a thread: {error}")))?;
 
         let routes = fixed_routes(residents, &setup.peers);
         let mut voters: Vec<_> = setup.peers.iter().map(|peer| peer.name.clone()).collect();
@@ -101,6 +111,7 @@ impl Node {
             log,
             capacity,
             audit: Audit::default(),
+            hardware,
             last_tick: 0,
             results: Default::default(),
             stops: Arc::default(),

@@ -13,7 +13,7 @@ use crate::setup::{Level, Resident};
 use pasc_host::config::Durability;
 use pasc_host::control::Control;
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_host::machine::End;
+use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
 use pasc_vm::Program;
@@ -22,7 +22,7 @@ use pasc_vm::timer::start_input;
 use recorder::Recorder;
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
-use std::ops::Index;
+use std::ops::{Index, Range};
 use std::path::Path;
 
 /// An input for a process of this node.
@@ -208,6 +208,22 @@ impl Processes {
             return Err(Halt::Corrupted(why));
         }
         Ok(Some(process.outputs))
+    }
+
+    pub(crate) fn machine(&mut self, process: usize) -> &mut Machine {
+        self.all[process].hosted.machine()
+    }
+
+    /// The pages of all states.
+    pub(crate) fn pages(&mut self) -> usize {
+        (0..self.count())
+            .map(|index| self.machine(index).pages())
+            .sum()
+    }
+
+    pub(crate) fn scrub(&mut self, process: usize, pages: Range<usize>) -> Result<(), Halt> {
+        let scrubbed = self.machine(process).scrub(pages);
+        scrubbed.map_err(|why| Halt::Corrupted(format!("{}: {why}", self[process].address)))
     }
 
     pub(crate) fn statistics(&mut self, process: usize) -> Statistics {

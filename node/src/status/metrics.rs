@@ -1,6 +1,7 @@
 //! The status of a node as Prometheus metrics.
 
 use super::report::{ProcessStatus, Status};
+use crate::hardware::HardwareStatus;
 use pasc_vm::Value;
 use prometheus::TextEncoder;
 use prometheus::core::Collector;
@@ -10,6 +11,7 @@ use std::collections::BTreeMap;
 pub(super) fn render(status: &Status) -> prometheus::Result<String> {
     let mut out = Families::default();
     out.add_node(status);
+    out.add_hardware(&status.hardware);
     for link in &status.links {
         for (name, help, value) in [
             (
@@ -107,7 +109,7 @@ impl Families {
             );
         }
         for (place, count) in [
-            ("memory", restarts.trap),
+            ("memory", restarts.trap + status.hardware.faults),
             ("disk", status.disk_repairs),
             ("replica", status.divergences),
         ] {
@@ -116,6 +118,43 @@ impl Families {
                 "Detected corruption.",
                 &[("place", place)],
                 count as f64,
+            );
+        }
+    }
+
+    fn add_hardware(&mut self, hardware: &HardwareStatus) {
+        for (part, seconds) in &hardware.scrubbed {
+            let (name, help) = (
+                "last_scrub_timestamp_seconds",
+                "When the last complete check ended.",
+            );
+            self.add(name, help, &[("part", part)], *seconds as f64);
+        }
+        for repaired in &hardware.repairs {
+            let copy = repaired.copy.to_string();
+            let labels = [
+                ("process", &*repaired.process),
+                ("variable", &repaired.variable),
+                ("copy", &copy),
+            ];
+            self.add(
+                "repairs_total",
+                "Repairs of the state.",
+                &labels,
+                repaired.count as f64,
+            );
+            let help = "The bit of its word that was repaired last.";
+            self.add("last_repaired_bit", help, &labels, repaired.last_bit.into());
+        }
+        for (lane, core) in ["A", "B"]
+            .into_iter()
+            .zip(hardware.cores.into_iter().flatten())
+        {
+            self.add(
+                "lane_core",
+                "The processor of a lane.",
+                &[("lane", lane)],
+                core as f64,
             );
         }
     }

@@ -12,6 +12,7 @@ pub(crate) use report::ProcessStatus;
 use crate::backup::Desk;
 use crate::clients::Clients;
 use crate::clock::Clock;
+use crate::hardware::Hardware;
 use crate::journal::Journal;
 use crate::logbook::Logbook;
 use crate::net::Wire;
@@ -111,9 +112,11 @@ impl Monitor {
         peers: &Peers,
         journal: &Journal,
         clock: &Clock,
+        hardware: &Hardware,
     ) -> Result<(), Damaged> {
         let links = peers.link_statuses();
         let mut problems = Vec::from_iter(journal.problem());
+        problems.extend(hardware.problem());
         problems.extend(processes.iter().flat_map(ProcessStatus::problems));
         problems.extend(cluster_problem(&processes, &links));
         self.web.publish(Status {
@@ -127,6 +130,7 @@ impl Monitor {
             disk_repairs: journal.repairs(),
             refused_links: peers.membership().refusals(),
             tls_refusals: self.log.refusals(),
+            hardware: hardware.status(),
             processes,
             links,
             sync_latency: journal.sync_latency(),

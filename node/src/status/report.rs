@@ -2,6 +2,7 @@
 //!
 //! If a program has a message `Observe {}`, the node sends it, and the replies become part of the report.
 
+use crate::hardware::HardwareStatus;
 use crate::peers::LinkStatus;
 use crate::processes::Process;
 use crate::setup::Restarts;
@@ -35,6 +36,7 @@ pub(super) struct Status {
     pub(super) tls_refusals: u64,
     /// When the certificate from each file expires, in seconds since 1970.
     pub(super) certificates_expire: BTreeMap<String, u64>,
+    pub(super) hardware: HardwareStatus,
     pub(super) processes: Vec<ProcessStatus>,
     pub(super) links: Vec<LinkStatus>,
     #[serde(skip)]

@@ -9,6 +9,9 @@ use crate::config::Durability;
 use crate::schedule::Scope;
 use pasc_host::control::Verdict;
 
+/// The number of each member of a node, and its snapshot.
+type Snapshots = Vec<(usize, Vec<u8>)>;
+
 /// The time between two attempts, in microseconds.
 const RETRY: u64 = 50_000;
 
@@ -90,10 +93,7 @@ impl World<'_> {
     }
 
     /// The snapshots of a node, if its processes say that it is a replica with every acknowledged write.
-    fn take_backup(
-        &mut self,
-        restoring: &Restoring,
-    ) -> Result<Option<Vec<(usize, Vec<u8>)>>, String> {
+    fn take_backup(&mut self, restoring: &Restoring) -> Result<Option<Snapshots>, String> {
         let mut verdicts = Vec::new();
         for member in self.members_of(restoring.node) {
             let (control, address) = (

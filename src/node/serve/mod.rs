@@ -21,6 +21,9 @@ use std::path::Path;
 /// Runs a server until it is stopped.
 pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
     args.check()?;
+    if args.two_cores {
+        crate::cli::use_two_cores()?;
+    }
     if let Some(path) = &args.config {
         return replace_zookeeper(args, &ZooCfg::read(path, args.tls.is_some())?);
     }
@@ -91,6 +94,7 @@ fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {
         metrics: args.metrics.clone(),
         record: None,
         log: args.log,
+        two_cores: args.two_cores,
         until_stdin_closes: false,
     }
 }

@@ -105,6 +105,9 @@ pub(crate) struct ServeArgs {
     /// Also serve /metrics, /ready, /health and /status at this address, which accepts no messages
     #[arg(long, value_name = "HOST:PORT")]
     pub(super) metrics: Option<String>,
+    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    #[arg(long, conflicts_with = "nodes")]
+    pub(super) two_cores: bool,
     /// Format of the log on stderr
     #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
     pub(super) log: LogForm,

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -50,6 +51,13 @@ int fsync(int file) {
 int epoll_wait(int poll, struct epoll_event *events, int count, int timeout) {
     while (fault("hung-loop")) usleep(10000);
     return epoll_pwait(poll, events, count, timeout, NULL);
+}
+
+// Flips a bit of a request in its first read, which only peeks, or in its second.
+int recvmmsg(int socket, struct mmsghdr *messages, unsigned count, int flags, struct timespec *timeout) {
+    int result = syscall(SYS_recvmmsg, socket, messages, count, flags, timeout);
+    if (result > 0 && fault("flip-read") == (flags & MSG_PEEK ? 1 : 2)) *(char *)messages->msg_hdr.msg_iov->iov_base ^= 1;
+    return result;
 }
 
 // Every name resolves to 127.0.0.N, or not at all.

@@ -48,7 +48,10 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
         lines.sort();
         for (line, copy) in lines.iter().zip(["A", "B"]) {
             assert!(line.starts_with(&format!("variable `secret`, copy {copy}, word ")));
-            assert!(line.ends_with(&format!(", bit {bit}")) && line.len() < 50, "{line}");
+            assert!(
+                line.ends_with(&format!(", bit {bit}")) && line.len() < 50,
+                "{line}"
+            );
         }
     }
     let labels = "{process=\"p1\",variable=\"secret\",copy=\"B\"}";
@@ -74,7 +77,9 @@ fn scrubbing_finds_damage_that_nobody_reads() {
     // Only the checksums notice if both copies agree on a wrong value.
     node.running.signal("STOP");
     let stat = format!("/proc/{}/stat", pid(&node));
-    until("a stopped node", || std::fs::read_to_string(&stat).unwrap().contains(") T "));
+    until("a stopped node", || {
+        std::fs::read_to_string(&stat).unwrap().contains(") T ")
+    });
     for place in places {
         flip_word(pid(&node), place, 7).unwrap();
     }
@@ -138,7 +143,8 @@ fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
         let mut client = connect(&address);
         client.write_all(b"`dd").unwrap();
         assert_closed(client, "");
-        node.running.wait_for("a client's request was damaged in memory");
+        node.running
+            .wait_for("a client's request was damaged in memory");
     }
     cluster.fault("flip-read", 0);
     assert_eq!(node.ask("count"), 0);
@@ -147,7 +153,10 @@ fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
 /// The error of `--two-cores` on this machine, if it has only one.
 fn lacks_cores() -> bool {
     let example = text(&root().join("examples/counter"));
-    let (program, trace) = (format!("{example}/counter.pasc"), format!("{example}/trace.jsonl"));
+    let (program, trace) = (
+        format!("{example}/counter.pasc"),
+        format!("{example}/trace.jsonl"),
+    );
     let ran = pasc(&["run", &program, "--trace", &trace, "--two-cores"]);
     assert!(ran.code == 0 || ran.err.contains("`--two-cores` is not possible here"));
     ran.code != 0
@@ -155,10 +164,23 @@ fn lacks_cores() -> bool {
 
 #[test]
 fn two_cores_give_the_answers_of_one() {
-    for name in ["paxos", "resp", "zookeeper"].into_iter().filter(|_| !lacks_cores()) {
+    for name in ["paxos", "resp", "zookeeper"]
+        .into_iter()
+        .filter(|_| !lacks_cores())
+    {
         let example = text(&root().join("examples").join(name));
-        let (program, trace) = (format!("{example}/{name}.pasc"), format!("{example}/trace.jsonl"));
-        let ran = pasc(&["run", &program, "--trace", &trace, "--two-cores", "--repair"]);
+        let (program, trace) = (
+            format!("{example}/{name}.pasc"),
+            format!("{example}/trace.jsonl"),
+        );
+        let ran = pasc(&[
+            "run",
+            &program,
+            "--trace",
+            &trace,
+            "--two-cores",
+            "--repair",
+        ]);
         let expected = std::fs::read_to_string(format!("{example}/expected.jsonl")).unwrap();
         assert_eq!(ran.out, expected, "{name}: {}", ran.err);
     }
@@ -184,7 +206,8 @@ fn a_node_keeps_its_two_cores_through_repairs_and_restarts_or_refuses() {
         flip_word(pid(&node), hide_secret(&node)[0], 1).unwrap();
         assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
         assert_eq!(node.ask("add"), count);
-        let cores = ["A", "B"].map(|lane| metric(&node, &format!("pasc_lane_core{{lane=\"{lane}\"}}")));
+        let cores =
+            ["A", "B"].map(|lane| metric(&node, &format!("pasc_lane_core{{lane=\"{lane}\"}}")));
         assert_ne!(cores[0].unwrap(), cores[1].unwrap());
         let tasks = std::fs::read_dir(format!("/proc/{}/task", pid(&node))).unwrap();
         let mut files = tasks.map(|task| task.unwrap().path().join("status"));
@@ -192,8 +215,9 @@ fn a_node_keeps_its_two_cores_through_repairs_and_restarts_or_refuses() {
         let second = files.find(|file| read(file).contains("lane-b")).unwrap();
         let pinned = format!("Cpus_allowed_list:\t{}\n", cores[1].unwrap());
         assert!(read(&second).contains(&pinned));
-        until("the second thread asleep", || read(&second).contains("(sleeping)"));
-        node.ask("forget");
+        until("the second thread asleep", || {
+            read(&second).contains("(sleeping)")
+        });
         node.running.signal("SEGV");
         node.await_restart("crash");
     }

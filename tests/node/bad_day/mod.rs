@@ -1,6 +1,7 @@
 //! Nodes on a bad day. They run `probe.pasc`, and `faults.c` breaks their clock, disk, loop and name service.
 
 mod files;
+mod hardware;
 mod links;
 mod restarts;
 mod status;

@@ -32,6 +32,12 @@ pub fn supervise(setup: Setup, extras: Extras) -> Result<Code, Failed> {
             log::info!("stopped");
             Ok(Code::Done)
         }
+        Ended::Corrupted(why) if node.has_damaged_code() => Err(Failed::new(
+            Code::Trap,
+            format!(
+                "corruption detected: {why}. The system's cache of that file may be damaged, so reboot this machine"
+            ),
+        )),
         Ended::Corrupted(why) => {
             log::error!("corruption detected: {why}");
             restart::after_trap(node.was_useful())

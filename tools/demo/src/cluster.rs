@@ -39,6 +39,8 @@ enum News {
     Listening(usize, u16),
     /// A node has detected corruption.
     Noticed(usize),
+    /// A node has repaired its memory.
+    Repaired,
     /// A node has ended; the last line that it wrote.
     Ended(usize, String),
     /// Which server says that it leads.
@@ -79,6 +81,7 @@ struct Flip {
     server: usize,
     since: Option<Instant>,
     is_noticed: bool,
+    is_repaired: bool,
 }
 
 /// Whether a line of the log is good or bad news.
@@ -175,6 +178,7 @@ impl<'s> Cluster<'s> {
             let news = match line {
                 None => News::Ended(node, std::mem::take(&mut last)),
                 Some(line) if line.contains("corruption detected") => News::Noticed(node),
+                Some(line) if line.contains("repaired `") => News::Repaired,
                 Some(line) => {
                     let port = line.split("listening on 127.0.0.1:").nth(1);
                     let port = port.and_then(|port| port.parse().ok());
@@ -205,6 +209,7 @@ impl<'s> Cluster<'s> {
                     server: leader,
                     since: None,
                     is_noticed: false,
+                    is_repaired: false,
                 });
                 return;
             }
@@ -294,6 +299,11 @@ impl<'s> Cluster<'s> {
                 );
                 self.log(Tone::Good, text);
             }
+            News::Repaired => {
+                if let Some(flip) = &mut self.flip {
+                    (flip.is_noticed, flip.is_repaired) = (true, true);
+                }
+            }
             News::Ended(node, last) => {
                 // It has ended, so that there is nothing to wait for.
                 let _ = self.nodes[node].child.wait();
@@ -373,6 +383,13 @@ impl<'s> Cluster<'s> {
                 );
                 self.inject(Fault::Flip(flip.customer));
                 return;
+            }
+            if flip.is_repaired {
+                let text = format!(
+                    "Server {} notices, repairs the bit\n  and keeps serving.",
+                    flip.server + 1
+                );
+                self.log(Tone::Good, text);
             }
             let name = CUSTOMERS[answer.customer].0;
             self.log(Tone::Neutral, format!("{name} asks: what is my balance?"));

@@ -145,7 +145,7 @@ fn explain(fault: Fault) -> [String; 2] {
                 "One bit flips in the memory of both leaders, in {}'s balance.",
                 CUSTOMERS[customer].0
             ),
-            "Left: customers get a wrong answer. Right: the server notices, and restarts.",
+            "Left: customers get a wrong answer. Right: the server repairs the bit.",
         ),
         Fault::Kill => (
             format!(

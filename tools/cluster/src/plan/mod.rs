@@ -212,6 +212,7 @@ impl Plan {
     ) -> Result<(Setup, Extras), Failed> {
         let nodes = &self.members.nodes;
         let mut extras = Extras::default();
+        extras.scrubbing = (&self.config.nodes).into();
         extras.cluster = self.config.name.clone();
         extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
         extras.tls = self.node_tls(node)?;

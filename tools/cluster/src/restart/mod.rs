@@ -231,7 +231,7 @@ fn handle(signals: &[Signal], handler: extern "C" fn(c_int)) -> io::Result<()> {
     let flags = SaFlags::SA_NODEFER | SaFlags::SA_ONSTACK | SaFlags::SA_RESTART;
     let action = SigAction::new(SigHandler::Handler(handler), flags, SigSet::empty());
     for signal in signals {
-        // SAFETY: the handlers below use only atomics and the async-signal-safe `write`, `alarm`, `execve` and `_exit`.
+        // SAFETY: the handlers below use only atomics and the async-signal-safe `write`, `alarm`, `sched_setaffinity`, `execve` and `_exit`.
         unsafe { sigaction(*signal, &action) }?;
     }
     Ok(())
@@ -273,6 +273,7 @@ fn restart(cause: Event) -> ! {
             note(Event::Useful);
         }
         note(cause);
+        pasc_node::release_core();
         let (arguments, environment) = (prepared.arguments.as_ptr(), prepared.environment.as_ptr());
         // SAFETY: both arrays come from `c_array`, and `AtomicPtr` has the layout of a pointer.
         unsafe {
