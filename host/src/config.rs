@@ -170,6 +170,9 @@ pub struct Kind {
     /// Whether one that stopped by itself begins without memory, as what it kept may make it stop again.
     #[serde(default)]
     pub anew: bool,
+    /// Whether the volatile changes of an `early` process wait in memory for its next other change.
+    #[serde(default)]
+    pub defer_volatile: bool,
     /// How long it takes to handle a message, in a simulation.
     #[serde(default)]
     pub takes: Span,

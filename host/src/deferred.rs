@@ -1,8 +1,10 @@
-//! Keeps the volatile changes of `early` processes out of the log until they have to be saved.
+//! Keeps the volatile changes of an `early` process out of the log until they have to be saved, if it has `defer_volatile`.
 //!
 //! An application behind a replicated log can repeat its work after a crash, so it declares its state volatile and
 //! changes another variable at each checkpoint. Its records wait here until then. They all go into one batch, which
 //! reaches the disk whole or not at all, so a word that a later record overwrites can be left out of the earlier ones.
+//!
+//! It is never the default: an application without such checkpoints would lose commands that its log has dropped.
 
 use crate::batch::{Batch, Entry, Sealed, word};
 use crate::config::Durability;

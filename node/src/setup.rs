@@ -47,6 +47,8 @@ pub struct Extras {
     pub tls: Option<NodeTls>,
     /// Lets a new cluster start once a majority of its nodes is running.
     pub bootstrap: bool,
+    /// The residents, by index, whose volatile changes wait in memory for their next other change.
+    pub deferring: Vec<usize>,
 }
 
 /// Optional settings of a port for clients.

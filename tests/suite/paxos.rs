@@ -179,3 +179,14 @@ fn a_restored_cluster_has_every_acknowledged_command() {
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
     assert!(report["least"]["restores"].as_u64() > Some(0), "{report}");
 }
+
+#[test]
+fn stores_keep_their_data_if_all_nodes_crash_together() {
+    let args = "three.toml --seed 1 --seeds 2 --set disk.group_commit=true --set faults.asc=0 \
+        --set faults.partitions=0 --set faults.crashes=9 --set faults.at_most_down=3";
+    let (code, report) = sim(args);
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    // Their state is all volatile, so nothing would make the node save it.
+    let (code, report) = runs(&format!("{args} --set process.store.defer_volatile=true"));
+    assert_eq!((code, kind(&report)), (1, "progress"), "{report}");
+}

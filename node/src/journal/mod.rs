@@ -48,6 +48,7 @@ pub(crate) struct Journal {
     /// An empty batch whose memory the next one reuses.
     spare: Batch,
     deferred: Deferred,
+    may_defer: Vec<usize>,
     /// The processes whose records are deferred. The notes about their connections must wait with these.
     deferring: BTreeSet<usize>,
     /// Whether to keep a copy of the files before the batch is written.
@@ -62,13 +63,18 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    pub(crate) fn new(disk: Option<OpenDisk>, connections: &[(usize, u64)]) -> Journal {
+    pub(crate) fn new(
+        disk: Option<OpenDisk>,
+        connections: &[(usize, u64)],
+        may_defer: &[usize],
+    ) -> Journal {
         Journal {
             disk,
             group: GroupCommit::default(),
             batch: Batch::default(),
             spare: Batch::default(),
             deferred: Deferred::default(),
+            may_defer: may_defer.to_vec(),
             deferring: BTreeSet::new(),
             sets_aside: false,
             cuts: Vec::new(),
@@ -88,7 +94,7 @@ impl Journal {
         durability: Durability,
         now: u64,
     ) -> Vec<u8> {
-        if self.deferred.takes(record, durability) {
+        if self.may_defer.contains(&process) && self.deferred.takes(record, durability) {
             self.deferring.insert(process);
             self.deferred.push(process, Entry::Record(record));
             if self.deferred.is_due() {
@@ -277,7 +283,7 @@ mod tests {
 
     #[test]
     fn connections_do_not_pile_up_without_a_disk() {
-        let mut journal = Journal::new(None, &[]);
+        let mut journal = Journal::new(None, &[], &[]);
         journal.note_opened(0, 1);
         journal.note_closed(0, 1);
         assert!(journal.batch.is_empty());

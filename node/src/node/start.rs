@@ -65,7 +65,7 @@ impl Node {
         let (residents, recording, clock) =
             (&setup.residents, setup.record.as_deref(), opened.clock);
         let processes = Processes::new(opened.processes, residents, recording, &clock, &log)?;
-        let journal = Journal::new(opened.disk, &opened.connections);
+        let journal = Journal::new(opened.disk, &opened.connections, &extras.deferring);
 
         let routes = fixed_routes(residents, &setup.peers);
         let mut voters: Vec<_> = setup.peers.iter().map(|peer| peer.name.clone()).collect();

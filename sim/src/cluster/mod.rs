@@ -37,6 +37,8 @@ pub struct KindOf {
     pub snapshot_every: u32,
     /// Whether one that stopped by itself begins without memory.
     pub anew: bool,
+    /// Whether its volatile changes wait in memory for its next other change.
+    pub defer_volatile: bool,
     /// How long it takes to handle a message, in microseconds.
     pub takes: u64,
     /// Whether faults may happen inside.

@@ -68,6 +68,7 @@ impl Cluster {
             durability: kind.durability,
             snapshot_every: kind.snapshot_every.max(1),
             anew: kind.anew,
+            defer_volatile: kind.defer_volatile,
             takes: kind.takes.0,
             asc: kind.asc && faults.asc_in.as_deref().is_none_or(named),
             corrupt: named(&faults.corrupt_in),

@@ -88,6 +88,7 @@ impl World<'_> {
 
     fn add_record(&mut self, member: usize, durability: Durability) -> Result<(), String> {
         let node = self.homes[member];
+        let may_defer = self.cluster.kind_of(member).defer_volatile;
         let Group {
             synced,
             bytes,
@@ -104,7 +105,7 @@ impl World<'_> {
                 writers.push(of);
             }
         };
-        if deferred.takes(record, durability) {
+        if may_defer && deferred.takes(record, durability) {
             deferred.push(member, Entry::Record(record));
             if deferred.is_due() {
                 deferred.drain(write).map_err(|error| error.to_string())?;

@@ -216,6 +216,8 @@ impl Plan {
         extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
         extras.tls = self.node_tls(node)?;
         extras.bootstrap = self.config.nodes.bootstrap;
+        let defers = |(index, (_, kind)): (usize, (_, &Kind))| kind.defer_volatile.then_some(index);
+        extras.deferring = self.on(node).enumerate().filter_map(defers).collect();
         let mut peers = Vec::new();
         for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
             let place = self.place(other)?;
