@@ -20,6 +20,7 @@ fn clusters_keep_their_guarantees_under_faults() {
     for name in [
         "zookeeper/sim",
         "zookeeper/sim-external",
+        "zookeeper/tests/sim-reconfig",
         "simplekv/sim",
         "simplekv/sim-ring",
         "simplekv/sim-two",
