@@ -7,7 +7,7 @@ import sys
 import tempfile
 import types
 
-from servers import Debian, ensemble, measure
+from servers import HERE, Debian, ensemble, measure
 
 PORT = int(os.environ.get("ZOOKEEPER_PORT", "24110"))
 IS_DEBIAN = "ZOOKEEPER_DEBIAN" in os.environ
@@ -18,8 +18,13 @@ LEFT_OUT = ["TestSSLClient", "TestReconfig"] if IS_DEBIAN else ["TestReadOnlyMod
 
 # Each server has a second port for TLS, where clients need a certificate.
 SECURE_OFFSET = 3
-CERTIFICATES = tempfile.TemporaryDirectory(prefix="certificates-")
-TLS = pathlib.Path(CERTIFICATES.name, "tls")
+FILES = tempfile.TemporaryDirectory(prefix="kazoo-")
+TLS = pathlib.Path(FILES.name, "tls")
+
+# Some tests allow only seconds for a restart, so the programs are compiled once.
+PROGRAMS = {"server": "zookeeper.pasc", "replica": "../paxos/paxos.pasc"}
+if CLUSTER == "external.toml":
+    PROGRAMS["store"] = "store.pasc"
 
 
 def pytest_collection_modifyitems(items):
@@ -27,14 +32,17 @@ def pytest_collection_modifyitems(items):
 
 
 def settings():
-    """What our servers need for the tests of TLS and `reconfig`."""
+    """Our servers' built programs, and what they need for the tests of TLS and `reconfig`."""
     if not TLS.exists():
+        for name, source in PROGRAMS.items():
+            subprocess.run([measure.PASC, "build", f"{HERE}/../{source}", "-o", f"{FILES.name}/{name}.pascb"], check=True, capture_output=True)
         for command in (["init", "all=127.0.0.1"], ["client", "kazoo"]):
             subprocess.run([measure.PASC, "cert", *command, "--dir", TLS], check=True, capture_output=True)
     plain, secure = (f'listen = "127.0.0.1:{PORT // 100}{{n}}{PORT % 10 + offset}", process = "server"' for offset in (0, SECURE_OFFSET))
     files = f'certificate = "{TLS}/node-all.pem", key = "{TLS}/node-all.key", authority = "{TLS}/ca.pem"'
     ports = f'port=[{{ {plain} }}, {{ {secure}, tls = true, {files}, client_certificates = "required" }}]'
-    return [ports, "process.server.params.reconfig_enabled=true"]
+    programs = [f'process.{name}.program="{FILES.name}/{name}.pascb"' for name in PROGRAMS]
+    return [ports, *programs, "process.server.params.reconfig_enabled=true"]
 
 
 class ManagedServer:
