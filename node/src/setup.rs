@@ -51,6 +51,8 @@ pub struct Extras {
     pub scrubbing: Scrubbing,
     /// Lets a new cluster start once a majority of its nodes is running.
     pub bootstrap: bool,
+    /// The residents, by index, whose volatile changes wait in memory for their next other change.
+    pub deferring: Vec<usize>,
 }
 
 /// What a node does about damaged memory and files.

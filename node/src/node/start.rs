@@ -66,7 +66,7 @@ impl Node {
         let (residents, recording, clock) =
             (&setup.residents, setup.record.as_deref(), opened.clock);
         let mut processes = Processes::new(opened.processes, residents, recording, &clock, &log)?;
-        let journal = Journal::new(opened.disk, &opened.connections);
+        let journal = Journal::new(opened.disk, &opened.connections, &extras.deferring);
         let hardware = Hardware::start(
             &extras.scrubbing,
             extras.restarts,

@@ -2,6 +2,7 @@
 
 mod files;
 mod paxos;
+mod simplekv;
 mod zookeeper;
 
 use crate::common::{Ran, command, file, folder, text};
