@@ -1,0 +1,14 @@
+# Build from the root of the repository: docker build -f packaging/Dockerfile -t pasc .
+FROM rust:1.95-bookworm AS build
+WORKDIR /src
+COPY . .
+RUN cargo build --release --locked --no-default-features
+
+FROM debian:bookworm-slim
+COPY --from=build /src/target/release/pasc /usr/local/bin/pasc
+RUN install -d -o 10001 -g 10001 /data
+USER 10001:10001
+WORKDIR /data
+VOLUME /data
+ENTRYPOINT ["pasc"]
+CMD ["--help"]

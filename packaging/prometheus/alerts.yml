@@ -1,0 +1,65 @@
+# Alerts for clusters of pasc. Scrape each cluster as a job of its own, with a name that begins with `pasc`.
+groups:
+  - name: pasc
+    rules:
+      - alert: PascNoQuorum
+        # `up` counts the nodes that do not answer, too.
+        expr: 2 * sum by (job) (pasc_ready or on (job, instance) 0 * up{job=~"pasc.*"}) <= count by (job) (up{job=~"pasc.*"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No majority of {{ $labels.job }} is ready. `pasc status` says why."
+      - alert: PascNodeDown
+        expr: up{job=~"pasc.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer."
+      - alert: PascNodeNotReady
+        expr: pasc_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve. Its /ready says why."
+      - alert: PascCorruption
+        expr: increase(pasc_corruptions_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found corruption ({{ $labels.place }}). Check its hardware."
+      - alert: PascRestarted
+        expr: increase(pasc_restarts_total{cause!="trap"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has restarted after a {{ $labels.cause }}."
+      - alert: PascProgramErrors
+        expr: increase(pasc_alarms_total[15m]) > 0 or increase(pasc_runtime_errors_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has logged errors."
+      - alert: PascLinkDown
+        expr: pasc_link_connected == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach {{ $labels.node }}."
+      - alert: PascPeerRefused
+        expr: increase(pasc_refused_links_total[15m]) > 0 or increase(pasc_tls_refusals_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has refused a connection for its identity or certificate. Its log says whose."
+      - alert: PascSlowDisk
+        expr: histogram_quantile(0.99, rate(pasc_sync_duration_seconds_bucket[5m])) > 0.3
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Syncs on {{ $labels.instance }} take more than 0.3 s."
+      - alert: PascFrequentElections
+        expr: max by (job) (increase(pasc_program_elections_total[15m])) > 10
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps electing leaders. Check its disks and network."
+      - alert: PascCertificateExpires
+        expr: pasc_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.file }} on {{ $labels.instance }} expires within 30 days."

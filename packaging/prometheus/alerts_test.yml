@@ -1,0 +1,38 @@
+# promtool test rules packaging/prometheus/alerts_test.yml
+rule_files: [alerts.yml]
+tests:
+  # One node is down from the start. After ten minutes, a second one is not ready.
+  - input_series:
+      - { series: 'up{job="pasc", instance="zk1"}', values: 1x20 }
+      - { series: 'up{job="pasc", instance="zk2"}', values: 1x20 }
+      - { series: 'up{job="pasc", instance="zk3"}', values: 0x20 }
+      - { series: 'pasc_ready{job="pasc", instance="zk1"}', values: 1x20 }
+      - { series: 'pasc_ready{job="pasc", instance="zk2"}', values: 1x9 0x10 }
+    interval: 1m
+    alert_rule_test:
+      - { eval_time: 9m, alertname: PascNoQuorum, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: PascNoQuorum
+        exp_alerts:
+          - exp_labels: { job: pasc, severity: critical }
+            exp_annotations: { summary: "No majority of pasc is ready. `pasc status` says why." }
+  # No node answers.
+  - input_series:
+      - { series: 'up{job="pasc", instance="zk1"}', values: 0x5 }
+    interval: 1m
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: PascNoQuorum
+        exp_alerts:
+          - exp_labels: { job: pasc, severity: critical }
+            exp_annotations: { summary: "No majority of pasc is ready. `pasc status` says why." }
+  - input_series:
+      - { series: 'pasc_corruptions_total{job="pasc", instance="zk1", place="memory"}', values: 0x4 1x5 }
+    interval: 1m
+    alert_rule_test:
+      - { eval_time: 4m, alertname: PascCorruption, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: PascCorruption
+        exp_alerts:
+          - exp_labels: { job: pasc, instance: zk1, place: memory, severity: critical }
+            exp_annotations: { summary: "zk1 has found corruption (memory). Check its hardware." }
