@@ -15,10 +15,11 @@ import threading
 import time
 from pathlib import Path
 
-import network
 from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
+
+import network
 from servers import measure
 
 ROOT = Path(__file__).resolve().parents[3]
