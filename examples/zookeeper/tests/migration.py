@@ -24,9 +24,10 @@ import time
 from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException
 from kazoo.security import make_acl, make_digest_acl
+
 from servers import HERE, Server, measure
 
-IDS = [2, 7, 200]       # the sessions of the last one have negative ids
+IDS = [2, 7, 200]  # the sessions of the last one have negative ids
 TIMEOUT_S = 90
 JAVA = ["java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 JARS = ["zookeeper", "snappy-java", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-simple"]
@@ -43,9 +44,17 @@ class Member(Server):
         with open(f"{self.directory}/data/myid", "w") as file:
             file.write(f"{IDS[index]}\n")
         settings = {
-            "dataDir": f"{self.directory}/data", "dataLogDir": f"{self.directory}/logs", "tickTime": 2000, "initLimit": 30,
-            "syncLimit": 10, "maxSessionTimeout": TIMEOUT_S * 1000, "admin.enableServer": "false", "4lw.commands.whitelist": "*",
-            "snapCount": 300, "preAllocSize": 256, "snapshot.compression.method": ["", "gz", "snappy"][index],
+            "dataDir": f"{self.directory}/data",
+            "dataLogDir": f"{self.directory}/logs",
+            "tickTime": 2000,
+            "initLimit": 30,
+            "syncLimit": 10,
+            "maxSessionTimeout": TIMEOUT_S * 1000,
+            "admin.enableServer": "false",
+            "4lw.commands.whitelist": "*",
+            "snapCount": 300,
+            "preAllocSize": 256,
+            "snapshot.compression.method": ["", "gz", "snappy"][index],
         }
         for port, id in enumerate(IDS, first_port):
             settings[f"server.{id}"] = f"127.0.0.1:{port + 10}:{port + 20};127.0.0.1:{port}"

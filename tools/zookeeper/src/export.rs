@@ -100,11 +100,12 @@ impl<'p> Source<'p> {
             if summary.is_frozen || !is_running && summary.is_complete {
                 return Ok(summary);
             }
-            if !is_running {
-                let text = "this member does not have the whole tree; export another one";
+            let is_late = start.elapsed() > PATIENCE;
+            if !summary.is_complete && (is_late || !is_running) {
+                let text = "this member is still waiting for the others, or copying their tree";
                 return Err(Failed::io(text));
             }
-            if start.elapsed() > PATIENCE {
+            if is_late {
                 let text = "the ensemble has not frozen yet, but will if it regains a quorum. \
                             To export without one, stop all members and use `--to`";
                 return Err(Failed::new(Code::Undecided, text));

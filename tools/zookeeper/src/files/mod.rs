@@ -109,6 +109,11 @@ impl DataFiles {
                 return Err(incomplete(warnings.join("; ")));
             }
         }
+        if self.logs.is_empty() && tree.zxid > 0 {
+            let text = "there are no transaction logs. Unless the snapshot is from an export or a backup, \
+                        check `dataLogDir`, because later writes may be missing";
+            warnings.push(text.to_owned());
+        }
         tree.tidy();
         warnings.extend(tree.unknown_schemes());
         let epoch = self.epoch()?.map(|epoch| epoch.max(epoch_of(tree.zxid)));

@@ -12,11 +12,12 @@ const SNAPSHOTS: [&str; 4] = [
     "snapshot.0",
 ];
 
-struct Copy(PathBuf);
+struct Scratch(PathBuf);
 
-impl Copy {
-    fn new(name: &str) -> Copy {
-        let copy = Copy(std::env::temp_dir().join(format!("pasc-{name}-{}", std::process::id())));
+impl Scratch {
+    fn new(name: &str) -> Scratch {
+        let copy =
+            Scratch(std::env::temp_dir().join(format!("pasc-{name}-{}", std::process::id())));
         fs::create_dir_all(copy.path("")).unwrap();
         for entry in fs::read_dir(Path::new(FIXTURE).join(VERSION))
             .unwrap()
@@ -53,7 +54,7 @@ impl Copy {
     }
 }
 
-impl Drop for Copy {
+impl Drop for Scratch {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
@@ -61,7 +62,7 @@ impl Drop for Copy {
 
 #[test]
 fn every_snapshot_leads_to_the_tree_whose_digest_zookeeper_logged() {
-    let copy = Copy::new("formats");
+    let copy = Scratch::new("formats");
     let expected = copy.load().unwrap().tree;
     for name in SNAPSHOTS {
         copy.remove(&[name]);
@@ -81,7 +82,7 @@ fn every_snapshot_leads_to_the_tree_whose_digest_zookeeper_logged() {
 
 #[test]
 fn a_snapshot_may_contain_later_changes() {
-    let copy = Copy::new("fuzzy");
+    let copy = Scratch::new("fuzzy");
     let expected = copy.load().unwrap().tree;
     copy.remove(&SNAPSHOTS[1..]);
     for zxid in (0..0x41).rev() {
@@ -95,7 +96,7 @@ fn a_snapshot_may_contain_later_changes() {
 
 #[test]
 fn a_damaged_snapshot_is_skipped_if_the_logs_cover_it() {
-    let copy = Copy::new("snapshot");
+    let copy = Scratch::new("snapshot");
     let expected = copy.load().unwrap().tree;
     for name in SNAPSHOTS {
         let whole = fs::read(copy.path(name)).unwrap();
@@ -116,7 +117,7 @@ fn a_damaged_snapshot_is_skipped_if_the_logs_cover_it() {
 
 #[test]
 fn only_the_last_record_of_a_log_may_be_incomplete() {
-    let copy = Copy::new("torn");
+    let copy = Scratch::new("torn");
     let (last, whole) = (copy.load().unwrap().tree.zxid, copy.log("log.42"));
     for (missing, zeros) in (1..60).flat_map(|missing| [(missing, 0), (missing, 500)]) {
         let torn = [&whole[..whole.len() - missing], &vec![0; zeros]].concat();
@@ -133,7 +134,7 @@ fn only_the_last_record_of_a_log_may_be_incomplete() {
 
 #[test]
 fn missing_and_misplaced_logs_are_noticed() {
-    let copy = Copy::new("gap");
+    let copy = Scratch::new("gap");
     let misplaced = DataFiles::find(&copy.0, &copy.0.join("elsewhere"));
     assert!(
         misplaced
@@ -146,4 +147,8 @@ fn missing_and_misplaced_logs_are_noticed() {
     assert!(copy.refusal().contains("between 0x2c and 0x42 are missing"));
     copy.remove(&[SNAPSHOTS[2], SNAPSHOTS[3], "log.1"]);
     assert!(copy.refusal().contains("no intact snapshot"));
+
+    let copy = Scratch::new("no-logs");
+    copy.remove(&["log.1", "log.18", "log.2d", "log.42"]);
+    assert!(copy.load().unwrap().warnings[0].contains("no transaction logs"));
 }
