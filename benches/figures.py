@@ -215,7 +215,8 @@ def hardware() -> None:
             pasc("build", source, "-o", program)
             empty, short, long = (write_trace(folder, program, message, size) for size in (1, count // 20, count))
             counts = [instructions(program, short, *options) - instructions(program, empty, *options) for options in ([], ["--repair"])]
-            rounds = [[seconds(program, long, *cores) - seconds(program, empty, *cores) for cores in ([], ["--two-cores"])] for _ in range(5)]
+            cores: list[list[str]] = [[], ["--two-cores"]]
+            rounds = [[seconds(program, long, *flag) - seconds(program, empty, *flag) for flag in cores] for _ in range(5)]
         times = (f"{1e6 * statistics.median(times) / count:.1f}" for times in zip(*rounds, strict=True))
         row(title, f"{counts[1] / counts[0] - 1:+.1%}", *times, f"{statistics.median(one / two for one, two in rounds):.2f}")
 
