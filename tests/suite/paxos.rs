@@ -27,6 +27,7 @@ fn kind(report: &Value) -> &str {
         .unwrap_or("nothing")
 }
 
+/// This counts the protocol, not the modules for backups, monitoring and steering in `operations/`.
 #[test]
 fn multi_paxos_is_no_longer_than_five_hundred_lines() {
     let folder = root().join("examples/paxos");
