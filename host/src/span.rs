@@ -24,7 +24,9 @@ impl Span {
             .find(|c: char| !c.is_ascii_digit())
             .unwrap_or(text.len());
         let (number, unit) = text.split_at(digits);
-        let unit = UNITS.iter().find(|(name, _)| *name == unit.trim());
+        // Hours are read but never written, so that earlier releases can read what this one writes.
+        let mut units = UNITS.iter().chain(&[("h", 3_600_000_000)]);
+        let unit = units.find(|(name, _)| *name == unit.trim());
         let number: Option<u64> = number.parse().ok();
         number
             .zip(unit)
@@ -32,7 +34,7 @@ impl Span {
             .filter(|micros| *micros < Span::LIMIT)
             .map(Span)
             .ok_or_else(|| {
-                format!("`{text}` is no time such as \"20ms\"; the units are us, ms, s and m")
+                format!("`{text}` is no time such as \"20ms\"; the units are us, ms, s, m and h")
             })
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A waiting thread spins briefly, because waking a sleeping one takes longer than many messages, and then sleeps.
 
-use pasc_vm::cores::{SecondCore, has_second_core, set_second_core};
+use pasc_vm::cores::{SecondCore, has_second_core, on_each, set_second_core};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
 use std::sync::{OnceLock, mpsc};
@@ -61,6 +61,16 @@ pub(crate) fn move_to_lane(lane: usize) {
         // The main thread has been allowed to do the same.
         let _ = system::pin(cores[lane]);
     }
+}
+
+/// Moves the lanes back to their cores, in case somebody has moved them. The error is a sentence.
+pub(crate) fn pin_lanes() -> Result<(), String> {
+    let Some([a, b]) = lane_cores().filter(|_| has_second_core()) else {
+        return Ok(());
+    };
+    let (a, b) = on_each(|| system::pin(a), || system::pin(b));
+    a.and(b)
+        .map_err(|why| format!("a lane has lost its core: {why}"))
 }
 
 /// Where the lanes are running, for the log.

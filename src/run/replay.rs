@@ -109,6 +109,10 @@ pub(crate) struct RunArgs {
 }
 
 pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
+    if args.mode == ModeName::Plain && (args.repair || args.two_cores) {
+        let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
+        return Err(Failed::usage(text));
+    }
     if args.two_cores {
         crate::cli::use_two_cores()?;
     }

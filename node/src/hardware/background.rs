@@ -84,6 +84,7 @@ impl Background {
             && !self.findings.is_reading_files.swap(true, Ordering::SeqCst)
         {
             self.files_checked = Instant::now();
+            journal.notes().inspect(|notes| notes.check());
             let cuts = cuts.clone();
             journal.cut(Box::new(move |cut| _ = cuts.send(cut)));
         }

@@ -122,12 +122,6 @@ impl Faults {
         })
     }
 
-    pub(super) fn remind(&self) {
-        if let Some(problem) = self.problem() {
-            self.log.remind(Level::Error, &problem);
-        }
-    }
-
     pub(super) fn count(&self) -> u64 {
         self.count
     }

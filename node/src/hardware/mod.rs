@@ -7,11 +7,12 @@ mod code;
 mod faults;
 mod pace;
 
+use crate::cores;
 use crate::error::Halt;
 use crate::journal::Journal;
 use crate::logbook::Logbook;
 use crate::processes::Processes;
-use crate::setup::{Restarts, Scrubbing};
+use crate::setup::{Level, Restarts, Scrubbing};
 use background::Background;
 use faults::{Faults, Repaired};
 use pace::Pace;
@@ -27,6 +28,8 @@ pub(crate) struct Hardware {
     last_pass: Option<SystemTime>,
     background: Background,
     faults: Faults,
+    lost_core: Option<String>,
+    log: Logbook,
 }
 
 /// The part of `/status` about the hardware.
@@ -59,6 +62,8 @@ impl Hardware {
             last_pass: None,
             background: Background::start(scrubbing, journal, log)?,
             faults: Faults::new(scrubbing.max_faults, restarts, log),
+            lost_core: None,
+            log: log.clone(),
         })
     }
 
@@ -107,7 +112,10 @@ impl Hardware {
     /// Called every second.
     pub(crate) fn tick(&mut self, journal: &mut Journal) -> Result<(), Halt> {
         self.background.check_files_if_due(journal);
-        self.faults.remind();
+        self.lost_core = cores::pin_lanes().err();
+        if let Some(problem) = self.problem() {
+            self.log.remind(Level::Error, &problem);
+        }
         match self.background.damaged_code() {
             Some(why) => Err(Halt::Corrupted(why.to_owned())),
             None => Ok(()),
@@ -124,7 +132,7 @@ impl Hardware {
 
     /// Why the node is not ready.
     pub(crate) fn problem(&self) -> Option<String> {
-        self.faults.problem()
+        self.faults.problem().or_else(|| self.lost_core.clone())
     }
 
     pub(crate) fn status(&self) -> HardwareStatus {
@@ -137,7 +145,7 @@ impl Hardware {
             scrubbed: passes.into_iter().filter_map(seconds).collect(),
             repairs: self.faults.repairs(),
             faults: self.faults.count(),
-            cores: crate::cores::lane_cores(),
+            cores: cores::lane_cores(),
         }
     }
 }

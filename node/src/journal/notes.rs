@@ -6,6 +6,7 @@ use crate::setup::Level;
 use pasc_host::disk::Disk;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::sync::mpsc::{Sender, channel};
 use std::thread::{self, JoinHandle};
@@ -59,19 +60,46 @@ fn with_crc(json: &str) -> String {
     format!("{json}\n{:08x}\n", crc32fast::hash(json.as_bytes()))
 }
 
+enum Task {
+    Save(&'static str, io::Result<String>),
+    Check,
+}
+
 /// Saves notes in the background, so that the loop never waits for the disk. Dropping it waits for the last one.
 pub(crate) struct Notes {
-    queue: Option<Sender<(&'static str, io::Result<String>)>>,
+    queue: Option<Sender<Task>>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Notes {
     pub(super) fn start(files: Files, log: Logbook) -> io::Result<Notes> {
-        let (queue, notes) = channel::<(&str, io::Result<String>)>();
+        let (queue, tasks) = channel();
+        let read = |name| Some((name, files.read(name).ok()?));
+        let mut saved: BTreeMap<_, _> = [IDENTITY, CLOCK].into_iter().filter_map(read).collect();
         let work = move || {
-            for (name, text) in notes {
-                if let Err(error) = text.and_then(|text| files.replace(name, text.as_bytes())) {
+            let save = |name: &str, bytes: io::Result<&[u8]>| {
+                if let Err(error) = bytes.and_then(|bytes| files.replace(name, bytes)) {
                     log.write(Level::Warning, &format!("cannot save `{name}`: {error}"));
+                }
+            };
+            for task in tasks {
+                match task {
+                    Task::Save(name, Ok(text)) => {
+                        save(name, Ok(text.as_bytes()));
+                        saved.insert(name, text.into_bytes());
+                    }
+                    Task::Save(name, Err(error)) => save(name, Err(error)),
+                    Task::Check => {
+                        let is_lost = |name, bytes: &[u8]| match files.read(name) {
+                            Ok(found) => found != bytes,
+                            Err(error) => error.kind() == ErrorKind::NotFound,
+                        };
+                        for (name, bytes) in saved.iter().filter(|it| is_lost(*it.0, it.1)) {
+                            let text = format!("`{name}` was damaged or deleted; writing it again");
+                            log.write(Level::Error, &text);
+                            save(name, Ok(bytes));
+                        }
+                    }
                 }
             }
         };
@@ -85,9 +113,18 @@ impl Notes {
     }
 
     pub(crate) fn save(&self, name: &'static str, content: &impl Serialize) {
+        self.queue(Task::Save(name, encode(content)));
+    }
+
+    /// Writes the notes again whose files have changed.
+    pub(crate) fn check(&self) {
+        self.queue(Task::Check);
+    }
+
+    fn queue(&self, task: Task) {
         if let Some(queue) = &self.queue {
             // The thread ends only when the queue does.
-            let _ = queue.send((name, encode(content)));
+            let _ = queue.send(task);
         }
     }
 }

@@ -184,7 +184,13 @@ impl Processes {
             }
             End::Unhandled => return Ok(false),
             End::Refused(refusal) => format!("{address} refused an input: {refusal}"),
-            End::Failed(error) => format!("{address}: {error}"),
+            End::Failed(mut error) => {
+                // Messages and operands can hold passwords and stored data.
+                error.values.clear();
+                let name = error.message.split([' ', '(']).next();
+                error.message = name.unwrap_or_default().to_owned();
+                format!("{address}: {error}")
+            }
             End::Stopped(why) => return Err(Halt::Corrupted(format!("{address}: {why}"))),
         };
         self.log.frequent(Level::Warning, &text);

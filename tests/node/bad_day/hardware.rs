@@ -128,7 +128,9 @@ fn scrubbing_replaces_files_that_have_rotted() {
         assert!(node.running.wait_for("found damaged files").contains(file));
         node.running.wait_for("replaced the damaged files");
     }
-    drop(node);
+    std::fs::write(cluster.data("p1/identity"), "rot").unwrap();
+    node.running.wait_for("`identity` was damaged");
+    node.stop();
     assert_eq!(cluster.start(1, &[]).ask("count"), 20);
 }
 
@@ -150,7 +152,19 @@ fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
     assert_eq!(node.ask("count"), 0);
 }
 
-/// The error of `--two-cores` on this machine, if it has only one.
+#[test]
+fn the_log_of_a_runtime_error_has_nothing_that_the_client_sent() {
+    let cluster = Cluster::new("quiet_error", 1);
+    let node = cluster.start(1, &[]);
+    (&node.client).write_all(b"password hunter2").unwrap();
+    let line = node.running.wait_for("runtime error");
+    assert!(
+        line.contains("while handling Received") && !line.contains("hunter2"),
+        "{line}"
+    );
+}
+
+/// Whether this machine has only one physical core.
 fn lacks_cores() -> bool {
     let example = text(&root().join("examples/counter"));
     let (program, trace) = (
@@ -215,6 +229,14 @@ fn a_node_keeps_its_two_cores_through_repairs_and_restarts_or_refuses() {
         let second = files.find(|file| read(file).contains("lane-b")).unwrap();
         let pinned = format!("Cpus_allowed_list:\t{}\n", cores[1].unwrap());
         assert!(read(&second).contains(&pinned));
+        let (first, id) = (cores[0].unwrap().to_string(), pid(&node).to_string());
+        Command::new("taskset")
+            .args(["-apc", &first, &id])
+            .output()
+            .unwrap();
+        until("the second thread on its core", || {
+            read(&second).contains(&pinned)
+        });
         until("the second thread asleep", || {
             read(&second).contains("(sleeping)")
         });

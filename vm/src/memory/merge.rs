@@ -10,11 +10,11 @@ use super::{Memory, Role, spans};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 
-/// The address of the bitmap; 0 between merges.
+/// The address of the bitmap. It stays between merges, because a full state would have no room for a new one.
 const BITMAP: u64 = MERGE;
 /// The words of the bitmap.
 const LENGTH: u64 = MERGE + 1;
-/// Counts through the stages: the words to clear, the size classes, the spans, and the words to scan.
+/// Counts through the stages: the words to clear, the size classes, the spans, and the words to scan. 0 between merges.
 const CURSOR: u64 = MERGE + 2;
 /// The start of the span whose end the scan has yet to find; else 0.
 const OPEN: u64 = MERGE + 3;
@@ -28,7 +28,7 @@ const BLOCK_COST: u64 = 8;
 /// Takes one step, and returns whether there are more. It begins a merge only if the free blocks have grown by the size of
 /// the bitmap since the last one. The bitmap leaves room for the state to double.
 pub(crate) fn step(memory: &mut Memory<impl Role>) -> Result<bool, Stop> {
-    if memory.read(BITMAP)? == 0 && !begin(memory)? {
+    if memory.read(CURSOR)? == 0 && !begin(memory)? {
         return Ok(false);
     }
     let (bitmap, length) = (memory.read(BITMAP)?, memory.read(LENGTH)?);
@@ -54,8 +54,7 @@ pub(crate) fn step(memory: &mut Memory<impl Role>) -> Result<bool, Stop> {
     if spent >= BUDGET {
         return Ok(true);
     }
-    heap::free(memory, bitmap, heap::block_words(length))?;
-    memory.write(BITMAP, 0)?;
+    memory.write(CURSOR, 0)?;
     let listed = heap::listed_words(memory)?;
     memory.write(LOWEST, listed)?;
     Ok(false)
@@ -66,18 +65,27 @@ fn begin(memory: &mut Memory<impl Role>) -> Result<bool, Stop> {
     if listed < lowest {
         memory.write(LOWEST, listed)?;
     }
-    let covered = memory.read(TOP)?.saturating_mul(2);
-    let length = covered.min(memory.limits().state_words) / 64 + 1;
-    if listed.saturating_sub(lowest) < length {
-        return Ok(false);
+    let (top, limit) = (memory.read(TOP)?, memory.limits().state_words);
+    let length = top.saturating_mul(2).min(limit) / 64 + 1;
+    let is_worthwhile = listed.saturating_sub(lowest) >= length;
+    if memory.read(LENGTH)? < length && (is_worthwhile || top > limit / 2) {
+        replace_bitmap(memory, length)?;
     }
-    let bitmap = match heap::alloc(memory, MERGE, length) {
-        Ok((bitmap, _)) => bitmap,
-        Err(stop) if stop == heap::FULL => return Ok(false),
-        Err(stop) => return Err(stop),
+    Ok(is_worthwhile && memory.read(BITMAP)? != 0)
+}
+
+/// Keeps the old bitmap if there is no room for a longer one. Either counts as spare.
+fn replace_bitmap(memory: &mut Memory<impl Role>, length: u64) -> Result<(), Stop> {
+    let (bitmap, words) = match heap::alloc(memory, MERGE, length) {
+        Err(stop) if stop == heap::FULL => return Ok(()),
+        block => block?,
     };
-    memory.write_words(BITMAP, &[bitmap, length, 0, 0])?;
-    Ok(true)
+    if let old @ 1.. = memory.read(LENGTH)? {
+        heap::free(memory, memory.read(BITMAP)?, old)?;
+        spans::count_spare(memory, old.wrapping_neg())?;
+    }
+    spans::count_spare(memory, words)?;
+    memory.write_words(BITMAP, &[bitmap, words])
 }
 
 /// Takes the first block of a size class, or after the classes a span, and gives its start and end. Memory from `covered` on
@@ -172,6 +180,24 @@ mod tests {
             assert_eq!(heap::used_words(memory), Ok(u64::from(ROOT)));
             assert!(heap::alloc(memory, 0, LIMIT / 2).is_ok());
             assert_eq!(step(memory), Ok(false));
+        });
+    }
+
+    #[test]
+    fn a_state_that_has_reached_its_limit_can_still_merge() {
+        with_memory(|memory| {
+            let mut blocks = Vec::new();
+            while let Ok((block, _)) = heap::alloc(memory, 0, 7) {
+                blocks.push(block);
+                if blocks.len() % 1000 == 0 {
+                    assert_eq!(step(memory), Ok(false));
+                }
+            }
+            for block in blocks {
+                heap::free(memory, block, 7).unwrap();
+            }
+            while step(memory).unwrap() {}
+            assert!(heap::alloc(memory, 0, LIMIT / 3).is_ok());
         });
     }
 

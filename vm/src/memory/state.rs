@@ -20,7 +20,7 @@
 //! | 15 | which lists of spans are not empty |
 //! | 16 … | heads of the lists of free blocks, by size class ([`crate::memory::heap`]) |
 //! | 156 … | heads of the lists of spans (`spans.rs`) |
-//! | 183 | the free words in spans, or in the bitmap of a merge |
+//! | 183 | the words of spans, of a merge's bitmap, and of the blocks that it has taken |
 //! | 184 … 188 | the progress of a merge (`merge.rs`) |
 //! | [`ROOT`] … | the state's variables, then the heap, up to a multiple of the size of a page of the log |
 
