@@ -29,7 +29,7 @@ pub struct Source<'p> {
 }
 
 enum Link {
-    Running(Session),
+    Running(Box<Session>),
     Stopped(Offline),
 }
 
@@ -60,7 +60,7 @@ impl<'p> Source<'p> {
         let session = Session::open(&plan.endpoint(node)?, PATIENCE);
         let name = &plan.members.nodes[node];
         let session = session.map_err(|error| Failed::io(format!("{name}: {error}")))?;
-        let (server, link) = (Server::of(plan, node)?, Link::Running(session));
+        let (server, link) = (Server::of(plan, node)?, Link::Running(Box::new(session)));
         Ok(Source { server, link })
     }
 
