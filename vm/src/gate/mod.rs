@@ -5,6 +5,8 @@
 //! for every cost. A dispatcher (`portable`, `threaded` or `stepped`) takes the lanes through a handler's instructions.
 
 pub(crate) mod agree;
+#[cfg(pasc_probe)]
+pub(crate) mod defect;
 mod dispatch;
 #[cfg(pasc_probe)]
 mod drive;

@@ -13,7 +13,7 @@ use crate::memory::state::StateCopy;
 use crate::memory::{First, Role, Second, Single};
 use crate::program::isa::{Word, instruction_table};
 use crate::program::signature;
-use crate::seam::{keeps, miscalculate, point, touch};
+use crate::seam::{keeps, point, touch};
 
 /// Where a lane stands in a basic block.
 pub(crate) struct Course {
@@ -98,9 +98,11 @@ macro_rules! dispatcher {
                         if R::HARDENED && black_box(word).opcode() != $code && keeps(Check::Opcode) {
                             return Err(Trap::Opcode.into());
                         }
-                        miscalculate(word, self.registers, false);
+                        #[cfg(pasc_probe)]
+                        super::defect::miscalculate(word, self.registers, false);
                         let next = run!(self, word, course, $method, $kind);
-                        miscalculate(word, self.registers, true);
+                        #[cfg(pasc_probe)]
+                        super::defect::miscalculate(word, self.registers, true);
                         next
                     })+
                     _ => Err(Trap::Code.into()),

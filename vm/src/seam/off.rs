@@ -41,7 +41,3 @@ pub(crate) fn touch<T: ?Sized>(_: &T) {}
 pub(crate) fn seen(word: &u64) -> u64 {
     *word
 }
-
-/// Lets a defective core change the registers before or after an instruction.
-#[inline(always)]
-pub(crate) fn miscalculate<W>(_: W, _: &mut [u64], _: bool) {}

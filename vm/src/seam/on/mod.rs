@@ -1,13 +1,11 @@
 //! The seam in builds with fault injection.
 
-pub(crate) mod defect;
 mod draw;
 pub(crate) mod followed;
 pub(crate) mod recording;
 pub mod session;
 pub mod visitor;
 
-pub(crate) use defect::miscalculate;
 pub(crate) use session::{keeps, point_at, seen, tick, touch};
 pub(crate) use visitor::{Visit, Visitor};
 

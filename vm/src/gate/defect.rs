@@ -1,4 +1,4 @@
-//! A defective core: a thread that computes one operation wrongly every time.
+//! A defective core: a thread that computes one operation wrongly every time. Only in builds with `cfg(pasc_probe)`.
 
 use crate::program::isa::{Opcode, REGISTERS, ROWS, Word};
 use std::cell::Cell;
