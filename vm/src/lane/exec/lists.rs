@@ -32,19 +32,17 @@ impl<R: Role> Step<'_, '_, R> {
     }
 
     fn element_word(&self, word: Word, list: u64) -> Result<u64, Stop> {
-        let ty = ListType::of(self.types(), word.narrow_type())?;
         let memory = &self.context.memory;
-        let element = list::element(memory, ty, list, self.get(word.c()))?;
+        let element = list::element_by_stride(memory, word.e().into(), list, self.get(word.c()))?;
         memory.read(at(element, u64::from(word.d().0)))
     }
 
     pub(crate) fn list_store_in(self, word: Word) -> Result<(), Stop> {
-        let ty = ListType::of(self.types(), word.narrow_type())?;
         let (place, index) = (self.get(word.a()), self.get(word.b()));
         let src = self.get(word.c());
         let memory = &mut self.context.memory;
         let list = memory.read(place)?;
-        let element = list::element(memory, ty, list, index)?;
+        let element = list::element_by_stride(memory, word.e().into(), list, index)?;
         memory.write(at(element, u64::from(word.d().0)), src)
     }
 

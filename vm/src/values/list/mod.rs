@@ -64,14 +64,14 @@ pub(crate) fn len(memory: &Memory<impl Role>, list: u64) -> Result<u64, Stop> {
 #[inline]
 fn header_with(
     memory: &Memory<impl Role>,
-    ty: ListType,
+    stride: u64,
     list: u64,
     index: u64,
 ) -> Result<Header, Stop> {
     if list == 0 {
         return Err(OUT_OF_RANGE);
     }
-    let header = Header::read(memory, list, ty.stride())?;
+    let header = Header::read(memory, list, stride)?;
     if index >= header.length {
         return Err(OUT_OF_RANGE);
     }
@@ -85,7 +85,18 @@ pub(crate) fn element(
     list: u64,
     index: u64,
 ) -> Result<u64, Stop> {
-    header_with(memory, ty, list, index)?.slot(memory, index)
+    element_by_stride(memory, ty.stride(), list, index)
+}
+
+/// The same for instructions that carry the words of an element, which the verifier has compared with their type.
+#[inline]
+pub(crate) fn element_by_stride(
+    memory: &Memory<impl Role>,
+    stride: u64,
+    list: u64,
+    index: u64,
+) -> Result<u64, Stop> {
+    header_with(memory, stride, list, index)?.slot(memory, index)
 }
 
 /// Adds a slot to the end of the list that the word at `place` refers to: its address. The caller writes all its words.
@@ -251,7 +262,7 @@ pub(crate) fn remove(
     place: u64,
     index: u64,
 ) -> Result<(), Stop> {
-    let mut header = header_with(memory, ty, memory.read(place)?, index)?;
+    let mut header = header_with(memory, ty.stride(), memory.read(place)?, index)?;
     let slot = header.slot(memory, index)?;
     values::release(memory, ty.types, ty.element, slot)?;
     let after = header.length - 1 - index;
