@@ -247,6 +247,13 @@ fn stale_data_is_never_used() {
     fs::remove_dir_all(&state).unwrap();
     fs::rename(&aside, &state).unwrap();
 
+    // The disk of `dataLogDir` is not mounted, so ZooKeeper's files end earlier too.
+    let logs = site.folder.join("logs");
+    fs::rename(&logs, &aside).unwrap();
+    assert!(site.refusal().contains("from before pasc took over"));
+    fs::remove_dir_all(&logs).unwrap();
+    fs::rename(&aside, &logs).unwrap();
+
     // ZooKeeper runs again, without an export.
     site.fill(&[]);
     assert!(

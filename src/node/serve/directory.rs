@@ -23,7 +23,7 @@ pub(super) fn lock(data: &Path) -> Result<File, Failed> {
         Err(TryLockError::Error(error)) => Err(failed(error)),
         Err(TryLockError::WouldBlock) => Err(Failed::file(
             data.display(),
-            "another server uses this directory; choose a different one with `--data`",
+            "another server uses this directory; stop it, or choose a different one with `--data`",
         )),
     }
 }

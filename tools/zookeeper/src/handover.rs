@@ -67,14 +67,23 @@ impl<'h> Handover<'h> {
             self.check_zookeeper_has_not_run()?;
             return self.keep_state();
         }
-        if self.zxid.is_some() && self.note == Some((Owner::Pasc, self.zxid)) {
+        let is_alone = plan.members.nodes.len() == 1;
+        let noted = self.note.and_then(|(_, zxid)| zxid);
+        // A member without files copies the tree from the others.
+        let relies_on_files = self.zxid.is_some() || is_alone;
+        if owner == Some(Owner::Pasc) && relies_on_files && noted.is_some() && self.zxid <= noted {
             return Err(self.state_is_lost());
+        }
+        if let (Some(zxid), Some(noted)) = (self.zxid, noted)
+            && zxid < noted
+        {
+            return Err(self.files_went_back(zxid, noted));
         }
         if self.zxid.is_some() {
             return self.import(plan, node);
         }
         let version = self.version();
-        if has_state && plan.members.nodes.len() == 1 {
+        if has_state && is_alone {
             let note = self.directories.data.join(NOTE);
             let text = format!(
                 "the exported data is gone. To go on from before the export, delete {note:?}"
@@ -174,6 +183,14 @@ impl<'h> Handover<'h> {
              Check which disk is mounted there, or restore a backup. To copy the tree from the other members, \
              move `{VERSION}` out of `dataDir` and `dataLogDir`. To import the old data again, delete {}",
             self.state.display(),
+            self.directories.data.join(NOTE).display()
+        ))
+    }
+
+    fn files_went_back(&self, zxid: i64, noted: i64) -> Failed {
+        Failed::usage(format!(
+            "ZooKeeper's files end at zxid {zxid:#x}, but they had reached {noted:#x}. Nothing was changed. \
+             Check which disks are mounted at `dataDir` and `dataLogDir`. To import the files anyway, delete {}",
             self.directories.data.join(NOTE).display()
         ))
     }
