@@ -3,6 +3,7 @@
 mod cli;
 #[cfg(feature = "demo")]
 mod demo;
+mod extensions;
 #[cfg(feature = "inject")]
 mod inject;
 mod load;
@@ -129,6 +130,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    extensions::register();
     // The process under test of `pasc inject --level native` is this same executable.
     #[cfg(feature = "inject")]
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject_native::PROCESS.as_ref()) {

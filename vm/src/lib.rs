@@ -9,6 +9,7 @@
 //! | build and read messages | [`frame`], and [`wire`] for their [`Value`]s |
 //! | handle them | [`Process::handle_batch`], which turns [`Input`]s into a [`Batch`] of frames and redo records |
 //! | fire timers | [`timer`] |
+//! | offer programs a function in Rust | [`extension`] |
 //! | survive damaged memory | [`Process::enable_repair`] and [`Process::scrub`] |
 //! | catch a defective core | [`cores`] |
 //! | survive a restart | [`Process::snapshot`] and [`Recovery`] |
@@ -43,6 +44,8 @@ pub mod probe;
 
 pub use base::{cores, error, limits, seeded, trap};
 pub use codec::{frame, timer, versions, wire};
+#[doc(inline)]
+pub use pasc_extension as extension;
 #[doc(inline)]
 pub use process::recovery::{self, Recovery};
 #[doc(inline)]

@@ -24,6 +24,7 @@ const FUNCTIONS: &[(&str, Native)] = &[
 /// The functions that measure the state, in the order of the argument of `Native::StateBytes`.
 const STATE_SIZES: [&str; 3] = ["state_bytes", "state_peak_bytes", "state_limit_bytes"];
 const MERGE_FREE_MEMORY: &str = "merge_free_memory";
+const EXTENSION: &str = "extension";
 
 /// The names of all functions that programs can call without declaring them.
 pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
@@ -31,7 +32,7 @@ pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
         .iter()
         .map(|row| row.0)
         .chain(STATE_SIZES)
-        .chain([MERGE_FREE_MEMORY])
+        .chain([MERGE_FREE_MEMORY, EXTENSION])
         .chain(OWN_FUNCTIONS)
         .collect()
 }
@@ -108,6 +109,26 @@ impl Checker<'_> {
         Some(base.and_then(|base| self.native_method(native, base, name, rest, span)))
     }
 
+    /// `extension("name", input)`. An instance remembers the calls of a message, so a call is an effect.
+    fn extension_call(
+        &mut self,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        let may = self.may_act(span, "call an extension");
+        self.scope.effects.acts = true;
+        let [which, input] = self.arguments(name, arguments)?;
+        if !matches!(&which.kind, ast::ExprKind::Text(text) if !text.is_empty()) {
+            let message = "the name of an extension must be a text literal that is not empty";
+            self.report(Diagnostic::new(&codes::NOT_CONSTANT, which.span, message));
+            return None;
+        }
+        let which = self.expr_of(which, self.names.basic.text)?;
+        let input = self.expr_of(input, self.names.basic.bytes)?;
+        may.then(|| self.native_expr(Native::Extension, vec![which, input], span))
+    }
+
     /// A call of a function that the program does not declare.
     pub(super) fn builtin_call(
         &mut self,
@@ -134,6 +155,7 @@ impl Checker<'_> {
                 let unused = Expr::new(ExprKind::Int(0), self.names.basic.int, span);
                 return may.then(|| self.native_expr(Native::MergeFreeMemory, vec![unused], span));
             }
+            EXTENSION => return self.extension_call(name, arguments, span),
             "native_unpack" if self.functions.module == PRELUDE => {
                 return self.unpacking(name, arguments, hint?, span);
             }

@@ -185,7 +185,11 @@ impl Code<'_, '_> {
             value.map_or(Reg(0), |value| value.register)
         };
         let (first, second, third) = (register(0), register(1), register(2));
-        let which = NativeId(native as u32);
+        let name_offset = match (native, arguments.first().map(|first| &first.kind)) {
+            (Native::Extension, Some(ExprKind::Blob(name))) => self.generator.pool.bytes(name).0,
+            _ => 0,
+        };
+        let which = NativeId(native as u32 + name_offset);
         self.produce(wanted, span, |dst| Instruction::Native {
             dst,
             first,

@@ -312,6 +312,7 @@ impl Lane {
         self.work.borders = 0;
         self.noted = NOTHING;
         self.work.error_place = ErrorPlace::default();
+        self.work.instances.end_message();
     }
 
     /// Says that all that belongs to one message is written, but registers, log, arena and outbox.

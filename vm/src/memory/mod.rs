@@ -11,6 +11,7 @@ pub(crate) mod checksum;
 pub(crate) mod delta;
 pub(crate) mod heap;
 pub(crate) mod held;
+mod instances;
 pub(crate) mod local;
 pub(crate) mod merge;
 pub(crate) mod recent;

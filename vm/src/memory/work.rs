@@ -1,6 +1,7 @@
 //! What the instructions of a lane work on, besides registers and outbox.
 
 use super::delta::Delta;
+use super::instances::Instances;
 use super::local::LocalMemory;
 use crate::base::error::ErrorPlace;
 
@@ -28,6 +29,7 @@ pub(crate) struct Work {
     pub(crate) attempts: Vec<u64>,
     /// Where the handler met an error, if it did.
     pub(crate) error_place: ErrorPlace,
+    pub(crate) instances: Instances,
 }
 
 impl Work {
@@ -45,6 +47,7 @@ impl Work {
             borders: 0,
             attempts: Vec::new(),
             error_place: ErrorPlace::default(),
+            instances: Instances::default(),
         }
     }
 }

@@ -68,6 +68,7 @@ fn copy_work(this: &mut Work, that: &Work) {
         borders,
         attempts,
         error_place,
+        instances,
     } = this;
     let (calls, other) = (&mut local.calls, &that.local.calls);
     calls.words.clone_from(&other.words);
@@ -97,6 +98,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     *borders = that.borders;
     attempts.clone_from(&that.attempts);
     *error_place = that.error_place;
+    instances.end_message();
 }
 
 /// Whether two lanes are the same in everything that a later message could read; without `constants`

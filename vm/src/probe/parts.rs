@@ -98,6 +98,8 @@ impl Visit for Work {
             borders,
             attempts,
             error_place,
+            // Only faults at the processor level reach the inside of an extension.
+            instances: _,
         } = self;
         local.visit(v);
         v.slice("attempts", attempts);

@@ -44,7 +44,7 @@ pub enum StartError {
     Program(verify::Fault),
     /// The own address is empty or too long.
     Address,
-    /// A parameter is unknown, missing or of another type; a sentence.
+    /// A parameter is unknown, missing or of another type, or the host lacks an extension; a sentence.
     Param(String),
     /// The handler that gives the state its initial values failed.
     Init(Failure),
@@ -211,6 +211,13 @@ impl<M: Mode> Process<M> {
         if options.limits.state_words < least {
             return Err(StartError::Param(format!(
                 "the limit `state_words` must be at least {least} for the variables of this program"
+            )));
+        }
+        let mut extensions = program.extensions().into_iter();
+        if let Some(name) = extensions.find(|name| !pasc_extension::is_registered(name)) {
+            return Err(StartError::Param(format!(
+                "the program needs the extension `{}`, which this host does not have",
+                name.escape_debug()
             )));
         }
         params::encode(program, &options.params).map_err(StartError::Param)?;

@@ -21,9 +21,10 @@ pub mod verify;
 
 use crate::seam::touch;
 use host_value::Value;
-use isa::{FixedOffset, StateOffset, Target};
+use isa::{FixedOffset, Instruction, Kind, NativeId, StateOffset, Target, Word};
 use packing::Packing;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use types::{Type, TypeId, TypeTable};
 
 /// A message of a program: an index into [`Program::messages`].
@@ -296,6 +297,32 @@ impl Program {
     /// can take over each other's state.
     pub fn schema(&self) -> u64 {
         self.types.fingerprint(self.state_record)
+    }
+
+    /// The names of the extensions that the program calls.
+    pub fn extensions(&self) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        let mut words = self.code.iter();
+        while let Some(word) = words.next() {
+            match Instruction::decode(Word(*word)) {
+                Some(Instruction::Native { which, .. }) => {
+                    names.extend(self.extension_name(which));
+                }
+                // A signature follows, which may look like an instruction.
+                Some(last) if last.opcode().kind() == Kind::End => _ = words.next(),
+                _ => {}
+            }
+        }
+        names
+    }
+
+    /// The name of the extension that a number stands for.
+    pub(crate) fn extension_name(&self, which: NativeId) -> Option<String> {
+        let offset = which.0.checked_sub(native::FIRST_EXTENSION)?;
+        let index = offset.checked_sub(self.constants_offset().0)?;
+        let (header, words) = self.constants.get(index as usize..)?.split_first()?;
+        let name = bytemuck::cast_slice(words).get(..*header as u32 as usize)?;
+        String::from_utf8(name.to_vec()).ok()
     }
 
     /// Whether the program is the one that its digest was made of.

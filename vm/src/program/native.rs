@@ -25,6 +25,10 @@ pub enum NativeType {
 /// The greatest number of arguments.
 pub const MAX_NATIVE_ARGUMENTS: usize = 3;
 
+/// A call of an extension has this number plus the offset of its name in the fixed area, so that the extensions of a
+/// program are known before it runs.
+pub const FIRST_EXTENSION: u32 = Native::Extension as u32;
+
 /// Calls the macro `$user` with all rows of the table.
 macro_rules! native_table {
     ($user:ident) => {
@@ -97,6 +101,9 @@ macro_rules! native_table {
             146 ParseFloat(Str) -> Float = float::parse_float, "the float that the text is, 0.0 if it is none";
             147 FloatToScientific(Float, Int) -> Text = float::float_to_scientific, "the number with an exponent and 1 to 40 significant digits";
 
+            // And all higher numbers; see `FIRST_EXTENSION`.
+            65536 Extension(Text, Bytes) -> Bytes = extension::extension, "what the host's extension of this name gives for the bytes";
+
             // Only converted programs of format 2 call these; see `legacy/program.rs`.
             96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";
             97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the number that the text is, 0 if it is none";
@@ -119,7 +126,7 @@ macro_rules! natives {
 
             /// The function with this number.
             pub fn from_number(number: u32) -> Option<Native> {
-                match number { $($code => Some(Native::$name),)+ _ => None }
+                match number.min(FIRST_EXTENSION) { $($code => Some(Native::$name),)+ _ => None }
             }
 
             /// The name in listings.

@@ -467,7 +467,10 @@ fn check_operand(
         }
         OperandValue::Fixed(offset) => u64::from(offset.0) <= fixed_words,
         OperandValue::Type(ty) => program.types.get(ty).is_some(),
-        OperandValue::Native(native) => Native::from_number(native.0).is_some(),
+        OperandValue::Native(native) => match Native::from_number(native.0) {
+            Some(Native::Extension) => program.extension_name(native).is_some(),
+            known => known.is_some(),
+        },
         OperandValue::Message(message) => program.message_record(message).is_some(),
         OperandValue::Timer(timer) => program.timers.get(timer.0 as usize).is_some(),
         OperandValue::Packing(packing) => program.packings.get(packing.0 as usize).is_some(),

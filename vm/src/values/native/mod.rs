@@ -1,8 +1,10 @@
 //! The code of the native functions, which `program/native.rs` lists.
 //!
 //! A function takes words as registers hold them, and returns a word or a runtime error. Each lane calls it on its own
-//! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs`, the result depends only on the arguments.
+//! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs` and
+//! `extension.rs`, the result depends only on the arguments.
 
+mod extension;
 mod float;
 mod hash;
 mod number;
@@ -13,7 +15,7 @@ mod usage;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role};
-use crate::program::native::{MAX_NATIVE_ARGUMENTS, native_table};
+use crate::program::native::{FIRST_EXTENSION, MAX_NATIVE_ARGUMENTS, native_table};
 use range::ByteRange;
 use smallvec::SmallVec;
 
@@ -31,6 +33,7 @@ macro_rules! dispatch {
             // A call by address: were all functions part of this one, each would save registers for all.
             let function: Function<R> = match number {
                 $($code => $module::$method,)+
+                _ if number > FIRST_EXTENSION => extension::extension,
                 _ => return Err(Trap::Code.into()),
             };
             function(memory, arguments)

@@ -1,0 +1,29 @@
+//! Compiles Lua so that all its work is counted; see `src/sandbox/meter.rs`.
+
+use std::env;
+
+const FLAGS: &[&str] = &[
+    // Calls `__sanitizer_cov_trace_pc` in every basic block.
+    "-fsanitize-coverage=trace-pc",
+    // Lua's checks for overflow, as in `unpack`, rely on this.
+    "-fwrapv",
+    "-fno-strict-aliasing",
+    // The checked `longjmp` does not expect a stack of our own.
+    "-U_FORTIFY_SOURCE",
+    // Relative to this directory.
+    "-include metered.h",
+];
+
+#[expect(
+    unsafe_code,
+    reason = "`lua-src` takes flags only from the environment"
+)]
+fn main() {
+    println!("cargo::rerun-if-changed=metered.h");
+    let flags = env::var("CFLAGS").unwrap_or_default() + " " + &FLAGS.join(" ");
+    // SAFETY: there is no other thread yet.
+    unsafe { env::set_var("CFLAGS", flags) };
+    let mut build = lua_src::Build::new();
+    let artifacts = build.opt_level("2").debug(false).build(lua_src::Lua51);
+    artifacts.print_cargo_metadata();
+}

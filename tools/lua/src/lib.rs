@@ -1,0 +1,195 @@
+//! Redis's Lua scripts as the extension `lua`, which `examples/simplekv/commands/scripts.pasc` calls.
+//!
+//! The extension knows no commands. When a script calls one, it returns the command to the program, and the program
+//! calls it again with the reply. A request begins with a letter, followed by values in RESP:
+//!
+//! | request | values |
+//! | --- | --- |
+//! | `C` compile | steps allowed, source |
+//! | `S` start | steps allowed, source, name, the client's protocol, random seed, keys, arguments |
+//! | `R` resume | the reply to a command |
+//!
+//! A result has a letter, the steps since the start in eight bytes (big-endian), and:
+//!
+//! | result | bytes |
+//! | --- | --- |
+//! | `C` command | the version of RESP for the reply in one byte, and the command |
+//! | `D` done | the reply for the client; nothing after compiling without an error |
+//! | `F` failed | an error reply; the script has reached a limit, and its commands should be undone |
+//!
+//! The steps include those that the program takes for the commands.
+
+mod libraries;
+mod resp;
+mod sandbox;
+mod script;
+mod settings;
+
+use pasc_extension::{Error, Extension};
+use resp::Reader;
+use sandbox::{Image, Limit, Progress, Sandbox};
+use std::collections::HashMap;
+
+/// This many of Lua's basic blocks take about as long as a step of the machine.
+const BLOCKS_PER_STEP: u64 = 8;
+/// The cache of compiled scripts starts over at this size.
+const CACHE_BYTES: usize = 32 << 20;
+
+/// Offers the extension `lua` to the processes of this host.
+pub fn register() {
+    pasc_extension::register("lua", Scripts::default);
+}
+
+/// One lane's instance of the extension.
+#[derive(Default)]
+pub struct Scripts {
+    /// Created for the first script.
+    interpreter: Option<Interpreter>,
+    /// The lane's fuel when the current script started, and the fuel at which it must stop.
+    start_fuel: u64,
+    end_fuel: u64,
+    is_paused: bool,
+}
+
+impl Extension for Scripts {
+    fn reset(&mut self) {
+        self.is_paused = false;
+    }
+
+    fn call(&mut self, input: &[u8], fuel: &mut u64) -> Result<Vec<u8>, Error> {
+        let (request, mut values) = match input {
+            [request @ (b'C' | b'S'), rest @ ..] => (*request, Reader(rest)),
+            [b'R', rest @ ..] if self.is_paused => (b'R', Reader(rest)),
+            _ => return Err(Error::BadArgument),
+        };
+        let interpreter = match &mut self.interpreter {
+            Some(interpreter) => interpreter,
+            empty => empty.insert(Interpreter::new().ok_or(Error::OutOfMemory)?),
+        };
+        if request != b'R' {
+            // The program needs some fuel to finish the message.
+            self.start_fuel = *fuel;
+            self.end_fuel = *fuel - values.integer().min(*fuel / 2);
+        }
+        let allowed = fuel
+            .saturating_sub(self.end_fuel)
+            .saturating_mul(BLOCKS_PER_STEP);
+        let mut blocks = allowed;
+        let progress = match request {
+            b'R' => interpreter.sandbox.resume(values.0, &mut blocks),
+            _ => interpreter.start(
+                values.bulk(),
+                (request == b'S').then_some(values.0),
+                &mut blocks,
+            ),
+        };
+        let (letter, bytes) = match progress {
+            Ok(Progress::Paused) => (b'C', interpreter.sandbox.output()),
+            Ok(Progress::Done) => (b'D', interpreter.sandbox.output()),
+            Err(limit) => (b'F', error_reply(limit)),
+        };
+        // Where exactly a script runs out depends on the cache.
+        let used = if progress == Err(Limit::Time) {
+            allowed
+        } else {
+            allowed - blocks
+        };
+        *fuel -= used.div_ceil(BLOCKS_PER_STEP);
+        let steps = self.start_fuel.saturating_sub(*fuel).to_be_bytes();
+        let result = [&[letter][..], &steps, bytes].concat();
+        self.is_paused = progress == Ok(Progress::Paused);
+        if !self.is_paused {
+            interpreter.sandbox.clear();
+        }
+        Ok(result)
+    }
+}
+
+fn error_reply(limit: Limit) -> &'static [u8] {
+    match limit {
+        Limit::Time => {
+            b"-ERR The script took too long. It was stopped, and has changed nothing\r\n"
+        }
+        Limit::Memory => {
+            b"-ERR The script needed too much memory. It was stopped, and has changed nothing\r\n"
+        }
+        Limit::Stack => {
+            b"-ERR The script nested too deeply. It was stopped, and has changed nothing\r\n"
+        }
+    }
+}
+
+struct Interpreter {
+    sandbox: Sandbox,
+    /// With the libraries, and no script.
+    blank: Image,
+    /// By source. A script pays for its compilation each time, so the cache cannot change a result.
+    compiled: HashMap<Vec<u8>, Compiled>,
+    cached_bytes: usize,
+}
+
+struct Compiled {
+    image: Image,
+    blocks: u64,
+}
+
+impl Interpreter {
+    fn new() -> Option<Interpreter> {
+        let (mut sandbox, empty) = Sandbox::new()?;
+        sandbox.start(&empty, script::set_up);
+        let mut unlimited = u64::MAX;
+        sandbox.resume(&[], &mut unlimited).ok()?;
+        Some(Interpreter {
+            blank: sandbox.save(),
+            sandbox,
+            compiled: HashMap::new(),
+            cached_bytes: 0,
+        })
+    }
+
+    /// Compiles a script, and runs it if there is an input for it.
+    fn start(
+        &mut self,
+        source: &[u8],
+        input: Option<&[u8]>,
+        blocks: &mut u64,
+    ) -> Result<Progress, Limit> {
+        self.sandbox.clear();
+        let compiled = match self.compiled.get(source) {
+            Some(compiled) => {
+                *blocks = blocks.checked_sub(compiled.blocks).ok_or(Limit::Time)?;
+                compiled
+            }
+            None => {
+                let before = *blocks;
+                self.sandbox.start(&self.blank, script::compile);
+                self.sandbox.resume(source, blocks)?;
+                if !self.sandbox.output().is_empty() {
+                    return Ok(Progress::Done);
+                }
+                self.remember(source, before - *blocks);
+                &self.compiled[source]
+            }
+        };
+        let Some(input) = input else {
+            return Ok(Progress::Done);
+        };
+        self.sandbox.start(&compiled.image, script::run);
+        self.sandbox.resume(input, blocks)
+    }
+
+    fn remember(&mut self, source: &[u8], blocks: u64) {
+        let image = self.sandbox.save();
+        let size = source.len() + image.size();
+        self.cached_bytes += size;
+        if self.cached_bytes > CACHE_BYTES {
+            self.compiled.clear();
+            self.cached_bytes = size;
+        }
+        self.compiled
+            .insert(source.to_vec(), Compiled { image, blocks });
+    }
+}
+
+#[cfg(test)]
+mod tests;
