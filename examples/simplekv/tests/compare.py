@@ -132,6 +132,20 @@ BRPOP list… tiny
 BLMOVE list list LEFT|RIGHT LEFT|RIGHT tiny
 BRPOPLPUSH list list tiny
 BLMPOP tiny 2 list list LEFT|RIGHT [COUNT count]
+XADD stream [NOMKSTREAM] [MAXLEN count|MAXLEN = count|MAXLEN ~ count|MINID id|MINID = id] [LIMIT count] new_id pair_of_fields…
+XADD stream new_id pair_of_fields… [field]
+XADD stream id|MAXLEN|LIMIT|NOMKSTREAM count|new_id field value
+XLEN stream
+XRANGE stream id_bound id_bound [COUNT count]
+XRANGE stream - + [COUNT] [count]
+XREVRANGE stream id_bound id_bound [COUNT count]
+XREAD [COUNT count] [BLOCK tiny_ms] STREAMS stream read_id
+XREAD [BLOCK tiny_ms] [COUNT count] STREAMS stream stream read_id read_id
+XREAD [NOACK|GROUP field field|COUNT] STREAMS stream… read_id…
+XTRIM stream MAXLEN [=|~] count [LIMIT count]
+XTRIM stream MINID [=] id [MAXLEN count]
+XTRIM stream LIMIT|MAXLEN|NOMKSTREAM count|~
+XDEL stream id…
 EXPIRE any seconds [NX|XX|GT|LT]
 PEXPIRE any milliseconds [NX|XX|GT|LT]
 EXPIREAT any later [NX|XX|GT|LT]
@@ -161,6 +175,7 @@ MULTI
 INCR counter
 BLPOP list… 1
 BLMOVE list list LEFT LEFT 1
+XREAD BLOCK 1 STREAMS stream $
 SPOP set 0
 EXEC
 MULTI
@@ -186,6 +201,8 @@ BOUNDS = SCORES + ["(" + score for score in SCORES] + ["-inf", "+inf"] * 8
 FAR = 4_000_000_000     # seconds: no test lasts until then
 # In seconds. If a key got the same TTL twice, GT and LT would depend on whether a millisecond has passed.
 TTLS = range(1000, 10**9, 1000)
+ODD_IDS = ["0", "0-0", "0-*", "007-01", "x", "", "1-", "-1", "1-2-3", "1-2-*", "*-1", "-", "+", "$", ">", str(2**64), f"1-{2**64}"]
+ODD_IDS += [f"{2**63}-{2**63}", f"3-{2**64 - 1}", str(2**64 - 1), f"{2**64 - 1}-{2**64 - 1}"]
 
 MAKE = {
     "value": lambda: random.choice(WORDS),
@@ -206,17 +223,22 @@ MAKE = {
     "later": lambda: str(FAR + random.randrange(5)),
     "later_ms": lambda: str(1000 * FAR + random.randrange(2000)),
     "tiny": lambda: random.choice(["0.001", "0.002", "0.001", "0.001", "0.002", "0.001", "-1", "x"]),
+    "tiny_ms": lambda: random.choice(["1", "2", "1", "1", "1", "1", "-1", "0.5"]),
+    "id": lambda: stream_id("", "-0", "-1", "-2"),
+    "new_id": lambda: stream_id("", "-1", "-*", "-*", "-*"),
+    "read_id": lambda: random.choice(["0", "$", MAKE["id"](), MAKE["id"]()]),
+    "id_bound": lambda: random.choice(["", "", "("]) + random.choice(["-", "+"] + [MAKE["id"]()] * 4),
     "pair": lambda: [key("text"), MAKE["value"]()],
     "pair_of_fields": lambda: [MAKE["field"](), MAKE["value"]()],
     "scored": lambda: [MAKE["score"](), MAKE["member"]()],
 }
-KINDS = {"text": "t", "counter": "n", "hash": "h", "set": "s", "sorted": "z", "list": "l", "same_scores": "y"}
+KINDS = {"text": "t", "counter": "n", "hash": "h", "set": "s", "sorted": "z", "list": "l", "stream": "x", "same_scores": "y"}
 
 # Replies whose order is not defined, and those that depend on chance or on the clock.
 UNORDERED = {"HGETALL", "HKEYS", "HVALS", "HSCAN", "SMEMBERS", "SSCAN", "SINTER", "SUNION", "SDIFF", "ZSCAN", "KEYS"}
 RANDOM = {"HRANDFIELD", "SPOP", "SRANDMEMBER", "ZRANDMEMBER", "RANDOMKEY"}
 TIMED = {"TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"}
-IN_TRANSACTIONS = {"INCR", "BLPOP", "BLMOVE", "SET", "GETSET"}
+IN_TRANSACTIONS = {"INCR", "BLPOP", "BLMOVE", "XREAD", "SET", "GETSET"}
 FLOAT_SUMS = {"INCRBYFLOAT", "HINCRBYFLOAT"}
 
 
@@ -227,6 +249,11 @@ def key(kind):
     return KINDS[kind] + str(random.randrange(4))
 
 
+def stream_id(*endings):
+    """Never `*`, because the two servers would read different times."""
+    return random.choice(ODD_IDS) if random.random() < 0.1 else str(random.randrange(8)) + random.choice(endings)
+
+
 def expand(form):
     """A command for a form."""
     words = []
@@ -235,7 +262,7 @@ def expand(form):
             if random.random() < 0.3:
                 words += expand(part[1:-1])
         elif "|" in part and " " not in part:
-            words.append(random.choice(part.split("|")))
+            words += expand(random.choice(part.split("|")))
         else:
             for _ in range(random.choice([1, 1, 2, 3]) if part.endswith("…") else 1):
                 name = part.rstrip("…")
@@ -352,7 +379,7 @@ def main():
             commands = []
         # Values for the commands to work on.
         for form in ["SET text value", "SET counter 5", "HSET hash pair_of_fields…", "SADD set member…", "ZADD sorted scored…",
-                     "RPUSH list value… value…", "ZADD same_scores 0 member"]:
+                     "RPUSH list value… value…", "ZADD same_scores 0 member", "XADD stream new_id pair_of_fields"]:
             commands.append(expand(form))
         commands += [expand(options(forms[(50 * turn + i) % len(forms)])) for i in range(50)]
         for words, replies in exchange(servers, [step for words in commands for step in steps(words)]):

@@ -16,7 +16,7 @@ SIZE = 20_000
 REPEATS = 20
 INSTRUCTIONS = 400_000
 
-# `string`, `hash`, `set`, `zset`, `lex` and `list` are large, and so is the database. `s`, `h`, `e`, `z` and `l` are small.
+# `string`, `hash`, `set`, `zset`, `lex`, `list` and `stream` are large, and so is the database. `s`, `h`, `e`, `z` and `l` are small.
 CHEAP = """
 SET s 1; GET s; INCR s; DECR s; INCRBY s 2; DECRBY s 2; GETSET s 1; GETEX s EX 100; GETDEL s; SETNX s 1
 INCRBYFLOAT s 0.5; SETEX s 100 1; PSETEX s 100000 1; MSET s 1; MSETNX s 1; MGET s hash list; SETRANGE s 0 2
@@ -44,6 +44,9 @@ LINDEX list 9000; LSET list 9000 x; LRANGE list 9000 9001; LTRIM list 1 -2
 LPOS list x; LPOS list x RANK -1; LPOS list y MAXLEN 5; LREM list 1 x; LREM list -1 x; LINSERT list AFTER x x
 LMOVE list list LEFT RIGHT; RPOPLPUSH list list; BLMOVE list list LEFT LEFT 0; BRPOPLPUSH list list 0
 LMPOP 1 list LEFT; BLMPOP 0 1 list RIGHT; BLPOP list 0; BRPOP list 0
+XADD stream * a 1; XADD stream MAXLEN 20000 * a 1; XADD stream MINID ~ 1 * a 1; XLEN stream; XDEL stream 9000
+XRANGE stream 9001 9002; XRANGE stream (9000 + COUNT 2; XREVRANGE stream + - COUNT 2; XTRIM stream MINID 30; XTRIM stream MAXLEN 19990
+XREAD COUNT 2 STREAMS stream 9000; XREAD STREAMS stream $; RENAME stream other; RENAME other stream; XREAD BLOCK 0 STREAMS stream $
 EXPIRE hash 100; PEXPIRE hash 100000; EXPIREAT hash 4000000000; PEXPIREAT hash 4000000000000; PERSIST hash
 EXPIRE string 100; TTL string; PTTL string; EXPIRETIME string; PEXPIRETIME string; PERSIST string
 TYPE zset; EXISTS zset string; TOUCH zset string; COPY l result REPLACE; COPY hash set
@@ -55,7 +58,7 @@ INFO; TIME; CONFIG GET maxmemory; COMMAND COUNT; CLIENT ID; PING; ECHO x; HELLO 
 SUBSCRIBE a; UNSUBSCRIBE a; PSUBSCRIBE a; PUNSUBSCRIBE a; PUBLISH a x; PUBSUB NUMSUB a
 SCRIPT EXISTS x; EVALSHA c3f8721cbb97f72bc19e972846bd7aaf91901658 1 hash token
 CONFIG SET maxmemory-policy allkeys-lru; HGET hash 5; STRLEN string; HSET hash 5 1; APPEND string x; RENAME zset other; RENAME other zset
-DEL hash; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
+DEL hash stream; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 """
 
 # These have to exceed the limit, or it would prove nothing. Unlike in Redis, SETRANGE copies a string unless it only appends.
@@ -79,6 +82,7 @@ def setup():
             ("MSET", "key{0} x"),
         ]:
             yield " ".join([command, *map(form.format, numbers)])
+        yield "; ".join(f"XADD stream {number}-1 a 1" for number in numbers)
 
 
 def received(client, line, repeats=1):

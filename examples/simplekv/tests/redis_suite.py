@@ -15,7 +15,7 @@ import tempfile
 import servers
 
 PORT = 25620
-TYPES = ["string", "incr", "hash", "set", "zset", "list", "list-2", "list-3"]
+TYPES = ["string", "incr", "hash", "set", "zset", "list", "list-2", "list-3", "stream"]
 UNITS = [f"unit/type/{name}" for name in TYPES] + ["unit/expire", "unit/keyspace", "unit/multi", "unit/scan", "unit/pubsub"]
 
 # The tests tune, inspect and reload the internals of Redis. Their client skips these commands, so that the rest of a test can run.
@@ -24,7 +24,7 @@ rename ::redis::__dispatch__ ::redis::send_command
 proc ::redis::__dispatch__ {id method args} {
     switch -regexp [string tolower "$method [lindex $args 0] [lindex $args 1]"] {
         {^config get (hash|list|set|zset|rdb)-} { return [list [lindex $args 1] 128] }
-        {^config set ((hash|list|set|zset|rdb)-|save|appendonly|client-query|proto-max)} -
+        {^config set ((hash|list|set|zset|stream|rdb)-|save|appendonly|aof-|client-query|proto-max)} -
         {^debug (reload|loadaof|quicklist|set-active-expire)} -
         {^function flush} { return OK }
         {^(object refcount|memory usage)} { return 1 }
@@ -40,7 +40,9 @@ MISSING = {
     "SORT": "SORT",
     "SWAPDB": "SWAPDB",
     "DUMP and RESTORE": "ziplist of various encodings",
-    "streams": "for stream|^Blocking commands ignores the timeout",
+    "consumer groups": "stream-cgroups|^Blocking commands ignores the timeout|^XGROUP|^XINFO",
+    "XINFO and XSETID": "^XSETID|^XADD (can CREATE|advances)|recorded first entry|XDEL ID behaves|rewrite into AOF|^XDEL fuzz",
+    "Redis's stream nodes": "LIMIT consecutive|^XTRIM with (MAXLEN option basic|LIMIT delete|~ MAXLEN can)|and LIMIT can propagate",
     "replication": "Lazy-expire should not be wrapped",
     "Lua": "script timeout",
     "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client",
