@@ -25,6 +25,8 @@ impl Load {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
     Redis,
+    /// Redis, with a script for each request.
+    Lua,
     ZooKeeper,
 }
 
@@ -35,8 +37,9 @@ impl FromStr for Load {
         let (name, address) = text.split_once('=').unwrap_or((text, ""));
         let kind = match name {
             "redis" => Kind::Redis,
+            "lua" => Kind::Lua,
             "zookeeper" => Kind::ZooKeeper,
-            _ => return Err("the protocol must be `redis` or `zookeeper`".to_owned()),
+            _ => return Err("the protocol must be `redis`, `lua` or `zookeeper`".to_owned()),
         };
         if !address.split(',').all(|address| address.contains(':')) {
             return Err(format!("write `{name}=ADDRESS:PORT`"));
@@ -75,7 +78,10 @@ impl Client {
     pub fn new(load: &Load, number: u64, keys: usize, size: usize, writes: u64) -> Client {
         Client {
             protocol: match load.kind {
-                Kind::Redis => Box::new(redis::Redis { size }),
+                Kind::Redis | Kind::Lua => Box::new(redis::Redis {
+                    size,
+                    uses_scripts: load.kind == Kind::Lua,
+                }),
                 Kind::ZooKeeper => Box::new(zookeeper::ZooKeeper::new(size)),
             },
             number,

@@ -148,7 +148,7 @@ pub(crate) struct InjectArgs {
     /// Shell command that deletes the server's data; runs after a wrong answer, or if the server cannot restart
     #[arg(long, value_name = "COMMAND", requires = "server", help_heading = SERVER)]
     pub(crate) reset: Option<String>,
-    /// Server to send requests to during the test, as `redis=ADDRESS:PORT` or `zookeeper=ADDRESS:PORT`; every answer is checked
+    /// Server to send requests to during the test, as `redis=ADDRESS:PORT`, `lua=ADDRESS:PORT` (Redis with scripts) or `zookeeper=ADDRESS:PORT`; every answer is checked
     #[arg(long, value_name = "PROTOCOL=ADDRESS", conflicts_with = "file", help_heading = SERVER)]
     pub(crate) load: Option<Load>,
     /// Turn off each check of the virtual machine in turn, and search for a fault that then goes unnoticed

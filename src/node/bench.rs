@@ -59,7 +59,7 @@ pub(crate) struct BenchArgs {
     /// Override a setting of the cluster file, such as `clients.count=16`
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
-    /// Server to measure instead of a cluster, as `redis=ADDRESS:PORT` or `zookeeper=ADDRESS:PORT`
+    /// Server to measure instead of a cluster, as `redis=ADDRESS:PORT`, `lua=ADDRESS:PORT` (Redis with scripts) or `zookeeper=ADDRESS:PORT`
     ///
     /// If there are several addresses with commas between them, clients are spread over them.
     #[arg(long, value_name = "PROTOCOL=ADDRESS", conflicts_with_all = ["cluster", "set", "unchecked"], help_heading = SERVER)]

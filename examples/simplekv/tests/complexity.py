@@ -56,7 +56,7 @@ SCAN 0; SCAN 10737418240 MATCH nothing; RANDOMKEY; DBSIZE
 WATCH string hash zset; UNWATCH; WATCH string hash zset; MULTI; HSET hash 5 1; APPEND string x; EXEC; MULTI; DISCARD
 INFO; TIME; CONFIG GET maxmemory; COMMAND COUNT; CLIENT ID; PING; ECHO x; HELLO 2; AUTH default x; RESET
 SUBSCRIBE a; UNSUBSCRIBE a; PSUBSCRIBE a; PUNSUBSCRIBE a; PUBLISH a x; PUBSUB NUMSUB a
-SCRIPT EXISTS x; EVALSHA c3f8721cbb97f72bc19e972846bd7aaf91901658 1 hash token
+SCRIPT EXISTS x; EVAL return(redis.call(ARGV[1],KEYS[1])) 1 hash HLEN; EVAL_RO return 0
 CONFIG SET maxmemory-policy allkeys-lru; HGET hash 5; STRLEN string; HSET hash 5 1; APPEND string x; RENAME zset other; RENAME other zset
 DEL hash stream; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 """
@@ -64,8 +64,8 @@ DEL hash stream; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 # These have to exceed the limit, or it would prove nothing. Unlike in Redis, SETRANGE copies a string unless it only appends.
 EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE", "SETRANGE string 5 x"]
 
-# FLUSHALL takes turns, EVAL always fails, and QUIT would end the line.
-UNCHECKED = {"FLUSHALL", "EVAL", "QUIT"}
+# FLUSHALL takes turns, EVALSHA is EVAL with a lookup, and QUIT would end the line.
+UNCHECKED = {"FLUSHALL", "EVALSHA", "EVALSHA_RO", "QUIT"}
 
 
 def setup():

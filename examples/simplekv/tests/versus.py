@@ -2,6 +2,7 @@
 """Compares one node of SimpleKV with redis-server.
 
     versus.py speed     redis-benchmark, both in memory only
+    versus.py scripts   a rate limiter without pipelining, and the time of a script by its number of calls
     versus.py memory    10,000,000 keys of 16 bytes with values of 64 bytes
     versus.py faults    1,000 flipped bits, while both sync every write to disk
 """
@@ -43,6 +44,31 @@ def speed(options):
         measure.row(name, pipeline, *medians, f"{medians[0] / medians[2]:.2f}")
 
 
+LIMITER = """
+local count = redis.call('INCR', KEYS[1])
+if count == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end
+return count <= tonumber(ARGV[2]) and 1 or 0
+"""
+CALLS = "for i = 1, ARGV[1] do redis.call('INCR', KEYS[1]) end"
+
+
+def scripts(options):
+    ports = options.port + 1, options.port + 2
+    runs = {"rate limiter, 50 clients": (LIMITER, 50, 20_000, 60_000, 100), "rate limiter, 1 client": (LIMITER, 1, 5_000, 60_000, 100)}
+    runs |= {f"{calls:,} calls, 1 client": (CALLS, 1, 100_000 // calls, calls) for calls in (100, 1_000, 10_000)}
+    rates = collections.defaultdict(list)
+    with servers.simplekv(options.port, settings='durability = "none"'), servers.redis(ports[1]):
+        for _, (title, (source, clients, requests, *arguments)), port in itertools.product(range(options.rounds), runs.items(), ports):
+            name = subprocess.check_output(["redis-cli", "-p", str(port), "SCRIPT", "LOAD", source], text=True).strip()
+            command = f"redis-benchmark --csv -p {port} -c {clients} -n {requests} -r 100000 EVALSHA {name} 1 user:__rand_int__".split()
+            (result,) = csv.DictReader(subprocess.check_output(command + [str(it) for it in arguments], text=True).splitlines())
+            rates[title, port].append(float(result["rps"]))
+    measure.heading("script", "SimpleKV, per second", "Redis", "SimpleKV to Redis")
+    for title in runs:
+        ours, theirs = (statistics.median(rates[title, port]) for port in ports)
+        measure.row(title, round(ours), round(theirs), f"{ours / theirs:.2f}")
+
+
 def memory(options):
     keys = options.keys or 10_000_000
     measure.heading("server", "keys", "bytes per key", "memory", "peak")
@@ -76,7 +102,7 @@ def faults(options):
     }
     for name, command in commands.items():
         with tempfile.TemporaryDirectory() as folder:
-            counts[name] = measure.inject(shlex.join(command(folder)), f"redis=127.0.0.1:{port}", f"{folder}/data", options.faults)
+            counts[name] = measure.inject(shlex.join(command(folder)), f"{options.load}=127.0.0.1:{port}", f"{folder}/data", options.faults)
     measure.heading("server", *measure.OUTCOMES)
     for name, outcomes in counts.items():
         measure.row(name, *outcomes)
@@ -84,12 +110,13 @@ def faults(options):
 
 
 if __name__ == "__main__":
-    tests = {"speed": speed, "memory": memory, "faults": faults}
+    tests = {"speed": speed, "scripts": scripts, "memory": memory, "faults": faults}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("test", choices=tests)
     parser.add_argument("--keys", type=int, help="how many keys to use [default: one for speed, like redis-benchmark]")
     parser.add_argument("--rounds", type=int, default=11, help="how often to measure the speed; the median counts [default: 11]")
     parser.add_argument("--faults", type=int, default=1000, help="how many bits to flip in each server [default: 1000]")
+    parser.add_argument("--load", choices=["redis", "lua"], default="redis", help="during faults, send commands or scripts")
     parser.add_argument("--port", type=int, default=25200, help="the first of 40 free ports; a multiple of 10 [default: 25200]")
     options = parser.parse_args()
     tests[options.test](options)

@@ -5,6 +5,7 @@
 mod cases;
 mod cores;
 mod examples;
+mod extensions;
 mod mutation;
 mod page;
 mod repair;

@@ -42,7 +42,7 @@ impl Expiry {
         let address = load.address_of(0);
         let mut expiry = Expiry {
             leases: match load.kind {
-                Kind::Redis => Box::new(TtlKeys::new(address)),
+                Kind::Redis | Kind::Lua => Box::new(TtlKeys::new(address)),
                 Kind::ZooKeeper => Box::new(Sessions::new(address)),
             },
             limit: None,

@@ -5,9 +5,14 @@ use super::{Answer, Protocol, Request};
 /// No valid answer has a longer line.
 const LONGEST_LINE: usize = 32;
 
+/// Values pass through Lua's memory and its libraries.
+const WRITE_SCRIPT: &str = "return redis.call('SET', KEYS[1], cjson.decode(cjson.encode(ARGV))[1])";
+const READ_SCRIPT: &str = "return cmsgpack.unpack(cmsgpack.pack(redis.call('GET', KEYS[1])))";
+
 pub(crate) struct Redis {
     /// How long values are.
     pub(crate) size: usize,
+    pub(crate) uses_scripts: bool,
 }
 
 pub(crate) fn command(words: &[&str], out: &mut Vec<u8>) {
@@ -27,11 +32,17 @@ impl Protocol for Redis {
     }
 
     fn write(&mut self, key: &str, value: &str, out: &mut Vec<u8>) {
-        command(&["SET", key, value], out);
+        match self.uses_scripts {
+            true => command(&["EVAL", WRITE_SCRIPT, "1", key, value], out),
+            false => command(&["SET", key, value], out),
+        }
     }
 
     fn read(&mut self, key: &str, out: &mut Vec<u8>) {
-        command(&["GET", key], out);
+        match self.uses_scripts {
+            true => command(&["EVAL", READ_SCRIPT, "1", key], out),
+            false => command(&["GET", key], out),
+        }
     }
 
     fn answer<'b>(&mut self, to: Request, bytes: &'b [u8]) -> Option<(Answer<'b>, usize)> {

@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""Tests Lua scripts: their replies against Redis's, their limits, and their effects on three nodes."""
+
+import concurrent.futures
+import sys
+import tempfile
+import time
+
+import pytest
+import redis
+
+import servers
+from compare import Server
+from nodes import NUMBERS, Nodes
+
+PORT = 25820
+
+# One script per line. Each runs with the key `k` and the argument `a`, in RESP2 and RESP3.
+SAME_AS_REDIS = r"""
+return {KEYS, ARGV, 1.9, -1.9, 1e300, 0/0, true, false, 'x\0y', {ok = 'a\r\nb'}, {err = 'E x'}, {{}}, type, nil, 5}
+return {{double = 0.1}, {double = 1/0}, {big_number = '12\r3'}, {map = {a = 1}}, {set = {a = 1}}}
+return {verbatim_string = {format = 'txt', string = 'hello'}}
+redis.setresp(3) return {true, false, redis.call('get', 'none') == nil, redis.call('zscore', 'none', 'a') == nil}
+redis.call('zadd', 'k', 1.5, 'a') redis.setresp(3) return {redis.call('zscore', 'k', 'a'), redis.call('zrange', 'k', 0, 1, 'withscores')}
+redis.call('hset', 'k', 'a', 1) redis.call('sadd', 's', 'm') redis.setresp(3) return {redis.call('hgetall', 'k'), redis.call('smembers', 's')}
+return {redis.call('set', 'k', 0.1), redis.call('get', 'k'), redis.call('set', 'k', 2^53), redis.call('get', 'k'), redis.call('echo', 1e30)}
+return {redis.call('mget', 'k', 'k'), redis.call('lpop', 'k', 2), redis.call('ping'), redis.call('publish', 'c', 'm')}
+redis.call('set', 'k', 'x') return {redis.pcall('incr', 'k'), pcall(redis.call, 'lpush', 'k', 1)}
+redis.call('set', 'k', 'x') redis.call('incr', 'k')
+redis.call('set', 'k', 1) redis.call('flushall') return redis.call('dbsize')
+redis.call('select', 3) redis.call('set', 'k', 1) return redis.call('dbsize')
+return {redis.pcall(), redis.pcall('nothing'), redis.pcall('get'), redis.pcall('get', {}), redis.pcall('multi'), redis.pcall('select', 99)}
+return {redis.pcall('eval', 'return 1', 0), redis.pcall('subscribe', 'c'), redis.pcall('blpop', 'k', 0), redis.pcall('watch', 'k')}
+return {redis.call('xadd', 'k', '1-1', 'a', 'b'), redis.call('xread', 'streams', 'k', 0), redis.pcall('xread', 'block', 0, 'streams', 'k', 0)}
+error('plain')
+error({err = 'CODE table'})
+error()
+local x = nil + 1
+return missing
+fresh = 1
+redis.call = nil
+return +
+return {redis.error_reply('x'), redis.error_reply('-A b'), redis.error_reply(1), redis.status_reply('fine'), redis.sha1hex('abc')}
+redis.setresp(4)
+return {tostring(1e15), tostring(-0), tostring(0.1), tostring(2^53), tostring(123456), tostring(nil), tostring(cjson.null), tostring(true)}
+return {tostring(setmetatable({}, {__tostring = function() return 'own' end})), select('#', pcall(function() return nil, nil end))}
+return {loadstring('return ...')(4), select(2, loadstring('+')), select(2, loadstring('+', '=name')), 'a' < 'B', ('%5.2f'):format(1)}
+return cjson.encode({1, 'a/"\\\b\f\n\r\t\1\127\255', {}, {a = {0.1, 1e15, -3}}, cjson.null, true, {[1] = 1, [3] = 3}, {[0.5] = 1}})
+return cjson.encode({[1000] = 1})
+return cjson.encode({type})
+return cjson.encode({[true] = 1})
+return cjson.encode(1/0)
+local t = {} t[1] = t return cjson.encode(t)
+return cjson.encode(cjson.decode(' [1, -2.5e3, "\\u00e9\\ud83d\\ude00\\/\\n", {"a": null}, [], false, 1E2] '))
+local r = {} for i, s in ipairs({'', '[', '[1,]', '{1:2}', '{"a" 1}', '{"a":1]', '1 2', 'nul', '"a'}) do r[i] = {pcall(cjson.decode, s)} end return r
+local r = {} for i, s in ipairs({'"\\x"', '"\\ud800"', '"\\u12"', '[1 2]', '-', "'a'"}) do r[i] = {pcall(cjson.decode, s)} end return r
+return cmsgpack.pack(0, 127, 128, 256, 65536, 2^32, -1, -32, -33, -129, -32769, -2^31 - 1, 0.5, 0.1, 1/0, 2^64, nil, true, type)
+return cmsgpack.pack('', ('x'):rep(31), ('x'):rep(32), ('x'):rep(256), {}, {1, {2}}, {a = 1}, {[2] = 1})
+return cjson.encode({cmsgpack.unpack(cmsgpack.pack(-2^40, 2^40, -200, 0.5, 0.1, 'x', {1, {a = false}}, ('y'):rep(300)))})
+return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 2, 1)}, {pcall(cmsgpack.unpack, '\146\1')}, {pcall(cmsgpack.unpack, '\193')}}
+return {bit.tobit(2^32 + 5), bit.tobit(-1.5), bit.bnot(0), bit.band(7, 6, 3), bit.bor(1, 8), bit.bxor(5, 1), bit.bswap(0x12345678)}
+return {bit.lshift(1, 31), bit.lshift(1, 33), bit.rshift(-1, 28), bit.arshift(-256, 4), bit.rol(-2, 1), bit.ror(1, 1), bit.tohex(-2, -4), bit.tohex(10)}
+math.randomseed(1) local a = math.random(5, 9) math.randomseed(1) return {a == math.random(5, 9), a >= 5 and a <= 9, pcall(math.random, 0)}
+""".strip().splitlines()
+
+SHEBANGS = ["#!lua\nerror('line')", "#!lua flags=no-writes\nredis.call('del', 'k')", "#!lua flags=x\n", "#!lua x\n", "#!js\n", "#!lua"]
+
+RUNAWAY = {
+    "a loop": "while true do end",
+    "a loop in pcall": "while true do pcall(function() while true do end end) end",
+    "reads": "while true do redis.call('get', 'k') end",
+    "writes": "for i = 1, 1e9 do redis.call('set', i, i) end",
+    "one growing hash": "for i = 1, 1e9 do redis.call('hset', 'h', i, i) end",
+    "large values": "local s = ('x'):rep(1e3):rep(4e3) for i = 1, 1e9 do redis.call('set', i, s) end",
+    "large replies": "redis.call('setrange', 'big', 8e6, 'x') while true do redis.call('get', 'big') end",
+    "publishing": "while true do redis.call('publish', 'c', 'm') end",
+    "flushing": "while true do redis.call('flushall') end",
+    "a costly pattern": "string.find(('a'):rep(1e4), '.-.-.-.-.-b')",
+    "a long pattern": "string.find(('a'):rep(1e6), ('a?'):rep(1e6))",
+    "a huge string": "string.rep('x', 2^31 - 1)",
+    "a doubling string": "local s = 'x' while true do s = s .. s end",
+    "tables as keys": "local t = {} while true do t[{}] = true end",
+    "a reply without end": "local t = {} t[1], t[2] = t, t return t",
+    "slow arithmetic": "local x = 1e-310 while true do x = math.fmod(1e308, x) * 1e-5 + 1e-310 tostring(x) end",
+}
+
+
+@pytest.fixture(scope="module")
+def node():
+    with servers.simplekv(PORT):
+        yield redis.Redis(port=PORT + 1, protocol=2, socket_timeout=120)
+
+
+@pytest.fixture(scope="module")
+def both(node):
+    with servers.redis(PORT + 2):
+        yield [Server(f"127.0.0.1:{port}") for port in (PORT + 2, PORT + 1)]
+
+
+def assert_same(both, commands):
+    for server in both:
+        server.send(commands)
+    expected, actual = ([server.reply() for _ in commands] for server in both)
+    assert actual[1:] == expected[1:]
+
+
+@pytest.mark.parametrize("protocol", "23")
+@pytest.mark.parametrize("script", SAME_AS_REDIS + SHEBANGS)
+def test_a_script_answers_as_in_redis(both, script, protocol):
+    assert_same(both, [["HELLO", protocol], ["FLUSHALL"], ["EVAL", script, "1", "k", "a"], ["TYPE", "k"]])
+
+
+def test_the_commands_answer_as_in_redis(both):
+    name = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+    lines = f"""PING; SCRIPT FLUSH; EVALSHA {name} 0; SCRIPT LOAD return~1; SCRIPT EXISTS {name} x; EVALSHA {name.upper()} 0
+        EVALSHA_RO {name} 0; EVAL x 1; EVAL x -1; EVAL x y; EVAL_RO redis.call('del','k') 0; SCRIPT LOAD +; SCRIPT KILL; SCRIPT LOAD
+        SCRIPT FLUSH x; SCRIPT NOTHING; MULTI; EVALSHA {name} 0; EVAL error('x') 0; SCRIPT FLUSH; EVALSHA {name} 0; EXEC"""
+    assert_same(both, [[word.replace("~", " ") for word in line.split()] for line in lines.replace("\n", ";").split(";")])
+
+
+@pytest.mark.parametrize("title", RUNAWAY)
+def test_a_runaway_script_changes_nothing(node, title):
+    node.flushall()
+    node.set("k", "before")
+    start = time.monotonic()
+    with pytest.raises(redis.ResponseError, match="has changed nothing"):
+        node.eval("redis.call('set', 'k', 'after') " + RUNAWAY[title], 0)
+    print(f"{title}: {time.monotonic() - start:.2f} s")
+    assert node.keys() == [b"k"]
+    assert node.eval("return redis.call('get', 'k')", 0) == b"before"
+
+
+def test_scripts_share_a_limit_in_a_transaction_but_not_in_a_pipeline(node):
+    for is_transaction in (True, False):
+        pipeline = node.pipeline(transaction=is_transaction).eval("while true do end", 0).eval("return 1", 0)
+        first, second = pipeline.execute(raise_on_error=False)
+        assert "took too long" in str(first)
+        assert "took too long" in str(second) if is_transaction else second == 1
+
+
+def test_maxmemory_stops_a_script_only_before_its_first_write(node):
+    node.config_set("maxmemory", 1)
+    try:
+        with pytest.raises(redis.OutOfMemoryError):
+            node.eval("redis.call('set', 'k', 1)", 0)
+        assert node.eval("redis.call('del', 'k') return redis.call('incr', 'k')", 0) == 1
+    finally:
+        node.config_set("maxmemory", 0)
+
+
+def test_scripts_are_atomic_on_three_nodes_and_their_effects_are_replicated():
+    source = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('mset', KEYS[1], n, 'random', math.random()) return n"
+    with tempfile.TemporaryDirectory() as folder, Nodes(folder, PORT + 20, "params.writes = 3") as nodes:
+        for n in NUMBERS:
+            nodes.start(n)
+        nodes.wait_until_serving(120)
+        clients = [nodes.client(n, 120) for n in NUMBERS]
+
+        def count(client):
+            first = client.eval(source, 1, "counter")
+            name = client.eval("return redis.sha1hex(ARGV[1])", 0, source)
+            return [first] + [client.evalsha(name, 1, "counter") for _ in range(99)]
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            assert sorted(n for counts in pool.map(count, clients) for n in counts) == list(range(1, 301))
+        assert len({tuple(client.mget("counter", "random")) for client in clients}) == 1
+        assert nodes.failures() == []
+
+
+if __name__ == "__main__":
+    sys.exit(pytest.main([__file__, "-q", "-p", "no:cacheprovider", *sys.argv[1:]]))
