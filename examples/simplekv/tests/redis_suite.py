@@ -16,7 +16,8 @@ import servers
 
 PORT = 25620
 TYPES = ["string", "incr", "hash", "set", "zset", "list", "list-2", "list-3", "stream"]
-UNITS = [f"unit/type/{name}" for name in TYPES] + ["unit/expire", "unit/keyspace", "unit/multi", "unit/scan", "unit/pubsub"]
+OTHERS = ["expire", "keyspace", "multi", "scan", "pubsub", "scripting"]
+UNITS = [f"unit/type/{name}" for name in TYPES] + [f"unit/{name}" for name in OTHERS]
 
 # The tests tune, inspect and reload the internals of Redis. Their client skips these commands, so that the rest of a test can run.
 SKIPPED_COMMANDS = r"""
@@ -44,7 +45,7 @@ MISSING = {
     "XINFO and XSETID": "^XSETID|^XADD (can CREATE|advances)|recorded first entry|XDEL ID behaves|rewrite into AOF|^XDEL fuzz",
     "Redis's stream nodes": "LIMIT consecutive|^XTRIM with (MAXLEN option basic|LIMIT delete|~ MAXLEN can)|and LIMIT can propagate",
     "replication": "Lazy-expire should not be wrapped",
-    "Lua": "script timeout",
+    "the BUSY state of scripts": "script timeout|^Timedout",
     "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client",
     "CLIENT REPLY and CLIENT UNBLOCK": "CLIENT REPLY|client unblock",
     "SAVE and SHUTDOWN": "^MULTI with (SAVE|SHUTDOWN)",
@@ -78,6 +79,9 @@ def main():
         # This test relies on one for streams to empty the database.
         keyspace = pathlib.Path(folder, "tests/unit/keyspace.tcl")
         keyspace.write_text(keyspace.read_text().replace("test {MOVE basic usage} {", "test {MOVE basic usage} { r flushdb"))
+        # Each test of scripts would run a second time with FCALL.
+        scripting = pathlib.Path(folder, "tests/unit/scripting.tcl")
+        scripting.write_text(scripting.read_text().replace("foreach is_eval {0 1}", "foreach is_eval {1}"))
         for unit in sys.argv[2:] or UNITS:
             output = run(folder, unit)
             passed, failed, missing, ignored = (len(re.findall(rf"^\[{word}\]", output, re.M)) for word in ["ok", "err", "skip", "ignore"])
