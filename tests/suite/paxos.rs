@@ -176,9 +176,11 @@ fn applications_and_gateways_pass_their_tests() {
 
 #[test]
 fn a_restored_cluster_has_every_acknowledged_command() {
-    let (code, report) = sim("restore.toml --seed 1 --seeds 3");
-    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
-    assert!(report["least"]["restores"].as_u64() > Some(0), "{report}");
+    for seed in 1..=3 {
+        let (code, report) = sim(&format!("restore.toml --seed {seed} --seeds 1"));
+        assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+        assert!(report["faults"]["restores"].as_u64() > Some(0), "{report}");
+    }
 }
 
 #[test]

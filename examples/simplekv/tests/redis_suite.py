@@ -59,7 +59,7 @@ def run(folder, unit):
     options += ["--ignore-encoding", "--ignore-digest", "--tags", "-needs:repl"]
     for tests in MISSING.values():
         options += ["--skiptest", "/" + tests]
-    with servers.simplekv(PORT, settings='mode = "plain"\ndurability = "none"'):
+    with servers.simplekv(PORT, settings='mode = "plain"\ndurability = "none"\nparams.script_steps = 200_000_000'):
         return subprocess.run(
             ["tclsh", "tests/test_helper.tcl", *options],
             cwd=folder,

@@ -60,7 +60,7 @@ return cjson.encode({cmsgpack.unpack(cmsgpack.pack(-2^40, 2^40, -200, 0.5, 0.1, 
 return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 2, 1)}, {pcall(cmsgpack.unpack, '\146\1')}, {pcall(cmsgpack.unpack, '\193')}}
 return {bit.tobit(2^32 + 5), bit.tobit(-1.5), bit.bnot(0), bit.band(7, 6, 3), bit.bor(1, 8), bit.bxor(5, 1), bit.bswap(0x12345678)}
 return {bit.lshift(1, 31), bit.lshift(1, 33), bit.rshift(-1, 28), bit.arshift(-256, 4), bit.rol(-2, 1), bit.ror(1, 1), bit.tohex(-2, -4), bit.tohex(10)}
-math.randomseed(1) local a = math.random(5, 9) math.randomseed(1) return {a == math.random(5, 9), a >= 5 and a <= 9, pcall(math.random, 0)}
+math.randomseed(1) local a = math.random(5, 9) math.randomseed(1) return {a == math.random(5, 9), a >= 5 and a <= 9, (pcall(math.random, 0))}
 """.strip().splitlines()
 
 SHEBANGS = ["#!lua\nerror('line')", "#!lua flags=no-writes\nredis.call('del', 'k')", "#!lua flags=x\n", "#!lua x\n", "#!js\n", "#!lua"]

@@ -31,7 +31,7 @@ use sandbox::{Image, Limit, Progress, Sandbox};
 use std::collections::HashMap;
 
 /// This many of Lua's basic blocks take about as long as a step of the machine.
-const BLOCKS_PER_STEP: u64 = 8;
+const BLOCKS_PER_STEP: u64 = 2;
 /// The cache of compiled scripts starts over at this size.
 const CACHE_BYTES: usize = 32 << 20;
 
