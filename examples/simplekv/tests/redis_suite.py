@@ -26,7 +26,7 @@ proc ::redis::__dispatch__ {id method args} {
     switch -regexp [string tolower "$method [lindex $args 0] [lindex $args 1]"] {
         {^config get (hash|list|set|zset|rdb)-} { return [list [lindex $args 1] 128] }
         {^config set ((hash|list|set|zset|stream|rdb)-|save|appendonly|aof-|client-query|proto-max)} -
-        {^debug (reload|loadaof|quicklist|set-active-expire)} -
+        {^debug (reload|loadaof|quicklist|set-active-expire|set-disable-deny)} -
         {^function flush} { return OK }
         {^(object refcount|memory usage)} { return 1 }
     }
@@ -41,11 +41,14 @@ MISSING = {
     "SORT": "SORT",
     "SWAPDB": "SWAPDB",
     "DUMP and RESTORE": "ziplist of various encodings",
-    "consumer groups": "stream-cgroups|^Blocking commands ignores the timeout|^XGROUP|^XINFO",
+    "consumer groups": "stream-cgroups|^Blocking commands ignores the timeout|^XGROUP|^XINFO|run XREAD and XREADGROUP",
     "XINFO and XSETID": "^XSETID|^XADD (can CREATE|advances)|recorded first entry|XDEL ID behaves|rewrite into AOF|^XDEL fuzz",
     "Redis's stream nodes": "LIMIT consecutive|^XTRIM with (MAXLEN option basic|LIMIT delete|~ MAXLEN can)|and LIMIT can propagate",
-    "replication": "Lazy-expire should not be wrapped",
+    "replication": "Lazy-expire should not be wrapped|not enough good replicas",
     "the BUSY state of scripts": "script timeout|^Timedout",
+    "ACL and CLUSTER": "^Script ACL check|^CLUSTER RESET",
+    "DEBUG": "protocol parsing$|^Script (block the time|delete the expired key)",
+    "error statistics in INFO": "^Consistent eval error reporting|^LUA redis.error_reply API",
     "keyspace notifications": "^Keyspace notifications|DEBUG SLEEP on blocked client",
     "CLIENT REPLY and CLIENT UNBLOCK": "CLIENT REPLY|client unblock",
     "SAVE and SHUTDOWN": "^MULTI with (SAVE|SHUTDOWN)",

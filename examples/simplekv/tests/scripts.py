@@ -15,14 +15,16 @@ from nodes import NUMBERS, Nodes
 
 PORT = 25820
 
-# One script per line. Each runs with the key `k` and the argument `a`, in RESP2 and RESP3.
-SAME_AS_REDIS = r"""
+# One script per line, unless the next is indented. Each runs with the key `k` and the argument `a`, in RESP2 and RESP3.
+SAME_AS_REDIS = (
+    r"""
 return {KEYS, ARGV, 1.9, -1.9, 1e300, 0/0, true, false, 'x\0y', {ok = 'a\r\nb'}, {err = 'E x'}, {{}}, type, nil, 5}
 return {{double = 0.1}, {double = 1/0}, {big_number = '12\r3'}, {map = {a = 1}}, {set = {a = 1}}}
 return {verbatim_string = {format = 'txt', string = 'hello'}}
 redis.setresp(3) return {true, false, redis.call('get', 'none') == nil, redis.call('zscore', 'none', 'a') == nil}
 redis.call('zadd', 'k', 1.5, 'a') redis.setresp(3) return {redis.call('zscore', 'k', 'a'), redis.call('zrange', 'k', 0, 1, 'withscores')}
-redis.call('hset', 'k', 'a', 1) redis.call('sadd', 's', 'm') redis.setresp(3) return {redis.call('hgetall', 'k'), redis.call('smembers', 's')}
+redis.call('hset', 'k', 'a', 1) redis.call('sadd', 's', 'm') redis.setresp(3) return {redis.call('hgetall', 'k'),
+    redis.call('smembers', 's')}
 return {redis.call('set', 'k', 0.1), redis.call('get', 'k'), redis.call('set', 'k', 2^53), redis.call('get', 'k'), redis.call('echo', 1e30)}
 return {redis.call('mget', 'k', 'k'), redis.call('lpop', 'k', 2), redis.call('ping'), redis.call('publish', 'c', 'm')}
 redis.call('set', 'k', 'x') return {redis.pcall('incr', 'k'), pcall(redis.call, 'lpush', 'k', 1)}
@@ -31,7 +33,10 @@ redis.call('set', 'k', 1) redis.call('flushall') return redis.call('dbsize')
 redis.call('select', 3) redis.call('set', 'k', 1) return redis.call('dbsize')
 return {redis.pcall(), redis.pcall('nothing'), redis.pcall('get'), redis.pcall('get', {}), redis.pcall('multi'), redis.pcall('select', 99)}
 return {redis.pcall('eval', 'return 1', 0), redis.pcall('subscribe', 'c'), redis.pcall('blpop', 'k', 0), redis.pcall('watch', 'k')}
-return {redis.call('xadd', 'k', '1-1', 'a', 'b'), redis.call('xread', 'streams', 'k', 0), redis.pcall('xread', 'block', 0, 'streams', 'k', 0)}
+return {redis.call('xadd', 'k', '1-1', 'a', 'b'), redis.call('xread', 'streams', 'k', 0),
+    redis.pcall('xread', 'block', 0, 'streams', 'k', 0)}
+local t = {} for i = 1, 7999 do t[i] = i end return redis.call('lpush', 'k', unpack(t))
+local t = {1} while pcall(unpack, t) do for i = 1, #t do t[#t + 1] = i end end return #t
 error('plain')
 error({err = 'CODE table'})
 error()
@@ -52,16 +57,23 @@ return cjson.encode({[true] = 1})
 return cjson.encode(1/0)
 local t = {} t[1] = t return cjson.encode(t)
 return cjson.encode(cjson.decode(' [1, -2.5e3, "\\u00e9\\ud83d\\ude00\\/\\n", {"a": null}, [], false, 1E2] '))
-local r = {} for i, s in ipairs({'', '[', '[1,]', '{1:2}', '{"a" 1}', '{"a":1]', '1 2', 'nul', '"a'}) do r[i] = {pcall(cjson.decode, s)} end return r
+local r = {} for i, s in ipairs({'', '[', '[1,]', '{1:2}', '{"a" 1}', '{"a":1]', '1 2', 'nul', '"a'})
+    do r[i] = {pcall(cjson.decode, s)} end return r
 local r = {} for i, s in ipairs({'"\\x"', '"\\ud800"', '"\\u12"', '[1 2]', '-', "'a'"}) do r[i] = {pcall(cjson.decode, s)} end return r
 return cmsgpack.pack(0, 127, 128, 256, 65536, 2^32, -1, -32, -33, -129, -32769, -2^31 - 1, 0.5, 0.1, 1/0, 2^64, nil, true, type)
 return cmsgpack.pack('', ('x'):rep(31), ('x'):rep(32), ('x'):rep(256), {}, {1, {2}}, {a = 1}, {[2] = 1})
 return cjson.encode({cmsgpack.unpack(cmsgpack.pack(-2^40, 2^40, -200, 0.5, 0.1, 'x', {1, {a = false}}, ('y'):rep(300)))})
-return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 2, 1)}, {pcall(cmsgpack.unpack, '\146\1')}, {pcall(cmsgpack.unpack, '\193')}}
+return {{cmsgpack.unpack_one('\1\2\3', 1)}, {cmsgpack.unpack_limit('\1\2\3', 2, 1)},
+    {pcall(cmsgpack.unpack, '\146\1')}, {pcall(cmsgpack.unpack, '\193')}}
 return {bit.tobit(2^32 + 5), bit.tobit(-1.5), bit.bnot(0), bit.band(7, 6, 3), bit.bor(1, 8), bit.bxor(5, 1), bit.bswap(0x12345678)}
-return {bit.lshift(1, 31), bit.lshift(1, 33), bit.rshift(-1, 28), bit.arshift(-256, 4), bit.rol(-2, 1), bit.ror(1, 1), bit.tohex(-2, -4), bit.tohex(10)}
-math.randomseed(1) local a = math.random(5, 9) math.randomseed(1) return {a == math.random(5, 9), a >= 5 and a <= 9, (pcall(math.random, 0))}
-""".strip().splitlines()
+return {bit.lshift(1, 31), bit.lshift(1, 33), bit.rshift(-1, 28), bit.arshift(-256, 4), bit.rol(-2, 1),
+    bit.ror(1, 1), bit.tohex(-2, -4), bit.tohex(10)}
+math.randomseed(1) local a = math.random(5, 9) math.randomseed(1)
+    return {a == math.random(5, 9), a >= 5 and a <= 9, (pcall(math.random, 0))}
+""".replace("\n    ", " ")
+    .strip()
+    .splitlines()
+)
 
 SHEBANGS = ["#!lua\nerror('line')", "#!lua flags=no-writes\nredis.call('del', 'k')", "#!lua flags=x\n", "#!lua x\n", "#!js\n", "#!lua"]
 

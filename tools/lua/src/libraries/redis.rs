@@ -46,6 +46,7 @@ fn command(lua: &mut Lua) -> bool {
             }
         }
     }
+    lua.pop(lua.top());
     lua.pause();
     Reader(lua.input()).push(lua);
     !lua.input().starts_with(b"-")
