@@ -6,6 +6,8 @@
 mod common;
 #[path = "../common/expectations.rs"]
 mod expectations;
+#[path = "../../src/extensions.rs"]
+mod extensions;
 
 mod command;
 mod counts;

@@ -50,6 +50,7 @@ fn compile(name: &str) -> Program {
 /// Time and frame of the start and of each input of the example's trace, with the timers that fire as
 /// the process set them.
 fn inputs(program: &Program, name: &str) -> Vec<(u64, Vec<u8>)> {
+    crate::extensions::register();
     let options = Options::reproducible(name);
     let whose = Whose { program, own: name };
     let trace = root().join(format!("examples/{name}/trace.jsonl"));

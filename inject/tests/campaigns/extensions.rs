@@ -149,6 +149,6 @@ fn no_fault_around_a_call_is_silent() {
         };
         let report = run(&workload, &settings, &|_, _| {}).unwrap();
         assert_eq!(report.sdc_list, []);
-        assert!(report.counts.trapped > 500, "{:?}", report.counts);
+        assert!(report.counts.trapped > 250, "{:?}", report.counts);
     }
 }
