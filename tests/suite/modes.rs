@@ -37,6 +37,7 @@ fn modules(name: &str, text: &str) -> Vec<SourceFile> {
 }
 
 fn compile(name: &str) -> Program {
+    crate::extensions::register();
     let file = format!("{name}.pasc");
     let text = std::fs::read_to_string(root().join(format!("examples/{name}/{file}")));
     let text = text.expect("the example is text");
@@ -50,7 +51,6 @@ fn compile(name: &str) -> Program {
 /// Time and frame of the start and of each input of the example's trace, with the timers that fire as
 /// the process set them.
 fn inputs(program: &Program, name: &str) -> Vec<(u64, Vec<u8>)> {
-    crate::extensions::register();
     let options = Options::reproducible(name);
     let whose = Whose { program, own: name };
     let trace = root().join(format!("examples/{name}/trace.jsonl"));
