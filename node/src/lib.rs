@@ -42,6 +42,7 @@ pub use caller::Caller;
 pub use cores::{release_core, use_two_cores};
 pub use endpoint::Endpoint;
 pub use error::Failed;
+pub use hardware::RECENT_FAULTS;
 pub use journal::{
     create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,
 };

@@ -132,6 +132,9 @@ pub struct Restarts {
     pub hang: u64,
     /// After a signal such as SIGSEGV.
     pub crash: u64,
+    /// The hardware faults of the hour before the last restart, including its cause.
+    #[serde(skip)]
+    pub recent_faults: usize,
 }
 
 /// A process that lives on the node.

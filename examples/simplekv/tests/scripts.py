@@ -104,6 +104,16 @@ def node():
 
 
 @pytest.fixture(scope="module")
+def cluster():
+    """No node counts as dead, however slow the machine is."""
+    with tempfile.TemporaryDirectory() as folder, Nodes(folder, PORT + 20, "params = { writes = 3, silence = 30_000_000 }") as nodes:
+        for n in NUMBERS:
+            nodes.start(n)
+        nodes.wait_until_serving(120)
+        yield nodes
+
+
+@pytest.fixture(scope="module")
 def both(node):
     with servers.redis(PORT + 2):
         yield [Server(f"127.0.0.1:{port}") for port in (PORT + 2, PORT + 1)]
@@ -160,23 +170,42 @@ def test_maxmemory_stops_a_script_only_before_its_first_write(node):
         node.config_set("maxmemory", 0)
 
 
-def test_scripts_are_atomic_on_three_nodes_and_their_effects_are_replicated():
+def test_eviction_catches_up_with_a_script_that_adds_many_keys(node):
+    node.flushall()
+    node.script_flush()
+    node.execute_command("CONFIG SET maxmemory 5000000 maxmemory-policy allkeys-random")
+    try:
+        node.eval("for i = 1, 5000 do redis.call('set', i, ARGV[1]) end", 0, "x" * 2000)
+        servers.measure.wait_for("eviction", lambda: node.info()["used_memory"] <= 5_000_000, 120)
+        assert node.dbsize() > 0
+    finally:
+        node.execute_command("CONFIG SET maxmemory 0 maxmemory-policy noeviction")
+
+
+def test_what_is_too_large_gets_an_error(cluster):
+    client = cluster.client(2, 120)
+    with pytest.raises(redis.ResponseError, match="too large to pass on"):
+        client.eval("return 1", 0, *["x" * 4_000_000] * 5)
+    with pytest.raises(redis.ResponseError, match="has run on another node"):
+        client.eval("local s = 'x' for i = 1, 20 do s = s .. s end return {" + "s," * 17 + "}", 0)
+    assert client.eval("return 1", 0) == 1
+
+
+def test_scripts_are_atomic_on_three_nodes_and_their_effects_are_replicated(cluster):
     source = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('mset', KEYS[1], n, 'random', math.random()) return n"
-    with tempfile.TemporaryDirectory() as folder, Nodes(folder, PORT + 20, "params.writes = 3") as nodes:
-        for n in NUMBERS:
-            nodes.start(n)
-        nodes.wait_until_serving(120)
-        clients = [nodes.client(n, 120) for n in NUMBERS]
+    clients = [cluster.client(n, 120) for n in NUMBERS]
 
-        def count(client):
-            first = client.eval(source, 1, "counter")
-            name = client.eval("return redis.sha1hex(ARGV[1])", 0, source)
-            return [first] + [client.evalsha(name, 1, "counter") for _ in range(99)]
+    def count(client):
+        first = client.eval(source, 1, "counter")
+        with pytest.raises(redis.ResponseError, match="took too long"):
+            client.eval("redis.call('del', 'counter') while true do end", 0)
+        name = client.eval("return redis.sha1hex(ARGV[1])", 0, source)
+        return [first] + [client.evalsha(name, 1, "counter") for _ in range(99)]
 
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            assert sorted(n for counts in pool.map(count, clients) for n in counts) == list(range(1, 301))
-        assert len({tuple(client.mget("counter", "random")) for client in clients}) == 1
-        assert nodes.failures() == []
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        assert sorted(n for counts in pool.map(count, clients) for n in counts) == list(range(1, 301))
+    assert len({tuple(client.mget("counter", "random")) for client in clients}) == 1
+    assert cluster.failures() == []
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ use pasc_host::machine::Machine;
 use pasc_vm::process::{Damage, Owner};
 use serde::Serialize;
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// Faults count towards the limit for this long.
@@ -17,6 +18,9 @@ const SEARCH_REST: u32 = 20;
 /// Searches that take less need no rest.
 const QUICK_SEARCH: Duration = Duration::from_millis(2);
 const PAGE_WORDS: usize = 64;
+
+/// How many faults count towards the limit. A signal handler can read it, to pass it on as [`Restarts::recent_faults`].
+pub static RECENT_FAULTS: AtomicUsize = AtomicUsize::new(0);
 
 /// The repairs of one copy of one variable.
 #[derive(Clone, Serialize)]
@@ -41,9 +45,10 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    /// The node does not know when it restarted before, so all those restarts count from now.
+    /// The node does not know when the faults before a restart happened, so they count from now.
     pub(super) fn new(limit: usize, restarts: Restarts, log: &Logbook) -> Faults {
-        let earlier = limit.min((restarts.trap + restarts.crash) as usize);
+        let earlier = limit.min(restarts.recent_faults);
+        RECENT_FAULTS.store(earlier, Ordering::Relaxed);
         Faults {
             limit,
             recent: vec![Instant::now(); earlier].into(),
@@ -60,6 +65,12 @@ impl Faults {
         if self.recent.len() > self.limit {
             self.recent.pop_front();
         }
+        self.forget_old();
+    }
+
+    pub(super) fn forget_old(&mut self) {
+        self.recent.retain(|fault| fault.elapsed() < WINDOW);
+        RECENT_FAULTS.store(self.recent.len(), Ordering::Relaxed);
     }
 
     /// All damage to one copy of a page counts as one fault.

@@ -14,6 +14,7 @@ use crate::logbook::Logbook;
 use crate::processes::Processes;
 use crate::setup::{Level, Restarts, Scrubbing};
 use background::Background;
+pub use faults::RECENT_FAULTS;
 use faults::{Faults, Repaired};
 use pace::Pace;
 use serde::Serialize;
@@ -112,6 +113,7 @@ impl Hardware {
     /// Called every second.
     pub(crate) fn tick(&mut self, journal: &mut Journal) -> Result<(), Halt> {
         self.background.check_files_if_due(journal);
+        self.faults.forget_old();
         self.lost_core = cores::pin_lanes().err();
         if let Some(problem) = self.problem() {
             self.log.remind(Level::Error, &problem);

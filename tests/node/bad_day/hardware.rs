@@ -61,6 +61,15 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
     node.await_metric("pasc_restarts_total{cause=\"trap\"} 0");
     assert!(node.get("/ready").contains("replace this machine"));
     assert_eq!(node.ask("add"), 1);
+
+    // A restart does not make the machine look healthy.
+    nix::sys::signal::kill(
+        nix::unistd::Pid::from_raw(pid(&node)),
+        nix::sys::signal::SIGABRT,
+    )
+    .unwrap();
+    node.await_metric("pasc_restarts_total{cause=\"crash\"} 1");
+    assert!(node.get("/ready").contains("replace this machine"));
 }
 
 #[test]

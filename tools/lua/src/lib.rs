@@ -108,7 +108,7 @@ impl Extension for Scripts {
 fn error_reply(limit: Limit) -> &'static [u8] {
     match limit {
         Limit::Time => {
-            b"-ERR The script took too long. It was stopped, and has changed nothing\r\n"
+            b"-ERR The script took too long for `script_steps`. It was stopped, and has changed nothing\r\n"
         }
         Limit::Memory => {
             b"-ERR The script needed too much memory. It was stopped, and has changed nothing\r\n"

@@ -13,7 +13,7 @@ use crate::plan::Plan;
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, raise, sigaction};
 use pasc_console::exit::{Code, Failed};
-use pasc_node::{Node, Pulse, Restarts, Stopper};
+use pasc_node::{Node, Pulse, RECENT_FAULTS, Restarts, Stopper};
 use std::ffi::{CString, OsString, c_char, c_int};
 use std::fs::File;
 use std::io::{self, Write};
@@ -45,6 +45,8 @@ enum Event {
     Crash,
     Useful,
     Stop,
+    /// Written before the cause of a restart, once for each recent hardware fault.
+    Fault,
 }
 
 struct Prepared {
@@ -178,9 +180,14 @@ pub fn back_off() -> Result<Restarts, Failed> {
             log::warn!("restarting after {cause}");
         }
     }
+    let is_fault = |byte: &&u8| **byte == Event::Fault as u8;
+    restarts.recent_faults = history.iter().rev().skip(1).take_while(is_fault).count();
+    // The node may restart again before it runs.
+    RECENT_FAULTS.store(restarts.recent_faults, Ordering::Relaxed);
     match history
         .iter()
         .rev()
+        .filter(|byte| !is_fault(byte))
         .take_while(|byte| **byte != Event::Useful as u8)
         .count() as u32
     {
@@ -271,6 +278,10 @@ fn restart(cause: Event) -> ! {
             .is_some_and(|(_, pulse)| pulse.load(Ordering::Relaxed) > USEFUL_PULSE)
         {
             note(Event::Useful);
+        }
+        let is_fault = !matches!(cause, Event::Hang);
+        for _ in 0..RECENT_FAULTS.load(Ordering::Relaxed) + usize::from(is_fault) {
+            note(Event::Fault);
         }
         note(cause);
         pasc_node::release_core();
