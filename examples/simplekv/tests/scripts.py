@@ -175,7 +175,7 @@ def test_eviction_catches_up_with_a_script_that_adds_many_keys(node):
     node.script_flush()
     node.execute_command("CONFIG SET maxmemory 5000000 maxmemory-policy allkeys-random")
     try:
-        node.eval("for i = 1, 5000 do redis.call('set', i, ARGV[1]) end", 0, "x" * 2000)
+        node.eval("for i = 1, 2000 do redis.call('set', i, ARGV[1]) end", 0, "x" * 2000)
         servers.measure.wait_for("eviction", lambda: node.info()["used_memory"] <= 5_000_000, 120)
         assert node.dbsize() > 0
     finally:

@@ -36,7 +36,7 @@ fn metric(node: &Probe, name: &str) -> Option<f64> {
 #[test]
 fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
     let cluster = Cluster::new("repair", 1);
-    let node = cluster.start(1, &["--set=nodes.scrub=0s", "--set=nodes.max_faults=4"]);
+    let mut node = cluster.start(1, &["--set=nodes.scrub=0s", "--set=nodes.max_faults=4"]);
     let places = hide_secret(&node);
     for bit in [3, 61] {
         assert!(node.get("/ready").contains("200 OK"));
@@ -68,7 +68,7 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
         nix::sys::signal::SIGABRT,
     )
     .unwrap();
-    node.await_metric("pasc_restarts_total{cause=\"crash\"} 1");
+    node.await_restart("crash");
     assert!(node.get("/ready").contains("replace this machine"));
 }
 

@@ -30,7 +30,7 @@ pub struct Source<'p> {
 
 enum Link {
     Running(Box<Session>),
-    Stopped(Offline),
+    Stopped(Box<Offline>),
 }
 
 /// What to tell the operator after an export.
@@ -66,7 +66,8 @@ impl<'p> Source<'p> {
 
     /// Takes the processes of a stopped node.
     pub fn stopped(plan: &'p Plan, node: usize, offline: Offline) -> Result<Source<'p>, Failed> {
-        let (server, link) = (Server::of(plan, node)?, Link::Stopped(offline));
+        let server = Server::of(plan, node)?;
+        let link = Link::Stopped(Box::new(offline));
         Ok(Source { server, link })
     }
 
