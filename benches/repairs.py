@@ -7,6 +7,7 @@ connection must stay open. Needs Linux, and kazoo and redis from PyPI."""
 import argparse
 import contextlib
 import json
+import logging
 import os
 import pathlib
 import random
@@ -60,6 +61,7 @@ class RedisClient:
 
 class ZooKeeperClient:
     def __init__(self, port: int) -> None:
+        logging.getLogger("kazoo").setLevel(logging.ERROR)
         self.client: Any = KazooClient(f"127.0.0.1:{port}", timeout=30)
         self.client.start(60)
         self.changes: list[str] = []

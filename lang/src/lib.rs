@@ -69,19 +69,20 @@ pub struct Compiled {
 
 /// Compiles a program without its tests, twice: see [`seal`].
 pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_eliding(source, true)
+    compile_twice::<true>(source)
 }
 
 /// The same as [`compile`], but the code copies every value that it reads. Tests compare the two.
 #[doc(hidden)]
 pub fn compile_without_elision(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_eliding(source, false)
+    compile_twice::<false>(source)
 }
 
-fn compile_eliding(source: &SourceFile, elides: bool) -> Result<Compiled, Vec<Diagnostic>> {
+/// `ELIDES` is a constant because a variable would be shared: one flipped bit would change both compilations alike.
+fn compile_twice<const ELIDES: bool>(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
     let once = || -> Result<Compiled, Vec<Diagnostic>> {
         let (module, files, warnings) = checked(black_box(source))?;
-        let program = codegen::generate(&module, &files, elides)?;
+        let program = codegen::generate(&module, &files, ELIDES)?;
         Ok(Compiled { program, warnings })
     };
     let (mut compiled, again) = match cores::has_second_core() {
