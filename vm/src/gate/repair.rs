@@ -204,19 +204,34 @@ mod tests {
         assert_eq!(repaired(|copies| same_word(copies, 1)), None);
         assert_eq!(repaired(|copies| same_word(copies, 2)), None);
         let both_fit = |[a, _]: &mut [StateCopy; 2]| {
-            a.words[WORD] ^= 1 << 63;
-            a.words[WORD + 1] ^= 1 << 63;
+            a.words[WORD] ^= 1 << 63 | 1 << 31;
+            a.words[WORD + 1] ^= 1 << 63 | 1 << 31;
         };
         assert_eq!(repaired(both_fit), None);
     }
 
     #[test]
     fn a_wrong_commit_does_not_win_against_a_copy_with_a_damaged_checksum() {
-        let found = repaired(|[a, b]| {
-            a.words[WORD] += 1;
-            a.add_checksums();
-            b.sums[PAGE] ^= 4;
-        });
-        assert_eq!(found, None);
+        for (place, bit) in (0..64).flat_map(|place| (0..64).map(move |bit| (place, 1 << bit))) {
+            let found = repaired(|[a, b]| {
+                a.words[WORD + place] ^= bit;
+                a.add_checksums();
+                b.sums[PAGE] ^= bit;
+            });
+            assert_eq!(found, None);
+        }
+    }
+
+    #[test]
+    fn a_wrong_commit_does_not_win_against_a_copy_whose_damaged_word_was_overwritten() {
+        for (place, bit) in (1..64).flat_map(|place| (0..64).map(move |bit| (place, 1 << bit))) {
+            let found = repaired(|[a, b]| {
+                a.words[WORD] ^= bit;
+                a.add_checksums();
+                let word = b.words[WORD + place];
+                b.sums[PAGE] = b.sums[PAGE].wrapping_add(checksum::change(place, word ^ bit, word));
+            });
+            assert_eq!(found, None);
+        }
     }
 }

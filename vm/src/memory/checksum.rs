@@ -1,4 +1,4 @@
-//! The checksum of a page of the state: the sum of its words, each times an odd weight for its place.
+//! The checksum of a page of the state: the sum of its words, each folded and multiplied by an odd weight for its place.
 //!
 //! A write changes the sum by the difference between the new and the old word, so a damaged word that is overwritten leaves
 //! a wrong checksum behind. Any damage to a single word changes the sum, and a page of zeros has the sum 0.
@@ -19,11 +19,18 @@ const WEIGHTS: PageWords = {
     weights
 };
 
+/// A reversible change that repeats the high half of a word in the low one. Otherwise a flip of a high bit would meet only a few
+/// bits of the weight, and could change one copy's checksum just as another flip has changed the other's.
+#[inline(always)]
+fn fold(word: u64) -> u64 {
+    word ^ word >> 32
+}
+
 /// What replacing the word at a place of a page adds to its checksum.
 #[inline(always)]
 pub(crate) fn change(place: usize, old: u64, new: u64) -> u64 {
     let weight = WEIGHTS[place % WEIGHTS.len()];
-    new.wrapping_sub(old).wrapping_mul(weight)
+    fold(new).wrapping_sub(fold(old)).wrapping_mul(weight)
 }
 
 /// The checksum of a page.
@@ -46,13 +53,20 @@ mod tests {
 
     #[test]
     fn flips_in_different_places_change_the_sum_differently() {
-        // The highest bits of a product depend on only a few bits of the weight.
-        let flips = (0..WEIGHTS.len()).flat_map(|place| (0..48).map(move |bit| (place, 1 << bit)));
-        let changes = flips.flat_map(|(place, bit)| [change(place, 0, bit), change(place, bit, 0)]);
-        assert_eq!(
-            changes.collect::<BTreeSet<_>>().len(),
-            2 * 48 * WEIGHTS.len()
-        );
-        assert!((0..WEIGHTS.len()).all(|place| change(place, 0, 1 << 63) != 0));
+        // Nor may one look like a flip in the checksum itself.
+        let in_sum = (0..64).flat_map(|bit| [1u64 << bit, (1u64 << bit).wrapping_neg()]);
+        let mut seen: BTreeSet<u64> = in_sum.chain([0]).collect();
+        for place in 0..WEIGHTS.len() {
+            // The effect of a flip depends on the bit, and on the one that it is folded with.
+            let pairs = (0..32).map(|low| [0, 1 << low, 1 << (low + 32), 0x1_0000_0001 << low]);
+            let flips = pairs.flat_map(|[none, low, high, both]| {
+                [(none, low), (none, high), (low, both), (high, both)]
+            });
+            let changes: BTreeSet<u64> = flips
+                .flat_map(|(a, b)| [change(place, a, b), change(place, b, a)])
+                .collect();
+            assert!(seen.is_disjoint(&changes), "place {place}");
+            seen.extend(changes);
+        }
     }
 }
