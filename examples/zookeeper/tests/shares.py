@@ -9,6 +9,7 @@ The speed of a virtual machine drifts, so each ratio is the median over pairs of
 
 import argparse
 import json
+import os
 import pathlib
 import re
 import statistics
@@ -77,7 +78,13 @@ def sample(options, servers, share, seconds, attempts=3):
 
 
 def disk_bytes(servers):
-    """How much a server has written to disk, on average."""
+    """How much the servers' disk has written, for each of them.
+
+    A process's own counter is only the second choice: Linux charges it a whole folio, up to 2 MiB, for a change of one block."""
+    device = os.stat(servers[0].directory).st_dev
+    statistics_file = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    if statistics_file.exists():
+        return 512 * int(statistics_file.read_text().split()[6]) / len(servers)
     counters = (pathlib.Path(f"/proc/{server.process.pid}/io").read_text() for server in servers)
     return statistics.mean(int(re.search(r"^write_bytes: (\d+)", text, re.MULTILINE)[1]) for text in counters)
 

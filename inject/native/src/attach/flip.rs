@@ -3,11 +3,12 @@
 use crate::tracer::tracee::{GENERAL, general};
 use nix::errno::Errno;
 use nix::sys::ptrace;
-use nix::sys::wait::{WaitPidFlag, waitpid};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
+use std::time::Duration;
 
 const PAGE: u64 = 4096;
 /// Attempts to find a page with data, or a thread that computes.
@@ -130,12 +131,22 @@ fn is_running(pid: i32, thread: i32) -> bool {
     })
 }
 
+/// Waits until a traced thread has stopped. A server that restarts with `exec` can lose the request, so it is repeated.
+fn stop(thread: Pid) -> Result<(), Errno> {
+    loop {
+        ptrace::interrupt(thread)?;
+        match waitpid(thread, Some(WaitPidFlag::__WALL | WaitPidFlag::WNOHANG))? {
+            WaitStatus::StillAlive => std::thread::sleep(Duration::from_micros(100)),
+            _ => return Ok(()),
+        }
+    }
+}
+
 /// Stops a thread for a moment. Nothing happens if it waits for the system, which has its registers then.
 fn flip_in(thread: Pid, draw: Draw) -> Result<Option<String>, Errno> {
     ptrace::seize(thread, ptrace::Options::empty())?;
     let flipped = (|| {
-        ptrace::interrupt(thread)?;
-        waitpid(thread, Some(WaitPidFlag::__WALL))?;
+        stop(thread)?;
         let mut registers = ptrace::getregs(thread)?;
         if registers.orig_rax.cast_signed() >= 0 {
             return Ok(None);
