@@ -99,8 +99,16 @@ fn start() -> Result<(), i32> {
     Err(NOT_STARTED)
 }
 
+/// Libraries call `cpuid` when they are first used. Its result names the core, so it would make runs of the same input differ.
+fn detect_processor_features() {
+    black_box(<sha1::Sha1 as sha1::Digest>::digest(black_box([0])));
+    black_box(<sha2::Sha256 as sha2::Digest>::digest(black_box([0])));
+    black_box(crc32fast::hash(black_box(&[0])));
+}
+
 /// Takes the workload, and runs it.
 fn started() -> Result<(), ()> {
+    detect_processor_features();
     let mut names = String::new();
     std::io::stdin().read_to_string(&mut names).map_err(drop)?;
     let mut names = names.lines();
