@@ -42,6 +42,8 @@ struct Next<'f> {
     /// For each piece, the length of its frame and of all data in that frame.
     lengths: [(usize, usize); PIECES],
     count: usize,
+    /// How many bytes of the first frame's data have been written before.
+    within: usize,
     /// Whether the connection ends after them.
     is_last: bool,
 }
@@ -52,6 +54,34 @@ impl Next<'_> {
         let mut pairs = self.pieces.iter().zip(&other.pieces);
         self.count == other.count && pairs.all(|(one, two)| ptr::eq(&**one, &**two))
     }
+
+    /// Where writing continues once the socket has taken this many bytes.
+    fn after(&self, written: usize) -> Progress {
+        let mut progress = Progress {
+            written,
+            frames: 0,
+            frame_bytes: 0,
+            within: self.within + written,
+        };
+        for (frame, data) in &self.lengths[..self.count] {
+            if *data > progress.within {
+                break;
+            }
+            progress.within -= data;
+            progress.frame_bytes += frame;
+            progress.frames += 1;
+        }
+        progress
+    }
+}
+
+struct Progress {
+    written: usize,
+    /// The frames that are complete, and their size.
+    frames: usize,
+    frame_bytes: usize,
+    /// How many bytes of the next frame's data have been written.
+    within: usize,
 }
 
 /// How far writing came.
@@ -164,10 +194,10 @@ impl Client {
     }
 
     fn write_frames(&mut self, wire: &mut Wire) -> Flow {
-        if !self.is_intact() {
-            return Flow::Damaged;
-        }
         loop {
+            if !self.is_intact() {
+                return Flow::Damaged;
+            }
             let Some(next) = self.next_pieces() else {
                 return Flow::Damaged;
             };
@@ -188,16 +218,18 @@ impl Client {
             }
             // A fault after the first check would reach the client, so check again right before writing.
             let again = black_box(&*self).next_pieces();
-            if !again.is_some_and(|again| again.is_same(&next)) {
+            let Some(again) = again.as_ref().filter(|again| again.is_same(&next)) else {
                 return Flow::Damaged;
-            }
-            let written = match next.pieces.iter().all(|piece| piece.is_empty()) {
-                true => Ok(0),
-                false => wire.write_vectored(&next.pieces[..next.count]),
             };
-            let lengths = next.lengths;
+            let written = match next.pieces.iter().all(|piece| piece.is_empty()) {
+                true => Ok([0; 2]),
+                false => wire.write_counted(&next.pieces[..next.count]),
+            };
             match written {
-                Ok(written) => self.advance(written, &lengths[..next.count]),
+                Ok([first, second]) => {
+                    let (first, second) = (next.after(first), again.after(second));
+                    self.advance(first, second);
+                }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Flow::Blocked,
                 Err(_) => return Flow::Over,
@@ -211,6 +243,7 @@ impl Client {
             pieces: [IoSlice::new(&[]); PIECES],
             lengths: [(0, 0); PIECES],
             count: 0,
+            within: self.within,
             is_last: false,
         };
         let mut within = self.within;
@@ -235,23 +268,70 @@ impl Client {
         Some(next)
     }
 
-    /// Drops the bytes that have been written.
-    fn advance(&mut self, written: usize, lengths: &[(usize, usize)]) {
-        self.written_bytes += written as u64;
-        let mut left = self.within + written;
-        for (frame, data) in lengths {
-            if *data > left {
-                break;
-            }
-            left -= data;
-            self.at += frame;
-            self.expected.pop_front();
-        }
-        self.checksum ^= (self.within ^ left) as u64;
-        self.within = left;
+    /// Drops the bytes that have been written. The position comes from one calculation, and what guards it from the other.
+    fn advance(&mut self, first: Progress, second: Progress) {
+        self.written_bytes += first.written as u64;
+        self.checksum ^= (self.within ^ second.within) as u64;
+        self.expected
+            .drain(..second.frames.min(self.expected.len()));
+        self.within = first.within;
+        self.at += first.frame_bytes;
         if 2 * self.at > self.frames.len() {
             self.frames.drain(..self.at);
             self.at = 0;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use pasc_vm::frame::{self, Header};
+
+    const ANSWERS: [&[u8]; 3] = [b"abcd", b"efgh", b"ij"];
+
+    fn client_with_answers() -> Client {
+        let source = "message Received { data: bytes }\nmessage Write { data: bytes }\non Received(m) { reply Write { data: m.data } }";
+        let source = pasc_lang::SourceFile::new("echo.pasc", source);
+        let program = pasc_lang::compile(&source).unwrap().program;
+        let protocol = Protocol::of(&program).unwrap();
+        let mut client = Client::new(0, 1, "ann".to_owned(), protocol);
+        for (number, data) in (1..).zip(ANSWERS) {
+            let header = Header {
+                fingerprint: program.types.fingerprint(program.messages[1].record),
+                incarnation: 0,
+                number,
+                sender: b"echo",
+                destination: b"ann",
+            };
+            let body = [&(data.len() as u32).to_le_bytes(), data].concat();
+            client.expect_output(number);
+            client.push(&frame::build(&header, &body).unwrap());
+        }
+        client
+    }
+
+    /// What the client would get next, after a write whose count has these two copies.
+    fn rest_after(first: usize, second: usize) -> Vec<u8> {
+        let mut client = client_with_answers();
+        let next = client.next_pieces().unwrap();
+        let (first, second) = (next.after(first), next.after(second));
+        client.advance(first, second);
+        let next = client.next_pieces().filter(|_| client.is_intact());
+        let pieces = next.iter().flat_map(|next| &next.pieces[..next.count]);
+        pieces.flat_map(|piece| piece.to_vec()).collect()
+    }
+
+    #[test]
+    fn a_damaged_count_of_written_bytes_repeats_and_skips_nothing() {
+        let all = ANSWERS.concat();
+        for right in 0..=all.len() {
+            assert_eq!(rest_after(right, right), all[right..]);
+            for wrong in (0..32).filter(|wrong| *wrong != right) {
+                assert_eq!(rest_after(right, wrong), b"", "{right} and {wrong}");
+                assert_eq!(rest_after(wrong, right), b"", "{wrong} and {right}");
+            }
         }
     }
 }

@@ -249,14 +249,16 @@ impl Clients {
         let (process, chunk) = (client.process(), connection.share.chunk);
         let (buffer, witness) = buffer.split_at_mut(BUFFER_BYTES - READ_BYTES);
         let space = &mut buffer[PREFIX_BYTES..PREFIX_BYTES + chunk];
-        let count = match try_io(|| socket.wire_mut().read_twice(space, &mut witness[..chunk])) {
-            None => return Ok(Received::Nothing),
-            Some(Ok(0) | Err(_)) => return Ok(Received::End),
-            Some(Ok(count)) => count,
-        };
+        let [count, witnessed] =
+            match try_io(|| socket.wire_mut().read_twice(space, &mut witness[..chunk])) {
+                None => return Ok(Received::Nothing),
+                Some(Ok([0, _]) | Err(_)) => return Ok(Received::End),
+                Some(Ok(counts)) => counts,
+            };
         let frame = client.frame_request(buffer, count, processes[process].address())?;
         // The frame has its CRC by now, so the lanes notice any later flip.
-        if !frame[..frame.len() - SUFFIX_BYTES].ends_with(&witness[..count]) {
+        let head = frame[..frame.len() - SUFFIX_BYTES].strip_suffix(&witness[..witnessed]);
+        if !head.is_some_and(|head| head.ends_with(&(witnessed as u32).to_le_bytes())) {
             return Ok(Received::Damaged);
         }
         Ok(Received::Request(Request {

@@ -24,6 +24,11 @@ pub(crate) fn try_io<T>(mut call: impl FnMut() -> io::Result<T>) -> Option<io::R
     }
 }
 
+/// Two copies of a number that has only one source.
+pub(super) fn twice(count: usize) -> [usize; 2] {
+    [count, std::hint::black_box(count)]
+}
+
 /// Has the system probe a connection that is idle for this long, and close it after three probes without an answer.
 pub(crate) fn keep_alive(socket: &TcpStream, idle: Duration) -> io::Result<()> {
     let probes = socket2::TcpKeepalive::new()
@@ -36,9 +41,9 @@ pub(crate) fn keep_alive(socket: &TcpStream, idle: Duration) -> io::Result<()> {
 #[cfg(target_os = "linux")]
 mod counted {
     use mio::net::TcpStream;
-    use nix::sys::socket::{
-        ControlMessage, MsgFlags, MultiHeaders, recvmmsg, sendmmsg, setsockopt, sockopt,
-    };
+    use nix::errno::Errno;
+    use nix::libc;
+    use nix::sys::socket::{MsgFlags, MultiHeaders, recvmmsg, setsockopt, sockopt};
     use std::io::{self, IoSlice, IoSliceMut};
     use std::os::fd::AsRawFd;
     use std::time::Duration;
@@ -49,20 +54,22 @@ mod counted {
         Ok(setsockopt(socket, sockopt::TcpUserTimeout, &time)?)
     }
 
-    /// How many bytes were written.
-    pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<usize> {
-        let mut headers = MultiHeaders::<()>::preallocate(1, None);
-        let nothing: [ControlMessage; 0] = [];
-        let flags = MsgFlags::MSG_NOSIGNAL;
-        let sent = sendmmsg(
-            socket.as_raw_fd(),
-            &mut headers,
-            [&pieces],
-            [None],
-            nothing,
-            flags,
-        )?;
-        one(sent.map(|message| message.bytes))
+    /// How many bytes were written, read twice from where the kernel has stored it.
+    #[allow(unsafe_code, reason = "nix reads the number only once")]
+    pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<[usize; 2]> {
+        // SAFETY: zeros are a header without an address or control data.
+        let mut header: libc::mmsghdr = unsafe { std::mem::zeroed() };
+        header.msg_hdr.msg_iov = pieces.as_ptr().cast_mut().cast();
+        header.msg_hdr.msg_iovlen = pieces.len() as _;
+        let flags = libc::MSG_NOSIGNAL as _;
+        // SAFETY: an `IoSlice` has the layout of an `iovec`, and the call only reads the pieces.
+        let sent = unsafe { libc::sendmmsg(socket.as_raw_fd(), &mut header, 1, flags) };
+        if Errno::result(sent)? != 1 {
+            return Err(damaged());
+        }
+        // SAFETY: the header is a local. Unlike `black_box`, this keeps no pointer in a register that both reads would share.
+        let counts = [(); 2].map(|()| unsafe { (&raw const header.msg_len).read_volatile() });
+        Ok(counts.map(|count| count as usize))
     }
 
     /// How many bytes were read; 0 means that the client will send nothing more.
@@ -78,13 +85,12 @@ mod counted {
     fn receive_with(socket: &TcpStream, into: &mut [u8], flags: MsgFlags) -> io::Result<usize> {
         let mut headers = MultiHeaders::<()>::preallocate(1, None);
         let mut into = [IoSliceMut::new(into)];
-        let received = recvmmsg(socket.as_raw_fd(), &mut headers, [&mut into], flags, None)?;
-        one(received.map(|message| message.bytes))
+        let mut received = recvmmsg(socket.as_raw_fd(), &mut headers, [&mut into], flags, None)?;
+        Ok(received.next().ok_or_else(damaged)?.bytes)
     }
 
-    fn one(mut counts: impl Iterator<Item = usize>) -> io::Result<usize> {
-        let damaged = || io::Error::other("the result of a system call was damaged");
-        counts.next().ok_or_else(damaged)
+    fn damaged() -> io::Error {
+        io::Error::other("the result of a system call was damaged")
     }
 }
 
@@ -99,8 +105,8 @@ mod plain {
         Ok(())
     }
 
-    pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<usize> {
-        socket.write_vectored(pieces)
+    pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<[usize; 2]> {
+        socket.write_vectored(pieces).map(super::twice)
     }
 
     pub(crate) fn receive(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {

@@ -3,7 +3,7 @@
 //! Both kinds behave alike: a read that does not fill its buffer has taken all that had arrived. The one difference is that
 //! TLS holds the last bytes back until a flush succeeds.
 
-use super::stream::{peek, receive, send};
+use super::stream::{peek, receive, send, twice};
 use crate::tls::{Certificate, Session};
 use mio::net::TcpStream;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
@@ -70,16 +70,29 @@ impl Wire {
         }
     }
 
-    /// Reads the same bytes into two buffers of equal size, each from the kernel. TLS decrypts them only once.
-    pub(crate) fn read_twice(&mut self, into: &mut [u8], witness: &mut [u8]) -> io::Result<usize> {
+    /// Reads the same bytes into two buffers of equal size, each from the kernel, and returns both counts. TLS decrypts them
+    /// only once.
+    pub(crate) fn read_twice(
+        &mut self,
+        into: &mut [u8],
+        witness: &mut [u8],
+    ) -> io::Result<[usize; 2]> {
         if self.session.is_some() {
             let count = self.read(into)?;
             witness[..count].copy_from_slice(&into[..count]);
-            return Ok(count);
+            return Ok(twice(count));
         }
         match peek(&mut self.tcp, witness)? {
-            0 => Ok(0),
-            count => receive(&mut self.tcp, &mut into[..count]),
+            0 => Ok([0; 2]),
+            count => Ok([receive(&mut self.tcp, &mut into[..count])?, count]),
+        }
+    }
+
+    /// Returns two copies of the number of bytes that were written, so that one fault cannot repeat or skip any.
+    pub(crate) fn write_counted(&mut self, pieces: &[IoSlice]) -> io::Result<[usize; 2]> {
+        match &mut self.session {
+            Some(session) => session.write(&mut self.tcp, pieces).map(twice),
+            None => send(&mut self.tcp, pieces),
         }
     }
 
@@ -115,10 +128,7 @@ impl Write for Wire {
     }
 
     fn write_vectored(&mut self, pieces: &[IoSlice]) -> io::Result<usize> {
-        match &mut self.session {
-            Some(session) => session.write(&mut self.tcp, pieces),
-            None => send(&mut self.tcp, pieces),
-        }
+        self.write_counted(pieces).map(|[count, _]| count)
     }
 
     fn flush(&mut self) -> io::Result<()> {

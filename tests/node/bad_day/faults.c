@@ -53,10 +53,11 @@ int epoll_wait(int poll, struct epoll_event *events, int count, int timeout) {
     return epoll_pwait(poll, events, count, timeout, NULL);
 }
 
-// Flips a bit of a request in its first read, which only peeks, or in its second.
+// Flips a bit of a request in its first read, which only peeks, or in its second, or a bit of its length.
 int recvmmsg(int socket, struct mmsghdr *messages, unsigned count, int flags, struct timespec *timeout) {
     int result = syscall(SYS_recvmmsg, socket, messages, count, flags, timeout);
     if (result > 0 && fault("flip-read") == (flags & MSG_PEEK ? 1 : 2)) *(char *)messages->msg_hdr.msg_iov->iov_base ^= 1;
+    if (result > 0 && fault("flip-read") == 3 && !(flags & MSG_PEEK)) messages->msg_len ^= 4;
     return result;
 }
 

@@ -148,11 +148,11 @@ fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
     let cluster = Cluster::new("way_in", 1);
     let node = cluster.start(1, &[]);
     let address = node.client.peer_addr().unwrap().to_string();
-    // The flip turns this word into `add`.
-    for read in [1, 2] {
+    // The flip turns each of these words into `add`.
+    for (read, word) in [(1, "`dd"), (2, "`dd"), (3, "address")] {
         cluster.fault("flip-read", read);
         let mut client = connect(&address);
-        client.write_all(b"`dd").unwrap();
+        client.write_all(word.as_bytes()).unwrap();
         assert_closed(client, "");
         node.running
             .wait_for("a client's request was damaged in memory");
