@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs Django's cache and sessions, and 1,000 Celery jobs, on three nodes. Kills the node that Celery uses halfway through.
 
-    pip install django celery redis
+    pip install django celery packaging redis
     applications.py
 
 Needs the ports 25300 to 25319.
