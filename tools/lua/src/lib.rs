@@ -9,7 +9,7 @@
 //! | `S` start | steps allowed, source, name, the client's protocol, random seed, keys, arguments |
 //! | `R` resume | the reply to a command |
 //!
-//! A result has a letter, the steps since the start in eight bytes (big-endian), and:
+//! A result starts with a one-letter tag and the number of steps so far (eight bytes, big-endian). The rest depends on the tag:
 //!
 //! | result | bytes |
 //! | --- | --- |

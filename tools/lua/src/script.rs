@@ -1,5 +1,5 @@
-//! The three tasks: setting up the interpreter, compiling a script, and running it. Each starts with the stack that the one
-//! before has left.
+//! The three tasks: setting up the interpreter, compiling a script, and running it. Each inherits the Lua stack of the
+//! previous one.
 
 use crate::libraries;
 use crate::resp::{Reader, Reply, write_line};

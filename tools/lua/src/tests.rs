@@ -9,7 +9,7 @@ fn request(source: &str, steps: u64) -> Vec<u8> {
     format!("S:{steps}\r\n${size}\r\n{source}\r\n$1\r\nx\r\n:2\r\n:7\r\n*0\r\n*0\r\n").into_bytes()
 }
 
-/// The last result with its letter, and the fuel that is left. Commands are answered with their number.
+/// Runs a script, and answers its nth command with n. Returns the final result, including its tag, and the remaining fuel.
 fn run_with(scripts: &mut Scripts, source: &str, steps: u64) -> (String, u64) {
     let (mut input, mut fuel, mut commands) = (request(source, steps), 1 << 40, 0);
     scripts.reset();

@@ -131,7 +131,7 @@ fn is_running(pid: i32, thread: i32) -> bool {
     })
 }
 
-/// Waits until a traced thread has stopped. A server that restarts with `exec` can lose the request, so it is repeated.
+/// Waits until a traced thread has stopped. The request is repeated, because it can get lost if the server calls `exec`.
 fn stop(thread: Pid) -> Result<(), Errno> {
     loop {
         ptrace::interrupt(thread)?;

@@ -99,7 +99,7 @@ fn start() -> Result<(), i32> {
     Err(NOT_STARTED)
 }
 
-/// Libraries call `cpuid` when they are first used. Its result names the core, so it would make runs of the same input differ.
+/// Libraries call `cpuid` when they are first used. The result depends on the core, so two runs of the same input could differ.
 fn detect_processor_features() {
     black_box(<sha1::Sha1 as sha1::Digest>::digest(black_box([0])));
     black_box(<sha2::Sha256 as sha2::Digest>::digest(black_box([0])));

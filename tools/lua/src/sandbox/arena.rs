@@ -68,12 +68,14 @@ impl Arena {
     /// # Safety
     /// The image is from this arena, and no interrupted task will go on.
     pub(super) unsafe fn restore(&mut self, image: &[u8]) {
+        // SAFETY: an image of this arena fits in its mapping, and `&mut self` rules out that it still borrows from it.
         unsafe { ptr::copy_nonoverlapping(image.as_ptr(), self.0.cast(), image.len()) };
     }
 
     /// # Safety
     /// Nothing reads the arena until it is restored.
     pub(super) unsafe fn shrink(&mut self) {
+        // SAFETY: the range lies within the mapping, and the caller does not need what it holds.
         unsafe {
             if (*self.0).top > KEPT_BYTES {
                 let rest = self.0.byte_add(KEPT_BYTES).cast();
@@ -135,7 +137,10 @@ pub(super) unsafe extern "C" fn reallocate(
     }
 }
 
+/// # Safety
+/// `header` begins a live arena, and `block_bytes` is the size of `class`.
 unsafe fn allocate(header: *mut Header, class: usize, block_bytes: usize) -> *mut u8 {
+    // SAFETY: the header is valid, and each free block begins with the address of the next.
     unsafe {
         let free = (*header).free[class];
         if !free.is_null() {

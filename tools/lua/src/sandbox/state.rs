@@ -10,7 +10,7 @@ use std::fmt::Arguments;
 use std::io::Write;
 use std::{ptr, slice};
 
-/// The most that a reply, a command or an encoded value may have.
+/// The maximum size of a reply, a command or an encoded value.
 const OUTPUT_BYTES: usize = 32 << 20;
 
 /// A function that scripts can call. It returns how many results it has pushed.
@@ -36,7 +36,8 @@ pub(crate) struct Lua {
 }
 
 // SAFETY: in all methods, `state` is a live thread, and Lua checks types and bounds except for the room on its stack.
-// A function has room for 20 values, and code that nests calls `reserve`.
+// A function has room for 20 values, and code that nests calls `reserve`. `shared` outlives the task, and the
+// sandbox touches it only while the task is paused. Blocks that rely on more than this say so.
 impl Lua {
     /// The main thread, which is created if the arena has none.
     ///
@@ -47,6 +48,7 @@ impl Lua {
         unsafe extern "C-unwind" fn unprotected_error(_: *mut ffi::lua_State) -> c_int {
             meter::stop(Limit::Stack)
         }
+        // SAFETY: a task is running, so `shared` and its arena are live.
         unsafe {
             let header = (*shared).header;
             if (*header).state.is_null() {
@@ -61,6 +63,7 @@ impl Lua {
     // ---- the task
 
     pub(crate) fn input(&self) -> &[u8] {
+        // SAFETY: the input changes only during `pause`, which needs `&mut self`.
         unsafe { &(*self.shared).input }
     }
 
@@ -91,6 +94,7 @@ impl Lua {
 
     pub(crate) fn write(&self, bytes: &[u8]) {
         self.charge(2 + bytes.len() / 4);
+        // SAFETY: no method returns a reference into the output, so `bytes` cannot overlap it.
         let output = unsafe { &mut (*self.shared).output };
         if output.len() + bytes.len() > OUTPUT_BYTES {
             meter::stop(Limit::Memory);
@@ -122,12 +126,14 @@ impl Lua {
         }
         self.charge(400);
         let place = room.as_mut_ptr().cast();
+        // SAFETY: the arguments match the format, and at most `room.len()` bytes are written.
         let size = unsafe { libc::snprintf(place, room.len(), c"%.*g".as_ptr(), digits, number) };
         &room[..(size.max(0) as usize).min(room.len() - 1)]
     }
 
     /// Pushes the output as a string, and clears it.
     pub(crate) fn push_output(&self) {
+        // SAFETY: Lua copies the bytes, and nothing writes to the output meanwhile.
         self.push_bytes(unsafe { &(*self.shared).output });
         self.clear_output();
     }
@@ -169,6 +175,7 @@ impl Lua {
         let start = unsafe { ffi::lua_tolstring(self.state, index, &mut size) };
         match start.is_null() {
             true => &[],
+            // SAFETY: Lua keeps these `size` bytes while the string is on the stack.
             false => unsafe { slice::from_raw_parts(start.cast(), size) },
         }
     }
