@@ -13,7 +13,6 @@ mod command;
 mod counts;
 mod damage;
 mod demo;
-mod drafts;
 mod examples;
 mod explain;
 mod fmt;

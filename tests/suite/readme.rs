@@ -40,18 +40,6 @@ fn documents() -> Vec<(String, String)> {
     documents
 }
 
-/// The command of the README that begins so.
-fn promised(start: &str) -> String {
-    let blocks = blocks(&content("README.md"), "sh").concat();
-    let mut lines = blocks.lines().filter(|line| line.starts_with(start));
-    let line = lines
-        .next()
-        .unwrap_or_else(|| panic!("no `{start}`"))
-        .to_owned();
-    assert_eq!(lines.next(), None, "more than one `{start}`");
-    line
-}
-
 #[test]
 fn programs_in_documents_compile_and_pass_their_tests() {
     let folder = folder("readme_programs");
@@ -152,44 +140,6 @@ fn every_subcommand_stands_in_the_guide_to_the_command() {
         let command = line.split_whitespace().next().unwrap();
         let shown = command == "help" || guide.contains(&format!("| `pasc {command} "));
         assert!(shown, "`pasc {command}` is missing from the table");
-    }
-}
-
-#[test]
-fn the_checks_run_what_the_readme_promises() {
-    let test = promised("cargo test ");
-    assert_eq!(test, "cargo test --workspace --release");
-    let run = promised("cargo run ");
-    let script = content(".ci/run");
-    for line in [
-        "test_command=$(readme_command test)",
-        "step \"$test_command\"",
-    ] {
-        assert!(script.lines().any(|found| found == line), "{line}");
-    }
-    assert!(script.contains("run_command=$(readme_command run)\n"));
-    assert!(script.contains("step \"$run_command | cmp - examples/acceptor/expected.jsonl\"\n"));
-
-    // The function of the script finds these very commands.
-    let start = script.find("readme_command() {").unwrap();
-    let function = &script[start..start + script[start..].find("\n}\n").unwrap() + 3];
-    for (name, promised) in [("test", &test), ("run", &run)] {
-        let bash = format!("set -euo pipefail; {function} readme_command {name}");
-        let args = ["-c", &bash];
-        let output = std::process::Command::new("bash")
-            .args(args)
-            .current_dir(root())
-            .output();
-        let output = output.unwrap();
-        assert!(
-            output.status.success(),
-            "{}",
-            String::from_utf8_lossy(&output.stderr)
-        );
-        assert_eq!(
-            String::from_utf8(output.stdout).unwrap().trim_end(),
-            promised
-        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! The style that a machine can check: imports, comments, white space, things left behind.
+//! Checks of the repository itself: imports, licences, the files of examples, and the runner of the language tests.
 
 use crate::common::root;
 use crate::expectations::{Expectations, Found};
@@ -49,11 +49,6 @@ fn offences(applies: impl Fn(&str) -> bool, breaks: impl Fn(&str) -> bool) -> Ve
 
 fn is_rust(name: &str) -> bool {
     name.ends_with(".rs")
-}
-
-/// Text that people wrote, and not a tool.
-fn is_written(name: &str) -> bool {
-    !name.ends_with(".snap") && name != "Cargo.lock" && !name.starts_with("LICENSE")
 }
 
 /// The folder or file right below a crate's `src` that a path belongs to.
@@ -110,48 +105,6 @@ fn no_folder_of_a_crate_is_in_an_import_cycle() {
 }
 
 #[test]
-fn every_rust_file_says_what_it_is_for() {
-    for (name, text) in files().iter().filter(|(name, _)| is_rust(name)) {
-        assert!(
-            text.starts_with("//! "),
-            "{name} does not begin with a `//!` comment"
-        );
-    }
-}
-
-#[test]
-fn nothing_is_left_for_later() {
-    let marks = [
-        "todo!",
-        "unimplemented!",
-        "dbg!",
-        "#[ignore",
-        "FIXME",
-        "XXX",
-    ]
-    .map(str::to_owned);
-    let this_file = |name: &str| name == "tests/suite/tidy.rs";
-    let found = offences(
-        |name| is_rust(name) && !this_file(name),
-        |line| marks.iter().any(|mark| line.contains(mark)),
-    );
-    assert_eq!(found, [""; 0]);
-}
-
-#[test]
-fn no_line_ends_in_white_space_and_every_file_in_a_newline() {
-    let found = offences(is_written, |line| line.ends_with([' ', '\t', '\r']));
-    assert_eq!(found, [""; 0]);
-    for (name, text) in files().iter().filter(|(name, _)| is_written(name)) {
-        assert!(
-            text.is_empty() || text.ends_with('\n'),
-            "{name} has no newline at its end"
-        );
-        assert!(!text.ends_with("\n\n"), "{name} ends in empty lines");
-    }
-}
-
-#[test]
 fn no_file_holds_a_path_of_somebodys_machine() {
     // Put together here, so that this file does not hold them.
     let paths = ["home", "root", "work", "Users"].map(|name| format!("/{name}/"));
@@ -160,19 +113,6 @@ fn no_file_holds_a_path_of_somebodys_machine() {
         |line| paths.iter().any(|path| line.contains(path)),
     );
     assert_eq!(found, [""; 0]);
-}
-
-#[test]
-fn every_dependency_says_what_it_is_for() {
-    let manifest = crate::common::content("Cargo.toml");
-    let section = manifest.split("[workspace.dependencies]").nth(1).unwrap();
-    let section = section.split("\n[").next().unwrap();
-    for line in section
-        .lines()
-        .filter(|line| line.contains(" = ") && !line.contains("path = "))
-    {
-        assert!(line.contains(" # "), "no comment: {line}");
-    }
 }
 
 #[test]

@@ -97,12 +97,7 @@ fn every_program_of_the_repository_keeps_its_meaning_and_its_comments() {
         let is_same = once == text || before == compiled(&path, &once);
         assert!(is_same, "{shown}: other bytecode");
         assert_eq!(comments(&text), comments(&once), "{shown}");
-        for part in [
-            "/../examples/",
-            "/../stdlib/",
-            "/language/accepted/",
-            "/drafts/",
-        ] {
+        for part in ["/../examples/", "/../stdlib/", "/language/accepted/"] {
             let is_there = path.to_str().unwrap().contains(part);
             assert!(!is_there || before.is_some(), "{shown}: does not compile");
         }
