@@ -15,7 +15,7 @@ const GET_ACL: i32 = 6;
 const THREE: &str = "server.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n";
 
 fn fixture() -> PathBuf {
-    root().join("tools/zookeeper/fixture")
+    root().join("runtime/zookeeper/fixture")
 }
 
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-const PROGRAM: &str = "inject/tests/programs/mixed.pasc";
-const TRACE: &str = "inject/tests/programs/mixed.jsonl";
+const PROGRAM: &str = "tools/inject/tests/programs/mixed.pasc";
+const TRACE: &str = "tools/inject/tests/programs/mixed.jsonl";
 
 fn inject(options: &[&str]) -> Ran {
     pasc(&[&["inject", PROGRAM, "--trace", TRACE], options].concat())

@@ -355,7 +355,7 @@ mod campaigns {
     /// goes downwards, and no fault has an effect.
     #[test]
     fn copies_that_go_downwards_are_noticed() {
-        let copies = "inject/tests/programs/copies";
+        let copies = "tools/inject/tests/programs/copies";
         let (program, trace) = (format!("{copies}.pasc"), format!("{copies}.jsonl"));
         for mode in short_or_full(&["lockstep"][..], &["lockstep", "sequential"]) {
             let options = ["--mode", mode, "--only", "direction", "--samples", "1000"];
@@ -370,7 +370,7 @@ mod campaigns {
     /// An entry of a table through which both lanes call: a log grows without the functions that fill and copy.
     #[test]
     fn a_log_grows_alike_in_no_two_lanes_by_a_flipped_address_of_a_function() {
-        let surface = "inject/tests/programs/surface";
+        let surface = "tools/inject/tests/programs/surface";
         let (program, trace) = (format!("{surface}.pasc"), format!("{surface}.jsonl"));
         let inputs = short_or_full(1, usize::MAX);
         let trace = text(&first_inputs(&trace, "native_surface", inputs));

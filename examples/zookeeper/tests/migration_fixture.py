@@ -1,4 +1,4 @@
-"""Has Debian's ZooKeeper write the files in tools/zookeeper/fixture, which the Rust tests import.
+"""Has Debian's ZooKeeper write the files in runtime/zookeeper/fixture, which the Rust tests import.
 
     python3 migration_fixture.py
 
@@ -12,7 +12,7 @@ import shutil
 from client import KINDS, OPEN, Connection, acl, buffer, long, number, text, vector
 from servers import HERE, Debian
 
-FIXTURE = f"{HERE}/../../../tools/zookeeper/fixture"
+FIXTURE = f"{HERE}/../../../runtime/zookeeper/fixture"
 YEAR_MS = 365 * 86_400_000
 
 

@@ -6,7 +6,7 @@ use pasc_vm::{Program, wire};
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
-    let text = include_str!("../../lang/tests/programs/values.pasc");
+    let text = include_str!("../../../lang/tests/programs/values.pasc");
     let source = pasc_lang::SourceFile::new("values.pasc", text);
     pasc_lang::compile(&source).expect("no errors").program
 });

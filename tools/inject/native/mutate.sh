@@ -2,12 +2,12 @@
 # Takes out each countermeasure that only faults in the processor can show the use of, and lets faults happen
 # to the machine without it. From the root of the repository, after `cargo build --release`:
 #
-#   inject/native/mutate.sh [NAMES...]
+#   tools/inject/native/mutate.sh [NAMES...]
 #
 # Says for each whether a fault got through. A name may be several that commas part: all are taken out then.
 # SAMPLES says how many faults of each kind are drawn; DIRECTED how many of those aimed at what is guarded.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 pasc=${PASC:-target/release/pasc}
 target=${CARGO_TARGET_DIR:-target}/without
 all=("$@")
@@ -46,18 +46,18 @@ for names in "${all[@]}"; do
         case $names in
         barriers)
             # A register between the comparison of two places to go on at and the jump.
-            turns=inject/tests/programs/turns
+            turns=tools/inject/tests/programs/turns
             campaign "$names" $turns $turns "$mode" --only registers --seed "${SEED:-77}" \
                 --within threaded::behind::jump_unequal_immediate --samples "${DIRECTED:-400000}"
             ;;
         direction)
-            copies=inject/tests/programs/copies
+            copies=tools/inject/tests/programs/copies
             campaign "$names" $copies $copies "$mode" --only direction --samples 100000
             ;;
         poison)
             # An instruction that both lanes share is changed, and both leave out what they should write. What
             # poison cannot show is silent with it as well: the two numbers are to be compared.
-            surface=inject/tests/programs/surface
+            surface=tools/inject/tests/programs/surface
             for built in none poison; do
                 campaign "$built" $surface $surface "$mode" --only code --seed "${SEED:-1}" \
                     --within natives::run_native --samples "${DIRECTED:-8000}"

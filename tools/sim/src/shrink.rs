@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn one_of_something_is_not_several() {
-        let text = include_str!("../../tests/sim/regressions/early-records.toml");
+        let text = include_str!("../../../tests/sim/regressions/early-records.toml");
         let replay = Replay::parse(text).unwrap();
         assert_eq!(summary(&replay.schedule), "3 operations, 1 crash");
         let text = text.replace("operations = [1, 1, 1]", "operations = [1]");

@@ -11,7 +11,7 @@ use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process, 
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
-    let text = include_str!("../../lang/tests/programs/values.pasc");
+    let text = include_str!("../../../lang/tests/programs/values.pasc");
     let source = pasc_lang::SourceFile::new("values.pasc", text);
     pasc_lang::compile(&source).expect("no errors").program
 });

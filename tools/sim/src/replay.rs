@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn clocks_that_no_cluster_has_are_refused() {
-        let text = include_str!("../../tests/sim/regressions/early-records.toml");
+        let text = include_str!("../../../tests/sim/regressions/early-records.toml");
         assert!(Replay::parse(text).is_ok());
         for wrong in [
             "{ ahead = 9223372036854775807, ppm = 0 }",

@@ -29,7 +29,7 @@ pub(crate) fn example(name: &str) -> Workload {
 
 pub(crate) fn example_parts(name: &str) -> Parts {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../examples")
+        .join("../../examples")
         .join(name);
     let source = std::fs::read_to_string(folder.join(format!("{name}.pasc"))).unwrap();
     parts(name, &source, &folder.join("trace.jsonl"))

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # The long campaigns at the level of the processor, from the root of the repository:
 #
-#   cargo build --release && inject/native/campaign.sh
+#   cargo build --release && tools/inject/native/campaign.sh
 #
 # Each part that ends is written to target/native/reports, with the commit of the build. What is interrupted goes
 # on where it was when the command is given again. FLAGS, RECOVERY and JUMPS make these parts shorter: so many
 # flags, faults of each kind in recoveries, and jumps within each phase.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 pasc=${PASC:-target/release/pasc}
 commit=${COMMIT:-$(git rev-parse --short HEAD)}
 out=target/native/reports

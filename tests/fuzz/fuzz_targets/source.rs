@@ -6,21 +6,21 @@
     reason = "the robustness tests use the rest of these modules"
 )]
 
-#[path = "../../tests/robustness/corpus.rs"]
+#[path = "../../robustness/corpus.rs"]
 mod corpus;
-#[path = "../../tests/robustness/dice.rs"]
+#[path = "../../robustness/dice.rs"]
 mod dice;
-#[path = "../../tests/robustness/modes.rs"]
+#[path = "../../robustness/modes.rs"]
 mod modes;
-#[path = "../../tests/robustness/mutate.rs"]
+#[path = "../../robustness/mutate.rs"]
 mod mutate;
-#[path = "../../tests/robustness/programs.rs"]
+#[path = "../../robustness/programs.rs"]
 mod programs;
-#[path = "../../tests/robustness/sources.rs"]
+#[path = "../../robustness/sources.rs"]
 mod sources;
-#[path = "../../tests/robustness/tally.rs"]
+#[path = "../../robustness/tally.rs"]
 mod tally;
-#[path = "../../tests/robustness/tokens.rs"]
+#[path = "../../robustness/tokens.rs"]
 mod tokens;
 
 use dice::Dice;
