@@ -7,7 +7,9 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::whole_file;
 use pasc_console::report::{coloured, count, say};
+use pasc_run::programs;
 use pasc_testing::listing::{self, Extension};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 #[derive(Args)]
@@ -35,14 +37,24 @@ pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, 
     let found = Found::below(&args.folder)?;
     let mut tally = Tally::default();
     let mut code = Code::Done;
-    for program in &found.programs {
+    let programs = match args.folder.is_dir() {
+        true => programs_of(&found),
+        false => found.programs.iter().cloned().collect(),
+    };
+    for program in &programs {
         if let Err(failed) = one(program, extension, args.accept, &mut tally) {
             code = code.max(failed.report());
         }
     }
     for kept in &found.listings {
-        if !kept.with_extension("").exists() && is_ours(kept) {
+        let source = kept.with_extension("");
+        if programs.contains(&source) || !is_ours(kept) {
+            continue;
+        }
+        if !source.exists() {
             code = code.max(orphan(kept, args.accept, &mut tally)?);
+        } else if found.programs.binary_search(&source).is_ok() {
+            stale(kept, args.accept)?;
         }
     }
     let written = match tally.written {
@@ -61,6 +73,16 @@ pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, 
     Ok(code)
 }
 
+/// The files of a folder that get a listing. Earlier formats were written for every file. So if a module has a listing in
+/// today's format, somebody asked for it, because the module also runs on its own.
+fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
+    let is_current = |kept: &&PathBuf| listing::read(kept).is_ok_and(|it| listing::is_current(&it));
+    let listed = found.listings.iter().filter(is_current);
+    let listed = listed.map(|kept| kept.with_extension(""));
+    let listed = listed.filter(|source| found.programs.binary_search(source).is_ok());
+    listed.chain(programs::among(&found.programs)).collect()
+}
+
 /// Compares or accepts the listing of a program.
 fn one(path: &Path, extension: Extension, accept: bool, tally: &mut Tally) -> Result<(), Failed> {
     let program = load::program(path).inspect_err(|_| tally.broken += 1)?;
@@ -75,6 +97,9 @@ fn one(path: &Path, extension: Extension, accept: bool, tally: &mut Tally) -> Re
     let problem = match &old {
         None => "no listing yet".to_owned(),
         Some(old) => match listing::compare(old, &now, coloured()) {
+            Ok(None) if accept && !listing::is_current(old) => {
+                format!("listing converted to format {}", listing::FORMAT)
+            }
             Ok(None) => {
                 tally.same += 1;
                 return Ok(());
@@ -104,6 +129,22 @@ fn one(path: &Path, extension: Extension, accept: bool, tally: &mut Tally) -> Re
 fn is_ours(kept: &Path) -> bool {
     kept.extension().is_some_and(|it| it == "listing")
         || listing::read(kept).is_ok_and(|file| listing::is_listing(&file))
+}
+
+/// A listing that an earlier release wrote for a module or test file. It does not fail the comparison.
+fn stale(kept: &Path, accept: bool) -> Result<(), Failed> {
+    let shown = kept.display();
+    if accept {
+        std::fs::remove_file(kept).map_err(|error| Failed::write(kept.display(), &error))?;
+        say(format!(
+            "{shown}: removed, because only programs have listings"
+        ));
+    } else {
+        say(format!(
+            "note: {shown} is not compared, because only programs have listings; `pasc listing --accept` removes it"
+        ));
+    }
+    Ok(())
 }
 
 /// A listing whose program is gone.

@@ -1,6 +1,7 @@
 //! `pasc listing`, and the crate `pasc-testing` in a project with Cargo.
 
 use crate::common::{Ran, command, content, file, folder, is_full, pasc, root, text};
+use pasc_lang::SourceFile;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -94,6 +95,160 @@ fn what_does_not_change_the_program_changes_no_listing() {
     change(&project, "test \"what is sent", "test \"all that is sent");
     let ran = listing(&project, &[]);
     assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+/// The listing of a program whose files have been rewritten.
+fn listing_of(path: &str, rewrite: impl Fn(String) -> String) -> String {
+    let module = |key: &str| std::fs::read_to_string(root().join(path).with_file_name(key)).ok();
+    let source = SourceFile::new(path, rewrite(content(path)));
+    let source = source.with_used_files(|key| module(key).map(&rewrite));
+    pasc_testing::listing::text(&pasc_lang::compile(&source).unwrap().program)
+}
+
+#[test]
+fn no_comment_or_blank_line_changes_a_listing() {
+    let commented = |text: String| {
+        let lines = text
+            .lines()
+            .map(|line| format!("{line} // \"é' ; | x\n\n/// d\n  // c\n"));
+        format!(
+            "// Licence\n//! First\n\n{}// Last",
+            lines.collect::<String>()
+        )
+    };
+    for name in ["lease", "lww-store", "resp", "paxos"] {
+        let path = format!("examples/{name}/{name}.pasc");
+        assert_eq!(
+            listing_of(&path, commented),
+            listing_of(&path, |text| text),
+            "{name}"
+        );
+    }
+}
+
+/// The lines of a program's listing, without those that only hash the program.
+fn shown(program: &str) -> Vec<String> {
+    let program = pasc_lang::compile(&SourceFile::new("a.pasc", program))
+        .unwrap()
+        .program;
+    let text = pasc_testing::listing::text(&program);
+    let lines = text.lines().filter(|line| !line.starts_with("identity "));
+    lines
+        .map(|line| line.split("; fingerprint").next().unwrap().to_owned())
+        .collect()
+}
+
+#[test]
+fn slashes_in_literals_are_not_comments() {
+    let line = r#"if m.n == b'"' { url = "a\"://{m.n}" }"#;
+    let program = format!(
+        "message Go {{ n: int }}\nstate {{ url: text }}\non Go(m) {{\n{line} // \"why\"\n}}\n"
+    );
+    assert!(shown(&program).contains(&format!("      | {line}")));
+}
+
+#[test]
+fn every_type_that_is_stored_or_sent_shows() {
+    let program = "record Inner { a: int, b: int = 1 }
+record Pair<T> { first: T, second: int }
+enum Mode { Off, On(Inner), Idle }
+record Listed { c: int }
+record Member { d: int }
+record Key { e: int }
+record Sent { f: int }
+record Setting { g: int }
+record Header big_endian { size: u16 }
+param setting: Setting
+message Go { sent: option<Sent>, h: int = 2 }
+state {
+    modes: ordered_map<int, (int, Pair<Mode>)>
+    lists: list<list<Listed>>
+    members: set<Member>
+    header: option<Header>
+}
+timer tick(Key)
+on timer tick {}
+drop gone
+";
+    let mut changes = vec![
+        ("a: int, b", "z: int, b"),
+        ("int = 1", "int = 3"),
+        ("int = 2", "int = 3"),
+        ("Off, On(Inner), Idle", "Idle, On(Inner), Off"),
+        ("On(Inner)", "On(option<Inner>)"),
+        ("u16", "i16"),
+        ("big_endian", "little_endian"),
+        ("    members", "    volatile members"),
+        ("timer tick(", "volatile timer tick("),
+        ("drop gone", "drop timer gone"),
+    ];
+    let fields = ["a", "second", "c", "d", "e", "f", "g"];
+    let fields = fields.map(|name| [" {}: int", " {}: duration"].map(|it| it.replace("{}", name)));
+    changes.extend(fields.iter().map(|[old, new]| (old.as_str(), new.as_str())));
+    for (old, new) in changes {
+        assert!(program.contains(old), "{old}");
+        assert_ne!(shown(&program.replace(old, new)), shown(program), "{new}");
+    }
+}
+
+#[test]
+fn only_programs_get_a_listing() {
+    let folder = folder("listing_programs");
+    for inner in [".git", "lib", "tests"] {
+        std::fs::create_dir(folder.join(inner)).unwrap();
+    }
+    for (name, source) in [
+        (
+            "server.pasc",
+            "use \"./lib/a.pasc\"\nuse \"./lib/b.pasc\"\nmessage Go { n: int }",
+        ),
+        ("other.pasc", "use \"./lib/b.pasc\""),
+        (
+            "lib/a.pasc",
+            "use \"../server.pasc\"\nfn next(go: Go) -> int { go.n + 1 }",
+        ),
+        ("lib/b.pasc", "message Stop {}"),
+        ("tests/helper.pasc", "use \"../server.pasc\""),
+        (
+            "tests/server_test.pasc",
+            "use \"../server.pasc\"\nuse \"./helper.pasc\"",
+        ),
+    ] {
+        file(&folder, name, source);
+    }
+    let has = |name: &str| folder.join(format!("{name}.pasc.listing")).exists();
+    let all = [
+        "server",
+        "other",
+        "lib/a",
+        "lib/b",
+        "tests/helper",
+        "tests/server_test",
+    ];
+    let listed = || all.into_iter().filter(|name| has(name)).collect::<Vec<_>>();
+    assert_eq!(listing(&folder.join("lib"), &["--accept"]).code, 0);
+    assert_eq!(listing(&folder, &["--accept"]).code, 0);
+    assert_eq!(listed(), ["server", "other"]);
+
+    file(
+        &folder,
+        "lib/a.pasc.listing",
+        "---\ndescription: pasc listing, format 1\n---\nprogram a\n",
+    );
+    let ran = listing(&folder, &[]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert!(
+        ran.err.contains("a.pasc.listing is not compared"),
+        "{}",
+        ran.err
+    );
+    assert_eq!(listing(&folder.join("lib/b.pasc"), &["--accept"]).code, 0);
+    assert_eq!(listing(&folder, &["--accept"]).code, 0);
+    assert_eq!(listed(), ["server", "other", "lib/b"]);
+    assert_eq!(
+        listing(&folder, &[]).summary(),
+        "3 listings unchanged, 0 changed or missing"
+    );
 }
 
 #[test]

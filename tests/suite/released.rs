@@ -97,6 +97,9 @@ fn a_built_program_holds_what_its_release_listed() {
         assert_eq!(program.digest, Some(program.identity()));
         let compared = listing::compare(&kept, &listing::text(&program), false);
         assert_eq!(compared, Ok(None), "{release}");
+        let changed = kept.replacen("load_state ", "place      ", 1);
+        let compared = listing::compare(&changed, &listing::text(&program), false);
+        assert!(matches!(compared, Ok(Some(_))), "{release}");
     }
 }
 
@@ -222,6 +225,13 @@ fn listings_work_under_their_first_names() {
         names
     };
     assert_eq!(codes(), [Some(0); 2]);
+    file(&project, "sum.pasc", source.replace("m.by", "m.by // any"));
+    assert_eq!(codes(), [Some(0); 2]);
+    assert_eq!(code(&["listing", "--accept"]), Some(0));
+    assert!(listing::is_current(
+        &listing::read(&project.join("sum.pasc.snap")).unwrap()
+    ));
+    file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));
     file(&project, "sum.pasc", source.replace("+=", "-="));
     assert_eq!(codes(), [Some(1); 2]);
     assert_eq!(code(&["listing", "--accept"]), Some(0));

@@ -3,6 +3,8 @@
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
 pub mod process;
+#[doc(hidden)]
+pub mod programs;
 pub mod project;
 pub mod run;
 pub mod test;

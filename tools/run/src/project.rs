@@ -154,7 +154,7 @@ pub fn is_named_as_main(file: &Path) -> bool {
 }
 
 /// The source files in the folders of these files, and in the folders above.
-fn neighbours(files: &BTreeSet<PathBuf>) -> impl Iterator<Item = PathBuf> {
+pub(crate) fn neighbours(files: &BTreeSet<PathBuf>) -> impl Iterator<Item = PathBuf> {
     let folders = files
         .iter()
         .flat_map(|file| file.ancestors().skip(1).take(1 + MAX_LEVELS));
@@ -185,7 +185,7 @@ pub fn sources(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// The canonical paths of the files that a file uses directly.
-fn uses(file: &Path) -> Vec<PathBuf> {
+pub(crate) fn uses(file: &Path) -> Vec<PathBuf> {
     // Opening a pipe would wait for whoever writes to it.
     let text = file
         .is_file()

@@ -1,19 +1,21 @@
 //! Listings of compiled programs: what a program is on the wire, in its state and in its code, as text
 //! that changes only where the program does.
 //!
-//! In: a program. Out: its tables and listings without positions, line numbers and places of constants,
-//! so that a change in one handler shows in that handler alone. `docs/listings.md` says what the text
-//! promises.
+//! This file finds, reads and compares listing files, also those of earlier formats. `docs/listings.md` says what
+//! their text promises.
+
+mod text;
+mod types;
+
+pub use text::text;
 
 use crate::difference;
-use pasc_vm::Program;
-use pasc_vm::disassemble::disassemble;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 /// The version of the text below the header.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
@@ -64,6 +66,12 @@ pub fn is_listing(file: &str) -> bool {
     header.and_then(format_of).is_some()
 }
 
+/// Whether a file is a listing in the format that [`file`] writes.
+#[doc(hidden)]
+pub fn is_current(file: &str) -> bool {
+    file.split("---\n").nth(1).and_then(format_of) == Some(FORMAT)
+}
+
 fn format_of(header: &str) -> Option<u32> {
     let format = header.lines().find_map(|line| {
         line.strip_prefix(DESCRIPTION)
@@ -96,7 +104,7 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
     let Some(format) = format_of(header) else {
         return Err("this is not a listing of a program: its header names no format".to_owned());
     };
-    if format != FORMAT {
+    if !(1..=FORMAT).contains(&format) {
         return Err(format!(
             "its format is {format}, and this version of pasc writes {FORMAT}"
         ));
@@ -105,15 +113,43 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
         true => &with_identity_of(now, kept),
         false => kept,
     };
+    let now = match format {
+        1 => &without_types(now),
+        _ => now,
+    };
     let (kept, now) = (kept.trim_end(), now.trim_end());
+    let [old, new] = [kept, now].map(|text| match format {
+        1 => without_source(text),
+        _ => text.to_owned(),
+    });
+    if old.lines().eq(new.lines()) {
+        return Ok(None);
+    }
     // Numbers of lines are those of the file.
     let first = header.lines().count() + 3;
     let lines = |text| str::lines(text).collect::<Vec<_>>();
     let found = difference::between(&lines(kept), &lines(now), first, coloured);
     Ok(found.map(|lines| Changes {
-        summary: summary(&sections(kept), &sections(now)),
+        summary: summary(&sections(&old), &sections(&new)),
         lines,
     }))
+}
+
+/// A text without the parts that format 1 does not have.
+fn without_types(text: &str) -> String {
+    let parts = text.split("\n\n").filter(|part| !types::is_section(part));
+    parts.collect::<Vec<_>>().join("\n\n")
+}
+
+/// A text without source lines and excerpts, which depend on comments in format 1.
+fn without_source(text: &str) -> String {
+    let mark = text::SOURCE_MARK.trim_end();
+    let lines = text.lines().filter(|line| !line.starts_with(mark));
+    let lines = lines.map(|line| match line.starts_with(text::INSTRUCTION_INDENT) {
+        true => text::before(line, " ; ").trim_end(),
+        false => line,
+    });
+    lines.collect::<Vec<_>>().join("\n")
 }
 
 /// The old text with the identity of the new one. The first release hashed other tables, so its identities always differ.
@@ -165,137 +201,5 @@ fn summary(kept: &BTreeMap<String, &str>, now: &BTreeMap<String, &str>) -> Strin
         "only its identity changed".to_owned()
     } else {
         out
-    }
-}
-
-/// The text of a program.
-pub fn text(program: &Program) -> String {
-    let listing = disassemble(program);
-    let mut out = String::new();
-    let mut times: BTreeMap<String, u32> = BTreeMap::new();
-    for (index, part) in listing.trim_end().split("\n\n").enumerate() {
-        if part.starts_with("constants\n") {
-            // They stand beside the instructions that use them.
-            continue;
-        }
-        if index > 0 {
-            out.push('\n');
-        }
-        let is_handler = part
-            .lines()
-            .nth(1)
-            .is_some_and(|l| matches!(l, "guard:" | "body:"));
-        if is_handler {
-            let title = part.split(" ; ").next().unwrap_or("").trim().to_owned();
-            let time = times.entry(title.clone()).or_default();
-            *time += 1;
-            handler(part, &title, *time, &mut out);
-        } else {
-            out.push_str(part);
-            out.push('\n');
-        }
-        if index == 0 {
-            let _ = writeln!(out, "identity {:016x}", program.identity());
-        }
-    }
-    out
-}
-
-/// A handler with positions that count from its own first word.
-fn handler(part: &str, title: &str, time: u32, out: &mut String) {
-    let first = part.lines().find_map(block).unwrap_or(0);
-    for (index, line) in part.lines().enumerate() {
-        if index == 0 && time > 1 {
-            let rest = line.trim_start_matches(title).trim_start();
-            let _ = writeln!(out, "{:<48} {rest}", format!("{title}, number {time}"));
-        } else if let Some(at) = block(line) {
-            let _ = writeln!(out, "b{}:", at - first);
-        } else if line.starts_with("      in ") {
-            // The name of a source file. Moving code to another file does not change the program.
-        } else if let Some((_, source)) = source(line) {
-            let _ = writeln!(out, "      | {source}");
-        } else {
-            let line = instruction(line, first);
-            let _ = writeln!(out, "{}", line.trim_end());
-        }
-    }
-}
-
-/// The position of a block, if the line begins one.
-fn block(line: &str) -> Option<u32> {
-    let rest = line.strip_prefix('b')?;
-    rest.split(':').next()?.parse().ok()
-}
-
-/// Number and text of a source line, if the line shows one.
-fn source(line: &str) -> Option<(u32, &str)> {
-    let (number, text) = line.split_once(" | ")?;
-    Some((number.trim().parse().ok()?, text))
-}
-
-/// An instruction without its position, its targets counted from `first`, its constants without their
-/// places. What follows `;` is source text and stays.
-fn instruction(line: &str, first: u32) -> String {
-    let (code, comment) = match line.split_once(" ; ") {
-        Some((code, comment)) => (code, Some(comment)),
-        None => (line, None),
-    };
-    if code.contains('"') && code.starts_with(' ') {
-        return with_text(code, comment);
-    }
-    let mut words: Vec<String> = Vec::new();
-    for (index, word) in code.split_whitespace().enumerate() {
-        let (bare, comma) = match word.strip_suffix(',') {
-            Some(bare) => (bare, ","),
-            None => (word, ""),
-        };
-        let is_position = index == 0 && bare.parse::<u32>().is_ok();
-        let is_place = bare
-            .strip_prefix('@')
-            .is_some_and(|place| place.parse::<u32>().is_ok());
-        let target = bare
-            .strip_prefix('b')
-            .and_then(|target| target.parse::<u32>().ok());
-        match target {
-            _ if is_position => {}
-            _ if is_place && !words.is_empty() => {
-                // The comma belongs to the constant before it.
-                if let Some(last) = words.last_mut() {
-                    last.push_str(comma);
-                }
-            }
-            Some(target) => words.push(format!("b{}{comma}", target.saturating_sub(first))),
-            None => words.push(word.to_owned()),
-        }
-    }
-    let is_title = !code.starts_with(' ');
-    let indent = if is_title { "" } else { "         " };
-    let text = match words.split_first() {
-        Some((mnemonic, operands)) if !is_title && !operands.is_empty() => {
-            format!("{indent}{mnemonic:<16} {}", operands.join(" "))
-        }
-        _ => format!("{indent}{}", words.join(" ")),
-    };
-    commented(text, comment)
-}
-
-/// An instruction with a literal, in which nothing looks like anything else.
-fn with_text(code: &str, comment: Option<&str>) -> String {
-    let code = code
-        .trim_start()
-        .trim_start_matches(|c: char| c.is_ascii_digit());
-    let (mnemonic, operands) = code.trim_start().split_once(' ').unwrap_or((code, ""));
-    let operands = operands.trim();
-    let bare = match operands.rsplit_once(" @") {
-        Some((bare, place)) if place.parse::<u32>().is_ok() => bare,
-        _ => operands,
-    };
-    commented(format!("         {mnemonic:<16} {bare}"), comment)
-}
-
-fn commented(text: String, comment: Option<&str>) -> String {
-    match comment {
-        Some(comment) => format!("{text:<48} ; {comment}"),
-        None => text,
     }
 }
