@@ -33,6 +33,8 @@ mod source;
 mod syntax;
 mod typed;
 
+#[doc(hidden)]
+pub use check::{Tree, Trees};
 pub use codegen::{CompiledTests, Expected, Step, StepKind, TestCase};
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
@@ -58,6 +60,12 @@ pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     Ok(diagnostics::settle(warnings))
 }
 
+/// Checks a program, and returns the syntax trees of its files for the reference evaluator.
+#[doc(hidden)]
+pub fn trees(source: &SourceFile) -> Result<Trees, Vec<Diagnostic>> {
+    check::trees(&resolve::load(source))
+}
+
 /// A program for the machine, and what is of no use in its source.
 #[derive(Debug)]
 pub struct Compiled {
@@ -76,6 +84,13 @@ pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
 #[doc(hidden)]
 pub fn compile_without_elision(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
     compile_twice::<false>(source)
+}
+
+/// Compiles a program once, for the search for miscompiles. The program is neither sealed nor verified.
+#[doc(hidden)]
+pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec<Diagnostic>> {
+    let (module, files, _) = checked(source)?;
+    codegen::generate(&module, &files, optimises)
 }
 
 /// `ELIDES` is a constant because a variable would be shared: one flipped bit would change both compilations alike.

@@ -8,6 +8,7 @@ use pasc_vm::types::{TypeId, TypeTable};
 use super::inspect::Watch;
 use super::instances::Functions;
 use super::scope::{Region, Scope};
+use super::trees::ExprTypes;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::Names;
 use crate::source::Span;
@@ -29,6 +30,8 @@ pub(super) struct Checker<'a> {
     pub(super) defaults: BTreeMap<(TypeId, usize), DefaultValue<'a>>,
     /// The cursor of an editor, if one asks.
     pub(super) watch: Option<Watch>,
+    /// The types of expressions, if the reference evaluator asks for them.
+    pub(super) expr_types: Option<ExprTypes>,
 }
 
 /// The default of a field, which is computed when it is first needed.
@@ -51,6 +54,7 @@ impl<'a> Checker<'a> {
             is_waiting: false,
             defaults: BTreeMap::new(),
             watch: None,
+            expr_types: None,
         }
     }
 

@@ -101,6 +101,12 @@ impl Checker<'_> {
     /// could have several.
     pub(super) fn expr(&mut self, expr: &ast::Expr, hint: Option<TypeId>) -> Option<Expr> {
         self.watch_expression(expr, hint);
+        let checked = self.lower(expr, hint)?;
+        self.note_type(expr, checked.ty);
+        Some(checked)
+    }
+
+    fn lower(&mut self, expr: &ast::Expr, hint: Option<TypeId>) -> Option<Expr> {
         let basic = self.names.basic;
         let span = expr.span;
         let (kind, ty) = match &expr.kind {

@@ -35,6 +35,7 @@ mod shape;
 mod startup;
 mod statement;
 mod test;
+mod trees;
 mod upgrade;
 mod variables;
 mod variant;
@@ -48,6 +49,8 @@ use checker::Checker;
 
 pub(crate) use builtin::built_in_functions;
 pub(crate) use inspect::{Inspector, Local, check_every_module, inspect};
+pub(crate) use trees::trees;
+pub use trees::{Tree, Trees};
 
 /// The methods of the language that are written in it.
 const PRELUDE_TEXT: &str = include_str!("prelude.pasc");

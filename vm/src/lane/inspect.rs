@@ -7,7 +7,7 @@ use crate::base::trap::Trap;
 use crate::codec::timer::{self, Order, Setting};
 use crate::codec::{frame, wire};
 use crate::memory::state::StateCopy;
-use crate::memory::{Memory, Role, Single, Survey};
+use crate::memory::{Memory, Role, Single, Survey, heap};
 use crate::program::abi::ROOT;
 use crate::program::host_value::Value;
 use crate::program::isa::StateOffset;
@@ -81,6 +81,15 @@ pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) 
     lane.work.fuel = lane.constants.limits.instructions;
     let mut memory = lane.memory::<Single>(copy, copy);
     host::read(&mut memory, &program.types, ty, value).ok()
+}
+
+/// How many words of the heap would still be in use after freeing all variables. Nothing is committed.
+pub(crate) fn unowned_words(lane: &mut Lane, copy: &StateCopy) -> Result<i64, Stop> {
+    let (program, mut memory) = reader::<Single>(lane, [copy, copy]);
+    let (types, state) = (&program.types, program.state_record);
+    values::release(&mut memory, types, state, u64::from(ROOT))?;
+    let fixed = u64::from(ROOT + types.width(state));
+    Ok(heap::used_words(&mut memory)?.wrapping_sub(fixed) as i64)
 }
 
 /// The name of the variable that holds a word, or else those that take more than `steps` to search. `None` for a word of the

@@ -2,7 +2,7 @@
 
 use super::{Mode, Process};
 use crate::gate::Gate;
-use crate::lane::Lane;
+use crate::lane::{Lane, inspect};
 use crate::memory::state::{StateCopy, TOP};
 
 /// A part of the first lane and the same part of the second.
@@ -34,6 +34,14 @@ impl<M: Mode> Process<M> {
             state_words,
             bytes: bytes.sum::<usize>() as u64,
         }
+    }
+
+    /// For tests: how many words of the state are neither free nor part of a variable. This is positive after a leak,
+    /// and negative or `None` if a block has two owners.
+    #[doc(hidden)]
+    pub fn unowned_words(&mut self) -> Option<i64> {
+        let (lane, copy) = self.gate.first();
+        inspect::unowned_words(lane, copy).ok()
     }
 
     /// How much of the limit `instructions` the last input used.

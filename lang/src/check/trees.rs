@@ -1,0 +1,90 @@
+//! The syntax trees of a whole program, for the reference evaluator in `lang/tests/search`.
+
+use std::collections::BTreeMap;
+
+use pasc_vm::types::{Type, TypeId};
+
+use super::checker::Checker;
+use crate::diagnostics::Diagnostic;
+use crate::resolve::{Files, PRELUDE};
+use crate::source::Span;
+use crate::syntax::ast::{self, ExprKind};
+
+/// The types of expressions, by the start and end of their spans.
+pub(super) type ExprTypes = BTreeMap<(u32, u32), Type>;
+
+/// The files of a program that has no errors.
+pub struct Trees {
+    /// The main file comes first.
+    pub files: Vec<Tree>,
+    types: ExprTypes,
+}
+
+/// One file.
+pub struct Tree {
+    /// Its declarations.
+    pub program: ast::Program,
+    /// What other files write before its names, if they can use them.
+    pub prefix: Option<String>,
+    /// Whether it is a module of the standard library.
+    pub is_library: bool,
+    /// The index of the file that uses it; of several, the one nearest to the main file.
+    pub user: Option<usize>,
+    /// Its place in the order of handlers.
+    pub rank: usize,
+}
+
+impl Trees {
+    /// The type of a set or map in braces, or of a call such as `sum(xs)`. Panics for other expressions.
+    pub fn type_of(&self, expr: &ast::Expr) -> &Type {
+        &self.types[&(expr.span.start, expr.span.end)]
+    }
+}
+
+/// Checks a program, and returns its trees or its errors.
+pub(crate) fn trees(files: &Files) -> Result<Trees, Vec<Diagnostic>> {
+    let (types, mut errors) = super::with_checker(
+        files,
+        |_| false,
+        |mut checker| {
+            checker.expr_types = Some(ExprTypes::new());
+            checker.program();
+            (checker.expr_types, checker.names.diagnostics)
+        },
+    );
+    errors.extend(files.diagnostics.clone());
+    if errors.iter().any(Diagnostic::is_error) {
+        return Err(files.shown(errors));
+    }
+    let trees = files.modules().into_iter().map(|module| Tree {
+        program: module.program.clone(),
+        prefix: module.prefix.map(str::to_string),
+        is_library: module.is_library,
+        user: module.user,
+        rank: module.rank,
+    });
+    Ok(Trees {
+        files: trees.collect(),
+        types: types.unwrap_or_default(),
+    })
+}
+
+impl Checker<'_> {
+    /// Remembers the type of an expression for [`Trees::type_of`].
+    pub(super) fn note_type(&mut self, expr: &ast::Expr, ty: TypeId) {
+        // The prelude is a text of its own, so its spans mean something else.
+        if let Some(types) = &mut self.expr_types
+            && self.functions.module != PRELUDE
+            && let ExprKind::Set(_)
+            | ExprKind::Map(_)
+            | ExprKind::SetComprehension(..)
+            | ExprKind::MapComprehension(..)
+            | ExprKind::Call(..)
+            | ExprKind::Quantifier(..) = expr.kind
+            && let Some(ty) = self.names.types.get(ty)
+        {
+            let Span { start, end } = expr.span;
+            types.insert((start, end), ty.clone());
+        }
+    }
+}

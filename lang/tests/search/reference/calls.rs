@@ -1,0 +1,217 @@
+//! Calls of declared functions, built-in functions and methods.
+
+use hmac::{Hmac, KeyInit, Mac};
+use pasc_lang::ast::*;
+use pasc_vm::error::ErrorCode;
+use pasc_vm::seeded::SplitMix64;
+use pasc_vm::types::Type as Checked;
+use sha1::Sha1;
+use sha2::{Digest, Sha256};
+
+use super::names::{InModule, Local};
+use super::operators::binary;
+use super::process::Evaluator;
+use super::value::Value;
+use super::{Result, Stop, collections, scalars};
+
+/// The default of the limit `call_depth` is 1,000, but some methods are calls too.
+const MAX_CALL_DEPTH: usize = 900;
+
+impl<'p> Evaluator<'p> {
+    /// Runs code of a module that sees only these local variables.
+    pub(super) fn in_frame<T>(
+        &mut self,
+        module: usize,
+        locals: Vec<(&'p str, Local<'p>)>,
+        run: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let outer = (self.module, self.frame, self.depth);
+        (self.module, self.frame, self.depth) = (module, self.locals.len(), self.depth + 1);
+        let result = self.scoped(|this| {
+            this.locals.extend(locals);
+            run(this)
+        });
+        (self.module, self.frame, self.depth) = outer;
+        result
+    }
+
+    /// The body of a function, handler or invariant.
+    pub(super) fn body(&mut self, body: &'p Block) -> Result {
+        match self.block(body) {
+            Err(Stop::Return(value)) => Ok(value),
+            other => other,
+        }
+    }
+
+    pub(super) fn call(
+        &mut self,
+        (module, function): InModule<'p, Function>,
+        arguments: &'p [Expr],
+    ) -> Result {
+        let mut pairs: Vec<_> = function.parameters.iter().zip(arguments).collect();
+        // The indices of `var` arguments are evaluated after all other arguments.
+        pairs.sort_by_key(|(parameter, _)| parameter.changeable);
+        let mut locals = Vec::new();
+        for (parameter, argument) in pairs {
+            let local = match (parameter.ty.form, &argument.kind) {
+                (TypeForm::Function | TypeForm::FunctionWithResult, passed) => {
+                    let function = match passed {
+                        ExprKind::Name(name) => self.function(None, name),
+                        ExprKind::Field(base, name) => self.function(Some(base), &name.text),
+                        _ => None,
+                    };
+                    Local::Function(function.unwrap())
+                }
+                _ if parameter.changeable => Local::Alias(self.place(argument)?),
+                _ => Local::Value(self.expr(argument)?),
+            };
+            locals.push((parameter.name.text.as_str(), local));
+        }
+        for (_, local) in &locals {
+            if let Local::Alias(place) = local {
+                self.read(place)?;
+            }
+        }
+        if self.depth > MAX_CALL_DEPTH {
+            return Err(Stop::Unspecified("deep recursion"));
+        }
+        self.in_frame(module, locals, |this| this.body(&function.body))
+    }
+
+    pub(super) fn built_in(&mut self, call: &'p Expr, name: &str, arguments: &'p [Expr]) -> Result {
+        let bytes = |bytes: &[u8]| Value::Bytes(bytes.into());
+        let arguments = self.all(arguments)?;
+        self.spend(arguments.iter().map(Value::len).sum::<usize>() / 8)?;
+        Ok(match (name, &arguments[..]) {
+            ("some", [value]) => Value::option(Some(value.clone())),
+            ("address", [name]) => name.clone(),
+            ("random", [bound]) => Value::Int(self.world.random(bound.int())?),
+            ("all", [values]) => Value::Bool(values.elements().iter().all(Value::is_true)),
+            ("any", [values]) => Value::Bool(values.elements().iter().any(Value::is_true)),
+            ("sum", [values]) => (values.elements().into_iter())
+                .try_fold(self.zero(call), |sum, it| {
+                    binary(BinaryOperator::Add, sum, it)
+                })?,
+            ("min" | "max", [values]) => {
+                collections::extreme(name, &values.elements()).ok_or(ErrorCode::IndexOutOfRange)?
+            }
+            ("min" | "max", values) => collections::extreme(name, values).unwrap(),
+            ("encode", [value]) => bytes(&value.encode()),
+            ("digest", [value]) => bytes(&Sha256::digest(value.encode())),
+            ("crc32", [data]) => Value::Int(crc32fast::hash(data.bytes()).into()),
+            ("sha1", [data]) => bytes(&Sha1::digest(data.bytes())),
+            ("sha256", [data]) => bytes(&Sha256::digest(data.bytes())),
+            ("hmac_sha256", [key, data]) => {
+                let hmac = Hmac::<Sha256>::new_from_slice(key.bytes()).unwrap();
+                bytes(&hmac.chain_update(data.bytes()).finalize().into_bytes())
+            }
+            ("extension", _) => return Err(Stop::Unspecified("an extension")),
+            ("state_bytes" | "state_peak_bytes" | "state_limit_bytes" | "merge_free_memory", _) => {
+                return Err(Stop::Unspecified("a figure about memory"));
+            }
+            _ => panic!("there is no function `{name}`"),
+        })
+    }
+
+    /// The value that a sum starts with.
+    fn zero(&self, sum: &Expr) -> Value {
+        match self.trees.type_of(sum) {
+            Checked::Float => Value::Float(0.0),
+            Checked::Duration => Value::Duration(0),
+            _ => Value::Int(0),
+        }
+    }
+
+    /// `name(body for …)`. `all` and `any` stop as soon as their result is certain.
+    pub(super) fn quantifier(
+        &mut self,
+        whole: &Expr,
+        name: &str,
+        body: &'p Expr,
+        clause: &'p ForClause,
+    ) -> Result {
+        let mut result = match name {
+            "all" | "any" => Some(Value::Bool(name == "all")),
+            "sum" => Some(self.zero(whole)),
+            _ => None,
+        };
+        self.each(clause, |this| {
+            let value = this.expr(body)?;
+            let is_certain = matches!(name, "all" | "any") && value.is_true() == (name == "any");
+            result = match (name, result.take()) {
+                ("sum", Some(sum)) => Some(binary(BinaryOperator::Add, sum, value)?),
+                ("min" | "max", Some(best)) => collections::extreme(name, &[best, value]),
+                _ => Some(value),
+            };
+            Ok(!is_certain)
+        })?;
+        Ok(result.ok_or(ErrorCode::IndexOutOfRange)?)
+    }
+
+    pub(super) fn method(
+        &mut self,
+        base: &'p Expr,
+        name: &'p str,
+        arguments: &'p [Expr],
+    ) -> Result {
+        if let Some(function) = self.function(Some(base), name) {
+            return self.call(function, arguments);
+        }
+        if let (ExprKind::Name(record), "unpack") = (&base.kind, name) {
+            return self.unpack(record, arguments);
+        }
+        if collections::CHANGING.contains(&name) {
+            let arguments = self.all(arguments)?;
+            self.spend(arguments.iter().map(Value::len).sum())?;
+            let place = self.place(base)?;
+            return collections::change(self.changeable(&place)?, name, &arguments);
+        }
+        let base = self.expr(base)?;
+        if let Some(ExprKind::Lambda(parameter, body)) = arguments.first().map(|it| &it.kind) {
+            return self.with_lambda(&base, name, &parameter.text, body);
+        }
+        let arguments = self.all(arguments)?;
+        if let ("repeat", [times]) = (name, &arguments[..]) {
+            self.spend(base.len().saturating_mul(times.int().max(0) as usize))?;
+        }
+        let result = match (name, &base) {
+            ("copy", _) => base,
+            ("pack", _) => self.pack(&base)?,
+            ("len", _) => Value::count(base.len()),
+            ("is_empty", _) => Value::Bool(base.len() == 0),
+            ("random_element" | "random_key", Value::Map(map)) => {
+                let mut random = SplitMix64(self.world.random(i64::MAX)? as u64);
+                if base.len() > 1 && !map.is_ordered {
+                    return Err(Stop::Unspecified("a random key of a hashed collection"));
+                }
+                Value::option(map.keys().nth(random.below(base.len() as u64) as usize))
+            }
+            (_, Value::List(items)) => collections::of_list(items, name, &arguments)?,
+            (_, Value::Map(map)) => collections::of_map(map, name, &arguments),
+            (_, Value::Compound(_, option)) => collections::of_option(option, name, &arguments),
+            _ => scalars::method(&base, name, &arguments)?,
+        };
+        self.spend(result.len())?;
+        Ok(result)
+    }
+
+    /// `find(x => condition)` and `sorted(by x => key)`
+    fn with_lambda(&mut self, base: &Value, name: &str, x: &'p str, body: &'p Expr) -> Result {
+        let mut keyed = Vec::new();
+        for item in base.elements() {
+            let key = self.scoped(|this| {
+                this.locals.push((x, Local::Value(item.clone())));
+                this.expr(body)
+            })?;
+            if name == "find" && key.is_true() {
+                return Ok(Value::option(Some(item)));
+            }
+            keyed.push((key, item));
+        }
+        keyed.sort_by(|a, b| a.0.cmp(&b.0));
+        Ok(match name {
+            "find" => Value::option(None),
+            _ => Value::list(keyed.into_iter().map(|(_, item)| item)),
+        })
+    }
+}

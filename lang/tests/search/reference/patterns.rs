@@ -1,0 +1,147 @@
+//! Patterns, and what uses them: `if`, `match` and the header of a `for`.
+
+use pasc_lang::ast::*;
+
+use super::names::Local;
+use super::places::{Place, Step};
+use super::process::Evaluator;
+use super::value::Value;
+use super::{Result, Stop};
+
+impl<'p> Evaluator<'p> {
+    /// Whether a value matches, and binds the names of the pattern. `place` is where the value is, for `var`.
+    fn matches(
+        &mut self,
+        pattern: &'p Pattern,
+        value: &Value,
+        place: Option<&Place<'p>>,
+    ) -> Result<bool> {
+        let is = |name: &str| value.parts().0.name == name;
+        let parts: Vec<(usize, &Pattern)> = match &pattern.kind {
+            PatternKind::Name(name) if name == "none" => return Ok(is("none")),
+            PatternKind::Name(name) => match self.constant(self.module, name) {
+                Some(constant) => return Ok(self.value_of(constant)? == *value),
+                None => {
+                    self.locals.push((name, Local::Value(value.clone())));
+                    return Ok(true);
+                }
+            },
+            PatternKind::Var(name) => {
+                let alias = Local::Alias(place.unwrap().clone());
+                self.locals.push((&name.text, alias));
+                return Ok(true);
+            }
+            PatternKind::Literal(literal) => return Ok(self.expr(literal)? == *value),
+            PatternKind::Call(name, _) if !is(&name.text) => return Ok(false),
+            PatternKind::Variant(Some(of), name, _)
+                if !is(&format!("{}.{}", of.text, name.text)) =>
+            {
+                return Ok(false);
+            }
+            PatternKind::Call(_, parts)
+            | PatternKind::Variant(_, _, parts)
+            | PatternKind::Tuple(parts) => parts.iter().enumerate().collect(),
+            PatternKind::Record(_, fields) => {
+                let fields = fields.iter();
+                fields.map(|it| (value.field(&it.0.text), &it.1)).collect()
+            }
+        };
+        for (at, pattern) in parts {
+            let place = place.map(|place| place.clone().then(Step::Part(at)));
+            if !self.matches(pattern, &value.parts().1[at], place.as_ref())? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// `let pattern = subject`
+    pub(super) fn bind(&mut self, pattern: &'p Pattern, subject: &'p Expr) -> Result<bool> {
+        let place = self.place(subject)?;
+        let value = self.read(&place)?;
+        self.matches(pattern, &value, Some(&place))
+    }
+
+    /// Runs the block if all conditions hold.
+    pub(super) fn guarded(
+        &mut self,
+        conditions: &'p [Condition],
+        block: &'p Block,
+    ) -> Result<Option<Value>> {
+        self.scoped(|this| {
+            for condition in conditions {
+                let holds = match condition {
+                    Condition::Holds(condition) => this.holds(Some(condition))?,
+                    Condition::Matches(pattern, subject) => this.bind(pattern, subject)?,
+                };
+                if !holds {
+                    return Ok(None);
+                }
+            }
+            this.block(block).map(Some)
+        })
+    }
+
+    pub(super) fn branch(&mut self, branch: &'p If) -> Result {
+        for (conditions, block) in &branch.arms {
+            if let Some(value) = self.guarded(conditions, block)? {
+                return Ok(value);
+            }
+        }
+        self.optional_block(&branch.otherwise)
+    }
+
+    pub(super) fn choose_arm(&mut self, choice: &'p Match) -> Result {
+        let place = self.place(&choice.subject)?;
+        let subject = self.read(&place)?;
+        for arm in &choice.arms {
+            let result = self.scoped(|this| -> Result<_> {
+                let mut matches = false;
+                for pattern in &arm.patterns {
+                    matches = matches || this.matches(pattern, &subject, Some(&place))?;
+                }
+                let is_taken = matches && this.holds(arm.condition.as_ref())?;
+                is_taken.then(|| this.block(&arm.body)).transpose()
+            });
+            if let Some(value) = result? {
+                return Ok(value);
+            }
+        }
+        panic!("no arm matches {subject}")
+    }
+
+    /// Calls `visit` for each element that meets the clause's condition, until it returns false.
+    pub(super) fn each(
+        &mut self,
+        clause: &'p ForClause,
+        mut visit: impl FnMut(&mut Self) -> Result<bool>,
+    ) -> Result<()> {
+        let rounds: Box<dyn Iterator<Item = (Value, Value)>> = match &clause.source {
+            Source::Range(from, to) => {
+                let numbers = self.expr(from)?.int()..self.expr(to)?.int();
+                Box::new(numbers.map(|number| (Value::Int(number), Value::Nothing)))
+            }
+            Source::Values(source) => match self.expr(source)? {
+                Value::Map(map) => Box::new(map.entries.to_vec().into_iter()),
+                list if clause.second.is_some() => {
+                    Box::new((0..).map(Value::Int).zip(list.elements()))
+                }
+                list => Box::new(list.elements().into_iter().map(|it| (it, Value::Nothing))),
+            },
+        };
+        for (first, second) in rounds {
+            self.spend(1)?;
+            let continues = self.scoped(|this| {
+                this.matches(&clause.first, &first, None)?;
+                if let Some(pattern) = &clause.second {
+                    this.matches(pattern, &second, None)?;
+                }
+                Ok::<_, Stop>(!this.holds(clause.condition.as_ref())? || visit(this)?)
+            });
+            if !continues? {
+                break;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,120 @@
+//! Places: variables and their parts. A place is a path that is followed anew for each read and write.
+
+use std::rc::Rc;
+
+use pasc_lang::ast::*;
+use pasc_vm::error::ErrorCode;
+
+use super::Result;
+use super::names::{Local, Meaning};
+use super::process::Evaluator;
+use super::value::Value;
+
+#[derive(Clone)]
+pub(super) struct Place<'p> {
+    root: Root,
+    path: Vec<Step<'p>>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Root {
+    Local(usize),
+    State(usize),
+}
+
+#[derive(Clone)]
+pub(super) enum Step<'p> {
+    Field(&'p str),
+    /// A part of a compound, by its position.
+    Part(usize),
+    Index(Value),
+}
+
+impl<'p> Place<'p> {
+    pub(super) fn new(root: Root) -> Self {
+        let path = Vec::new();
+        Place { root, path }
+    }
+
+    pub(super) fn then(mut self, step: Step<'p>) -> Self {
+        self.path.push(step);
+        self
+    }
+}
+
+impl<'p> Evaluator<'p> {
+    /// Evaluates the indices of a place from left to right, and reads nothing. Any other expression is evaluated into a
+    /// local variable without a name.
+    pub(super) fn place(&mut self, expr: &'p Expr) -> Result<Place<'p>> {
+        Ok(match (self.meaning(expr), &expr.kind) {
+            (Some(Meaning::Place(place)), _) => place,
+            (None, ExprKind::Field(base, name)) => self.place(base)?.then(Step::Field(&name.text)),
+            (None, ExprKind::Index(base, index)) => {
+                self.place(base)?.then(Step::Index(self.expr(index)?))
+            }
+            _ => {
+                let value = self.expr(expr)?;
+                self.locals.push(("", Local::Value(value)));
+                Place::new(Root::Local(self.locals.len() - 1))
+            }
+        })
+    }
+
+    fn root(&mut self, root: Root) -> &mut Value {
+        match root {
+            Root::State(at) => &mut self.world.state[at],
+            Root::Local(at) => match &mut self.locals[at].1 {
+                Local::Value(value) => value,
+                _ => panic!("the root of a place is not a variable"),
+            },
+        }
+    }
+
+    pub(super) fn read(&mut self, place: &Place) -> Result {
+        let mut value = self.root(place.root).clone();
+        for step in &place.path {
+            value = match (&value, step) {
+                (_, Step::Field(name)) => value.parts().1[value.field(name)].clone(),
+                (_, Step::Part(at)) => value.parts().1[*at].clone(),
+                (Value::List(items), Step::Index(at)) => items[at.index(items.len())?].clone(),
+                (Value::Map(map), Step::Index(key)) => map.get(key).ok_or(ErrorCode::MissingKey)?,
+                (_, Step::Index(at)) => Value::Int(value.bytes()[at.index(value.len())?].into()),
+            };
+        }
+        Ok(value)
+    }
+
+    /// The value in a place, which no other value shares afterwards.
+    pub(super) fn changeable(&mut self, place: &Place) -> Result<&mut Value> {
+        let mut value = self.root(place.root);
+        for step in &place.path {
+            let at = match (&*value, step) {
+                (_, Step::Field(name)) => value.field(name),
+                (_, Step::Part(at)) => *at,
+                (Value::Map(map), Step::Index(key)) => {
+                    map.position(key).ok_or(ErrorCode::MissingKey)?
+                }
+                (_, Step::Index(at)) => at.index(value.len())?,
+            };
+            value = match value {
+                Value::List(items) | Value::Compound(_, items) => &mut Rc::make_mut(items)[at],
+                Value::Map(map) => &mut Rc::make_mut(&mut map.entries)[at].1,
+                _ => panic!("{value} has no parts to change"),
+            };
+        }
+        Ok(value)
+    }
+
+    /// `place = value`. Only the last key of the place may be new.
+    pub(super) fn write(&mut self, place: &Place, value: Value) -> Result<()> {
+        let mut container = place.clone();
+        if let Some(Step::Index(key)) = container.path.pop()
+            && let Value::Map(map) = self.changeable(&container)?
+        {
+            map.insert(key, value);
+        } else {
+            *self.changeable(place)? = value;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,194 @@
+//! Runs the steps of a test, and writes down what each input did.
+
+use pasc_lang::Trees;
+use pasc_lang::ast::*;
+use pasc_vm::error::ErrorCode;
+
+use super::names::Local;
+use super::process::{Evaluator, Input, World};
+use super::value::Value;
+use super::{Result, Stop};
+
+/// What firing a timer costs of the budget of one `advance`.
+const STEPS_PER_FIRING: usize = 500;
+
+/// One input, and the process after it.
+pub(crate) struct Turn {
+    /// The number of the test's step that caused it.
+    pub(crate) step: usize,
+    pub(crate) now: i64,
+    pub(crate) input: Input,
+    pub(crate) error: Option<ErrorCode>,
+    pub(crate) world: World,
+    /// The title of each invariant that has a specified result, and that result.
+    pub(crate) invariants: Vec<(String, std::result::Result<bool, ErrorCode>)>,
+}
+
+#[derive(Default)]
+pub(crate) struct Transcript {
+    pub(crate) own_address: String,
+    pub(crate) params: Vec<(String, Value)>,
+    /// The names of the variables in [`World::state`].
+    pub(crate) variables: Vec<String>,
+    /// The process before the first input; `None` if it does not start.
+    pub(crate) initial: Option<World>,
+    pub(crate) turns: Vec<Turn>,
+    /// Why inputs were left out. Such a message has no effect, and such a timer ends the test.
+    pub(crate) unspecified: Vec<&'static str>,
+    /// The first step that makes the test fail.
+    pub(crate) failed_step: Option<usize>,
+}
+
+struct Runner<'p> {
+    evaluator: Evaluator<'p>,
+    budget: usize,
+    transcript: Transcript,
+    /// The outputs that no `expect` has checked yet.
+    unchecked: Vec<(Value, Value)>,
+}
+
+/// Runs all steps, even after one has failed. `budget` is the number of evaluation steps for each input.
+pub(crate) fn run_test(trees: &Trees, test: &Test, own_address: &str, budget: usize) -> Transcript {
+    let mut runner = Runner {
+        evaluator: Evaluator::new(trees, own_address, budget),
+        budget,
+        transcript: Transcript::default(),
+        unchecked: Vec::new(),
+    };
+    if let Err(Stop::Unspecified(reason)) = runner.run(test) {
+        runner.transcript.unspecified.push(reason);
+    }
+    runner.transcript
+}
+
+impl<'p> Runner<'p> {
+    fn run(&mut self, test: &'p Test) -> Result<()> {
+        let (evaluator, transcript) = (&mut self.evaluator, &mut self.transcript);
+        let started = evaluator.initialise(&test.with);
+        let name = |it: &(usize, &Variable)| it.1.name.text.clone();
+        let params = evaluator.declared.params.iter().map(name);
+        transcript.params = params.zip(evaluator.params.clone()).collect();
+        transcript.variables = evaluator.declared.state.iter().map(name).collect();
+        transcript.own_address = evaluator.own_address.to_text();
+        started?;
+        transcript.initial = Some(evaluator.world.clone());
+        for (number, step) in test.steps.iter().enumerate() {
+            self.evaluator.steps_left = self.budget;
+            match self.step(number, &step.kind) {
+                Ok(true) => {}
+                Ok(false) | Err(Stop::Error(_)) => {
+                    self.transcript.failed_step.get_or_insert(number);
+                }
+                Err(Stop::Unspecified(reason)) if !matches!(step.kind, StepKind::Advance(_)) => {
+                    self.transcript.unspecified.push(reason);
+                }
+                Err(stop) => return Err(stop),
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the step succeeds.
+    fn step(&mut self, number: usize, step: &'p StepKind) -> Result<bool> {
+        let evaluator = &mut self.evaluator;
+        match step {
+            StepKind::Start => self.input(number, Input::Start),
+            StepKind::Send { message, from } => {
+                let (message, from) = (evaluator.record(message)?, evaluator.expr(from)?);
+                self.input(number, Input::Message { message, from })
+            }
+            StepKind::Advance(by) => {
+                let end = evaluator.now + evaluator.expr(by)?.int();
+                self.advance(number, end)
+            }
+            StepKind::Let(binding) => {
+                let value = Local::Value(evaluator.expr(&binding.value)?);
+                evaluator.locals.push((&binding.name.text, value));
+                Ok(true)
+            }
+            StepKind::Assert(condition) => evaluator.holds(Some(condition)),
+            StepKind::ExpectNothing => Ok(self.unchecked.is_empty()),
+            StepKind::Expect { message, to } => self.expect(&[(message, to)]),
+            StepKind::ExpectUnordered(all) => {
+                self.expect(&all.iter().map(|it| (&it.0, &it.1)).collect::<Vec<_>>())
+            }
+            StepKind::Error => panic!("the tree has an error"),
+        }
+    }
+
+    /// Whether the input is handled without an error, and all invariants hold afterwards.
+    fn input(&mut self, step: usize, input: Input) -> Result<bool> {
+        self.evaluator.steps_left = self.budget;
+        let error = match self.evaluator.handle(&input) {
+            Ok(()) => None,
+            Err(Stop::Error(code)) => Some(code),
+            Err(stop) => return Err(stop),
+        };
+        self.evaluator.steps_left = self.budget;
+        let invariants = self.evaluator.invariants().into_iter();
+        let invariants = invariants.filter_map(|(title, holds)| match holds {
+            Ok(holds) => Some((title.to_string(), Ok(holds))),
+            Err(Stop::Error(code)) => Some((title.to_string(), Err(code))),
+            Err(_) => None,
+        });
+        let turn = Turn {
+            step,
+            now: self.evaluator.now,
+            input,
+            error,
+            world: self.evaluator.world.clone(),
+            invariants: invariants.collect(),
+        };
+        let succeeds = error.is_none() && turn.invariants.iter().all(|it| it.1 == Ok(true));
+        self.unchecked.extend_from_slice(&turn.world.outputs);
+        self.transcript.turns.push(turn);
+        Ok(succeeds)
+    }
+
+    /// Fires timers in the order of their deadlines. Of two with the same deadline, the one that was set first fires first.
+    fn advance(&mut self, step: usize, end: i64) -> Result<bool> {
+        let mut succeeds = true;
+        for _ in 0..self.budget / STEPS_PER_FIRING {
+            let timers = self.evaluator.world.timers.iter_mut();
+            let due = timers.filter(|it| it.deadline <= end && !it.has_failed);
+            let Some(timer) = due.min_by_key(|it| it.deadline) else {
+                self.evaluator.now = end;
+                return Ok(succeeds);
+            };
+            // If the handler succeeds, this timer is gone.
+            timer.has_failed = true;
+            self.evaluator.now = timer.deadline;
+            let input = Input::Timer(timer.clone());
+            succeeds &= self.input(step, input)?;
+        }
+        Err(Stop::Unspecified("too much work"))
+    }
+
+    /// Whether the next outputs are the expected ones, in any order.
+    fn expect(&mut self, expected: &[(&'p Literal, &'p Option<Expr>)]) -> Result<bool> {
+        let count = expected.len().min(self.unchecked.len());
+        let outputs: Vec<_> = self.unchecked.drain(..count).collect();
+        let mut candidates = Vec::new();
+        for (literal, to) in expected {
+            let wanted = self.evaluator.record(literal)?;
+            let to = self.evaluator.optional(to.as_ref())?;
+            let fits = |(receiver, message): &(Value, Value)| {
+                let mut fields = literal.fields.iter().map(|it| wanted.field(&it.0.text));
+                to.as_ref().is_none_or(|to| to == receiver)
+                    && message.parts().0.name == literal.name.text
+                    && fields.all(|at| message.parts().1[at] == wanted.parts().1[at])
+            };
+            candidates.push((0..count).filter(|at| fits(&outputs[*at])).collect());
+        }
+        Ok(can_assign(&candidates, &[]))
+    }
+}
+
+/// Whether each list of candidates can get one of its own that is not taken.
+fn can_assign(candidates: &[Vec<usize>], taken: &[usize]) -> bool {
+    let Some((first, rest)) = candidates.split_first() else {
+        return true;
+    };
+    let mut free = first.iter().filter(|it| !taken.contains(it));
+    free.any(|it| can_assign(rest, &[taken, &[*it]].concat()))
+}
