@@ -17,7 +17,7 @@
 //! | `check/` | checks types and effects, and lowers the syntax tree to the checked program |
 //! | `optimise/` | shortens bytecode, keeping its effects and errors in order |
 //! | `aliases/` | decides from the bytecode which values are copied, moved or used where they lie |
-//! | `codegen/` | generates bytecode, again and again until `aliases/` finds nothing to change |
+//! | `codegen/` | generates bytecode, again and again until `aliases/` finds nothing to change, and verifies it |
 //! | `editor/` | answers an editor's questions about unfinished code |
 
 mod aliases;
@@ -47,6 +47,7 @@ pub use typed::MAX_REGISTERS;
 
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
 
+use codegen::Build;
 use pasc_vm::Program;
 use pasc_vm::cores;
 use std::hint::black_box;
@@ -54,9 +55,13 @@ use std::hint::black_box;
 /// Checks a program and its tests as far as compiling them goes; without errors there
 /// are only warnings left. Only this function warns of implicit copies.
 pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
-    let (module, files, warnings) = checked(source)?;
-    let mut warnings = codegen::generate_with_tests(&module, &files, warnings)?.warnings;
-    warnings.extend(files.shown(codegen::implicit_copies(&module)));
+    let (module, files, mut warnings) = checked(source)?;
+    let build = Build {
+        optimises: true,
+        with_tests: true,
+    };
+    let generated = codegen::generate(&module, &files, build)?;
+    warnings.extend(files.shown(generated.warnings));
     Ok(diagnostics::settle(warnings))
 }
 
@@ -77,28 +82,62 @@ pub struct Compiled {
 
 /// Compiles a program without its tests, twice: see [`seal`].
 pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_twice::<true>(source)
+    compile_twice::<true, false>(source).map(Compiled::from)
 }
 
-/// The same as [`compile`], but the code copies every value that it reads. Tests compare the two.
-#[doc(hidden)]
-pub fn compile_without_elision(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_twice::<false>(source)
+/// The same as [`compile`], but without the optimiser, inlining and copy elision. The program means the same and has
+/// the same state, but needs more instructions, calls and temporary memory.
+pub fn compile_unoptimised(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
+    compile_twice::<false, false>(source).map(Compiled::from)
 }
 
-/// Compiles a program once, for the search for miscompiles. The program is neither sealed nor verified.
+/// Compiles a program and its tests, twice: see [`seal`].
+pub fn compile_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
+    compile_twice::<true, true>(source)
+}
+
+/// The same as [`compile_tests`], but without optimisations, like [`compile_unoptimised`].
+pub fn compile_tests_unoptimised(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
+    compile_twice::<false, true>(source)
+}
+
+/// Compiles a program once, for the search for miscompiles. The program is neither sealed nor verified, so nothing
+/// replaces code that the verifier would refuse.
 #[doc(hidden)]
 pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec<Diagnostic>> {
     let (module, files, _) = checked(source)?;
-    codegen::generate(&module, &files, optimises)
+    let build = Build {
+        optimises,
+        with_tests: false,
+    };
+    Ok(codegen::generate_unverified(&module, &files, build)?.program)
 }
 
-/// `ELIDES` is a constant because a variable would be shared: one flipped bit would change both compilations alike.
-fn compile_twice<const ELIDES: bool>(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    let once = || -> Result<Compiled, Vec<Diagnostic>> {
+impl From<CompiledTests> for Compiled {
+    fn from(compiled: CompiledTests) -> Compiled {
+        Compiled {
+            program: compiled.program,
+            warnings: compiled.warnings,
+        }
+    }
+}
+
+/// The settings are constants because variables would be shared: one flipped bit would change both compilations alike.
+fn compile_twice<const OPTIMISES: bool, const WITH_TESTS: bool>(
+    source: &SourceFile,
+) -> Result<CompiledTests, Vec<Diagnostic>> {
+    let once = || -> Result<CompiledTests, Vec<Diagnostic>> {
         let (module, files, warnings) = checked(black_box(source))?;
-        let program = codegen::generate(&module, &files, ELIDES)?;
-        Ok(Compiled { program, warnings })
+        let build = Build {
+            optimises: OPTIMISES,
+            with_tests: WITH_TESTS,
+        };
+        let generated = codegen::generate(&module, &files, build)?;
+        Ok(CompiledTests {
+            program: generated.program,
+            tests: generated.tests,
+            warnings,
+        })
     };
     let (mut compiled, again) = match cores::has_second_core() {
         true => {
@@ -113,23 +152,6 @@ fn compile_twice<const ELIDES: bool>(source: &SourceFile) -> Result<Compiled, Ve
         source,
     );
     Ok(compiled)
-}
-
-/// Compiles a program and its tests, twice: see [`seal`].
-pub fn compile_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
-    let mut compiled = with_tests(source)?;
-    let again = with_tests(black_box(source));
-    seal(
-        &mut compiled.program,
-        again.map(|again| again.program),
-        source,
-    );
-    Ok(compiled)
-}
-
-fn with_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
-    let (module, files, warnings) = checked(source)?;
-    codegen::generate_with_tests(&module, &files, warnings)
 }
 
 /// Gives a program the digest of what a second compilation made of the same source. A bit that flips while the

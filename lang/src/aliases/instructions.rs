@@ -1,9 +1,9 @@
 //! What each instruction reads, writes and refers to.
 //!
-//! An instruction without a case here reads all that its operands refer to, changes nothing, and gives a number or a new
-//! string.
+//! A case here only ever saves copies. An instruction without one gets the worst that its row in the instruction table
+//! allows.
 
-use pasc_vm::isa::{Instruction, Opcode, Reg, StateOffset};
+use pasc_vm::isa::{Instruction, Opcode, Output, Reg, StateOffset};
 use pasc_vm::program::abi::{MUST_SYNC, entry_value};
 use pasc_vm::program::{constants_offset, state_offset};
 use pasc_vm::types::{Type, TypeId};
@@ -14,7 +14,7 @@ use super::notes::{Choice, Note};
 use super::path::{Key, Path, Root, Term};
 use super::steps::Step;
 use super::trace::{Extent, Reason, Tracer};
-use crate::optimise::{each_read, written};
+use crate::optimise::{changes_memory, each_read, written};
 
 impl Tracer<'_> {
     pub(super) fn instruction(&mut self, instruction: Instruction) {
@@ -103,12 +103,10 @@ impl Tracer<'_> {
         true
     }
 
-    /// The term of what an instruction makes of a register that refers to nothing that changes.
+    /// The term of what an instruction makes of the value of a register.
     fn computed(&self, opcode: Opcode, base: Reg, other: Option<Term>) -> Option<Term> {
-        let mut loans = self.registers.loans(base).iter();
         let terms = (self.registers.term(base)?, other?);
-        let is_constant = loans.all(|loan| loan.path.root.is_constant());
-        is_constant.then(|| Term::Computed(opcode, terms.into()))
+        Some(Term::Computed(opcode, terms.into()))
     }
 
     fn derive(&mut self, dst: Reg, term: Option<Term>, base: Reg, go: impl Fn(Path) -> Path) {
@@ -234,6 +232,10 @@ impl Tracer<'_> {
                 self.renew(dst, root);
             }
             I::Call { base, .. } => self.call(base),
+            // No value refers to a timer. An attempt that is undone changes only its own result, which has no views yet.
+            I::TimerSet { .. } | I::TimerCancel { .. } | I::Attempt { .. } | I::Undo {} => {
+                each_read(instruction, |register| self.read(register, Extent::Whole));
+            }
             _ => return false,
         }
         true
@@ -380,15 +382,13 @@ impl Tracer<'_> {
         let Some(Note::Call(function)) = self.noted() else {
             unreachable!("a call has a note");
         };
+        self.access(Access::ReadState(self.functions.used(function)));
         let function = &self.module.functions[function.0];
         let arguments = (base.0..).map(Reg).zip(&function.parameters);
         let (places, values): (Vec<_>, Vec<_>) = arguments.partition(|it| it.1.changeable);
         values
             .iter()
             .for_each(|value| self.read(value.0, Extent::Whole));
-        if function.effects.reads || !function.effects.writes.is_empty() {
-            self.access(Access::ReadState);
-        }
         for state in &function.effects.writes {
             self.change(
                 &[Path::whole(Root::State(state.0 as u32))],
@@ -406,6 +406,7 @@ impl Tracer<'_> {
         self.renew(base, Root::Made(self.step));
     }
 
+    /// Follows any other instruction.
     fn compute(&mut self, instruction: Instruction) {
         use Instruction as I;
         match instruction {
@@ -424,6 +425,10 @@ impl Tracer<'_> {
             }
             _ => each_read(instruction, |register| self.read(register, Extent::Whole)),
         }
+        if changes_memory(instruction) {
+            self.change_everything();
+            each_read(instruction, |it| self.must_last(it, Reason::Operand));
+        }
         let Some(dst) = written(instruction) else {
             return;
         };
@@ -441,15 +446,32 @@ impl Tracer<'_> {
                 let loans = [Loan::new(Path::whole(root))];
                 self.set(dst, term, if is_string { &[] } else { &loans });
             }
-            I::ListConcat { .. } | I::ListSlice { .. } | I::ListSort { .. } | I::Unpack { .. } => {
-                self.renew(dst, Root::Made(self.step));
-            }
             I::Const { value, .. } => self.set(dst, constant(value.0), &[]),
             I::Sender { .. } | I::SelfAddress { .. } => self.set(dst, constant(0), &[]),
             I::AddImm { left, value, .. } => {
                 self.set(dst, self.computed(opcode, left, constant(value.0)), &[]);
             }
-            _ => self.set(dst, None, &[]),
+            _ => match opcode.output() {
+                Output::Plain => self.set(dst, None, &[]),
+                Output::New => self.renew(dst, Root::Made(self.step)),
+                _ => self.refer_to_everything(dst),
+            },
         }
+    }
+
+    /// The register may refer to any part of the state, or of what another register refers to.
+    fn refer_to_everything(&mut self, dst: Reg) {
+        self.access(Access::ReadAll);
+        let state = (0..self.module.state.len()).map(|it| Root::State(it as u32));
+        let others = self.registers.0.values().flat_map(|it| &it.loans);
+        let roots = state
+            .chain([Root::Frozen])
+            .chain(others.map(|it| it.path.root));
+        let anywhere = |root| Loan {
+            is_indirect: true,
+            ..Loan::new(Path::whole(root))
+        };
+        let loans: Vec<Loan> = roots.map(anywhere).collect();
+        self.set(dst, None, &loans);
     }
 }

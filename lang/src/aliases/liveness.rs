@@ -2,8 +2,10 @@
 //!
 //! A way that ends in a runtime error does not count, because the error undoes everything.
 
+use super::functions::Variables;
 use super::path::{Path, Root};
 use super::steps::Steps;
+use crate::typed::StateId;
 
 /// What a step does to memory.
 #[derive(Debug)]
@@ -15,8 +17,10 @@ pub(super) enum Access {
         /// The values through which it reads.
         values: Vec<usize>,
     },
-    /// It may read any state variable.
-    ReadState,
+    /// It may read all of these state variables.
+    ReadState(Variables),
+    /// It may read any memory.
+    ReadAll,
     /// It reads a state variable that a `var` parameter may be a part of.
     ReadPlaces,
     Overwrite {
@@ -86,7 +90,10 @@ fn verdict(access: &Access, start: usize, hole: &Path, remains: Remains) -> Opti
         // Uses of the moved value itself go with it.
         Access::Read { values, .. } if values.contains(&start) => false,
         Access::Read { path, is_deep, .. } => hole.reaches(path) || *is_deep && path.leads_to(hole),
-        Access::ReadState => matches!(hole.root, Root::State(_)),
+        Access::ReadState(variables) => {
+            matches!(hole.root, Root::State(it) if variables.contains(&StateId(it as usize)))
+        }
+        Access::ReadAll => true,
         Access::ReadPlaces => matches!(hole.root, Root::Place(_)),
         Access::Renew(root) => return (*root == hole.root).then_some(true),
         Access::Overwrite {

@@ -4,6 +4,7 @@
 //! stage could. [`Contents::is_vague`] names the cases in which it cannot tell fields apart, so that both agree.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use pasc_vm::isa::Reg;
 
@@ -76,6 +77,7 @@ impl Loan {
         match self.changes.iter_mut().find(is_same) {
             Some(known) => {
                 known.path.join(&change.path);
+                known.key.join(&change.key);
                 known.is_total |= change.is_total;
             }
             None => self.changes.push(change),
@@ -126,6 +128,22 @@ impl Registers {
 
     pub(super) fn key(&self, register: Reg) -> Key {
         self.term(register).map_or(Key::Unknown, Key::Is)
+    }
+
+    /// Control goes back to the top of a loop with these steps, so the terms that they have made are about to be reused.
+    pub(super) fn forget_turn(&mut self, steps: &RangeInclusive<usize>) {
+        for (register, known) in &mut self.0 {
+            if known.term.depends_on(steps) {
+                known.term = Term::After(*steps.start(), *register);
+            }
+            for loan in &mut known.loans {
+                loan.path.forget_keys(steps);
+                for change in &mut loan.changes {
+                    change.path.forget_keys(steps);
+                    change.key.forget(steps);
+                }
+            }
+        }
     }
 
     /// Adds what comes to a label by another way.

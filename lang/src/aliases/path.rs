@@ -3,6 +3,7 @@
 //! Fields are told apart by their offsets. Two elements of a container may always be the same one, and certainly are if
 //! their keys are equal terms.
 
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use pasc_vm::isa::{Opcode, Reg};
@@ -46,36 +47,30 @@ impl Root {
         matches!(self, Root::Made(_) | Root::Block(_))
     }
 
-    pub(super) fn is_constant(self) -> bool {
-        matches!(
-            self,
-            Root::Made(_) | Root::Held(_) | Root::Frozen | Root::Given
-        )
-    }
-
     /// Whether someone can read it after the region has ended.
     pub(super) fn outlives_region(self) -> bool {
         matches!(self, Root::State(_) | Root::Place(_))
     }
 }
 
-/// A name for the word in a register. Equal terms stand for equal words.
+/// A name for the value of a register, with all that it refers to. Equal terms stand for equal values.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Term {
     /// What an instruction without register operands gives, by its opcode and constant.
     Constant(Opcode, u32),
-    /// What a register held after a step, the last time that the step ran.
+    /// The value of a register after a step, the last time that the step ran.
     After(usize, Reg),
-    /// What an instruction makes of two terms, without reading memory that changes.
+    /// What an instruction makes of two values.
     Computed(Opcode, Rc<(Term, Term)>),
 }
 
 impl Term {
-    fn depends_on(&self, step: usize) -> bool {
+    /// Whether it means something else once one of the steps has run again.
+    pub(super) fn depends_on(&self, steps: &RangeInclusive<usize>) -> bool {
         match self {
             Term::Constant(..) => false,
-            Term::After(at, _) => *at == step,
-            Term::Computed(_, terms) => terms.0.depends_on(step) || terms.1.depends_on(step),
+            Term::After(at, _) => steps.contains(at),
+            Term::Computed(_, terms) => terms.0.depends_on(steps) || terms.1.depends_on(steps),
         }
     }
 }
@@ -87,6 +82,33 @@ pub(super) enum Key {
     Unknown,
     /// An entry that a loop came to. Its key is as easy to reach as its value, but must not change.
     Visited,
+}
+
+impl Key {
+    /// Whether both certainly are the same key.
+    pub(super) fn is(&self, other: &Key) -> bool {
+        matches!(self, Key::Is(_)) && self == other
+    }
+
+    fn depends_on(&self, steps: &RangeInclusive<usize>) -> bool {
+        matches!(self, Key::Is(term) if term.depends_on(steps))
+    }
+
+    /// Forgets which key it is, if these steps have named it.
+    pub(super) fn forget(&mut self, steps: &RangeInclusive<usize>) {
+        if self.depends_on(steps) {
+            *self = Key::Unknown;
+        }
+    }
+
+    /// Becomes a key that may also be the other one.
+    pub(super) fn join(&mut self, other: &Key) {
+        if *other == Key::Visited {
+            *self = Key::Visited;
+        } else if self != other && *self != Key::Visited {
+            *self = Key::Unknown;
+        }
+    }
 }
 
 /// The words from `start` to `end` of a variable, or of an element of one of its containers.
@@ -170,7 +192,7 @@ impl Path {
             && self.start <= other.start
             && other.end <= self.end;
         self.goes_along(other)
-            && steps.all(|(own, other)| matches!(own.1, Key::Is(_)) && own.1 == other.1)
+            && steps.all(|(own, other)| own.1.is(&other.1))
             && (has_words || self.leads_to(other))
     }
 
@@ -180,19 +202,19 @@ impl Path {
 
     /// Whether one of its keys means something else once the step has run again.
     pub(super) fn depends_on(&self, step: usize) -> bool {
-        let mut keys = self.steps.iter();
-        keys.any(|(_, key)| matches!(key, Key::Is(term) if term.depends_on(step)))
+        self.steps.iter().any(|it| it.1.depends_on(&(step..=step)))
+    }
+
+    /// Forgets the keys that these steps have named.
+    pub(super) fn forget_keys(&mut self, steps: &RangeInclusive<usize>) {
+        self.steps.iter_mut().for_each(|it| it.1.forget(steps));
     }
 
     /// Becomes a path that may also be another one of the same shape.
     pub(super) fn join(&mut self, other: &Path) {
         self.end = self.end.max(other.end);
         for ((_, own), (_, other)) in self.steps.iter_mut().zip(&other.steps) {
-            if *other == Key::Visited {
-                *own = Key::Visited;
-            } else if own != other && *own != Key::Visited {
-                *own = Key::Unknown;
-            }
+            own.join(other);
         }
     }
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::isa::Reg;
 
+use super::functions::Functions;
 use super::liveness::Access;
 use super::loans::{Change, Contents, Loan, Registers};
 use super::notes::{Choice, Note, Owner, Site, Value};
@@ -60,6 +61,7 @@ pub(super) enum Extent {
 
 pub(super) struct Tracer<'a> {
     pub(super) module: &'a Module,
+    pub(super) functions: &'a Functions,
     pub(super) steps: &'a Steps,
     /// The state variables that a `var` parameter may be a part of.
     passed: &'a BTreeSet<StateId>,
@@ -70,11 +72,16 @@ pub(super) struct Tracer<'a> {
     pub(super) detached: Vec<Loan>,
 }
 
-pub(super) fn trace(module: &Module, steps: &Steps, passed: &BTreeSet<StateId>) -> Trace {
+pub(super) fn trace(
+    module: &Module,
+    functions: &Functions,
+    steps: &Steps,
+    passed: &BTreeSet<StateId>,
+) -> Trace {
     let (live, loops) = (steps.live(), steps.loops());
     let mut at_tops: BTreeMap<usize, Registers> = BTreeMap::new();
     loop {
-        let mut tracer = Tracer::new(module, steps, passed);
+        let mut tracer = Tracer::new(module, functions, steps, passed);
         let mut ahead: BTreeMap<usize, Registers> = BTreeMap::new();
         let (mut is_reached, mut grew) = (true, false);
         for (index, step) in steps.all.iter().enumerate() {
@@ -108,6 +115,9 @@ pub(super) fn trace(module: &Module, steps: &Steps, passed: &BTreeSet<StateId>) 
             if let Some(to) = steps.target(index) {
                 let mut sent = tracer.registers.clone();
                 sent.0.retain(|register, _| live[&to].has(*register));
+                if to < index {
+                    sent.forget_turn(&(to..=index));
+                }
                 let waiting = if to > index { &mut ahead } else { &mut at_tops };
                 let known = waiting.entry(to).or_default();
                 let before = (to < index).then(|| known.clone());
@@ -123,9 +133,15 @@ pub(super) fn trace(module: &Module, steps: &Steps, passed: &BTreeSet<StateId>) 
 }
 
 impl<'a> Tracer<'a> {
-    fn new(module: &'a Module, steps: &'a Steps, passed: &'a BTreeSet<StateId>) -> Self {
+    fn new(
+        module: &'a Module,
+        functions: &'a Functions,
+        steps: &'a Steps,
+        passed: &'a BTreeSet<StateId>,
+    ) -> Self {
         Tracer {
             module,
+            functions,
             steps,
             passed,
             step: 0,
@@ -179,7 +195,7 @@ impl<'a> Tracer<'a> {
                     },
                 ..
             } => self.passed.contains(&StateId(*state as usize)),
-            Access::ReadState => !self.passed.is_empty(),
+            Access::ReadState(variables) => !self.passed.is_disjoint(variables),
             _ => false,
         };
         let accesses = &mut self.trace.accesses[self.step];
@@ -299,8 +315,8 @@ impl<'a> Tracer<'a> {
             let path = &loan.path;
             loan.changes.retain(|change| {
                 let is_harmless = match change.path.steps.get(path.steps.len()) {
-                    Some((_, changed)) => *changed == key || !reads_values,
-                    None => change.key == key && change.path.has_shape_of(path),
+                    Some((_, changed)) => changed.is(&key) || !reads_values,
+                    None => change.key.is(&key) && change.path.has_shape_of(path),
                 };
                 change.is_total || !is_harmless
             });
@@ -371,44 +387,52 @@ impl<'a> Tracer<'a> {
         direct.map(|loan| loan.path.clone()).collect()
     }
 
-    /// Notes a write to one of these places in every view that may see it. `frees` says whether it is more than a number.
+    /// Notes a write to one of these places. `frees` says whether it is more than a number.
     pub(super) fn change(&mut self, places: &[Path], key: &Key, frees: bool) {
-        if places
-            .iter()
-            .any(|path| matches!(path.root, Root::Place(_)))
-        {
+        if places.is_empty() {
+            return self.change_everything();
+        }
+        if places.iter().any(|it| matches!(it.root, Root::Place(_))) {
             for state in self.passed {
-                self.change(
-                    &[Path::whole(Root::State(state.0 as u32))],
-                    &Key::Unknown,
-                    false,
-                );
+                let variable = Path::whole(Root::State(state.0 as u32));
+                self.mark(&variable, &Key::Unknown, false, false);
             }
         }
         for path in places {
-            let frees = frees && path.root.may_be_in_state();
             let is_vague = places.len() > 1 || path.is_too_deep();
-            for known in self.registers.0.values_mut() {
-                if known.loans.iter().all(|loan| loan.path.root != path.root) {
+            self.mark(path, key, frees && path.root.may_be_in_state(), is_vague);
+        }
+    }
+
+    /// Notes a step of which nothing is known.
+    pub(super) fn change_everything(&mut self) {
+        self.access(Access::ReadAll);
+        let loans = self.registers.0.values().flat_map(|it| &it.loans);
+        for root in loans.map(|it| it.path.root).collect::<Vec<_>>() {
+            self.mark(&Path::whole(root), &Key::Unknown, true, true);
+        }
+    }
+
+    /// Marks every view that may see a write. Any other register that may see it has a new value from here on.
+    fn mark(&mut self, path: &Path, key: &Key, frees: bool, is_vague: bool) {
+        for (register, known) in &mut self.registers.0 {
+            if known.loans.iter().all(|loan| loan.path.root != path.root) {
+                continue;
+            }
+            let is_total = frees && (is_vague || known.is_vague());
+            for loan in &mut known.loans {
+                if loan.path.root != path.root || !is_total && !loan.path.meets(path) {
                     continue;
                 }
-                let is_total = frees && (is_vague || known.is_vague());
-                for loan in known
-                    .loans
-                    .iter_mut()
-                    .filter(|it| it.path.root == path.root)
-                {
-                    if let Some(value) = loan.latest_value()
-                        && (is_total || loan.path.meets(path))
-                    {
-                        loan.add_change(Change {
-                            step: self.step,
-                            path: path.clone(),
-                            key: key.clone(),
-                            value,
-                            is_total: is_total || loan.is_indirect,
-                        });
-                    }
+                match loan.latest_value() {
+                    Some(value) => loan.add_change(Change {
+                        step: self.step,
+                        path: path.clone(),
+                        key: key.clone(),
+                        value,
+                        is_total: is_total || loan.is_indirect,
+                    }),
+                    None => known.term = Term::After(self.step, *register),
                 }
             }
         }

@@ -29,6 +29,13 @@ pub(super) fn written_in_expr(module: &Module, expr: &Expr) -> BTreeSet<Root> {
     written.roots
 }
 
+/// Whether an expression changes no variable, and does not return from its function.
+pub(super) fn only_reads(module: &Module, expr: &Expr) -> bool {
+    let mut exits = Exits::default();
+    walk::expr(&mut exits, expr);
+    !exits.found && written_in_expr(module, expr).is_empty()
+}
+
 /// The roots that a part changes before its last step. A register of theirs does not last to its end.
 pub(super) fn written_early(module: &Module, part: Part<'_>) -> BTreeSet<Root> {
     let mut changed = EarlyWrites::new(module);
@@ -284,61 +291,6 @@ impl walk::Visitor for Exits {
 
     fn leave_loop(&mut self) {
         self.loops -= 1;
-    }
-}
-
-/// For each function, the state variables that its `var` parameters may be parts of.
-pub(super) fn passed_state(module: &Module) -> Vec<BTreeSet<StateId>> {
-    let mut passing = Passing {
-        passed: vec![BTreeSet::new(); module.functions.len()],
-        own: (0, BTreeSet::new()),
-    };
-    for handler in &module.handlers {
-        walk::block(&mut passing, &handler.body.block);
-    }
-    // The sets only grow, so this ends.
-    loop {
-        let before = passing.passed.clone();
-        for (function, own) in module.functions.iter().zip(&before) {
-            passing.own = (function.parameters.len(), own.clone());
-            walk::block(&mut passing, &function.body.block);
-        }
-        if passing.passed == before {
-            return before;
-        }
-    }
-}
-
-struct Passing {
-    passed: Vec<BTreeSet<StateId>>,
-    /// How many parameters the calling code has, and what they may be parts of.
-    own: (usize, BTreeSet<StateId>),
-}
-
-impl Passing {
-    fn pass(&mut self, function: FunctionId, arguments: &[Argument]) {
-        let passed = &mut self.passed[function.0];
-        for place in arguments.iter().filter_map(Argument::place) {
-            match place.root {
-                Root::State(state) => passed.extend([state]),
-                Root::Local(local) if local.0 < self.own.0 => passed.extend(&self.own.1),
-                Root::Local(_) => {}
-            }
-        }
-    }
-}
-
-impl walk::Visitor for Passing {
-    fn statement(&mut self, statement: &Statement) {
-        if let StatementKind::Call(function, arguments) = &statement.kind {
-            self.pass(*function, arguments);
-        }
-    }
-
-    fn expr(&mut self, expr: &Expr) {
-        if let ExprKind::Call(function, arguments) = &expr.kind {
-            self.pass(*function, arguments);
-        }
     }
 }
 

@@ -1,10 +1,10 @@
-//! Appending to a text, bytes or list where it lies: `a += b`, `a.extend(b)`, and `a = a + b`.
+//! Editing a text, bytes or list in place: `a += b`, `a.extend(b)`, `a = a + b` and `a = a[n..]`.
 
 use pasc_vm::isa::Instruction;
 
 use super::analysis::written_in_expr;
 use super::code::{Code, Operand};
-use super::shapes::{appended, is_builtin};
+use super::shapes::{appended, dropped, is_builtin};
 use crate::source::Span;
 use crate::typed::*;
 
@@ -35,14 +35,43 @@ impl Code<'_, '_> {
         let Some((old, added)) = appended(place, value) else {
             return false;
         };
-        let is_key = |root: &Root| *root == place.root || matches!(root, Root::Local(_));
-        if !self.generator.elides || written_in_expr(self.module(), value).iter().any(is_key) {
+        if !self.may_edit(place, old, value) {
             return false;
         }
-        // A missing key is reported before any error of what is added.
+        self.append(place, &added, span);
+        true
+    }
+
+    /// Drops bytes from the front if the assignment is `place = place[n..]`; whether it is.
+    pub(super) fn drop_assigned(&mut self, place: &Place, value: &Expr, span: Span) -> bool {
+        let Some((old, count)) = dropped(place, value) else {
+            return false;
+        };
+        if !self.may_edit(place, old, value) {
+            return false;
+        }
+        let (count, at) = (self.value(count), self.place_address(place));
+        let drop = Instruction::DropFront {
+            place: at.register,
+            count: count.register,
+            ty: place.ty,
+        };
+        self.emit(drop, span);
+        self.release(at);
+        self.release(count);
+        true
+    }
+
+    /// Whether an assignment whose `value` begins by reading the place, as `old`, may edit the place instead. It may if
+    /// the rest of the value changes neither the place nor its keys. If so, this emits the lookup of `old`, because a
+    /// missing key is reported before any error of the rest.
+    fn may_edit(&mut self, place: &Place, old: &Expr, value: &Expr) -> bool {
+        let matters = |root: &Root| *root == place.root || matches!(root, Root::Local(_));
+        if !self.generator.optimises || written_in_expr(self.module(), value).iter().any(matters) {
+            return false;
+        }
         let old = self.view(old, None);
         self.release(old);
-        self.append(place, &added, span);
         true
     }
 
@@ -55,7 +84,8 @@ impl Code<'_, '_> {
     ) -> bool {
         match arguments {
             [Argument::Place(place), Argument::Value(more)]
-                if is_builtin(self.module(), function, "list_extend") =>
+                if self.generator.optimises
+                    && is_builtin(self.module(), function, "list_extend") =>
             {
                 self.append(place, &[more], span);
                 true

@@ -16,6 +16,9 @@ impl Code<'_, '_> {
             }
             return;
         }
+        if self.starts_reading(condition) {
+            return self.reading(|code| code.branch(condition, target, when));
+        }
         match &condition.kind {
             ExprKind::Not(operand) => self.branch(operand, target, !when),
             // `and` is false as soon as one side is, `or` true as soon as one is.

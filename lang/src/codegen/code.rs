@@ -150,6 +150,8 @@ pub(super) struct Code<'g, 'm> {
     pub(super) loops: Vec<(Mark, Mark, usize)>,
     /// How many attempts are around the statement.
     pub(super) attempts: usize,
+    /// Whether unoptimised code is inside an expression that changes nothing.
+    pub(super) reads_in_place: bool,
     /// Whether control gets to the next instruction.
     pub(super) reachable: bool,
     /// Whether every way to the next instruction marked the commit as one that must be synced.
@@ -186,6 +188,7 @@ impl<'g, 'm> Code<'g, 'm> {
             marks: Vec::new(),
             loops: Vec::new(),
             attempts: 0,
+            reads_in_place: false,
             reachable: true,
             is_marked: false,
             body,

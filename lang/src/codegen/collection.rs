@@ -5,7 +5,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Operand};
 use super::memory::Location;
-use super::source::{Shape, derived};
+use super::source::Shape;
 use super::views::Role;
 use crate::aliases::Note;
 use crate::source::Span;
@@ -131,7 +131,7 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
-        if let Some((_, map, Shape::Keys)) = derived(self.module(), list) {
+        if let Some((_, map, Shape::Keys)) = self.derived(list) {
             return self.contains(item, map, wanted, span);
         }
         let (ty, list_ty) = (item.ty, list.ty);

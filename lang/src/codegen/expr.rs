@@ -21,6 +21,10 @@ impl Code<'_, '_> {
     /// The value, in the wanted register if one is wanted. That register must not
     /// hold anything that the expression reads, unless [`writes_once`] says so.
     pub(super) fn compute(&mut self, expr: &Expr, wanted: Option<Reg>) -> Operand {
+        let is_at_hand = wanted.is_none() && self.is_fixed(expr);
+        if !is_at_hand && self.starts_reading(expr) {
+            return self.copy_of(expr, wanted);
+        }
         if let ExprKind::Local(local) = expr.kind
             && self.is_scalar(expr.ty)
             && self.unstable.contains(&Root::Local(local))
@@ -31,7 +35,7 @@ impl Code<'_, '_> {
             return result;
         }
         let is_read = !self.is_scalar(expr.ty) && is_part_of_variable(expr);
-        if is_read && (wanted.is_some() || !self.is_fixed(expr)) {
+        if is_read && !is_at_hand {
             return self.separate(expr, wanted);
         }
         self.view(expr, wanted)

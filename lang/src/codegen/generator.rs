@@ -8,11 +8,11 @@ use pasc_vm::program::{self, Handler, RegisterName};
 
 use super::analysis::Inlined;
 use super::listing::Listing;
-use crate::aliases::{Note, Plan, Site};
+use crate::aliases::{Functions, Note, Plan, Site};
 use crate::diagnostics::Diagnostic;
 use crate::optimise::Label;
 use crate::source::Span;
-use crate::typed::{Expr, FunctionId, Module, StateId};
+use crate::typed::{Expr, FunctionId, Module};
 
 /// Whose code makes a call.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -39,8 +39,10 @@ pub(super) struct Generator<'m> {
     pub(super) diagnostics: Vec<Diagnostic>,
     /// Whether code marks commits that must be synced.
     pub(super) marks: bool,
-    /// Whether values are left uncopied where that is safe. Only tests of the compiler turn this off.
-    pub(super) elides: bool,
+    /// Says which handlers and functions to optimise.
+    pub(super) is_optimised: &'m dyn Fn(Caller) -> bool,
+    /// Whether the current region is optimised: by inlining, copy elision, special forms and `optimise`.
+    pub(super) optimises: bool,
     pub(super) plan: Plan,
     /// The notes of the current region, with the positions that they stand before.
     pub(super) notes: Vec<(usize, Note)>,
@@ -52,8 +54,7 @@ pub(super) struct Generator<'m> {
     pub(super) frames: BTreeMap<(usize, FunctionId, usize, Span), usize>,
     /// Expressions that can be evaluated again; see `Code::fixed_path`.
     pub(super) paths: BTreeMap<Site, Option<Rc<Expr>>>,
-    /// For each function, the state variables that its `var` parameters may be parts of.
-    pub(super) passed: Vec<BTreeSet<StateId>>,
+    pub(super) facts: Functions,
 }
 
 impl Generator<'_> {

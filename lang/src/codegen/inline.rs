@@ -17,7 +17,9 @@ use crate::typed::*;
 impl Code<'_, '_> {
     /// Whether a call of the function is to be inlined here: there must be registers for it.
     pub(super) fn is_inlined(&self, function: FunctionId) -> bool {
-        self.generator.inlined[function.0].is_some() && self.registers.taken() < MAX_REGISTERS / 2
+        self.generator.optimises
+            && self.generator.inlined[function.0].is_some()
+            && self.registers.taken() < MAX_REGISTERS / 2
     }
 
     /// The function's code in place of a call. Without a result the operand holds nothing. With `spread` the

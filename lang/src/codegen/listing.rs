@@ -3,7 +3,7 @@
 //! In: what the code generator emits, region by region. Out: the assembled code, optimised, and the
 //! word of the code for each position. A position counts labels and instructions until then.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::assemble::{self, Assembler};
 use pasc_vm::isa::{Instruction, Kind, Target};
@@ -17,6 +17,8 @@ use crate::optimise::{self, Flow, Item, Label, Source};
 pub(super) struct Listing {
     items: Vec<Item>,
     labels: u32,
+    /// Where the regions start that are assembled as they were generated.
+    unoptimised: BTreeSet<Target>,
 }
 
 impl Listing {
@@ -38,6 +40,11 @@ impl Listing {
     /// Takes out what was emitted from a position on.
     pub(super) fn truncate(&mut self, position: Target) {
         self.items.truncate(position.0 as usize);
+    }
+
+    /// Keeps the optimiser away from the region that starts at a position.
+    pub(super) fn leave_unoptimised(&mut self, start: Target) {
+        self.unoptimised.insert(start);
     }
 
     /// What was emitted from a position on.
@@ -82,7 +89,9 @@ impl Listing {
                 }
             }
             let mut flow = Flow::new(items);
-            optimise::optimise(&mut flow, types);
+            if !self.unoptimised.contains(&region.start) {
+                optimise::optimise(&mut flow, types);
+            }
             emit(
                 &mut assembler,
                 &flow,

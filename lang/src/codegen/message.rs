@@ -36,7 +36,8 @@ impl Code<'_, '_> {
         self.emit(Instruction::Message { dst: message }, span);
         self.declare(local, Slot::Register(message));
         let module = self.module();
-        let often = uses.fields.into_iter().filter(|&(_, count)| count > 1);
+        let optimises = self.generator.optimises;
+        let often = uses.fields.into_iter().filter(|it| optimises && it.1 > 1);
         for (index, _) in often.take(MAX_CACHED_FIELDS) {
             let field = &module.types.fields(record)[index];
             if self.is_record(field.ty) {

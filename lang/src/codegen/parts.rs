@@ -36,7 +36,10 @@ impl Code<'_, '_> {
     /// Whether the words of a value go into registers: it is made here, and it is small.
     pub(super) fn is_spread(&self, value: &Expr) -> bool {
         let width = self.module().types.width(value.ty);
-        self.is_record(value.ty) && (1..=MAX_WORDS).contains(&width) && self.is_made(value)
+        self.generator.optimises
+            && self.is_record(value.ty)
+            && (1..=MAX_WORDS).contains(&width)
+            && self.is_made(value)
     }
 
     fn is_made(&self, value: &Expr) -> bool {

@@ -1,12 +1,10 @@
 //! Assignments.
 
 use pasc_vm::isa::{Instruction, Offset};
-use pasc_vm::native::Native;
 use pasc_vm::types::TypeId;
 
 use super::code::{Code, Operand, Slot};
 use super::memory::Location;
-use super::shapes::is_place;
 use super::views::Role;
 use crate::aliases::{Choice, Note, Site};
 use crate::source::Span;
@@ -24,22 +22,8 @@ impl Code<'_, '_> {
         {
             return self.assign_local(local, value, span);
         }
-        if self.store_spread(place, value) {
+        if self.store_spread(place, value) || self.drop_assigned(place, value, span) {
             return;
-        }
-        if let Some(count) = self.dropped(place, value) {
-            let (count, at) = (self.value(count), self.place_address(place));
-            let (ty, place) = (place.ty, at.register);
-            self.emit(
-                Instruction::DropFront {
-                    place,
-                    count: count.register,
-                    ty,
-                },
-                span,
-            );
-            self.release(at);
-            return self.release(count);
         }
         let (new, site) = (self.stored_value(value), self.site(value, Role::Store));
         let keys = self.keys(&place.path);
@@ -134,27 +118,6 @@ impl Code<'_, '_> {
         };
         self.store(at, new, place.ty, None, span);
         self.release(new);
-    }
-
-    /// The `n` of `place = place[n..]` on bytes.
-    fn dropped<'e>(&self, place: &Place, value: &'e Expr) -> Option<&'e Expr> {
-        let ExprKind::Block(block) = &value.kind else {
-            return None;
-        };
-        let (statements, value) = (&block.statements[..], block.value.as_ref()?);
-        let ([statement], ExprKind::Native(Native::SliceBytes, arguments)) =
-            (statements, &value.kind)
-        else {
-            return None;
-        };
-        let (StatementKind::Let { local, value: base }, [whole, from, to]) =
-            (&statement.kind, &arguments[..])
-        else {
-            return None;
-        };
-        let is_whole = |expr: &Expr| matches!(expr.kind, ExprKind::Local(it) if it == *local);
-        let to_end = matches!(&to.kind, ExprKind::BytesLen(of) if is_whole(of));
-        (is_whole(whole) && to_end && is_place(base, place.root, &place.path)).then_some(from)
     }
 
     /// The address of a place.

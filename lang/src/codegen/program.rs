@@ -13,7 +13,7 @@ use pasc_vm::program::{
 use super::code::Code;
 use super::generator::{Caller, Generator};
 use super::listing::Listing;
-use crate::aliases::{self, Plan};
+use crate::aliases::{self, Functions, Plan};
 use crate::diagnostics::Diagnostic;
 use crate::resolve::Files;
 use crate::source::Span;
@@ -21,29 +21,9 @@ use crate::source::Span;
 use super::analysis;
 use crate::typed::*;
 
-/// Generates the program without its tests. Unless it `elides` copies, every value that is read is copied.
-pub(crate) fn generate(
-    module: &Module,
-    files: &Files,
-    elides: bool,
-) -> Result<Program, Vec<Diagnostic>> {
-    Generator::with_elision(module, elides).finish(files)
-}
-
-/// Warnings about the containers that the program copies implicitly. Its tests do not count.
-pub(crate) fn implicit_copies(module: &Module) -> Vec<Diagnostic> {
-    let mut generator = Generator::new(module);
-    generator.called_functions();
-    generator.plan.warnings
-}
-
 impl<'m> Generator<'m> {
-    /// A generator that has made the code of everything but tests.
-    pub(super) fn new(module: &'m Module) -> Self {
-        Generator::with_elision(module, true)
-    }
-
-    fn with_elision(module: &'m Module, elides: bool) -> Self {
+    /// A generator that has made the code of all handlers and invariants.
+    pub(super) fn new(module: &'m Module, is_optimised: &'m dyn Fn(Caller) -> bool) -> Self {
         let constants = program::constants_offset(&module.types, module.params_record);
         let mut listing = Listing::default();
         let labels = module.functions.iter().map(|_| listing.label()).collect();
@@ -59,14 +39,15 @@ impl<'m> Generator<'m> {
             handlers: Vec::new(),
             diagnostics: Vec::new(),
             marks: module.state.iter().any(|variable| variable.volatile),
-            elides,
+            is_optimised,
+            optimises: false,
             plan: Plan::default(),
             notes: Vec::new(),
             views: 0,
             numbers: 0,
             frames: BTreeMap::new(),
             paths: BTreeMap::new(),
-            passed: analysis::passed_state(module),
+            facts: Functions::new(module),
         };
         generator.initial_values();
         for handler in &module.handlers {
@@ -109,10 +90,9 @@ impl<'m> Generator<'m> {
     ) -> (Region, u16) {
         let start = self.listing.position();
         let (names, diagnostics) = (self.names.len(), self.diagnostics.len());
-        let passed = function
-            .map(|it| self.passed[it].clone())
-            .unwrap_or_default();
         let (warnings, mut inlined) = (self.plan.warnings.len(), None);
+        let owner = function.map_or(Caller::Handler(self.handlers.len()), Caller::Function);
+        self.optimises = (self.is_optimised)(owner);
         self.plan.forget_choices();
         let registers = loop {
             self.listing.truncate(start);
@@ -122,9 +102,16 @@ impl<'m> Generator<'m> {
             let registers = make(self);
             let mut notes = std::mem::take(&mut self.notes);
             notes.iter_mut().for_each(|note| note.0 -= start.0 as usize);
-            if self.diagnostics.len() == diagnostics {
-                let items = self.listing.since(start);
-                if !aliases::review(self.module, items, &notes, &passed, &mut self.plan) {
+            if !self.optimises {
+                self.listing.leave_unoptimised(start);
+                break registers;
+            } else if self.diagnostics.len() == diagnostics {
+                let code = aliases::Region {
+                    items: self.listing.since(start),
+                    notes: &notes,
+                    function,
+                };
+                if !aliases::review(self.module, &self.facts, &code, &mut self.plan) {
                     break registers;
                 }
             } else if inlined.is_none() {
@@ -243,9 +230,8 @@ impl<'m> Generator<'m> {
         assembled.code
     }
 
-    /// The program, or what did not fit into it.
+    /// The program, or what did not fit into it. All called functions must have their code.
     pub(super) fn finish(mut self, files: &Files) -> Result<Program, Vec<Diagnostic>> {
-        self.called_functions();
         if !self.diagnostics.is_empty() {
             return Err(files.shown(self.diagnostics));
         }
@@ -329,7 +315,7 @@ impl<'m> Generator<'m> {
     }
 
     /// The code of all functions that are called.
-    fn called_functions(&mut self) {
+    pub(super) fn called_functions(&mut self) {
         loop {
             let mut called = self.calls.iter().map(|(_, callee)| *callee);
             let Some(next) = called.find(|callee| !self.functions.contains_key(callee)) else {

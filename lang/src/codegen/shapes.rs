@@ -1,5 +1,7 @@
 //! Expressions of a certain form, for which there is cheaper code than the general one.
 
+use pasc_vm::native::Native;
+
 use crate::typed::*;
 
 /// How many values one assignment appends one by one.
@@ -28,6 +30,26 @@ pub(super) fn appended<'e>(place: &Place, value: &'e Expr) -> Option<(&'e Expr, 
     let fits =
         (1..=MAX_APPENDED).contains(&added.len()) && added.iter().all(|it| it.ty == place.ty);
     (fits && is_place(old, place.root, &place.path)).then_some((old, added))
+}
+
+/// The parts of `place = place[n..]` on bytes: the old value, and `n`.
+pub(super) fn dropped<'e>(place: &Place, value: &'e Expr) -> Option<(&'e Expr, &'e Expr)> {
+    let ExprKind::Block(block) = &value.kind else {
+        return None;
+    };
+    let (statements, value) = (&block.statements[..], block.value.as_ref()?);
+    let ([statement], ExprKind::Native(Native::SliceBytes, arguments)) = (statements, &value.kind)
+    else {
+        return None;
+    };
+    let (StatementKind::Let { local, value: old }, [whole, from, to]) =
+        (&statement.kind, &arguments[..])
+    else {
+        return None;
+    };
+    let is_whole = |expr: &Expr| matches!(expr.kind, ExprKind::Local(it) if it == *local);
+    let to_end = matches!(&to.kind, ExprKind::BytesLen(of) if is_whole(of));
+    (is_whole(whole) && to_end && is_place(old, place.root, &place.path)).then_some((old, from))
 }
 
 /// Whether an expression reads the place with this path. Keys are compared only if they are simple.

@@ -40,10 +40,7 @@ pub(super) struct Turns<'a, C> {
 }
 
 /// A list that is made from all or part of one collection: what runs first, that collection, and how.
-pub(super) fn derived<'e>(
-    module: &Module,
-    list: &'e Expr,
-) -> Option<(&'e [Statement], &'e Expr, Shape<'e>)> {
+fn derived<'e>(module: &Module, list: &'e Expr) -> Option<(&'e [Statement], &'e Expr, Shape<'e>)> {
     match &list.kind {
         ExprKind::ListSlice(base, from, to) => Some((&[], base, Shape::Slice(from, to))),
         ExprKind::Block(block) => match derived(module, block.value.as_ref()?)? {
@@ -66,10 +63,17 @@ pub(super) fn derived<'e>(
 }
 
 impl Code<'_, '_> {
+    /// How a list is made from a collection, if the code may read that collection instead.
+    pub(super) fn derived<'e>(
+        &self,
+        list: &'e Expr,
+    ) -> Option<(&'e [Statement], &'e Expr, Shape<'e>)> {
+        derived(self.module(), list).filter(|_| self.generator.optimises)
+    }
+
     /// The length of a list that is not made for this; nothing if it has to be made.
     pub(super) fn derived_length(&mut self, list: &Expr, wanted: Option<Reg>) -> Option<Operand> {
-        let (first, base, shape) =
-            derived(self.module(), list).filter(|_| self.generator.elides)?;
+        let (first, base, shape) = self.derived(list)?;
         let (before, span) = (self.open.len(), list.span);
         self.block_statements(first);
         let values = self.value(base);
@@ -129,7 +133,7 @@ impl Code<'_, '_> {
     pub(super) fn collection_loop(&mut self, source: &Expr, turns: &Turns<'_, Self>) {
         let (site, span) = (self.site(source, Role::Loop), source.span);
         let whole = (&[][..], source, Shape::Whole);
-        let derived = derived(self.module(), source);
+        let derived = self.derived(source);
         // The list that the source names is the cheapest copy.
         let is_made = derived.is_some() && self.choice(site) == Choice::Copy;
         let (first, base, shape) = derived.filter(|_| !is_made).unwrap_or(whole);
@@ -150,7 +154,14 @@ impl Code<'_, '_> {
         };
         (noted.may_reuse, noted.may_detach, noted.looped) =
             (false, false, Some(Loop { may_resume }));
-        let view = self.value(base);
+        if !self.generator.optimises && self.is_fixed(base) {
+            // A constant owns its value here, so nothing can change that.
+            noted.choice = Choice::Plain;
+        }
+        let view = match self.starts_reading(base) {
+            true => self.reading(|code| code.view(base, None)),
+            false => self.value(base),
+        };
         let is_copied = noted.choice == Choice::Copy && !is_made;
         let is_partial = !is_list && (copied.is_none() || !turns.clause.window.bounds.is_empty());
         let values = match is_made || is_copied && is_partial {

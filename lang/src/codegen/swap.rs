@@ -44,7 +44,7 @@ impl Code<'_, '_> {
             && one.root == other.root
             && !one.path.is_empty()
             && !one.path.iter().chain(&other.path).any(is_unsettled);
-        if !is_swap || !self.generator.elides || self.module().types.is_plain(one.ty) {
+        if !is_swap || !self.generator.optimises || self.module().types.is_plain(one.ty) {
             return false;
         }
         self.mark_changes(Part::Statement(&statements[1]));

@@ -97,20 +97,13 @@ pub enum StepKind {
     },
 }
 
-/// Generates the program, with the probes of all its tests.
-pub(crate) fn generate_with_tests(
-    module: &typed::Module,
-    files: &Files,
-    warnings: Vec<Diagnostic>,
-) -> Result<CompiledTests, Vec<Diagnostic>> {
-    let mut generator = Generator::new(module);
-    let source = &files.source;
-    let lines = Lines::new(&source.text);
-    let line = |span: Span| lines.line(span.start);
-    let tests = module
-        .tests
-        .iter()
-        .map(|test| TestCase {
+impl Generator<'_> {
+    /// Generates the probes of all tests.
+    pub(super) fn tests(&mut self, files: &Files) -> Vec<TestCase> {
+        let source = &files.source;
+        let lines = Lines::new(&source.text);
+        let line = |span: Span| lines.line(span.start);
+        let tests = self.module.tests.iter().map(|test| TestCase {
             name: test.title.clone(),
             span: test.span,
             line: line(test.span),
@@ -122,16 +115,12 @@ pub(crate) fn generate_with_tests(
                 .map(|step| Step {
                     span: step.span,
                     line: line(step.span),
-                    kind: compile_step(&step.kind, source, &mut generator),
+                    kind: compile_step(&step.kind, source, self),
                 })
                 .collect(),
-        })
-        .collect();
-    Ok(CompiledTests {
-        program: generator.finish(files)?,
-        tests,
-        warnings,
-    })
+        });
+        tests.collect()
+    }
 }
 
 fn compile_step(

@@ -42,7 +42,7 @@ impl Code<'_, '_> {
         };
         let ty = self.module().types.fields(value.ty)[1].ty;
         let mut noted = self.noted(self.site(value, Role::Lookup), ty, value.span);
-        if noted.choice == Choice::Copy {
+        if noted.choice == Choice::Copy || !self.generator.optimises {
             return None;
         }
         // If this is no good, the option is built, and its content is decided about by itself.

@@ -51,9 +51,10 @@ impl Code<'_, '_> {
 
     /// The choice for a value.
     pub(super) fn choice(&self, site: Site) -> Choice {
-        match self.generator.elides {
-            true => self.generator.plan.choice(site),
-            false => Choice::Copy,
+        match (self.generator.optimises, self.reads_in_place) {
+            (true, _) => self.generator.plan.choice(site),
+            (false, true) => Choice::Plain,
+            (false, false) => Choice::Copy,
         }
     }
 
@@ -84,6 +85,9 @@ impl Code<'_, '_> {
     pub(super) fn separate(&mut self, expr: &Expr, wanted: Option<Reg>) -> Operand {
         if self.is_scalar(expr.ty) || !is_part_of_variable(expr) {
             return self.compute(expr, wanted);
+        }
+        if self.starts_reading(expr) {
+            return self.copy_of(expr, wanted);
         }
         let mut value = self.noted(self.site(expr, Role::Value), expr.ty, expr.span);
         value.may_detach = self.has_address(expr);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pasc_vm::isa::Instruction;
+use pasc_vm::isa::{Effect, Instruction};
 
 use super::flow::{Flow, Line};
 use super::operands::{RegisterSet, each_read, with_written, written};
@@ -18,7 +18,7 @@ pub(super) fn remove(flow: &mut Flow) {
         for mut line in lines.into_iter().rev() {
             let dst = written(line.instruction);
             if let Some(dst) = dst
-                && is_pure(line.instruction)
+                && line.instruction.opcode().effect() == Effect::Pure
                 && !live.has(dst)
             {
                 continue;
@@ -79,41 +79,4 @@ pub(super) fn before(instruction: Instruction, live: &mut RegisterSet) {
         live.remove(dst);
     }
     each_read(instruction, |register| live.insert(register));
-}
-
-/// Whether the instruction does nothing but write its register.
-fn is_pure(instruction: Instruction) -> bool {
-    use Instruction as I;
-    matches!(
-        instruction,
-        I::Const { .. }
-            | I::Fixed { .. }
-            | I::Address { .. }
-            | I::Move { .. }
-            | I::SelfAddress { .. }
-            | I::Sender { .. }
-            | I::Message { .. }
-            | I::Now { .. }
-            | I::Eq { .. }
-            | I::Ne { .. }
-            | I::Lt { .. }
-            | I::Le { .. }
-            | I::Not { .. }
-            | I::EqImm { .. }
-            | I::Equal { .. }
-            | I::Less { .. }
-            | I::LessEq { .. }
-            | I::Load { .. }
-            | I::LoadState { .. }
-            | I::Field { .. }
-            | I::Place { .. }
-            | I::New { .. }
-            | I::Own { .. }
-            | I::MapFind { .. }
-            | I::MapLen { .. }
-            | I::MapFirst { .. }
-            | I::MapNext { .. }
-            | I::ListLen { .. }
-            | I::BytesLen { .. }
-    )
 }

@@ -20,7 +20,7 @@ mod tests;
 use pasc_vm::types::TypeTable;
 
 pub(crate) use flow::{Flow, Item, Label, Source, target, with_target};
-pub(crate) use operands::{RegisterSet, each_read, written};
+pub(crate) use operands::{RegisterSet, changes_memory, each_read, written};
 
 /// Runs all passes over a region.
 pub(crate) fn optimise(flow: &mut Flow, types: &TypeTable) {

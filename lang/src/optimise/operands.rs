@@ -1,6 +1,6 @@
 //! Which registers an instruction reads and writes.
 
-use pasc_vm::isa::{Instruction, OperandValue, ROWS, Reg, Word};
+use pasc_vm::isa::{Effect, Instruction, OperandValue, ROWS, Reg, Word};
 
 /// A set of registers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -93,28 +93,6 @@ fn with_registers(instruction: Instruction, map: impl Fn(&str, Reg) -> Reg) -> I
 }
 
 /// Whether the instruction can change any word of memory, references among them.
-pub(super) fn changes_memory(instruction: Instruction) -> bool {
-    use Instruction as I;
-    matches!(
-        instruction,
-        I::Assign { .. }
-            | I::Detach { .. }
-            | I::Adopt { .. }
-            | I::Hold { .. }
-            | I::AssignKept { .. }
-            | I::MapAdopt { .. }
-            | I::MapPut { .. }
-            | I::MapRemove { .. }
-            | I::ListPush { .. }
-            | I::ListExtend { .. }
-            | I::ListInsert { .. }
-            | I::ListRemove { .. }
-            | I::ListTruncate { .. }
-            | I::Append { .. }
-            | I::DropFront { .. }
-            | I::TimerSet { .. }
-            | I::TimerCancel { .. }
-            | I::Call { .. }
-            | I::Attempt { .. }
-    )
+pub(crate) fn changes_memory(instruction: Instruction) -> bool {
+    !matches!(instruction.opcode().effect(), Effect::Pure | Effect::Acts)
 }

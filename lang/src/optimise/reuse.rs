@@ -183,9 +183,7 @@ impl Known {
     fn forget_memory(&mut self, instruction: Instruction) {
         use Instruction as I;
         let (state, words) = match instruction {
-            I::StoreState { .. } => (true, true),
             I::Store { base, .. } => (self.values.get(&base) != Some(&Value::New), true),
-            I::ListStoreIn { .. } => (true, true),
             other if changes_memory(other) => (true, true),
             _ => (false, false),
         };

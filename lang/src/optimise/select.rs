@@ -171,7 +171,7 @@ fn places(lines: &[Line]) -> Vec<Option<Reg>> {
             I::ListAt { list, .. } => held.get(&list).copied(),
             _ => None,
         });
-        if changes_references(line.instruction) {
+        if changes_memory(line.instruction) {
             held.clear();
         }
         if let Some(dst) = written(line.instruction) {
@@ -188,12 +188,6 @@ fn places(lines: &[Line]) -> Vec<Option<Reg>> {
         }
     }
     found
-}
-
-/// Whether the instruction can change which list a word refers to.
-fn changes_references(instruction: Instruction) -> bool {
-    use Instruction as I;
-    matches!(instruction, I::Store { .. } | I::StoreState { .. }) || changes_memory(instruction)
 }
 
 /// The instruction in place of two that follow each other. `live` is what is read after both.

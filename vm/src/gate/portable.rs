@@ -72,7 +72,7 @@ macro_rules! run {
 }
 
 macro_rules! dispatcher {
-    ($($method:ident = $code:literal, $name:ident, $kind:ident, $operands:tt, $meaning:literal;)+) => {
+    ($($method:ident = $code:literal, $name:ident, $kind:ident, $operands:tt, $effects:tt, $meaning:literal;)+) => {
         impl<R: Role> Cpu<'_, R> {
             /// Executes one instruction. At the end of the block its signature is checked, unless the
             /// lane is the only one, against the one that the assembler put there.

@@ -83,125 +83,153 @@ pub enum Kind {
     End,
 }
 
+/// What an instruction does besides writing its result. The compiler reorders, drops and shares by this alone.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Effect {
+    /// Nothing, so it can be left out if its result is not used.
+    Pure,
+    /// It may fail, send or jump, but leaves every value in memory as it is.
+    Acts,
+    /// It may change values in memory.
+    Changes,
+}
+
+/// What the result of an instruction refers to.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Output {
+    /// It has no result.
+    Nothing,
+    /// A number, or a string that nothing changes or frees while the handler runs.
+    Plain,
+    /// Memory in the arena that nothing else refers to.
+    New,
+    /// It may refer to memory that exists already.
+    Part,
+}
+
 /// Hands the table's rows to the macro named `$callback`.
 ///
-/// A row is `method = code, Name, kind, (operand: Type @ slot, …), "meaning"`.
+/// A row is `method = code, Name, kind, (operand: Type @ slot, …), (Effect, Output), "meaning"`.
 macro_rules! instruction_table {
     ($callback:ident) => {
         $callback! {
-            constant = 0x01, Const, Straight, (dst: Reg @ A, value: Immediate @ I), "dst = value";
-            fixed = 0x02, Fixed, Straight, (dst: Reg @ A, from: FixedOffset @ I), "dst = the word of the fixed area";
-            address = 0x03, Address, Straight, (dst: Reg @ A, of: FixedOffset @ I), "dst = the address of the word of the fixed area";
-            copy = 0x04, Move, Straight, (dst: Reg @ A, src: Reg @ B), "dst = src";
-            own_address = 0x05, SelfAddress, Straight, (dst: Reg @ A), "dst = the process's own address";
-            sender = 0x06, Sender, Straight, (dst: Reg @ A), "dst = the address of the message's sender";
-            message = 0x07, Message, Straight, (dst: Reg @ A), "dst = the address of the decoded message";
-            now = 0x08, Now, Straight, (dst: Reg @ A), "dst = the input's time, in microseconds since the epoch";
-            random = 0x09, Random, Straight, (dst: Reg @ A, bound: Reg @ B), "dst = a random number from 0 to bound - 1, or an error";
+            constant = 0x01, Const, Straight, (dst: Reg @ A, value: Immediate @ I), (Pure, Plain), "dst = value";
+            fixed = 0x02, Fixed, Straight, (dst: Reg @ A, from: FixedOffset @ I), (Pure, Part), "dst = the word of the fixed area";
+            address = 0x03, Address, Straight, (dst: Reg @ A, of: FixedOffset @ I), (Pure, Part), "dst = the address of the word of the fixed area";
+            copy = 0x04, Move, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Part), "dst = src";
+            own_address = 0x05, SelfAddress, Straight, (dst: Reg @ A), (Pure, Plain), "dst = the process's own address";
+            sender = 0x06, Sender, Straight, (dst: Reg @ A), (Pure, Plain), "dst = the address of the message's sender";
+            message = 0x07, Message, Straight, (dst: Reg @ A), (Pure, Part), "dst = the address of the decoded message";
+            now = 0x08, Now, Straight, (dst: Reg @ A), (Pure, Plain), "dst = the input's time, in microseconds since the epoch";
+            random = 0x09, Random, Straight, (dst: Reg @ A, bound: Reg @ B), (Acts, Plain), "dst = a random number from 0 to bound - 1, or an error";
 
-            add = 0x10, Add, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left + right, or an overflow error";
-            sub = 0x11, Sub, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left - right, or an overflow error";
-            mul = 0x12, Mul, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left * right, or an overflow error";
-            div = 0x13, Div, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left / right, rounded to zero, or an error";
-            rem = 0x14, Rem, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left - (left / right) * right, or an error";
-            add_immediate = 0x15, AddImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), "dst = left + value, or an overflow error";
-            mul_immediate = 0x17, MulImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), "dst = left * value, or an overflow error";
-            negate = 0x16, Neg, Straight, (dst: Reg @ A, src: Reg @ B), "dst = -src, or an overflow error";
+            add = 0x10, Add, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left + right, or an overflow error";
+            sub = 0x11, Sub, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left - right, or an overflow error";
+            mul = 0x12, Mul, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left * right, or an overflow error";
+            div = 0x13, Div, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left / right, rounded to zero, or an error";
+            rem = 0x14, Rem, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left - (left / right) * right, or an error";
+            add_immediate = 0x15, AddImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), (Acts, Plain), "dst = left + value, or an overflow error";
+            mul_immediate = 0x17, MulImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), (Acts, Plain), "dst = left * value, or an overflow error";
+            negate = 0x16, Neg, Straight, (dst: Reg @ A, src: Reg @ B), (Acts, Plain), "dst = -src, or an overflow error";
 
-            equal_word = 0x18, Eq, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left == right, as words";
-            unequal_word = 0x19, Ne, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left != right, as words";
-            less_int = 0x1a, Lt, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left < right, as signed integers";
-            less_equal_int = 0x1b, Le, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left <= right, as signed integers";
-            not = 0x1c, Not, Straight, (dst: Reg @ A, src: Reg @ B), "dst = not src";
+            equal_word = 0x18, Eq, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left == right, as words";
+            unequal_word = 0x19, Ne, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left != right, as words";
+            less_int = 0x1a, Lt, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left < right, as signed integers";
+            less_equal_int = 0x1b, Le, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left <= right, as signed integers";
+            not = 0x1c, Not, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Plain), "dst = not src";
 
-            equal_immediate = 0x1d, EqImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), "dst = left == value, as words";
-            div_immediate = 0x1e, DivImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), "dst = left / value, rounded to zero, or an error";
-            rem_immediate = 0x1f, RemImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), "dst = left - (left / value) * value, or an error";
+            equal_immediate = 0x1d, EqImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), (Pure, Plain), "dst = left == value, as words";
+            div_immediate = 0x1e, DivImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), (Acts, Plain), "dst = left / value, rounded to zero, or an error";
+            rem_immediate = 0x1f, RemImm, Straight, (dst: Reg @ A, left: Reg @ B, value: Immediate @ I), (Acts, Plain), "dst = left - (left / value) * value, or an error";
 
-            equal_value = 0x20, Equal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), "dst = left == right, as values of the type";
-            less_value = 0x21, Less, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), "dst = left < right, as values of the type";
-            less_equal_value = 0x22, LessEq, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), "dst = left <= right, as values of the type";
+            equal_value = 0x20, Equal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Pure, Plain), "dst = left == right, as values of the type";
+            less_value = 0x21, Less, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Pure, Plain), "dst = left < right, as values of the type";
+            less_equal_value = 0x22, LessEq, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Pure, Plain), "dst = left <= right, as values of the type";
 
-            load = 0x30, Load, Straight, (dst: Reg @ A, base: Reg @ B, offset: Offset @ I), "dst = the word at base + offset";
-            store = 0x31, Store, Straight, (base: Reg @ A, src: Reg @ B, offset: Offset @ I), "the word at base + offset = src";
-            load_state = 0x32, LoadState, Straight, (dst: Reg @ A, from: StateOffset @ I), "dst = the word of the state";
-            store_state = 0x33, StoreState, Straight, (src: Reg @ A, to: StateOffset @ I), "the word of the state = src";
-            field = 0x34, Field, Straight, (dst: Reg @ A, base: Reg @ B, offset: Offset @ I), "dst = base + offset, as an address";
-            place = 0x35, Place, Straight, (dst: Reg @ A, of: StateOffset @ I), "dst = the address of the word of the state";
-            allocate = 0x36, New, Straight, (dst: Reg @ A, size: Words @ I), "dst = the address of zeroed words in the arena";
-            assign = 0x37, Assign, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the place holds a deep copy of value; what it held is freed";
-            own = 0x38, Own, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), "dst = a deep copy of value in the arena";
-            seal = 0x39, Seal, Straight, (dst: Reg @ A, src: Reg @ B, ty: TypeId @ I), "dst = src, whose new words are a complete value of the type";
-            detach = 0x3a, Detach, Straight, (dst: Reg @ A, place: Reg @ B, slot: Count @ C, ty: TypeId @ I), "dst = the value in the place, whose strings and containers the lane holds instead";
-            adopt = 0x3b, Adopt, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the place holds value: what the lane or the place held of it moves, the rest is copied";
-            hold = 0x3c, Hold, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), "dst = the address of a new place that adopts value and lasts until the handler ends";
-            assign_kept = 0x3d, AssignKept, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the new words hold a deep copy of value, even after an attempt is undone";
-            map_adopt = 0x3e, MapAdopt, Straight, (place: Reg @ A, key: Reg @ B, value: Reg @ C, ty: TypeId @ I), "the map in the place adopts value under key";
-            map_entry = 0x3f, MapEntry, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), "dst = the address of the key's entry, 0 if there is none";
+            load = 0x30, Load, Straight, (dst: Reg @ A, base: Reg @ B, offset: Offset @ I), (Pure, Part), "dst = the word at base + offset";
+            store = 0x31, Store, Straight, (base: Reg @ A, src: Reg @ B, offset: Offset @ I), (Changes, Nothing), "the word at base + offset = src";
+            load_state = 0x32, LoadState, Straight, (dst: Reg @ A, from: StateOffset @ I), (Pure, Part), "dst = the word of the state";
+            store_state = 0x33, StoreState, Straight, (src: Reg @ A, to: StateOffset @ I), (Changes, Nothing), "the word of the state = src";
+            field = 0x34, Field, Straight, (dst: Reg @ A, base: Reg @ B, offset: Offset @ I), (Pure, Part), "dst = base + offset, as an address";
+            place = 0x35, Place, Straight, (dst: Reg @ A, of: StateOffset @ I), (Pure, Part), "dst = the address of the word of the state";
+            allocate = 0x36, New, Straight, (dst: Reg @ A, size: Words @ I), (Pure, New), "dst = the address of zeroed words in the arena";
+            assign = 0x37, Assign, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the place holds a deep copy of value; what it held is freed";
+            own = 0x38, Own, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Pure, New), "dst = a deep copy of value in the arena";
+            seal = 0x39, Seal, Straight, (dst: Reg @ A, src: Reg @ B, ty: TypeId @ I), (Acts, Part), "dst = src, whose new words are a complete value of the type";
+            detach = 0x3a, Detach, Straight, (dst: Reg @ A, place: Reg @ B, slot: Count @ C, ty: TypeId @ I), (Changes, Part), "dst = the value in the place, whose strings and containers the lane holds instead";
+            adopt = 0x3b, Adopt, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the place holds value: what the lane or the place held of it moves, the rest is copied";
+            hold = 0x3c, Hold, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Part), "dst = the address of a new place that adopts value and lasts until the handler ends";
+            assign_kept = 0x3d, AssignKept, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the new words hold a deep copy of value, even after an attempt is undone";
+            map_adopt = 0x3e, MapAdopt, Straight, (place: Reg @ A, key: Reg @ B, value: Reg @ C, ty: TypeId @ I), (Changes, Nothing), "the map in the place adopts value under key";
+            map_entry = 0x3f, MapEntry, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), (Pure, Part), "dst = the address of the key's entry, 0 if there is none";
 
-            map_find = 0x40, MapFind, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), "dst = the address of the key's value, 0 if there is none";
-            map_at = 0x41, MapAt, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), "dst = the address of the key's value, or a missing-key error";
-            map_put = 0x42, MapPut, Straight, (place: Reg @ A, key: Reg @ B, value: Reg @ C, ty: TypeId @ I), "the map in the place holds a deep copy of value under key";
-            map_remove = 0x43, MapRemove, Straight, (dst: Reg @ A, place: Reg @ B, key: Reg @ C, ty: TypeId @ I), "the map in the place has no such key; dst = whether it had";
-            map_len = 0x44, MapLen, Straight, (dst: Reg @ A, map: Reg @ B), "dst = the number of entries";
-            map_first = 0x45, MapFirst, Straight, (dst: Reg @ A, map: Reg @ B), "dst = the address of the first entry, 0 if there is none";
-            map_next = 0x46, MapNext, Straight, (dst: Reg @ A, entry: Reg @ B), "dst = the address of the next entry, 0 after the last";
-            map_previous = 0x47, MapPrevious, Straight, (dst: Reg @ A, entry: Reg @ B), "dst = the address of the previous entry, 0 before the first";
-            map_rank = 0x70, MapRank, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, inclusive: Short @ D, ty: TypeId @ W), "dst = the number of keys of the ordered map below key, or up to it if inclusive is not 0";
-            map_nth = 0x71, MapNth, Straight, (dst: Reg @ A, map: Reg @ B, rank: Reg @ C, ty: TypeId @ I), "dst = the address of the entry of the ordered map with this rank, or an error";
-            map_sample = 0x72, MapSample, Straight, (dst: Reg @ A, map: Reg @ B, seed: Reg @ C, ty: TypeId @ I), "dst = the address of the entry that the random number seed picks, or an error if there is none";
-            list_extend = 0x4f, ListExtend, Straight, (place: Reg @ A, list: Reg @ B, ty: TypeId @ I), "the list in the place ends with deep copies of the elements of list";
-            list_len = 0x48, ListLen, Straight, (dst: Reg @ A, list: Reg @ B), "dst = the number of elements";
-            list_at = 0x49, ListAt, Straight, (dst: Reg @ A, list: Reg @ B, index: Reg @ C, ty: TypeId @ I), "dst = the address of the element, or an error";
-            list_push = 0x4a, ListPush, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the list in the place ends with a deep copy of value";
-            list_insert = 0x4b, ListInsert, Straight, (place: Reg @ A, index: Reg @ B, value: Reg @ C, ty: TypeId @ I), "a deep copy of value stands at index, later elements one further, or an error";
-            list_remove = 0x4c, ListRemove, Straight, (place: Reg @ A, index: Reg @ B, ty: TypeId @ I), "the element at index is gone, later ones move up, or an error";
-            list_truncate = 0x4d, ListTruncate, Straight, (place: Reg @ A, length: Reg @ B, ty: TypeId @ I), "the list in the place has at most length elements";
-            list_concat = 0x4e, ListConcat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), "dst = left's elements, then right's, in the arena";
+            map_find = 0x40, MapFind, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), (Pure, Part), "dst = the address of the key's value, 0 if there is none";
+            map_at = 0x41, MapAt, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, ty: TypeId @ I), (Acts, Part), "dst = the address of the key's value, or a missing-key error";
+            map_put = 0x42, MapPut, Straight, (place: Reg @ A, key: Reg @ B, value: Reg @ C, ty: TypeId @ I), (Changes, Nothing), "the map in the place holds a deep copy of value under key";
+            map_remove = 0x43, MapRemove, Straight, (dst: Reg @ A, place: Reg @ B, key: Reg @ C, ty: TypeId @ I), (Changes, Plain), "the map in the place has no such key; dst = whether it had";
+            map_len = 0x44, MapLen, Straight, (dst: Reg @ A, map: Reg @ B), (Pure, Plain), "dst = the number of entries";
+            map_first = 0x45, MapFirst, Straight, (dst: Reg @ A, map: Reg @ B), (Pure, Part), "dst = the address of the first entry, 0 if there is none";
+            map_next = 0x46, MapNext, Straight, (dst: Reg @ A, entry: Reg @ B), (Pure, Part), "dst = the address of the next entry, 0 after the last";
+            map_previous = 0x47, MapPrevious, Straight, (dst: Reg @ A, entry: Reg @ B), (Pure, Part), "dst = the address of the previous entry, 0 before the first";
+            map_rank = 0x70, MapRank, Straight, (dst: Reg @ A, map: Reg @ B, key: Reg @ C, inclusive: Short @ D, ty: TypeId @ W), (Pure, Plain), "dst = the number of keys of the ordered map below key, or up to it if inclusive is not 0";
+            map_nth = 0x71, MapNth, Straight, (dst: Reg @ A, map: Reg @ B, rank: Reg @ C, ty: TypeId @ I), (Acts, Part), "dst = the address of the entry of the ordered map with this rank, or an error";
+            map_sample = 0x72, MapSample, Straight, (dst: Reg @ A, map: Reg @ B, seed: Reg @ C, ty: TypeId @ I), (Acts, Part), "dst = the address of the entry that the random number seed picks, or an error if there is none";
+            list_extend = 0x4f, ListExtend, Straight, (place: Reg @ A, list: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the list in the place ends with deep copies of the elements of list";
+            list_len = 0x48, ListLen, Straight, (dst: Reg @ A, list: Reg @ B), (Pure, Plain), "dst = the number of elements";
+            list_at = 0x49, ListAt, Straight, (dst: Reg @ A, list: Reg @ B, index: Reg @ C, ty: TypeId @ I), (Acts, Part), "dst = the address of the element, or an error";
+            list_push = 0x4a, ListPush, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the list in the place ends with a deep copy of value";
+            list_insert = 0x4b, ListInsert, Straight, (place: Reg @ A, index: Reg @ B, value: Reg @ C, ty: TypeId @ I), (Changes, Nothing), "a deep copy of value stands at index, later elements one further, or an error";
+            list_remove = 0x4c, ListRemove, Straight, (place: Reg @ A, index: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the element at index is gone, later ones move up, or an error";
+            list_truncate = 0x4d, ListTruncate, Straight, (place: Reg @ A, length: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the list in the place has at most length elements";
+            list_concat = 0x4e, ListConcat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "dst = left's elements, then right's, in the arena";
 
-            bytes_len = 0x50, BytesLen, Straight, (dst: Reg @ A, src: Reg @ B), "dst = the number of bytes";
-            byte_at = 0x52, ByteAt, Straight, (dst: Reg @ A, src: Reg @ B, index: Reg @ C), "dst = the byte at the index, or an error";
-            list_load = 0x53, ListLoad, Straight, (dst: Reg @ A, list: Reg @ B, index: Reg @ C, offset: Short @ D, stride: Short @ E, ty: TypeId @ T), "dst = the word at offset of the element, or an error";
-            list_load_in = 0x54, ListLoadIn, Straight, (dst: Reg @ A, place: Reg @ B, index: Reg @ C, offset: Short @ D, stride: Short @ E, ty: TypeId @ T), "dst = the word at offset of the element of the list in the place, or an error";
-            list_store_in = 0x55, ListStoreIn, Straight, (place: Reg @ A, index: Reg @ B, src: Reg @ C, offset: Short @ D, stride: Short @ E, ty: TypeId @ T), "the word at offset of the element of the list in the place = src, or an error";
-            append = 0x56, Append, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), "the text or bytes in the place end with those of value";
-            drop_front = 0x57, DropFront, Straight, (place: Reg @ A, count: Reg @ B, ty: TypeId @ I), "the bytes in the place lose so many from the front, or an error";
-            concat = 0x51, Concat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), "dst = left's bytes, then right's, in the arena";
+            bytes_len = 0x50, BytesLen, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Plain), "dst = the number of bytes";
+            byte_at = 0x52, ByteAt, Straight, (dst: Reg @ A, src: Reg @ B, index: Reg @ C), (Acts, Plain), "dst = the byte at the index, or an error";
+            list_load = 0x53, ListLoad, Straight, (dst: Reg @ A, list: Reg @ B, index: Reg @ C, offset: Short @ D, stride: Short @ E, ty: TypeId @ T), (Acts, Part), "dst = the word at offset of the element, or an error";
+            list_load_in = 0x54, ListLoadIn, Straight, (dst: Reg @ A, place: Reg @ B, index: Reg @ C, offset: Short @ D, stride: Short @ E, ty: TypeId @ T), (Acts, Part), "dst = the word at offset of the element of the list in the place, or an error";
+            list_store_in = 0x55, ListStoreIn, Straight, (place: Reg @ A, index: Reg @ B, src: Reg @ C, offset: Short @ D, stride: Short @ E, ty: TypeId @ T), (Changes, Nothing), "the word at offset of the element of the list in the place = src, or an error";
+            append = 0x56, Append, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the text or bytes in the place end with those of value";
+            drop_front = 0x57, DropFront, Straight, (place: Reg @ A, count: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "the bytes in the place lose so many from the front, or an error";
+            concat = 0x51, Concat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left's bytes, then right's, in the arena";
 
-            native = 0x58, Native, Straight, (dst: Reg @ A, first: Reg @ B, second: Reg @ C, third: Reg @ D, which: NativeId @ W), "dst = what the native function gives for the registers that it takes";
-            list_slice = 0x59, ListSlice, Straight, (dst: Reg @ A, list: Reg @ B, from: Reg @ C, to: Reg @ D, ty: TypeId @ W), "dst = the elements from one index on, without the other, in the arena, or an error";
-            list_join = 0x5c, ListJoin, Straight, (dst: Reg @ A, list: Reg @ B, separator: Reg @ C, ty: TypeId @ I), "dst = the texts or bytes in the list with separator between them, in the arena";
-            list_sort = 0x5a, ListSort, Straight, (dst: Reg @ A, list: Reg @ B, ty: TypeId @ I), "dst = the elements in ascending order, equal ones as they stood, in the arena";
-            encode_value = 0x5b, Encode, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), "dst = the bytes of the value on the wire, in the arena";
-            pack_record = 0x5d, Pack, Straight, (dst: Reg @ A, value: Reg @ B, packing: PackingId @ I), "dst = the bytes of the value in the packing, in the arena, or an error";
-            unpack_record = 0x5e, Unpack, Straight, (dst: Reg @ A, src: Reg @ B, from: Reg @ C, packing: PackingId @ I), "dst = the address of the packed value at an index, as an option, and of the index after it";
+            native = 0x58, Native, Straight, (dst: Reg @ A, first: Reg @ B, second: Reg @ C, third: Reg @ D, which: NativeId @ W), (Acts, Plain), "dst = what the native function gives for the registers that it takes";
+            list_slice = 0x59, ListSlice, Straight, (dst: Reg @ A, list: Reg @ B, from: Reg @ C, to: Reg @ D, ty: TypeId @ W), (Acts, New), "dst = the elements from one index on, without the other, in the arena, or an error";
+            list_join = 0x5c, ListJoin, Straight, (dst: Reg @ A, list: Reg @ B, separator: Reg @ C, ty: TypeId @ I), (Acts, Plain), "dst = the texts or bytes in the list with separator between them, in the arena";
+            list_sort = 0x5a, ListSort, Straight, (dst: Reg @ A, list: Reg @ B, ty: TypeId @ I), (Acts, New), "dst = the elements in ascending order, equal ones as they stood, in the arena";
+            encode_value = 0x5b, Encode, Straight, (dst: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Acts, Plain), "dst = the bytes of the value on the wire, in the arena";
+            pack_record = 0x5d, Pack, Straight, (dst: Reg @ A, value: Reg @ B, packing: PackingId @ I), (Acts, Plain), "dst = the bytes of the value in the packing, in the arena, or an error";
+            unpack_record = 0x5e, Unpack, Straight, (dst: Reg @ A, src: Reg @ B, from: Reg @ C, packing: PackingId @ I), (Acts, New), "dst = the address of the packed value at an index, as an option, and of the index after it";
 
-            send = 0x60, Send, Straight, (to: Reg @ A, body: Reg @ B, message: MessageId @ I), "the outbox takes the message at body for the address to";
-            timer_set = 0x61, TimerSet, Straight, (key: Reg @ A, delay: Reg @ B, timer: TimerId @ I), "the timer fires for the key when delay has passed";
-            timer_cancel = 0x62, TimerCancel, Straight, (key: Reg @ A, timer: TimerId @ I), "the timer does not fire for the key";
+            send = 0x60, Send, Straight, (to: Reg @ A, body: Reg @ B, message: MessageId @ I), (Acts, Nothing), "the outbox takes the message at body for the address to";
+            timer_set = 0x61, TimerSet, Straight, (key: Reg @ A, delay: Reg @ B, timer: TimerId @ I), (Changes, Nothing), "the timer fires for the key when delay has passed";
+            timer_cancel = 0x62, TimerCancel, Straight, (key: Reg @ A, timer: TimerId @ I), (Changes, Nothing), "the timer does not fire for the key";
 
-            keep = 0x63, Keep, Straight, (), "the last open attempt has succeeded";
-            track = 0x64, Track, Straight, (), "undoing the last open attempt also takes back its writes to what the arena holds now";
+            keep = 0x63, Keep, Straight, (), (Acts, Nothing), "the last open attempt has succeeded";
+            track = 0x64, Track, Straight, (), (Acts, Nothing), "undoing the last open attempt also takes back its writes to what the arena holds now";
 
-            jump = 0x80, Jump, End, (to: Target @ I), "go on at to";
-            jump_if = 0x81, JumpIf, End, (condition: Reg @ A, to: Target @ I), "go on at to if condition is true, else after this";
-            jump_unless = 0x82, JumpUnless, End, (condition: Reg @ A, to: Target @ I), "go on at to if condition is false, else after this";
-            jump_equal = 0x83, JumpEq, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), "go on at to if left == right, as words, else after this";
-            jump_unequal = 0x84, JumpNe, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), "go on at to if left != right, as words, else after this";
-            jump_less = 0x85, JumpLt, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), "go on at to if left < right, as signed integers, else after this";
-            jump_less_equal = 0x86, JumpLe, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), "go on at to if left <= right, as signed integers, else after this";
-            jump_equal_immediate = 0x87, JumpEqImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), "go on at to if left == value, as words, else after this";
-            jump_unequal_immediate = 0x88, JumpNeImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), "go on at to if left != value, as words, else after this";
-            jump_less_immediate = 0x89, JumpLtImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), "go on at to if left < value, as signed integers, else after this";
-            jump_greater_immediate = 0x8a, JumpGtImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), "go on at to if left > value, as signed integers, else after this";
-            jump_next_less = 0x90, JumpNextLt, End, (dst: Reg @ A, left: Reg @ B, bound: Reg @ C, to: Target @ I), "dst = left + 1, or an overflow error; go on at to if dst < bound, as signed integers, else after this";
-            call = 0x8b, Call, End, (base: Reg @ A, arguments: Count @ B, to: Target @ I), "save the registers below base and go on at to with arguments from base on; base = what the function returns";
-            return_nothing = 0x8c, Leave, End, (), "go on after the call of this function, which has no value";
-            return_value = 0x8d, Return, End, (value: Reg @ A), "go on after the call of this function, whose value is value";
-            attempt = 0x91, Attempt, End, (registers: Count @ A, to: Target @ I), "from here on all can be undone; then control goes on at to, with so many registers as they are now";
-            undo = 0x92, Undo, End, (), "undo all since the last open attempt began, and go on where it says";
-            halt = 0x8e, Halt, End, (), "the handler's body is done";
-            result = 0x8f, Result, End, (value: Reg @ A), "the guard, invariant or probe gives value";
+            jump = 0x80, Jump, End, (to: Target @ I), (Acts, Nothing), "go on at to";
+            jump_if = 0x81, JumpIf, End, (condition: Reg @ A, to: Target @ I), (Acts, Nothing), "go on at to if condition is true, else after this";
+            jump_unless = 0x82, JumpUnless, End, (condition: Reg @ A, to: Target @ I), (Acts, Nothing), "go on at to if condition is false, else after this";
+            jump_equal = 0x83, JumpEq, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), (Acts, Nothing), "go on at to if left == right, as words, else after this";
+            jump_unequal = 0x84, JumpNe, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), (Acts, Nothing), "go on at to if left != right, as words, else after this";
+            jump_less = 0x85, JumpLt, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), (Acts, Nothing), "go on at to if left < right, as signed integers, else after this";
+            jump_less_equal = 0x86, JumpLe, End, (left: Reg @ A, right: Reg @ B, to: Target @ I), (Acts, Nothing), "go on at to if left <= right, as signed integers, else after this";
+            jump_equal_immediate = 0x87, JumpEqImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), (Acts, Nothing), "go on at to if left == value, as words, else after this";
+            jump_unequal_immediate = 0x88, JumpNeImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), (Acts, Nothing), "go on at to if left != value, as words, else after this";
+            jump_less_immediate = 0x89, JumpLtImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), (Acts, Nothing), "go on at to if left < value, as signed integers, else after this";
+            jump_greater_immediate = 0x8a, JumpGtImm, End, (left: Reg @ A, value: Narrow @ N, to: Target @ I), (Acts, Nothing), "go on at to if left > value, as signed integers, else after this";
+            jump_next_less = 0x90, JumpNextLt, End, (dst: Reg @ A, left: Reg @ B, bound: Reg @ C, to: Target @ I), (Acts, Plain), "dst = left + 1, or an overflow error; go on at to if dst < bound, as signed integers, else after this";
+            call = 0x8b, Call, End, (base: Reg @ A, arguments: Count @ B, to: Target @ I), (Changes, New), "save the registers below base and go on at to with arguments from base on; base = what the function returns";
+            return_nothing = 0x8c, Leave, End, (), (Acts, Nothing), "go on after the call of this function, which has no value";
+            return_value = 0x8d, Return, End, (value: Reg @ A), (Acts, Nothing), "go on after the call of this function, whose value is value";
+            attempt = 0x91, Attempt, End, (registers: Count @ A, to: Target @ I), (Changes, Nothing), "from here on all can be undone; then control goes on at to, with so many registers as they are now";
+            undo = 0x92, Undo, End, (), (Changes, Nothing), "undo all since the last open attempt began, and go on where it says";
+            halt = 0x8e, Halt, End, (), (Acts, Nothing), "the handler's body is done";
+            result = 0x8f, Result, End, (value: Reg @ A), (Acts, Nothing), "the guard, invariant or probe gives value";
         }
     };
 }
@@ -308,7 +336,8 @@ pub struct Row {
 
 macro_rules! generate {
     ($($method:ident = $code:literal, $name:ident, $kind:ident,
-       ($($field:ident : $ty:ident @ $slot:ident),*), $meaning:literal;)+) => {
+       ($($field:ident : $ty:ident @ $slot:ident),*), ($effect:ident, $output:ident),
+       $meaning:literal;)+) => {
         /// The number of an instruction.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[repr(u8)]
@@ -323,6 +352,18 @@ macro_rules! generate {
             /// Whether the instruction ends a basic block.
             pub fn kind(self) -> Kind {
                 match self { $(Opcode::$name => Kind::$kind,)+ }
+            }
+
+            /// What the instruction does besides writing its result.
+            #[doc(hidden)]
+            pub fn effect(self) -> Effect {
+                match self { $(Opcode::$name => Effect::$effect,)+ }
+            }
+
+            /// What the result refers to.
+            #[doc(hidden)]
+            pub fn output(self) -> Output {
+                match self { $(Opcode::$name => Output::$output,)+ }
             }
         }
 
@@ -515,6 +556,20 @@ mod tests {
                     "{} bit {bit}",
                     row.mnemonic
                 );
+            }
+        }
+    }
+
+    #[test]
+    fn effects_and_outputs_fit_the_operands() {
+        for row in ROWS {
+            let has = |name| row.operands.iter().any(|operand| operand.0 == name);
+            let (effect, output) = (row.opcode.effect(), row.opcode.output());
+            let has_result = has("dst") || row.opcode == Opcode::Call;
+            assert_eq!(output != Output::Nothing, has_result, "{}", row.mnemonic);
+            assert!(effect != Effect::Pure || has_result, "{}", row.mnemonic);
+            if has("place") && row.opcode != Opcode::ListLoadIn {
+                assert_eq!(effect, Effect::Changes, "{}", row.mnemonic);
             }
         }
     }

@@ -2,6 +2,9 @@
 //!
 //! A row gives the function's number, its types and the name of its code in `values/native`. Built programs contain
 //! the numbers, so a number never changes.
+//!
+//! A native function changes no value, and a string that it returns is new. The compiler and the verifier rely on that,
+//! by the row of the `native` instruction.
 
 /// What a native function takes or gives.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

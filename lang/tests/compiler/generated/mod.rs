@@ -289,7 +289,7 @@ fn try_program(choices: &[u16], tried: &mut Tried) {
         tried.skipped += 1;
         return;
     };
-    let copying = pasc_lang::compile_without_elision(&source).unwrap().program;
+    let copying = pasc_lang::compile_unoptimised(&source).unwrap().program;
     let modes = [
         machine::<Plain>(&copying, &case.events),
         machine::<Plain>(&program, &case.events),

@@ -76,7 +76,7 @@ type Function = unsafe extern "sysv64" fn(
 
 /// The functions of all instructions for the type `Lane` in scope, and their table.
 macro_rules! functions {
-    ($($method:ident = $code:literal, $name:ident, $kind:ident, $operands:tt, $meaning:literal;)+) => {
+    ($($method:ident = $code:literal, $name:ident, $kind:ident, $operands:tt, $effects:tt, $meaning:literal;)+) => {
         $(
             unsafe extern "sysv64" fn $method(
                 ip: *const u64,

@@ -83,7 +83,7 @@ fn elided_copies_make_no_difference() {
         let context = format!("seed {seed}\n{}", source.text);
         let (elided, copied) = (
             program(&source),
-            pasc_lang::compile_without_elision(&source).unwrap().program,
+            pasc_lang::compile_unoptimised(&source).unwrap().program,
         );
         for program in [&elided, &copied] {
             assert_eq!(pasc_vm::verify::verify(program), Ok(()), "{context}");

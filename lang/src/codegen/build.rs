@@ -1,0 +1,124 @@
+//! Builds a whole program, and has the machine's verifier check it.
+//!
+//! The verifier shares nothing with the compiler. If it refuses an optimised handler or function, that one is generated
+//! again without optimisations, so a program that compiles always loads.
+
+use std::collections::BTreeSet;
+
+use pasc_vm::Program;
+use pasc_vm::program::Region;
+use pasc_vm::verify::{Fault, verify};
+
+use super::generator::{Caller, Generator};
+use super::test_cases::TestCase;
+use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::Files;
+use crate::source::Span;
+use crate::typed::Module;
+
+/// What to generate, and how.
+#[derive(Clone, Copy)]
+pub(crate) struct Build {
+    pub(crate) optimises: bool,
+    pub(crate) with_tests: bool,
+}
+
+pub(crate) struct Generated {
+    pub(crate) program: Program,
+    pub(crate) tests: Vec<TestCase>,
+    /// About the copies that the source does not show. Those in tests do not count.
+    pub(crate) warnings: Vec<Diagnostic>,
+    /// The module's number for each function of the program.
+    functions: Vec<usize>,
+}
+
+/// Generates a program that passes the verifier.
+pub(crate) fn generate(
+    module: &Module,
+    files: &Files,
+    build: Build,
+) -> Result<Generated, Vec<Diagnostic>> {
+    let (mut refused, mut warnings) = (BTreeSet::new(), Vec::new());
+    // Each turn adds a handler or function to `refused`, so this ends.
+    loop {
+        let mut generated = generate_except(module, files, build, &refused)?;
+        let Err(fault) = verify(&generated.program) else {
+            generated.warnings.append(&mut warnings);
+            return Ok(generated);
+        };
+        let span = place_of(&generated.program, &fault);
+        match generated.owner_of(&fault) {
+            Some(owner) if build.optimises && refused.insert(owner) => {
+                warnings.push(not_optimised(span, &fault));
+            }
+            _ => return Err(files.shown(vec![not_verified(span, &fault)])),
+        }
+    }
+}
+
+/// Generates a program, whatever the verifier would say of it.
+pub(crate) fn generate_unverified(
+    module: &Module,
+    files: &Files,
+    build: Build,
+) -> Result<Generated, Vec<Diagnostic>> {
+    generate_except(module, files, build, &BTreeSet::new())
+}
+
+/// Generates a program in which the `refused` code is not optimised.
+fn generate_except(
+    module: &Module,
+    files: &Files,
+    build: Build,
+    refused: &BTreeSet<Caller>,
+) -> Result<Generated, Vec<Diagnostic>> {
+    let is_optimised = |owner| build.optimises && !refused.contains(&owner);
+    let mut generator = Generator::new(module, &is_optimised);
+    generator.called_functions();
+    let warnings = std::mem::take(&mut generator.plan.warnings);
+    let tests = match build.with_tests {
+        true => generator.tests(files),
+        false => Vec::new(),
+    };
+    generator.called_functions();
+    let functions = generator.functions.keys().copied().collect();
+    Ok(Generated {
+        program: generator.finish(files)?,
+        tests,
+        warnings,
+        functions,
+    })
+}
+
+impl Generated {
+    /// The handler or function that a fault is in.
+    fn owner_of(&self, fault: &Fault) -> Option<Caller> {
+        let position = fault.position?;
+        let has_fault = |region: &Region| (region.start.0..region.end.0).contains(&position);
+        let mut handlers = self.program.handlers.iter();
+        let handler = handlers.position(|it| it.guard.iter().chain([&it.body]).any(has_fault));
+        let mut functions = self.program.functions.iter().zip(&self.functions);
+        let function = functions.find(|it| has_fault(&it.0.region));
+        let function = function.map(|it| Caller::Function(*it.1));
+        handler.map(Caller::Handler).or(function)
+    }
+}
+
+fn place_of(program: &Program, fault: &Fault) -> Span {
+    let span = fault.position.and_then(|at| program.debug.span_at(at));
+    span.map_or(Span::default(), |(start, end)| Span { start, end })
+}
+
+fn not_optimised(span: Span, fault: &Fault) -> Diagnostic {
+    let message = "this code copies every value, because the verifier refused its optimised form";
+    Diagnostic::new(&codes::IMPLICIT_COPY, span, message).hint(format!(
+        "the program is correct, but slower; please report this as a bug in pasc: {}",
+        fault.text
+    ))
+}
+
+fn not_verified(span: Span, fault: &Fault) -> Diagnostic {
+    let message = format!("the verifier refuses this code: {}", fault.text);
+    Diagnostic::new(&codes::TOO_MANY_REGISTERS, span, message)
+        .hint("split it into smaller functions; if it is small already, this is a bug in pasc")
+}
