@@ -90,6 +90,57 @@ local function formatting(place)
   wait("formatting", function() return vim.deep_equal(lines(), before) end)
 end
 
+-- Presses keys that fill the quickfix or location list, and returns the entries.
+local function listed(place, keys)
+  go_to(place)
+  local window = api.nvim_get_current_win()
+  vim.fn.setqflist({})
+  vim.fn.setloclist(window, {})
+  press(keys)
+  local entries = wait("a list after " .. keys, function()
+    local all = vim.list_extend(vim.fn.getqflist(), vim.fn.getloclist(window))
+    return all[1] and all
+  end)
+  api.nvim_set_current_win(window)
+  vim.cmd("cclose | lclose")
+  return entries
+end
+
+local function expect_listed(place, keys, expected)
+  local found = vim.tbl_filter(function(entry)
+    return api.nvim_buf_get_name(entry.bufnr) == expected.file and entry.lnum == expected.row and entry.col == expected.column
+  end, listed(place, keys))
+  assert(found[1], ("expected %s:%d after %s"):format(expected.file, expected.row, keys))
+end
+
+-- Renames the name at `place`, and waits until `other` has the new name.
+local function rename(place, new, other)
+  go_to(place)
+  local input, is_asked = vim.ui.input, false
+  vim.ui.input = function(options, answer)
+    is_asked = options.default == vim.fn.expand("<cword>")
+    answer(new)
+  end
+  press("<Bslash>r")
+  wait("the name " .. new, function()
+    local line = api.nvim_buf_get_lines(vim.fn.bufnr(other.file), other.row - 1, other.row, true)[1]
+    return is_asked and line:find("%f[%w_]" .. new .. "%f[^%w_]")
+  end)
+  vim.ui.input = input
+end
+
+-- Renaming there and back gives the files on disk again.
+local function rename_and_back(place, name, other)
+  rename(place, name .. "_renamed", other)
+  rename(place, name, other)
+  for _, buffer in ipairs(api.nvim_list_bufs()) do
+    local file = api.nvim_buf_get_name(buffer)
+    if api.nvim_buf_is_loaded(buffer) and vim.tbl_contains(files, file) then
+      assert(vim.deep_equal(api.nvim_buf_get_lines(buffer, 0, -1, true), vim.fn.readfile(file)), file)
+    end
+  end
+end
+
 local function declaration_of(module, name)
   return find("^fn ()" .. name .. "%(", function(it)
     return vim.endswith(it.file, "/" .. module .. ".pasc") and it.above:find("^/// ")
@@ -138,6 +189,10 @@ local function run()
     completion(handler, "if m." .. field[1] .. " == sen", "sender")
     completion(call, module .. ".", name)
     formatting(handler)
+    expect_listed(declared, "gr", call)
+    expect_listed(declared, "gO", declared)
+    expect_listed(handler, "<Bslash>s" .. name .. "<CR>", declared)
+    if not is_broken then rename_and_back(declared, name, call) end
 
     -- A change in one unsaved file is an error in another, until it is undone.
     go_to(declared)

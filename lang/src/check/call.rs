@@ -67,6 +67,7 @@ impl<'a> Checker<'a> {
             }
             _ => return None,
         };
+        self.note_function(name, index);
         let given = arguments.iter().map(Given::Written).collect();
         Some(self.called(index, name, given, hint, value.span))
     }

@@ -9,6 +9,7 @@ use super::inspect::Watch;
 use super::instances::Functions;
 use super::scope::{Region, Scope};
 use super::trees::ExprTypes;
+use super::uses::Uses;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::Names;
 use crate::source::Span;
@@ -32,6 +33,8 @@ pub(super) struct Checker<'a> {
     pub(super) watch: Option<Watch>,
     /// The types of expressions, if the reference evaluator asks for them.
     pub(super) expr_types: Option<ExprTypes>,
+    /// The uses of the names that an editor asks about.
+    pub(super) uses: Uses,
 }
 
 /// The default of a field, which is computed when it is first needed.
@@ -55,6 +58,7 @@ impl<'a> Checker<'a> {
             defaults: BTreeMap::new(),
             watch: None,
             expr_types: None,
+            uses: Uses::default(),
         }
     }
 

@@ -239,6 +239,7 @@ impl Checker<'_> {
 
     /// Number and type of a record's field.
     pub(super) fn field_of(&mut self, record: TypeId, name: &ast::Name) -> Option<(usize, TypeId)> {
+        self.note_field(record, name);
         let has_fields = matches!(
             self.types().get(record),
             Some(Type::Record { .. } | Type::Tuple { .. })

@@ -287,8 +287,9 @@ impl<'a> Checker<'a> {
     /// The timer with this name, the type of its keys, and whether it has keys.
     fn timer_name(&mut self, name: &ast::Name) -> Option<(TimerId, Option<TypeId>, bool)> {
         if let Some((index, timer)) = self.timer_named(&name.text) {
-            let keyed = timer.declared.key.is_some();
-            return Some((TimerId(index as u32), timer.key, keyed));
+            let (declared, key) = (timer.declared, timer.key);
+            self.note_use(&name.text, name.span, declared.name.span);
+            return Some((TimerId(index as u32), key, declared.key.is_some()));
         }
         let plain = unqualified(&name.text);
         let hint = match self.names.timers.get(plain) {

@@ -131,6 +131,7 @@ impl Checker<'_> {
         ty: Option<TypeId>,
         changeable: bool,
     ) {
+        self.note_use(&name.text, name.span, name.span);
         let is_here =
             |watch: &&mut Watch| watch.is_in(name.span) && self.functions.module != PRELUDE;
         if let Some(watch) = self.watch.as_mut().filter(is_here) {

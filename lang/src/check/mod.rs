@@ -37,6 +37,7 @@ mod statement;
 mod test;
 mod trees;
 mod upgrade;
+mod uses;
 mod variables;
 mod variant;
 
@@ -51,6 +52,7 @@ pub(crate) use builtin::built_in_functions;
 pub(crate) use inspect::{Inspector, Local, check_every_module, inspect};
 pub(crate) use trees::trees;
 pub use trees::{Tree, Trees};
+pub(crate) use uses::{Meaning, uses};
 
 /// The methods of the language that are written in it.
 const PRELUDE_TEXT: &str = include_str!("prelude.pasc");

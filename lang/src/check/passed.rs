@@ -104,6 +104,7 @@ impl<'a> Checker<'a> {
             return None;
         };
         let function = self.passed(&name.text)?;
+        self.note_passed(name);
         let instance = &self.functions.instances[function.0];
         let (signature, acts) = (instance.signature.clone(), instance.acts);
         let Some(signature) = signature else {
@@ -178,9 +179,11 @@ impl<'a> Checker<'a> {
         if matches!(argument.kind, ast::ExprKind::Name(_))
             && let Some(function) = self.passed(&name.text)
         {
+            self.note_passed(&name);
             return Some(Named::Passed(function));
         }
         let index = self.names.function(&module, &name.text)?;
+        self.note_function(&name, index);
         Some(Named::Declared(index))
     }
 

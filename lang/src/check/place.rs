@@ -85,6 +85,7 @@ impl Checker<'_> {
     }
 
     fn root(&mut self, name: &str, span: Span) -> Option<Place> {
+        self.note_value(name, span);
         let (root, ty) = if let Some(local) = self.scope.find(name) {
             let known = &mut self.scope.locals[local.0];
             if known.alias.is_some() {

@@ -70,8 +70,9 @@ impl Checker<'_> {
                 Diagnostic::new(&codes::UNKNOWN_PARAMETER, name.span, message).maybe_hint(hint),
             );
         };
-        let (name, ty) = (param.declared.name.text.clone(), param.ty);
-        Some((name, self.constant(value, ty)?))
+        let (declared, ty) = (&param.declared.name, param.ty);
+        self.note_use(&name.text, name.span, declared.span);
+        Some((declared.text.clone(), self.constant(value, ty)?))
     }
 
     /// Begins the scope of something that a test computes. Its `let`s are computed anew each time, which
@@ -184,6 +185,9 @@ impl Checker<'_> {
             ast::ExprKind::Name(name) => lets.iter().find(|it| it.name.text == *name),
             _ => None,
         };
+        if let Some(named) = named {
+            self.note_use(&named.name.text, value.span, named.name.span);
+        }
         self.address_constant(named.map_or(value, |named| &named.value))
     }
 

@@ -80,6 +80,7 @@ impl Checker<'_> {
     }
 
     pub(super) fn name(&mut self, name: &str, span: Span) -> Option<Expr> {
+        self.note_value(name, span);
         let region = self.scope.region;
         let address = self.names.basic.address;
         if let Some(local) = self.scope.find(name) {

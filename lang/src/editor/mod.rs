@@ -2,12 +2,18 @@
 //!
 //! Every query works on unfinished code. It first repairs the lines with syntax errors, and then asks the checker which
 //! variables are in scope at the cursor. The tokens before the cursor decide which names can stand there. Completion
-//! offers all of these names, and hover picks the one that is written.
+//! offers all of these names, and hover picks the one that is written. References and rename ask the checker instead what
+//! each use of one name stands for.
 
 mod context;
 mod declarations;
+mod exposure;
 mod format;
+mod index;
 mod manual;
+mod outline;
+mod references;
+mod rename;
 mod repair;
 mod scope;
 mod symbol;
@@ -15,6 +21,13 @@ mod symbol;
 pub use format::format_what_parses;
 pub use scope::{keywords, type_names};
 pub use symbol::{Definition, File, Kind, Symbol};
+#[doc(hidden)]
+pub use {
+    index::Origin,
+    outline::{Entry, outline},
+    references::{Project, Reference},
+    rename::{Edit, Rename},
+};
 
 use std::ops::Range;
 

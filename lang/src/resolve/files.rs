@@ -317,7 +317,7 @@ impl Files {
     }
 
     /// The file that a span lies in.
-    fn part_at(&self, span: Span) -> &Part {
+    pub(crate) fn part_at(&self, span: Span) -> &Part {
         let holds = |part: &&Part| (part.span.start..=part.span.end).contains(&span.start);
         self.parts.iter().find(holds).unwrap_or(&self.parts[0])
     }

@@ -9,6 +9,8 @@ use std::process::{Child, ChildStdout, Stdio};
 
 pub(super) struct Editor {
     pub(super) folder: PathBuf,
+    /// The messages that the server has asked to show.
+    pub(super) shown: Vec<String>,
     server: Child,
     output: BufReader<ChildStdout>,
     /// The number of the last request or version.
@@ -36,6 +38,7 @@ impl Editor {
             folder,
             output: BufReader::new(server.stdout.take().unwrap()),
             server,
+            shown: Vec::new(),
             counter: 0,
             published: BTreeMap::new(),
         }
@@ -115,6 +118,10 @@ impl Editor {
         self.output.read_exact(&mut body).unwrap();
         let message: Value = serde_json::from_slice(&body).unwrap();
         assert!(!message.to_string().contains("a bug in pasc"), "{message}");
+        if message["method"] == "window/showMessage" {
+            self.shown
+                .push(message["params"]["message"].as_str().unwrap().to_owned());
+        }
         if message["method"] == "textDocument/publishDiagnostics" {
             let params = &message["params"];
             self.published

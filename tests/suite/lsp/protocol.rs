@@ -52,7 +52,7 @@ fn a_bad_message_gets_an_error_and_the_server_continues() {
         assert_eq!(editor.response()["error"]["code"], code, "{body}");
     }
     assert_eq!(
-        error_code(&mut editor, "textDocument/rename", json!({})),
+        error_code(&mut editor, "textDocument/codeLens", json!({})),
         -32601
     );
     assert_eq!(

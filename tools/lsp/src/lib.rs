@@ -6,7 +6,9 @@
 mod diagnostics;
 mod library;
 mod queries;
+mod references;
 mod server;
+mod symbols;
 mod text;
 mod transport;
 mod uri;

@@ -1,6 +1,8 @@
 //! Copies of the standard library's modules, so that an editor has a file to open for a definition in one of them.
 
-use crate::uri::canonical;
+use crate::text::Text;
+use crate::uri::{self, canonical};
+use crate::workspace::Document;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
@@ -20,9 +22,19 @@ pub(crate) fn is_copy(path: &Path) -> bool {
     folder().is_some_and(|folder| path.starts_with(folder))
 }
 
+/// A module, as the file that an editor can open.
+pub(crate) fn document(module: &str) -> Option<Document> {
+    let text = Text::new(pasc_stdlib::module(module)?);
+    Some(Document::new(
+        uri::from_path(&copy_of(module)?)?,
+        text,
+        None,
+    ))
+}
+
 /// The path of a read-only copy of a module. Each version has a folder of its own, because several versions of `pasc` may
 /// run at once.
-pub(crate) fn copy_of(module: &str) -> Option<PathBuf> {
+fn copy_of(module: &str) -> Option<PathBuf> {
     let text = pasc_stdlib::module(module)?;
     let folder = folder()?.join(format!("{:08x}", crc32fast::hash(text.as_bytes())));
     let path = folder.join(format!("{module}.pasc"));

@@ -1,8 +1,7 @@
 //! Answers the requests about a file. A request about a file that cannot be read has an empty answer.
 
-use crate::text::Text;
+use crate::library;
 use crate::workspace::{Document, Program, Workspace};
-use crate::{library, uri};
 use lsp_types::{
     CompletionItem, CompletionItemKind, Documentation, Hover, HoverContents, Location,
     MarkupContent, MarkupKind, TextDocumentPositionParams, TextEdit, Uri,
@@ -29,19 +28,13 @@ impl Queries<'_> {
     pub(crate) fn definition(&mut self, place: &TextDocumentPositionParams) -> Option<Location> {
         self.at(place, |cursor, _, program| {
             let definition = cursor.symbol()?.0.definition?;
-            let locate = |uri: Uri, text: &Text| {
-                let start = text.line_start(definition.line);
-                let range = start + definition.columns.start..start + definition.columns.end;
-                Location::new(uri, text.range(range))
+            let locate = |document: &Document| {
+                let start = document.text.line_start(definition.line);
+                document.location(start + definition.columns.start..start + definition.columns.end)
             };
             match &definition.file {
-                File::Own(name) => program
-                    .document(name)
-                    .map(|it| locate(it.uri.clone(), &it.text)),
-                File::Library(module) => {
-                    let uri = uri::from_path(&library::copy_of(module)?)?;
-                    Some(locate(uri, &Text::new(pasc_stdlib::module(module)?)))
-                }
+                File::Own(name) => Some(locate(program.document(name)?)),
+                File::Library(module) => Some(locate(&library::document(module)?)),
             }
         })
     }

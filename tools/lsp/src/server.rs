@@ -4,18 +4,21 @@ use crate::diagnostics::Diagnostics;
 use crate::queries::Queries;
 use crate::text::Text;
 use crate::workspace::{Document, Workspace};
+use crate::{references, symbols, uri};
 use lsp_server::{ErrorCode, Message, Notification, Request, Response};
 use lsp_types::notification::{self, Notification as _};
 use lsp_types::request::{self, Request as _};
 use lsp_types::{
     CompletionOptions, DidChangeTextDocumentParams, DidCloseTextDocumentParams,
-    DidOpenTextDocumentParams, InitializeResult, OneOf, ServerCapabilities, ServerInfo,
-    TextDocumentIdentifier, TextDocumentSyncKind, TextDocumentSyncOptions,
+    DidOpenTextDocumentParams, DocumentSymbolParams, InitializeResult, MessageType, OneOf,
+    RenameOptions, ServerCapabilities, ServerInfo, ShowMessageParams, TextDocumentIdentifier,
+    TextDocumentSyncKind, TextDocumentSyncOptions, WorkspaceSymbolParams,
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
@@ -27,12 +30,38 @@ enum Phase {
 /// Why a message was refused.
 type Refusal = (ErrorCode, String);
 
+/// What the editor has said about itself.
+#[derive(Default)]
+struct Client {
+    folders: Vec<PathBuf>,
+    shows_symbol_trees: bool,
+}
+
+impl Client {
+    fn new(params: &Value) -> Client {
+        let folders = params["workspaceFolders"].as_array().into_iter().flatten();
+        let uris = folders
+            .map(|folder| &folder["uri"])
+            .chain([&params["rootUri"]]);
+        let symbols = &params["capabilities"]["textDocument"]["documentSymbol"];
+        Client {
+            folders: uris
+                .filter_map(|it| uri::to_path(&it.as_str()?.parse().ok()?))
+                .collect(),
+            shows_symbol_trees: symbols["hierarchicalDocumentSymbolSupport"] == true,
+        }
+    }
+}
+
 pub(crate) struct Server<'a, W> {
     output: W,
     manual: &'a str,
     phase: Phase,
     has_exited: bool,
     needs_check: bool,
+    client: Client,
+    /// What to show the user along with the next response.
+    warning: Option<String>,
     workspace: Workspace,
     diagnostics: Diagnostics,
 }
@@ -45,6 +74,8 @@ impl<'a, W: Write> Server<'a, W> {
             phase: Phase::Starting,
             has_exited: false,
             needs_check: false,
+            client: Client::default(),
+            warning: None,
             workspace: Workspace::default(),
             diagnostics: Diagnostics::default(),
         }
@@ -89,6 +120,10 @@ impl<'a, W: Write> Server<'a, W> {
                     Ok(result) => Response::new_ok(id, result),
                     Err((code, message)) => Response::new_err(id, code as i32, message),
                 };
+                if let Some(message) = self.warning.take() {
+                    let typ = MessageType::WARNING;
+                    self.notify::<notification::ShowMessage>(ShowMessageParams { typ, message })?;
+                }
                 Message::Response(response).write(&mut self.output)
             }
             (Ok(Message::Notification(Notification { method, params })), None) => {
@@ -107,6 +142,7 @@ impl<'a, W: Write> Server<'a, W> {
 
     fn answer(&mut self, method: &str, params: Value) -> Result<Value, Refusal> {
         let refuse = |code, message: &str| Err((code, message.to_owned()));
+        let failed = |message| (ErrorCode::RequestFailed, message);
         let mut queries = Queries {
             workspace: &mut self.workspace,
             manual: self.manual,
@@ -114,6 +150,7 @@ impl<'a, W: Write> Server<'a, W> {
         Ok(match (self.phase, method) {
             (Phase::Starting, request::Initialize::METHOD) => {
                 self.phase = Phase::Running;
+                self.client = Client::new(&params);
                 json!(initialize_result())
             }
             (Phase::Starting, _) => {
@@ -136,6 +173,32 @@ impl<'a, W: Write> Server<'a, W> {
                 // The layout is fixed, so the editor's options do not matter.
                 let document = params.get("textDocument").cloned().unwrap_or_default();
                 json!(queries.formatting(&parse::<TextDocumentIdentifier>(document)?.uri))
+            }
+            (_, request::References::METHOD) => {
+                json!(references::references(&mut self.workspace, &parse(params)?))
+            }
+            (_, request::PrepareRenameRequest::METHOD) => {
+                let range = references::prepare_rename(&mut self.workspace, &parse(params)?);
+                json!(range.map_err(failed)?)
+            }
+            (_, request::Rename::METHOD) => {
+                let renamed = references::rename(&mut self.workspace, &parse(params)?);
+                let (edit, warning) = renamed.map_err(failed)?;
+                self.warning = warning;
+                json!(edit)
+            }
+            (_, request::DocumentSymbolRequest::METHOD) => {
+                let uri = parse::<DocumentSymbolParams>(params)?.text_document.uri;
+                let document = self.workspace.document(&uri);
+                json!(document.map(|it| symbols::of_document(&it, self.client.shows_symbol_trees)))
+            }
+            (_, request::WorkspaceSymbolRequest::METHOD) => {
+                let query = parse::<WorkspaceSymbolParams>(params)?.query;
+                json!(symbols::search(
+                    &mut self.workspace,
+                    &self.client.folders,
+                    &query
+                ))
             }
             _ => {
                 return refuse(
@@ -199,7 +262,7 @@ impl<'a, W: Write> Server<'a, W> {
     }
 
     fn log(&mut self, message: String) -> io::Result<()> {
-        let typ = lsp_types::MessageType::ERROR;
+        let typ = MessageType::ERROR;
         self.notify::<notification::LogMessage>(lsp_types::LogMessageParams { typ, message })
     }
 
@@ -224,6 +287,13 @@ fn initialize_result() -> InitializeResult {
             text_document_sync: Some(sync.into()),
             hover_provider: Some(true.into()),
             definition_provider: Some(OneOf::Left(true)),
+            references_provider: Some(OneOf::Left(true)),
+            rename_provider: Some(OneOf::Right(RenameOptions {
+                prepare_provider: Some(true),
+                work_done_progress_options: Default::default(),
+            })),
+            document_symbol_provider: Some(OneOf::Left(true)),
+            workspace_symbol_provider: Some(OneOf::Left(true)),
             document_formatting_provider: Some(OneOf::Left(true)),
             completion_provider: Some(CompletionOptions {
                 trigger_characters: Some(vec![".".to_owned()]),

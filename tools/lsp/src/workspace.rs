@@ -4,15 +4,24 @@
 
 use crate::text::Text;
 use crate::uri;
-use lsp_types::Uri;
+use lsp_types::{Location, Uri};
+use pasc_lang::editor::{Entry, outline};
 use pasc_lang::{MAX_MODULES, MAX_SOURCE_BYTES, SourceFile, used_files};
 use pasc_run::project;
 use pasc_traces::bounded::read_text;
+use std::cell::OnceCell;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::SystemTime;
+
+/// The most files and folders that one search below a folder looks at.
+const MAX_ENTRIES: usize = 200_000;
+
+/// A main file and all that it uses, by the names that the compiler has for them.
+type Files = Vec<(String, Rc<Document>)>;
 
 /// One version of a file.
 pub(crate) struct Document {
@@ -24,6 +33,7 @@ pub(crate) struct Document {
     pub(crate) version: Option<i32>,
     /// The paths in its `use` lines.
     uses: Vec<String>,
+    outline: OnceCell<Vec<Entry>>,
 }
 
 impl Document {
@@ -31,10 +41,19 @@ impl Document {
         Document {
             path: path_of(&uri),
             uses: used_files("", &text.content),
+            outline: OnceCell::new(),
             uri,
             text,
             version,
         }
+    }
+
+    pub(crate) fn location(&self, bytes: Range<usize>) -> Location {
+        Location::new(self.uri.clone(), self.text.range(bytes))
+    }
+
+    pub(crate) fn outline(&self) -> &[Entry] {
+        self.outline.get_or_init(|| outline(&self.text.content))
     }
 }
 
@@ -46,7 +65,7 @@ fn path_of(uri: &Uri) -> PathBuf {
 pub(crate) struct Program {
     pub(crate) source: SourceFile,
     /// The documents by their names in `source`, the main file first.
-    pub(crate) files: Vec<(String, Rc<Document>)>,
+    pub(crate) files: Files,
 }
 
 impl Program {
@@ -107,18 +126,6 @@ impl Workspace {
                 files.filter(|files| files.iter().any(|(_, file)| file.path == document.path)),
             );
         }
-        // Files that use each other all make the same program. Their names, or else their `use` lines, tell the main file.
-        let rank = |files: &Vec<(String, Rc<Document>)>| {
-            let paths: BTreeSet<&Path> = files.iter().map(|(_, file)| &*file.path).collect();
-            let main = &files[0].1;
-            let has_main_name = project::is_named_as_main(&main.path);
-            (
-                paths.len(),
-                has_main_name,
-                main.uses.len(),
-                Reverse(main.path.clone()),
-            )
-        };
         let files = programs.into_iter().max_by_key(rank).unwrap_or_default();
         let source =
             |(name, file): &(String, Rc<Document>)| SourceFile::new(name, &file.text.content);
@@ -126,6 +133,65 @@ impl Workspace {
             source: source(&files[0]).with_modules(files[1..].iter().map(source).collect()),
             files,
         }
+    }
+
+    /// All programs and test files that could share a file with this one: those of its project, and those in the folders above.
+    pub(crate) fn programs_around(&mut self, document: &Rc<Document>) -> Vec<Files> {
+        let mut paths = self.neighbours(&document.path);
+        if let Some(folder) = document
+            .path
+            .parent()
+            .filter(|_| document.path.is_absolute())
+        {
+            let above = folder.ancestors().take(1 + project::MAX_LEVELS);
+            let tests = above.flat_map(|it| [it.to_owned(), it.join(project::TEST_FOLDER)]);
+            paths.extend(
+                tests
+                    .flat_map(|it| project::sources(&it))
+                    .map(|it| uri::canonical(&it)),
+            );
+            // The project of a module's user can be wider than that of the module.
+            let mut projects = BTreeSet::from([project::folder(folder).to_owned()]);
+            let main = self.program(document).main().path.clone();
+            projects.extend(main.parent().map(|it| project::folder(it).to_owned()));
+            paths.extend(projects.iter().flat_map(|it| sources_below(it)));
+        }
+        paths.extend(self.open.keys().cloned());
+        paths.insert(document.path.clone());
+        let mains: Vec<_> = paths.iter().filter_map(|path| self.read(path)).collect();
+        let mut programs: Vec<Files> = mains.iter().map(|main| self.files_of(main)).collect();
+        programs.sort_by_cached_key(|files| Reverse(rank(files)));
+        // A program that a test file uses stays, because errors in that test file do not concern it.
+        let mut modules = BTreeSet::new();
+        programs.retain(|files| {
+            let main = &files[0].1.path;
+            let is_program = !modules.contains(main);
+            if !project::is_test_file(main) {
+                modules.extend(files.iter().map(|(_, file)| file.path.clone()));
+            }
+            is_program
+        });
+        programs
+    }
+
+    /// The open files and those below these folders. Without a folder, those of the open files' projects.
+    pub(crate) fn documents_below(&mut self, folders: &[PathBuf]) -> Vec<Rc<Document>> {
+        let open = self
+            .open
+            .keys()
+            .filter(|path| !crate::library::is_copy(path));
+        let mut paths: BTreeSet<PathBuf> = open.cloned().collect();
+        let mut folders: BTreeSet<&Path> = folders.iter().map(PathBuf::as_path).collect();
+        if folders.is_empty() {
+            let own = paths
+                .iter()
+                .filter(|it| it.is_absolute())
+                .filter_map(|it| it.parent());
+            folders.extend(own.map(project::folder));
+        }
+        let below: Vec<PathBuf> = folders.into_iter().flat_map(sources_below).collect();
+        paths.extend(below);
+        paths.iter().filter_map(|path| self.read(path)).collect()
     }
 
     /// The files that could be the main file for the one at `path`.
@@ -142,9 +208,8 @@ impl Workspace {
             .collect()
     }
 
-    /// A main file and all that it uses, by the names that the compiler has for them. As on the command line, a program
-    /// can use only the source files of its project.
-    fn files_of(&mut self, main: &Rc<Document>) -> Vec<(String, Rc<Document>)> {
+    /// As on the command line, a program can use only the source files of its project.
+    fn files_of(&mut self, main: &Rc<Document>) -> Files {
         let mut files = vec![(main.path.display().to_string(), main.clone())];
         let Some(folder) = main
             .path
@@ -194,4 +259,43 @@ impl Workspace {
             .insert(path.to_owned(), (stamp, document.clone()));
         Some(document)
     }
+}
+
+/// Files that use each other all make the same program. Their names, or else their `use` lines, tell the main file.
+fn rank(files: &Files) -> impl Ord + use<> {
+    let paths: BTreeSet<&Path> = files.iter().map(|(_, file)| &*file.path).collect();
+    let main = &files[0].1;
+    let has_main_name = project::is_named_as_main(&main.path);
+    (
+        paths.len(),
+        has_main_name,
+        main.uses.len(),
+        Reverse(main.path.clone()),
+    )
+}
+
+/// The source files below a folder, the nearest first. Like the commands, it skips hidden folders, `target` and links to folders.
+fn sources_below(folder: &Path) -> Vec<PathBuf> {
+    let (mut sources, mut folders) = (Vec::new(), VecDeque::from([folder.to_owned()]));
+    let mut entries = 0;
+    while let Some(folder) = folders.pop_front().filter(|_| entries < MAX_ENTRIES) {
+        for entry in folder
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten()
+            .take(MAX_ENTRIES)
+        {
+            entries += 1;
+            let name = entry.file_name();
+            let name = name.as_encoded_bytes();
+            if entry.file_type().is_ok_and(|it| it.is_dir()) {
+                folders
+                    .extend((!name.starts_with(b".") && name != b"target").then(|| entry.path()));
+            } else if name.ends_with(b".pasc") {
+                sources.push(uri::canonical(&entry.path()));
+            }
+        }
+    }
+    sources
 }

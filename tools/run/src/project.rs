@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The folder for test files that do not lie beside their program.
-const TEST_FOLDER: &str = "tests";
+#[doc(hidden)]
+pub const TEST_FOLDER: &str = "tests";
 /// The files that mark the folder of a project.
 const MARKS: [&str; 2] = ["Cargo.toml", ".git"];
 /// How many folders above a module are searched for the programs that use it.
