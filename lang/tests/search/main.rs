@@ -13,4 +13,5 @@
 mod compare;
 mod machine;
 mod reference;
+mod short;
 mod written;

@@ -214,7 +214,7 @@ impl<'p> Sites<'p> {
             (
                 Kind::Fresh {
                     site,
-                    offset: 0,
+                    offset: within,
                     roots,
                 },
                 Kind::At { ty, offset, lies },
@@ -223,11 +223,11 @@ impl<'p> Sites<'p> {
                 Kind::At { ty, offset, lies },
                 Kind::Fresh {
                     site,
-                    offset: 0,
+                    offset: within,
                     roots,
                 },
             ) => self.bind(
-                site,
+                (site, within),
                 ty,
                 offset,
                 Lies {
@@ -326,9 +326,12 @@ impl<'p> Sites<'p> {
         left
     }
 
-    /// A register refers to the block or to a value of type `ty`: from now on the block is of that
-    /// type, or of the type of its size that starts there.
-    fn bind(&mut self, site: u32, ty: TypeId, offset: u32, lies: Lies) -> Kind {
+    /// A register refers to a word of the block, or to the same word of a value that lies in one of type `ty`. From now on
+    /// the block has the type of that value.
+    fn bind(&mut self, (site, within): (u32, u32), ty: TypeId, offset: u32, lies: Lies) -> Kind {
+        let Some(offset) = offset.checked_sub(within) else {
+            return Kind::Conflict;
+        };
         let size = self.size(site);
         let fits = starts(self.types, ty, offset).find(|ty| self.types.width(*ty) == size);
         let empty = self.types.is_in_place(ty) && self.types.width(ty) == 0;
@@ -345,7 +348,7 @@ impl<'p> Sites<'p> {
         };
         Kind::At {
             ty,
-            offset: 0,
+            offset: within,
             lies: lies.join(own),
         }
     }
