@@ -74,6 +74,9 @@ proc log() -> list<int> { store.log }
 proc tick() { store.clock += 1 }
 proc note(items: list<int>) { store.other.push(items.len()) }
 proc note_deeply(items: list<int>, depth: int) { if depth > 0 { note_deeply(items, depth - 1) } else { ys.push(items[0]) } }
+proc counted(depth: int) -> int { if depth > 0 { counted(depth - 1) } else { counts.len() } }
+fn fill_in(var data: text) { if data.is_empty() { data += "a" } }
+fn empty_entry(depth: int) -> Entry { if depth > 0 { empty_entry(depth - 1) } else { Entry {} } }
 proc put(key: text, entry: Entry) { archive[key] = entry }
 proc take(key: text) -> Entry {
     let entry = entries[key]
@@ -214,6 +217,11 @@ const MOVES: &[&str] = &[
     "if let some(items) = maybe { ys = items; maybe = none }",
     "done.push(Entry { items: xs }); xs = []",
     "var entry = entries[\"a\"]; entry.items.push(1); entries[\"a\"] = entry",
+    "var entry = entries[\"a\"]; entry.items.push(1); note_deeply(xs, 1); entries[\"a\"] = entry",
+    "var entry = entries[\"a\"]; entry.items.push(1); out = counted(1); entries[\"a\"] = entry",
+    "var key = \"\"; key += \"a\"; let entry = entries[key]; entries.remove(key); archive[key] = entry",
+    "var at = (0, 1); at.1 -= 1; let items = lists[at.1]; lists.remove(at.1); lists[2] = items",
+    "var entry = Entry {}; for i in 0..2 { out += entry.data.len(); fill_in(entry.data); entry = empty_entry(i) }",
     "var items = lists.get_or(0, []); items.push(1); lists[0] = items",
     "var job = jobs.remove(1); job.version += 1; done.push(job)",
     "xs = with(xs, 1)",

@@ -220,3 +220,16 @@ fn records_nest_as_deeply_as_the_machine_can_follow() {
     assert_eq!(codes(&records(deepest + 1)), ["E0402"]);
     assert_eq!(codes(&records(900)), ["E0402"]);
 }
+
+#[test]
+fn a_handler_that_is_too_large_for_the_verifier_does_not_compile() {
+    let names = || (0..230).map(|number| format!("v{number}"));
+    let declared: String = names()
+        .map(|it| format!("let {it} = m.n * total\n"))
+        .collect();
+    let used: String = names().map(|it| format!("total += {it}\n")).collect();
+    let branches = |count| "if total == m.n { total += 1 }\n".repeat(count);
+    let with = |count| codes(&handler(&format!("{declared}{}{used}", branches(count))));
+    assert!(!with(100).contains(&"E0400"));
+    assert!(with(9500).contains(&"E0400"));
+}
