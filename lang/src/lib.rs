@@ -25,6 +25,7 @@ mod check;
 mod codegen;
 mod diagnostics;
 pub mod editor;
+mod folder;
 mod format;
 mod mistakes;
 mod optimise;
@@ -39,6 +40,8 @@ pub use codegen::{CompiledTests, Expected, Step, StepKind, TestCase};
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
 };
+#[doc(hidden)]
+pub use folder::{Scope, check_scoped};
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
@@ -169,7 +172,10 @@ type Checked = (typed::Module, resolve::Files, Vec<Diagnostic>);
 
 /// The checked program with its warnings, or its errors and warnings.
 fn checked(source: &SourceFile) -> Result<Checked, Vec<Diagnostic>> {
-    let files = resolve::load(source);
+    checked_files(source, resolve::load(source))
+}
+
+fn checked_files(source: &SourceFile, files: resolve::Files) -> Result<Checked, Vec<Diagnostic>> {
     let mut diagnostics = files.diagnostics.clone();
     let (module, mut found) = check::check(&files);
     if !diagnostics.is_empty() {

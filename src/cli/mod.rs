@@ -3,6 +3,7 @@
 #[cfg(feature = "inject")]
 pub(crate) mod inject;
 pub(crate) mod mode;
+pub(crate) mod optimise;
 pub(crate) mod process;
 
 use pasc_console::exit::Failed;

@@ -2,7 +2,7 @@
 
 use super::builtin::{self, is_builtin};
 use super::sources::check_ending;
-use super::{directory, program};
+use super::{Build, directory, program};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
@@ -18,11 +18,25 @@ use toml::{Table, Value};
 const MOST_FILES: u32 = 8;
 const MOST_BYTES: usize = 1 << 20;
 
+/// The key that says whether the programs are compiled with optimisations.
+pub(crate) const OPTIMISE: &str = "optimise";
+
 /// Reads a cluster for the simulator, with the values of `--set`.
 #[cfg(feature = "sim")]
 pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cluster, Failed> {
     let (config, programs) = load(path, settings)?;
     pasc_sim::Cluster::new(config, programs).map_err(|error| Failed::in_file(path, error))
+}
+
+/// Makes the simulator compare each process with its unoptimised build.
+#[cfg(feature = "sim")]
+pub(crate) fn compare(path: &Path, cluster: &mut pasc_sim::Cluster) -> Result<(), Failed> {
+    let kinds = cluster.config.process.iter().zip(&cluster.kinds);
+    let builds =
+        kinds.map(|(file, kind)| program::unoptimised(file.program.as_ref(), &kind.program));
+    let builds = builds.collect::<Result<_, _>>()?;
+    let compared = cluster.compare_with(builds);
+    compared.map_err(|error| Failed::in_file(path, error))
 }
 
 /// Reads a cluster for real nodes. A mistake in the tables of the simulator must not keep a server from starting.
@@ -72,6 +86,11 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Prog
     }
     let invalid = |error: String| Failed::in_file(path, error);
     let is_per_file = directory::take_per_file(&mut table).map_err(invalid)?;
+    let build = match table.remove(OPTIMISE) {
+        None | Some(Value::Boolean(true)) => Build::Optimised,
+        Some(Value::Boolean(false)) => Build::Unoptimised,
+        Some(_) => return Err(invalid(format!("`{OPTIMISE}` is `true` or `false`"))),
+    };
     let mut config = cluster_file::parse(table).map_err(invalid)?;
     config.check().map_err(invalid)?;
     let programs = config.process.iter().map(|kind| {
@@ -81,7 +100,7 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Prog
                 .map_err(|error| invalid(format!("{}: {error}", kind.program)))?;
         }
         check_ending(program, &["pasc", "pascb"])?;
-        program::runnable(program)
+        program::runnable(program, build)
     });
     let programs = programs.collect::<Result<Vec<_>, _>>()?;
     let members = Members::new(&config.process, &programs.iter().collect::<Vec<_>>());

@@ -19,6 +19,13 @@ pub(crate) enum Loaded {
     Built(Box<Program>),
 }
 
+/// How source text is compiled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Build {
+    Optimised,
+    Unoptimised,
+}
+
 /// The bytes of a source file, its text, and how it was saved.
 pub(crate) struct SavedSource {
     pub(crate) bytes: Vec<u8>,
@@ -64,26 +71,69 @@ pub(crate) fn read_source(path: &Path, file: Bounded) -> Result<SavedSource, Unl
 
 /// The program of a file; what is wrong with its source is reported.
 pub(crate) fn program(path: &Path) -> Result<Program, Failed> {
-    Ok(program_and_source(path)?.0)
+    built(path, Build::Optimised)
+}
+
+/// The same in either build.
+pub(crate) fn built(path: &Path, build: Build) -> Result<Program, Failed> {
+    Ok(program_and_source(path, build)?.0)
 }
 
 /// The program of a file, to be run here: its runtime errors name the source as it was given, as
 /// diagnostics do. A program that goes elsewhere does not tell where it was made.
-pub(crate) fn runnable(path: &Path) -> Result<Program, Failed> {
-    let (mut program, source) = program_and_source(path)?;
+pub(crate) fn runnable(path: &Path, build: Build) -> Result<Program, Failed> {
+    let (mut program, source) = program_and_source(path, build)?;
     if let Some(source) = source {
         source.name_files(&mut program);
     }
     Ok(program)
 }
 
-fn program_and_source(path: &Path) -> Result<(Program, Option<SourceFile>), Failed> {
+/// The unoptimised build of `program`, which was loaded from `path`. The source of a built program must be beside it.
+pub(crate) fn unoptimised(path: &Path, program: &Program) -> Result<Program, Failed> {
+    let source = match load(path)? {
+        Loaded::Source(source) => source,
+        Loaded::Built(_) => source_beside(path, program)?,
+    };
+    let compiled = pasc_lang::compile_unoptimised(&source);
+    let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    intact(&compiled.program, path)?;
+    source.name_files(&mut compiled.program);
+    Ok(compiled.program)
+}
+
+fn source_beside(path: &Path, program: &Program) -> Result<SourceFile, Failed> {
+    let beside = path.with_extension("pasc");
+    let is_built_from = |source: &SourceFile| {
+        let mut files = std::iter::once(source).chain(&source.modules);
+        files.all(|file| program.debug.source_text.contains(&file.text))
+    };
+    match load(&beside) {
+        Ok(Loaded::Source(source)) if is_built_from(&source) => Ok(source),
+        _ => Err(Failed::usage(format!(
+            "{}: `--compare` needs the source from which this program was built, as {}",
+            path.display(),
+            beside.display()
+        ))),
+    }
+}
+
+fn program_and_source(path: &Path, build: Build) -> Result<(Program, Option<SourceFile>), Failed> {
+    let compile = match build {
+        Build::Optimised => pasc_lang::compile,
+        Build::Unoptimised => pasc_lang::compile_unoptimised,
+    };
     match load(path)? {
+        Loaded::Built(_) if build == Build::Unoptimised => Err(Failed::usage(format!(
+            "{}: this program is already compiled; use its source, or a file that \
+             `pasc build --no-optimise` wrote, and leave optimisations on here",
+            path.display()
+        ))),
         Loaded::Built(program) => {
             intact(&program, path)?;
             Ok((*program, None))
         }
-        Loaded::Source(source) => match pasc_lang::compile(&source) {
+        Loaded::Source(source) => match compile(&source) {
             Ok(compiled) => {
                 show(&compiled.warnings, &source);
                 intact(&compiled.program, path)?;

@@ -10,6 +10,7 @@ pub(crate) mod status;
 pub(crate) mod up;
 pub(crate) mod zookeeper;
 
+use crate::cli::optimise::OptimiseArgs;
 use crate::cli::process::run_command;
 use crate::load::cluster;
 use clap::Args;
@@ -54,6 +55,8 @@ pub(crate) struct NodeArgs {
     /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
     #[arg(long)]
     pub(crate) two_cores: bool,
+    #[command(flatten)]
+    pub(crate) optimise: OptimiseArgs,
     /// Stop once stdin is closed, as it is when the parent process ends
     #[arg(long, hide = true)]
     pub(crate) until_stdin_closes: bool,
@@ -71,7 +74,7 @@ fn node_after(
 ) -> Result<Code, Failed> {
     let cores = args.two_cores.then(crate::cli::use_two_cores).transpose()?;
     let plan = restart::prepare(|| {
-        let mut plan = cluster::plan(&args.cluster, &args.set)?;
+        let mut plan = cluster::plan(&args.cluster, &args.optimise.settings(&args.set))?;
         let index = plan.choose(args.name.as_deref())?;
         plan.read_secrets(index)?;
         prepare(&plan, index).map(|()| plan)

@@ -1,5 +1,6 @@
 //! `pasc up`: runs all nodes of a cluster on this machine, each as a process of its own, until Ctrl-C.
 
+use crate::cli::optimise::OptimiseArgs;
 use crate::load::cluster;
 use clap::Args;
 use pasc_cluster::local;
@@ -19,11 +20,14 @@ pub(crate) struct UpArgs {
     /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
     pub(crate) insecure: bool,
+    #[command(flatten)]
+    pub(crate) optimise: OptimiseArgs,
 }
 
 /// Runs all nodes.
 pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
-    let plan = cluster::plan(&args.cluster, &args.set)?;
+    let settings = args.optimise.settings(&args.set);
+    let plan = cluster::plan(&args.cluster, &settings)?;
     let names = &plan.members.nodes;
     if args.fresh {
         let directories: Vec<_> = names
@@ -37,5 +41,5 @@ pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
             )
         })?;
     }
-    local::run_all(&args.cluster, names, &args.set, args.insecure)
+    local::run_all(&args.cluster, names, &settings, args.insecure)
 }

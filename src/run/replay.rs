@@ -1,10 +1,12 @@
 //! `pasc run`: gives a trace to one process or several, and prints what they send.
 
 use crate::cli::mode::{self, ModeName};
+use crate::cli::optimise::OptimiseArgs;
 use crate::cli::process::{limits, params};
 use crate::cli::{PROGRAM, assignment, placement};
 use crate::load;
 use clap::Args;
+use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
 use pasc_run::process::{Subject, TimersBy};
 use pasc_run::run::{OutputForm, Settings, StateForm, StatsForm, find_process};
@@ -46,6 +48,11 @@ pub(crate) struct RunArgs {
     /// Check the invariants after every message and stop at the first violation
     #[arg(long)]
     check: bool,
+    /// Compare every input with an unoptimised build, to find bugs in pasc's compiler; exit 1 if they differ
+    #[arg(long, conflicts_with_all = ["no_optimise", "flip"])]
+    compare: bool,
+    #[command(flatten)]
+    optimise: OptimiseArgs,
     /// Print the state as JSON; `--state` alone means `--state=final`
     #[arg(long, value_enum, value_name = "WHICH", num_args = 0..=1, require_equals = true, default_missing_value = "final")]
     state: Option<StateForm>,
@@ -129,11 +136,19 @@ pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
         state: args.state,
         stats: args.stats,
     };
-    pasc_run::run::run(&subjects(args)?, &args.trace, &settings)
+    let (paths, subjects) = subjects(args)?;
+    let compared = paths.iter().zip(&subjects).filter(|_| args.compare);
+    let unoptimised = compared.map(|(path, subject)| load::unoptimised(path, &subject.program));
+    let unoptimised = unoptimised.collect::<Result<Vec<_>, _>>()?;
+    let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
+        Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
+    });
+    let builds = builds.collect::<Result<Vec<_>, _>>()?;
+    pasc_run::run::run_compared(&subjects, &builds, &args.trace, &settings)
 }
 
-/// The processes with their programs and options.
-fn subjects(args: &RunArgs) -> Result<Vec<Subject>, Failed> {
+/// The files of the processes, and the processes with their programs and options.
+fn subjects(args: &RunArgs) -> Result<(Vec<PathBuf>, Vec<Subject>), Failed> {
     let mut files: Vec<(String, PathBuf)> = Vec::new();
     if let Some(file) = &args.file {
         files.push((load::own_address(args.own.as_deref(), file)?, file.clone()));
@@ -152,14 +167,14 @@ fn subjects(args: &RunArgs) -> Result<Vec<Subject>, Failed> {
     }
     let limits = limits(&args.limit)?;
     let mut processes = Vec::new();
-    for (index, (address, file)) in files.into_iter().enumerate() {
-        let program = load::runnable(&file)?;
+    for (index, (address, file)) in files.iter().enumerate() {
+        let program = load::runnable(file, args.optimise.build())?;
         let options = Options {
             limits,
             // Each process draws numbers of its own.
             random_seed: args.seed.wrapping_add(index as u64),
             incarnation: args.incarnation,
-            ..options(&address, !args.flip.is_empty())
+            ..options(address, !args.flip.is_empty())
         };
         processes.push(Subject {
             name: file.display().to_string(),
@@ -171,7 +186,7 @@ fn subjects(args: &RunArgs) -> Result<Vec<Subject>, Failed> {
     for process in &mut processes {
         process.options = process.options.clone().sealed();
     }
-    Ok(processes)
+    Ok((files.into_iter().map(|(_, file)| file).collect(), processes))
 }
 
 /// Options with a hash key of their own, as senders must not know it. A flipped bit has to do the same in each

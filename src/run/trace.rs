@@ -152,7 +152,7 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
         }),
         TraceCommand::Shrink(args) => {
             protect_program(&args.program, &args.output)?;
-            let program = load::runnable(&args.program)?;
+            let program = load::runnable(&args.program, load::Build::Optimised)?;
             let shrinker = Shrinker {
                 subject: &args.process.subject(&args.program, program)?,
                 mode: args.mode,

@@ -6,6 +6,7 @@ pub(crate) mod model;
 mod one;
 mod report;
 
+use crate::cli::optimise::OptimiseArgs;
 use crate::load::cluster;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
@@ -13,7 +14,7 @@ use pasc_console::output::whole_file;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, quoted, say};
 use pasc_sim::campaign::Seeds;
-use pasc_sim::{Report, Schedule, Settings, Span};
+use pasc_sim::{Cluster, Report, Schedule, Settings, Span};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -45,6 +46,11 @@ pub(crate) struct SimArgs {
     /// Override a setting of the cluster file, such as `network.loss=0` or `process.replica.count=3`
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
+    /// Compare every step with an unoptimised build, to find bugs in pasc's compiler; the runs stay the same
+    #[arg(long, conflicts_with = "no_optimise")]
+    pub(crate) compare: bool,
+    #[command(flatten)]
+    pub(crate) optimise: OptimiseArgs,
     /// Number of seeds to run in parallel [default: one per processor core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MOST_THREADS))]
     pub(crate) threads: Option<u16>,
@@ -88,7 +94,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     let Some(path) = &args.cluster else {
         return Err(Failed::usage("name a cluster file"));
     };
-    let cluster = cluster::simulated(path, &args.set)?;
+    let cluster = load(args, path, &args.set)?;
     if !cluster.has_clients() && args.until.is_none() {
         let why = "a cluster without [clients] runs on for ever; say how long with `--for 10s`";
         return Err(Failed::usage(why));
@@ -139,6 +145,15 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     Ok(code(&report))
 }
 
+/// Reads the cluster, with these values set over it.
+fn load(args: &SimArgs, path: &Path, set: &[String]) -> Result<Cluster, Failed> {
+    let mut cluster = cluster::simulated(path, &args.optimise.settings(set))?;
+    if args.compare {
+        cluster::compare(path, &mut cluster)?;
+    }
+    Ok(cluster)
+}
+
 /// What to do about a seed that fails.
 fn next(command: &str, seed: u64) -> String {
     format!(
@@ -149,13 +164,18 @@ fn next(command: &str, seed: u64) -> String {
 /// The command that runs one seed again.
 fn command(args: &SimArgs, path: &Path, seed: u64) -> String {
     let mut command = format!("pasc sim {}", quoted(&path.display().to_string()));
-    for assignment in &args.set {
+    for assignment in &args.optimise.settings(&args.set) {
         command += &format!(" --set {}", quoted(assignment));
     }
     if let Some(until) = args.until {
         command += &format!(" --for {until}");
     }
-    command + &format!(" --seed {seed}")
+    command + compare_option(args) + &format!(" --seed {seed}")
+}
+
+/// The option that a repeated run needs to find a difference again.
+fn compare_option(args: &SimArgs) -> &'static str {
+    if args.compare { " --compare" } else { "" }
 }
 
 fn code(report: &Report) -> Code {

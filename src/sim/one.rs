@@ -3,7 +3,6 @@
 use super::SimArgs;
 use super::report::{self, Verdict};
 use crate::cli::process::run_command;
-use crate::load::cluster;
 use crate::load::sources::check_ending;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::whole_file;
@@ -13,7 +12,9 @@ use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::log::Log;
 use pasc_sim::recording::Recording;
 use pasc_sim::replay::{NOTHING, Replay};
-use pasc_sim::{Chart, Cluster, Outcome, Schedule, Settings, Shrink, Worker, chart, shrink};
+use pasc_sim::{
+    Chart, Cluster, Outcome, Schedule, Settings, Shrink, Violation, Worker, chart, shrink,
+};
 use pasc_traces::Whose;
 use pasc_traces::bounded::read_text;
 use pasc_traces::jsonl::{self, Codec};
@@ -164,7 +165,7 @@ pub(super) fn shrink(
     let (outcome, log) = run(cluster, &small, settings)?;
     let replay = Replay {
         cluster: from_folder(folder, path)?,
-        set: args.set.clone(),
+        set: args.optimise.settings(&args.set),
         expect: NOTHING.to_owned(),
         until: args.until,
         schedule: small,
@@ -180,9 +181,10 @@ pub(super) fn shrink(
     draw(cluster, &outcome, &log, &named("txt"))?;
     draw(cluster, &outcome, &log, &named("html"))?;
     Ok(Some(format!(
-        "; it still fails with {}\n  to see what happened:  {}\n  to repeat it:          pasc sim --replay {}",
+        "; it still fails with {}\n  to see what happened:  {}\n  to repeat it:          pasc sim{} --replay {}",
         shrink::summary(&replay.schedule),
         named("txt").display(),
+        super::compare_option(args),
         quoted(&named("toml").display().to_string())
     )))
 }
@@ -214,7 +216,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let cluster = folder.join(&replay.cluster);
     check_ending(&cluster, &["toml"])?;
-    let cluster = cluster::simulated(&cluster, &replay.set)?;
+    let cluster = super::load(args, &cluster, &replay.set)?;
     let fits = replay.schedule.clocks.len() == cluster.nodes.len()
         && replay.schedule.operations.len() == cluster.clients();
     if !fits {
@@ -229,8 +231,8 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     if !outcome.violations.is_empty() {
         say(wrong(&outcome).trim_end());
     }
-    let first = outcome.violations.first().map(|of| &of.wrong);
-    let found = first.map_or(NOTHING, |wrong| wrong.name());
+    let first = outcome.violations.first();
+    let found = first.map_or(NOTHING, Violation::name);
     let name = path.display();
     let (verdict, text, code) = match &outcome.undecided {
         _ if found == replay.expect => {

@@ -1,7 +1,7 @@
 //! The results of `pasc sim`: for people, and as JSON.
 
 use pasc_console::report::{count_grouped, painted};
-use pasc_sim::{Report, Violation, Wrong};
+use pasc_sim::{Report, Violation};
 use std::fmt::Write;
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ impl Verdict {
 }
 
 /// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: [(&str, &str); 32] = [
+const COUNTS: [(&str, &str); 36] = [
     ("crashes", "node crashes"),
     ("partitions", "network partitions"),
     ("lost", "messages lost by the network"),
@@ -64,6 +64,16 @@ const COUNTS: [(&str, &str); 32] = [
     (
         "lost_operations",
         "acknowledged operations lost or repeated",
+    ),
+    ("compared", "steps compared with the unoptimised build"),
+    ("not_compared_fault", "- not compared: a fault was injected"),
+    (
+        "not_compared_layout",
+        "- not compared: memory layout or extension",
+    ),
+    (
+        "not_compared_limit",
+        "- not compared: that build reached a limit",
     ),
 ];
 /// How many of these are injected faults.
@@ -117,7 +127,7 @@ fn violation(seed: u64, title: &str, at: u64, text: &str) -> String {
 
 /// The failed checks of one run.
 pub(super) fn violations(seed: u64, of: &[Violation]) -> String {
-    let line = |of: &Violation| violation(seed, of.wrong.title(), of.at, &of.text);
+    let line = |of: &Violation| violation(seed, of.title(), of.at, &of.text);
     of.iter().map(line).collect()
 }
 
@@ -148,7 +158,7 @@ pub(super) fn verdict(report: &Report, next: impl FnOnce(u64) -> String) -> Stri
 }
 
 /// The result of a run that is expected to end in a certain way.
-pub(super) fn expected(expected: &str, found: Option<&Wrong>) -> String {
+pub(super) fn expected(expected: &str, found: Option<&Violation>) -> String {
     match found {
         None => "no violations, as expected".to_owned(),
         Some(found) => format!("{}, as expected (`{expected}`)", found.title()),

@@ -1,5 +1,6 @@
 //! `pasc build`: source text to a file that runs without it.
 
+use crate::cli::optimise::OptimiseArgs;
 use crate::load;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
@@ -16,6 +17,8 @@ pub(crate) struct BuildArgs {
     /// File to write [default: PROGRAM, with the extension `.pascb` instead of `.pasc`]
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
+    #[command(flatten)]
+    optimise: OptimiseArgs,
 }
 
 /// Compiles a program and writes it, whole or not at all.
@@ -25,7 +28,7 @@ pub(crate) fn build(args: &BuildArgs) -> Result<Code, Failed> {
         .clone()
         .unwrap_or_else(|| args.file.with_extension("pascb"));
     protect_program(&args.file, &output)?;
-    let program = load::program(&args.file)?;
+    let program = load::built(&args.file, args.optimise.build())?;
     let bytes =
         pasc_vm::file::write(&program).map_err(|error| Failed::file(output.display(), error))?;
     whole_file(&output, &bytes)?;

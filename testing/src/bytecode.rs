@@ -51,19 +51,25 @@ fn check(folder: &str, program: &str, extension: Extension) -> Result<(), String
 
 /// The program of a file; `name` is for messages.
 pub(crate) fn compile(path: &Path, name: &str) -> Result<Program, String> {
+    compile_source(&source(path, name)?)
+}
+
+/// A file with those that it uses; `name` is for messages.
+pub(crate) fn source(path: &Path, name: &str) -> Result<SourceFile, String> {
     let read = |path: &Path| read_text(path, MAX_SOURCE_BYTES, "a source file");
     let text = read(path).map_err(|error| format!("{name}: {error}"))?;
-    let source = SourceFile::new(name, text).with_used_files(|key| {
+    Ok(SourceFile::new(name, text).with_used_files(|key| {
         let module = path.parent()?.join(key);
         let is_source = module.is_file() && key.ends_with(".pasc");
         is_source.then(|| read(&module).ok())?
-    });
-    match pasc_lang::compile(&source) {
+    }))
+}
+
+pub(crate) fn compile_source(source: &SourceFile) -> Result<Program, String> {
+    match pasc_lang::compile(source) {
         Ok(compiled) => Ok(compiled.program),
         Err(diagnostics) => {
-            let shown = diagnostics
-                .iter()
-                .map(|one| pasc_lang::render(one, &source));
+            let shown = diagnostics.iter().map(|one| pasc_lang::render(one, source));
             Err(shown.collect::<Vec<_>>().join("\n"))
         }
     }

@@ -14,7 +14,8 @@
 //!
 //! Paths are those of the package that holds the test. `assert_listing!` compares with
 //! `counter.pasc.listing` beside the program, which `pasc listing --accept` writes; with `PASC_ACCEPT=1` in
-//! the environment the test writes it. `assert_trace!` runs the program in every mode.
+//! the environment the test writes it. `assert_trace!` runs the program in every mode, and compares it with
+//! its unoptimised build.
 
 mod bytecode;
 pub mod difference;

@@ -1,18 +1,20 @@
 //! `assert_trace!`.
 
-use crate::bytecode::compile;
+use crate::bytecode::{compile_source, source};
 use crate::expected::Expected;
+use pasc_compare::{Budgeted, Builds, Effort, Step};
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
 use pasc_vm::process::{Lockstep, Mode, Options, Plain, Sequential};
 use std::path::Path;
 
-/// Runs a program on a trace, in every mode, and compares what it sends with the lines of a file. The
-/// error shows the difference, or what else went wrong.
+/// Runs a program on a trace, in every mode, and compares what it sends with the lines of a file. It also
+/// compares the program with its unoptimised build. The error shows the difference, or what else went wrong.
 pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> Result<(), String> {
     let folder = Path::new(folder);
     let path = folder.join(program);
-    let compiled = compile(&path, program)?;
+    let source = source(&path, program)?;
+    let compiled = compile_source(&source)?;
     let own = path
         .file_stem()
         .unwrap_or_default()
@@ -27,6 +29,12 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
     let mut records = Vec::new();
     while let Some(record) = reader.read().map_err(|problem| problem.to_string())? {
         records.push(record);
+    }
+    let unoptimised = pasc_lang::compile_unoptimised(&source).ok();
+    let builds = (unoptimised.as_ref()).and_then(|it| Builds::new(&compiled, &it.program).ok());
+    match builds {
+        Some(builds) => compare(builds, whose, &records).map_err(|it| format!("{trace}: {it}"))?,
+        None => eprintln!("note: {program} has no unoptimised build to compare with"),
     }
     for (mode, run) in [
         (
@@ -51,6 +59,36 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
     Ok(())
 }
 
+/// The records with their numbers, after the start if the program needs one.
+fn inputs(starts: bool, records: &[Record]) -> impl Iterator<Item = (usize, Record)> {
+    let start = start_before(records.iter().find(|record| record.is_intact()));
+    let start = start.filter(|_| starts).map(|start| (0, start));
+    start.into_iter().chain((1..).zip(records.iter().cloned()))
+}
+
+/// Compares the builds on each record. The error is the report of a difference; other failures are left to [`run`].
+fn compare(builds: Builds, whose: Whose, records: &[Record]) -> Result<(), String> {
+    let options = &Options::reproducible(whose.own).sealed();
+    let mut compared = Budgeted::new(builds, options, Effort::Bounded);
+    compared.initial_values()?;
+    let Ok(mut host) = Host::<Plain>::start(Origin { whose, options }) else {
+        return Ok(());
+    };
+    for (index, record) in inputs(host.starts, records) {
+        let record = host.fired(record);
+        let same = compared.step(host.process.copies()[0], Step::Input(record.input()));
+        same.map_err(|report| format!("record {index}: {report}"))?;
+        if host.handle(&record).is_err() {
+            break;
+        }
+    }
+    compared
+        .tally()
+        .notes()
+        .for_each(|it| eprintln!("note: {it}"));
+    Ok(())
+}
+
 /// The lines that a program sends.
 fn run<M: Mode>(whose: Whose, records: &[Record]) -> Result<Vec<String>, String> {
     let options = Options::reproducible(whose.own).sealed();
@@ -60,16 +98,8 @@ fn run<M: Mode>(whose: Whose, records: &[Record]) -> Result<Vec<String>, String>
     };
     let mut host = Host::<M>::start(origin).map_err(|error| error.to_string())?;
     let mut lines = Vec::new();
-    let start = match host.starts {
-        true => start_before(records.iter().find(|record| record.is_intact())),
-        false => None,
-    };
-    for (index, record) in start
-        .iter()
-        .map(|start| (0, start))
-        .chain((1..).zip(records))
-    {
-        let record = host.fired(record.clone());
+    for (index, record) in inputs(host.starts, records) {
+        let record = host.fired(record);
         match host.handle(&record) {
             Ok(Outcome::Done(sent)) => lines.extend(sent.iter().map(|frame| {
                 jsonl::output_line(whose, frame, false)

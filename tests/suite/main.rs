@@ -10,12 +10,14 @@ mod expectations;
 mod extensions;
 
 mod command;
+mod compare;
 mod counts;
 mod damage;
 mod demo;
 mod examples;
 mod explain;
 mod fmt;
+mod folders;
 mod hardening;
 mod host;
 mod inject;

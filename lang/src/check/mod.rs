@@ -80,6 +80,7 @@ fn with_checker<T>(
         prefix: None,
         is_library: true,
         is_edited: false,
+        is_accepted: false,
         user: None,
         rank: usize::MAX,
     };

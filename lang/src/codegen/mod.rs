@@ -22,6 +22,7 @@ mod memory;
 mod message;
 mod operator;
 mod ordered;
+mod partial;
 mod parts;
 mod place;
 mod program;
@@ -37,4 +38,5 @@ mod variable;
 mod views;
 
 pub(crate) use build::{Build, generate, generate_unverified};
+pub(crate) use partial::diagnose;
 pub use test_cases::{CompiledTests, Expected, Step, StepKind, TestCase};

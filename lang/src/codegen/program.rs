@@ -326,7 +326,7 @@ impl<'m> Generator<'m> {
     }
 
     /// The code of a function.
-    fn function(&mut self, index: usize) {
+    pub(super) fn function(&mut self, index: usize) {
         let function = &self.module.functions[index];
         let (region, registers) = self.region(Some(index), |generator| {
             generator.listing.bind(generator.labels[index]);

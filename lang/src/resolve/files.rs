@@ -25,6 +25,8 @@ pub(crate) struct Part {
     pub(crate) span: Span,
     /// Whether it is a module of the standard library.
     pub(crate) is_library: bool,
+    /// Whether an earlier check has accepted it, so that only the functions that others call are checked again.
+    pub(crate) is_accepted: bool,
     /// The first `use` outside the standard library that leads to it.
     used: Span,
     /// The parts that it uses, in the order of its text.
@@ -48,16 +50,28 @@ pub(crate) struct Files {
 /// the program. The host decides which files a program may use. Absolute paths are left out: none of them is
 /// ever found.
 pub fn used_files(base: &str, text: &str) -> Vec<String> {
-    if !text.contains("use") {
-        return Vec::new();
+    // Most files have their `use` lines at the top, and the rest need not be parsed.
+    let mut parsed = parse(&SourceFile::new(base, up_to_last_use(text)));
+    if !parsed.diagnostics.is_empty() {
+        parsed = parse(&SourceFile::new(base, text));
     }
-    let source = SourceFile::new(base, text);
-    let program = parse(&source).program;
+    let program = parsed.program;
     let paths = program.items.iter().filter_map(|item| match &item.kind {
         ItemKind::Use(Use::File(path)) if !path.starts_with('/') => Some(resolved(base, path)),
         _ => None,
     });
     paths.collect()
+}
+
+/// The text up to the end of the last line that may hold the path of a `use`.
+fn up_to_last_use(text: &str) -> &str {
+    let after_uses = text.rmatch_indices("use");
+    let mut after_uses = after_uses.map(|(at, word)| text[at + word.len()..].trim_start());
+    match after_uses.find(|rest| rest.starts_with('"') || rest.starts_with("//")) {
+        None => "",
+        Some(rest) if rest.starts_with("//") => text,
+        Some(rest) => &text[..text.len() - rest.len() + rest.find('\n').unwrap_or(rest.len())],
+    }
 }
 
 impl SourceFile {
@@ -140,6 +154,7 @@ impl Files {
             program: &part.program,
             is_library: part.is_library,
             is_edited: false,
+            is_accepted: part.is_accepted,
             user: None,
             rank: 0,
         });
@@ -293,6 +308,7 @@ impl Files {
             program: parsed.program,
             span,
             is_library: false,
+            is_accepted: false,
             used,
             uses: Vec::new(),
         });

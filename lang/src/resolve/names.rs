@@ -48,6 +48,8 @@ pub(crate) struct Module<'a> {
     pub(crate) is_library: bool,
     /// Whether an editor asks about it, and so about all of its code.
     pub(crate) is_edited: bool,
+    /// Whether an earlier check has accepted all of its code.
+    pub(crate) is_accepted: bool,
     /// The index of the module that uses it; of several, the one nearest to the main file.
     pub(crate) user: Option<usize>,
     /// Its place in the order of handlers: before its user, and otherwise in the order of the `use`s.
@@ -74,7 +76,8 @@ impl Module<'_> {
 
     /// Whether all of it is checked. In other modules, a function is checked only if something calls it.
     pub(crate) fn is_checked_whole(&self) -> bool {
-        self.name.is_empty() || self.is_edited || !self.is_library && self.is_stateful()
+        let is_wanted = self.is_edited || !self.is_library && self.is_stateful();
+        self.name.is_empty() || is_wanted && !self.is_accepted
     }
 }
 

@@ -168,6 +168,14 @@ impl Machine {
         each!(Machine, self, process => process.copies().into_iter().map(<[u64]>::to_vec).collect())
     }
 
+    /// The words of the state, unless its copies differ.
+    #[doc(hidden)]
+    pub fn words(&mut self) -> Option<&[u64]> {
+        let copies = each!(Machine, self, process => process.copies());
+        let (first, others) = copies.split_first()?;
+        others.iter().all(|other| other == first).then_some(*first)
+    }
+
     /// Injects a fault: flips a bit in one copy of the state, if that copy and word exist.
     pub fn flip(&mut self, copy: usize, word: usize, bit: u32) {
         each!(Machine, self, process => process.flip(Location::State { copy, word }, bit));

@@ -40,6 +40,7 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
             set: settings(args),
             fresh: false,
             insecure: args.insecure,
+            optimise: args.optimise,
         }),
     }
 }
@@ -95,6 +96,7 @@ fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {
         record: None,
         log: args.log,
         two_cores: args.two_cores,
+        optimise: args.optimise,
         until_stdin_closes: false,
     }
 }
@@ -111,6 +113,6 @@ fn restore_nodes(
         name: layout.own_nodes.clone(),
         rejoin: args.rejoin,
         replace: args.replace,
-        set: args.set.clone(),
+        set: args.optimise.settings(&args.set),
     })
 }

@@ -1,5 +1,6 @@
 //! The options of `pasc serve`.
 
+use crate::cli::optimise::OptimiseArgs;
 use crate::node::logging::LogForm;
 use clap::{Args, ValueEnum, value_parser};
 use pasc_console::exit::Failed;
@@ -108,6 +109,8 @@ pub(crate) struct ServeArgs {
     /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
     #[arg(long, conflicts_with = "nodes")]
     pub(super) two_cores: bool,
+    #[command(flatten)]
+    pub(super) optimise: OptimiseArgs,
     /// Format of the log on stderr
     #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
     pub(super) log: LogForm,

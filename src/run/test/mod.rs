@@ -1,13 +1,17 @@
-//! `pasc test`: runs the tests in programs, each in every mode.
+//! `pasc test`: runs the tests in programs, each in every mode and against the unoptimised build.
 
+mod compare;
 mod report;
 mod watch;
 
 use crate::cli::mode::{self, ModeName};
-use crate::load::{self, Loaded, folders};
+use crate::cli::optimise::OptimiseArgs;
+use crate::load::{self, Build, Loaded, folders};
 use clap::Args;
+use pasc_compare::{Effort, Tally};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_run::folder::Imports;
 use pasc_run::project::{self, Shown};
 use report::{Report, Tested};
 use std::path::{Path, PathBuf};
@@ -36,6 +40,14 @@ pub(crate) struct TestArgs {
     /// Run the tests only in this mode [default: run them in every mode]
     #[arg(long, value_parser = mode::parser())]
     mode: Option<ModeName>,
+    /// Compare every step with an unoptimised build, even in tests where that takes long [default: most steps]
+    #[arg(long, conflicts_with_all = ["no_compare", "no_optimise"])]
+    compare: bool,
+    /// Do not compare with an unoptimised build
+    #[arg(long)]
+    no_compare: bool,
+    #[command(flatten)]
+    optimise: OptimiseArgs,
     /// Print each result as a JSON object on stdout
     #[arg(long)]
     json: bool,
@@ -56,6 +68,9 @@ pub(crate) fn test(args: &TestArgs) -> Result<Code, Failed> {
 fn run_all(args: &TestArgs) -> Result<Code, Failed> {
     let modes = args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
     let files = project::with_test_files(folders::programs(&args.files)?);
+    // A file without tests needs no compilation of its own if another one includes it.
+    let imports = Imports::read(&files);
+    let files = imports.cover(&files, |file| imports.has_tests(file));
     let mut shown = Shown::default();
     let mut report = Report::open(args.json, args.junit.as_deref())?;
     let mut code = Code::Done;
@@ -86,7 +101,11 @@ fn test_file(
         );
         return Err(Failed::usage(text));
     };
-    let mut compiled = pasc_lang::compile_tests(&source).map_err(|found| {
+    let compile = match args.optimise.build() {
+        Build::Optimised => pasc_lang::compile_tests,
+        Build::Unoptimised => pasc_lang::compile_tests_unoptimised,
+    };
+    let mut compiled = compile(&source).map_err(|found| {
         load::show(&shown.select(path, &source, &found), &source);
         load::failure(&found, &source)
     })?;
@@ -98,18 +117,33 @@ fn test_file(
     }
     let program = project::tested_program(path, &source);
     let own = load::own_address(None, &program).unwrap_or_else(|_| "process".to_owned());
+    let filter = args.filter.as_deref().unwrap_or("");
+    let (tests, others): (Vec<_>, Vec<_>) =
+        (compiled.tests.iter()).partition(|test| test.name.contains(filter));
+    others.iter().for_each(|test| report.leave_out(&test.name));
+    let compares = !args.no_compare && args.optimise.build() == Build::Optimised;
+    let unoptimised = match compares && !tests.is_empty() {
+        true => compare::unoptimised(path, &source)?,
+        false => None,
+    };
+    let builds =
+        (unoptimised.as_ref()).and_then(|it| compare::builds(&source, &compiled.program, it));
+    let effort = if args.compare {
+        Effort::Unbounded
+    } else {
+        Effort::Bounded
+    };
     let mut code = Code::Done;
-    for test in &compiled.tests {
-        if args
-            .filter
-            .as_ref()
-            .is_some_and(|text| !test.name.contains(text))
-        {
-            report.leave_out(&test.name);
-            continue;
-        }
+    for test in tests {
         let since = Instant::now();
         let (mode, failed) = pasc_run::test::run(&compiled.program, test, &own, modes);
+        // A difference comes first, because it may be why the test fails.
+        let (failed, tally) = match builds.map(|it| pasc_run::test::compare(it, test, &own, effort))
+        {
+            Some(Err(difference)) => (Some(difference), None),
+            Some(Ok(tally)) => (failed, Some(tally)),
+            None => (failed, None),
+        };
         code = code.max(failed.as_ref().map_or(Code::Done, |failed| failed.code));
         report.take(Tested {
             source: &source,
@@ -119,6 +153,9 @@ fn test_file(
             seconds: since.elapsed().as_secs_f64(),
             failed,
         })?;
+        for note in tally.iter().flat_map(Tally::notes) {
+            say(format!("  note: {note}"));
+        }
     }
     Ok(code)
 }

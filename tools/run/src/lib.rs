@@ -2,6 +2,8 @@
 //!
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
+#[doc(hidden)]
+pub mod folder;
 pub mod process;
 #[doc(hidden)]
 pub mod programs;

@@ -125,6 +125,8 @@ pub(crate) trait Process<'p> {
     /// Runs a handler that changes nothing, and returns its result and its outputs.
     fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure>;
     fn state(&mut self) -> Result<Value, Failure>;
+    /// The words of the state's first copy.
+    fn words(&mut self) -> &[u64];
     fn flip(&mut self, location: Location, bit: u32) -> bool;
     fn enable_repair(&mut self);
     /// A sentence for each repair since the last call.
@@ -160,6 +162,10 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
 
     fn state(&mut self) -> Result<Value, Failure> {
         self.process.state()
+    }
+
+    fn words(&mut self) -> &[u64] {
+        self.process.copies().first().copied().unwrap_or_default()
     }
 
     fn flip(&mut self, location: Location, bit: u32) -> bool {

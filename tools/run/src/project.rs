@@ -74,7 +74,7 @@ pub fn tested_program(path: &Path, source: &SourceFile) -> PathBuf {
 
 /// The diagnostics that a command has shown. It meets a module once for each file that uses it.
 #[derive(Default, Debug)]
-pub struct Shown(BTreeSet<(String, Span, &'static str, String)>);
+pub struct Shown(BTreeSet<(PathBuf, Span, &'static str, String)>);
 
 impl Shown {
     /// Those diagnostics of the file at `path` that are worth showing: they are new, and hold for the whole project.
@@ -95,7 +95,10 @@ impl Shown {
         found.retain(|found| {
             let place = source.locate(found.span);
             self.0.insert((
-                place.name,
+                // Different files write the path of a module differently.
+                Path::new(&place.name)
+                    .canonicalize()
+                    .unwrap_or(place.name.into()),
                 place.span,
                 found.code.number,
                 found.message.clone(),
@@ -118,7 +121,9 @@ pub fn drop_unused_in_shared(path: &Path, source: &SourceFile, diagnostics: &mut
     };
     let files = std::iter::once(source).chain(&source.modules);
     let own: BTreeSet<PathBuf> = files.filter_map(path_of).collect();
-    let others = neighbours(&own).filter(|file| !own.contains(file) && !is_test_file(file));
+    // What only a test needs is of no use to a program, but test files share helpers.
+    let counts = |file: &PathBuf| is_test_file(path) || !is_test_file(file);
+    let others = neighbours(&own).filter(|file| !own.contains(file) && counts(file));
     let shared: BTreeSet<PathBuf> = others.flat_map(|file| uses(&file)).collect();
     diagnostics.retain(|found| {
         let file = || path_of(source.locate(found.span).file);

@@ -121,8 +121,8 @@ impl Report {
             if self.violations.len() < MOST_SHOWN {
                 self.violations.push(Found {
                     seed: outcome.seed,
-                    kind: violation.wrong.name(),
-                    title: violation.wrong.title(),
+                    kind: violation.name(),
+                    title: violation.title(),
                     at: violation.at,
                     text: violation.text.clone(),
                 });

@@ -3,7 +3,7 @@
 //! In: a schedule whose run has a violation. Out: one that has a violation of the same sort, with fewer
 //! faults, operations and disturbances; no part of those that were tried can be left out.
 
-use crate::check::history::{Outcome, Wrong};
+use crate::check::history::Outcome;
 use crate::cluster::Cluster;
 use crate::schedule::{Clock, Happening, Planned, Schedule};
 use crate::world::{Settings, Worker};
@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 pub struct Shrink<'c> {
     worker: Worker<'c>,
     settings: Settings,
-    wrong: Wrong,
+    /// The name of the check that fails.
+    wrong: &'static str,
     /// The smallest so far.
     best: Schedule,
     /// Runs that it may still take.
@@ -36,7 +37,7 @@ impl<'c> Shrink<'c> {
         let Some(first) = outcome.violations.first() else {
             return Ok(None);
         };
-        let wrong = first.wrong.clone();
+        let wrong = first.name();
         // What triggered by answers triggers at its time, so that it still does with fewer operations.
         let timed = timed(&schedule, &outcome);
         let mut shrink = Shrink {
@@ -74,7 +75,7 @@ impl<'c> Shrink<'c> {
             Ok((outcome, _)) => outcome
                 .violations
                 .iter()
-                .any(|violation| violation.wrong == self.wrong),
+                .any(|violation| violation.name() == self.wrong),
             Err(_) => false,
         };
         if fails {

@@ -11,6 +11,8 @@ mod describe;
 mod extents;
 pub mod recovery;
 mod repair;
+#[doc(hidden)]
+pub mod trial;
 
 use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};

@@ -14,22 +14,44 @@ pub use flip::find_process;
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
 
 use crate::process::Subject;
+use pasc_compare::{Builds, Comparison, Verdict};
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::{Reader, Whose};
 use std::path::Path;
 
 /// Runs the processes to the end of the trace, and reports everything that goes wrong on the way.
 pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Code, Failed> {
+    run_compared(subjects, &[], trace, settings)
+}
+
+/// Like [`run`], but stops at the first input on which the builds of a process differ. `builds` has those of each subject,
+/// or is empty.
+#[doc(hidden)]
+pub fn run_compared(
+    subjects: &[Subject],
+    builds: &[Builds],
+    trace: &Path,
+    settings: &Settings,
+) -> Result<Code, Failed> {
     let all: Vec<Whose> = subjects.iter().map(Subject::whose).collect();
     let mut trace = Reader::open_for(trace, all.clone())?;
     let flips = flip::Flips::read(settings.flips, &all, settings.mode)?;
+    let mut comparisons = Vec::new();
+    for (subject, builds) in subjects.iter().zip(builds) {
+        let mut comparison = Comparison::new(*builds, &subject.options);
+        if let Verdict::Differs(report) = comparison.initial_values() {
+            let text = format!("{}: {report}", subject.name);
+            return Err(Failed::new(Code::Found, text));
+        }
+        comparisons.push(comparison);
+    }
     let processes = subjects.iter().map(|subject| subject.start(settings.mode));
     let mut processes = processes.collect::<Result<Vec<_>, _>>()?;
     if settings.repairs {
         processes.iter_mut().for_each(|it| it.enable_repair());
     }
     let sink = sink::Sink::open(settings, all)?;
-    let mut world = world::World::new(settings, processes, flips, sink);
+    let mut world = world::World::new(settings, processes, comparisons, flips, sink);
     let ended = world.feed(&mut trace);
     let ended = ended.and_then(|()| world.check_counts(&trace));
     Ok(world.finish(ended))

@@ -13,6 +13,7 @@ use super::sink::Sink;
 use super::stats;
 use crate::process::{MAX_CONSEQUENCES, Process, TimersBy, ended};
 use crate::trace::skippable;
+use pasc_compare::{Comparison, Step, Tally};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{clear_progress, say};
@@ -35,6 +36,9 @@ struct Sent {
 pub(super) struct World<'a> {
     settings: &'a Settings<'a>,
     members: Vec<Box<dyn Process<'a> + 'a>>,
+    /// The comparison of each process with its unoptimised build; none unless that was asked for.
+    comparisons: Vec<Comparison<'a>>,
+    tally: Tally,
     /// Which processes a trap has stopped.
     stopped: Vec<bool>,
     /// The state of each process that was printed last.
@@ -64,6 +68,7 @@ impl<'a> World<'a> {
     pub(super) fn new(
         settings: &'a Settings<'a>,
         members: Vec<Box<dyn Process<'a> + 'a>>,
+        comparisons: Vec<Comparison<'a>>,
         flips: Flips,
         sink: Sink<'a>,
     ) -> World<'a> {
@@ -73,6 +78,8 @@ impl<'a> World<'a> {
             has_started: false,
             stopped: vec![false; members.len()],
             members,
+            comparisons,
+            tally: Tally::default(),
             flips,
             sink,
             queue: VecDeque::new(),
@@ -256,6 +263,7 @@ impl<'a> World<'a> {
         if self.assigns_ordinals() {
             record = self.members[index].numbered(&record);
         }
+        self.compare(index, &record, &place)?;
         let handled = self.members[index].handle(&record);
         for repair in self.members[index].take_repairs() {
             say(format!("warning: {place}: {repair}"));
@@ -278,6 +286,16 @@ impl<'a> World<'a> {
         }
         self.show_changes()?;
         self.check_invariants(index, &place)
+    }
+
+    /// Compares the builds on the input that a process gets next, if that was asked for.
+    fn compare(&mut self, index: usize, record: &Record, place: &str) -> Result<(), Failed> {
+        let Some(comparison) = self.comparisons.get_mut(index) else {
+            return Ok(());
+        };
+        let verdict = comparison.step(self.members[index].words(), Step::Input(record.input()));
+        let same = self.tally.add(verdict);
+        same.map_err(|report| Failed::new(Code::Found, format!("{place}: {report}")))
     }
 
     /// A process has failed for good. Others go on.
@@ -377,6 +395,7 @@ impl<'a> World<'a> {
             code = code.max(failed.as_ref().map_or(Code::Done, Failed::report));
         }
         if !self.sink.is_closed() {
+            self.tally.notes().for_each(|it| say(format!("note: {it}")));
             say(self.summary());
         }
         code
@@ -425,8 +444,12 @@ impl<'a> World<'a> {
             0 => String::new(),
             number => format!(", lost {number}"),
         };
+        let compared = match self.comparisons.is_empty() {
+            true => String::new(),
+            false => format!(", compared {}", self.tally.compared()),
+        };
         format!(
-            "handled {}, sent {}, unhandled {}, refused {}, failed {}{malformed}{lost}",
+            "handled {}, sent {}, unhandled {}, refused {}, failed {}{malformed}{lost}{compared}",
             sum(|did| did.handled),
             sum(|did| did.sent),
             sum(|did| did.unhandled),

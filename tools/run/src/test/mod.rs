@@ -8,6 +8,7 @@ mod runner;
 
 pub use runner::FailedTest;
 
+use pasc_compare::{Budgeted, Builds, Effort, Tally};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_lang::TestCase;
@@ -24,10 +25,40 @@ pub fn run(
     own: &str,
     modes: &[ModeName],
 ) -> (&'static str, Option<FailedTest>) {
-    let run = |mode: &ModeName| (mode.label(), Runner::run(program, test, own, *mode).err());
+    let options = options(test, own);
+    let run = |mode: &ModeName| {
+        let ran = Runner::run(program, test, &options, *mode, None);
+        (mode.label(), ran.err())
+    };
     let results: Vec<_> = modes.iter().map(run).collect();
     let mode = crate::in_mode!(reported_mode(modes, &results), pasc_vm::M => M::NAME);
     (mode, common_failure(results))
+}
+
+/// Runs a test, and compares each step that it reaches with the unoptimised build. The error is a difference between the
+/// builds; whether the test itself passes does not matter.
+#[doc(hidden)]
+pub fn compare(
+    builds: Builds,
+    test: &TestCase,
+    own: &str,
+    effort: Effort,
+) -> Result<Tally, FailedTest> {
+    let options = options(test, own);
+    let mut compared = Budgeted::new(builds, &options, effort);
+    let (program, mode) = (builds.optimised(), ModeName::Plain);
+    match Runner::run(program, test, &options, mode, Some(&mut compared)) {
+        Err(failed) if compared.tally().has_differed() => Err(failed),
+        _ => Ok(compared.tally().clone()),
+    }
+}
+
+fn options(test: &TestCase, own: &str) -> Options {
+    let options = Options {
+        params: test.params.clone(),
+        ..Options::reproducible(test.own.as_deref().unwrap_or(own))
+    };
+    options.sealed()
 }
 
 /// The frame of the message that a test's `send` step would send, from and to these addresses.

@@ -2,6 +2,7 @@
 
 use super::expect;
 use crate::process::{self, MAX_CONSEQUENCES, Process, not_started};
+use pasc_compare::{Budgeted, Step};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
@@ -10,7 +11,7 @@ use pasc_traces::{Record, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::{Failure, Options};
-use pasc_vm::program::HandlerId;
+use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::timer::start_input;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -29,10 +30,11 @@ pub struct FailedTest {
 }
 
 /// A process in a test.
-pub(super) struct Runner<'a> {
+pub(super) struct Runner<'a, 'p> {
     program: &'a Program,
     own: &'a str,
     process: Box<dyn Process<'a> + 'a>,
+    compared: Option<&'a mut Budgeted<'p>>,
     /// Frames that no step has expected yet.
     waiting: VecDeque<Vec<u8>>,
     /// The last ordinal.
@@ -46,22 +48,22 @@ pub(super) struct Runner<'a> {
 /// The outcome of a step: a text says why it failed.
 type Stepped = Result<(), (Code, String)>;
 
-impl<'a> Runner<'a> {
+impl<'a, 'p> Runner<'a, 'p> {
     /// Runs a test to its end or its first failure.
     pub(super) fn run(
         program: &Program,
         test: &TestCase,
-        own: &str,
+        options: &Options,
         mode: ModeName,
+        mut compared: Option<&mut Budgeted<'p>>,
     ) -> Result<(), FailedTest> {
-        let own = test.own.as_deref().unwrap_or(own);
+        let own = options.own_address.as_str();
         let fail = |line| move |(code, text)| FailedTest { code, line, text };
-        let options = Options {
-            params: test.params.clone(),
-            ..Options::reproducible(own)
+        if let Some(compared) = &mut compared {
+            let same = compared.initial_values();
+            same.map_err(|report| fail(test.line)((Code::Found, report)))?;
         }
-        .sealed();
-        let process = process::start(mode, Whose { program, own }, &options).map_err(|error| {
+        let process = process::start(mode, Whose { program, own }, options).map_err(|error| {
             let failed = not_started("the process does not start", &error);
             fail(test.line)((failed.code, failed.text))
         })?;
@@ -69,6 +71,7 @@ impl<'a> Runner<'a> {
             program,
             own,
             process,
+            compared,
             waiting: VecDeque::new(),
             ordinal: 0,
             time: 0,
@@ -168,7 +171,17 @@ impl<'a> Runner<'a> {
 
     /// The result and the output of a probe.
     fn probe(&mut self, probe: HandlerId) -> Result<(Option<u64>, Vec<u8>), (Code, String)> {
+        self.compare(Step::Probe(probe))?;
         self.process.probe(probe).map_err(broken)
+    }
+
+    /// Compares the builds on the step that the process takes next.
+    fn compare(&mut self, step: Step) -> Stepped {
+        let Some(compared) = &mut self.compared else {
+            return Ok(());
+        };
+        let same = compared.step(self.process.words(), step);
+        same.map_err(|report| (Code::Found, report))
     }
 
     fn send(&mut self, probe: HandlerId, from: &'a str) -> Stepped {
@@ -212,6 +225,7 @@ impl<'a> Runner<'a> {
     fn handle(&mut self, bytes: &[u8]) -> Stepped {
         self.ordinal += 1;
         let record = Record::new(self.ordinal, self.time, bytes.to_vec());
+        self.compare(Step::Input(record.input()))?;
         match self.process.handle(&record).map_err(broken)? {
             Outcome::Done(sent) => self.waiting.extend(sent),
             Outcome::Unhandled => {}
@@ -225,6 +239,11 @@ impl<'a> Runner<'a> {
     }
 
     fn check_invariants(&mut self) -> Stepped {
+        for (index, handler) in (0..).zip(&self.program.handlers) {
+            if handler.kind == HandlerKind::Invariant {
+                self.compare(Step::Probe(HandlerId(index)))?;
+            }
+        }
         let violated = self.process.violation().map_err(broken)?;
         violated.map_or(Ok(()), |text| Err((Code::Found, text)))
     }

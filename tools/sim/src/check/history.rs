@@ -122,6 +122,30 @@ pub struct Violation {
     pub text: String,
 }
 
+impl Violation {
+    /// The name of its check in JSON and in replay files.
+    pub fn name(&self) -> &'static str {
+        match self.is_miscompile() {
+            true => "miscompile",
+            false => self.wrong.name(),
+        }
+    }
+
+    /// What happened, in a few words.
+    pub fn title(&self) -> &'static str {
+        match self.is_miscompile() {
+            true => "bug in pasc",
+            false => self.wrong.title(),
+        }
+    }
+
+    /// Whether two builds of one process disagree. [`Wrong`] is exhaustive, so this has no variant of its own.
+    fn is_miscompile(&self) -> bool {
+        let first = self.text.lines().next().unwrap_or_default();
+        self.wrong == Wrong::Agreement && first.ends_with(pasc_compare::HEADLINE)
+    }
+}
+
 /// The result of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {

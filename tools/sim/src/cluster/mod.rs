@@ -11,6 +11,7 @@ pub use pasc_host::cluster_file::{MAX_ENDPOINTS, parse};
 pub use pasc_host::members::Member;
 
 use crate::config::{Clients, Config, Durability, Meaning, ModeName, Operation, When};
+use pasc_compare::Builds;
 use pasc_host::control::Control;
 use pasc_vm::frame::Frame;
 use pasc_vm::program::HandlerId;
@@ -29,6 +30,8 @@ pub struct KindOf {
     pub program: Program,
     /// The same for the probed machine.
     pub probed: probed::Program,
+    /// The build that every step is compared with.
+    pub(crate) unoptimised: Option<Program>,
     /// The mode.
     pub mode: ModeName,
     /// What is kept.
@@ -62,6 +65,11 @@ impl KindOf {
     pub fn verified(&self) -> Verified<'_> {
         // It was verified when the cluster was made, and nothing has changed it since.
         Verified::new(&self.program).unwrap_or_else(|fault| unreachable!("{fault}"))
+    }
+
+    /// Both builds, if they are compared. [`Cluster::compare_with`] has checked them.
+    pub(crate) fn builds(&self) -> Option<Builds<'_>> {
+        Builds::new(&self.program, self.unoptimised.as_ref()?).ok()
     }
 }
 
@@ -207,6 +215,19 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// From now on, runs compare every step with the unoptimised build of its program. Takes these builds in the order of
+    /// the kinds. The error is a sentence.
+    pub fn compare_with(&mut self, unoptimised: Vec<Program>) -> Result<(), String> {
+        if unoptimised.len() != self.kinds.len() {
+            return Err("each [[process]] needs an unoptimised build".to_owned());
+        }
+        for (kind, program) in self.kinds.iter_mut().zip(unoptimised) {
+            Builds::new(&kind.program, &program).map_err(|why| format!("{}: {why}", kind.name))?;
+            kind.unoptimised = Some(program);
+        }
+        Ok(())
+    }
+
     /// The entries of a map that must agree: key, and the text of what is compared.
     pub(crate) fn agreeing<'v>(
         &self,

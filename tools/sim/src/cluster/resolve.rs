@@ -64,6 +64,7 @@ impl Cluster {
         self.kinds.push(KindOf {
             name: kind.name.clone(),
             probed,
+            unoptimised: None,
             mode: kind.mode,
             durability: kind.durability,
             snapshot_every: kind.snapshot_every.max(1),

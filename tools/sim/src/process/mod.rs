@@ -5,10 +5,11 @@ pub(crate) mod fault;
 pub(crate) mod machine;
 
 use crate::cluster::{Cluster, KindOf, Member};
-use crate::config::Durability;
+use crate::config::{Durability, ModeName};
 use disk::Disk;
 use fault::{Effect, Injected, Pair, frames, handle_after_fault, is_intact};
 use machine::{End, Probed, of_copies, recover};
+use pasc_compare::{Builds, Comparison, Skip, Step, Verdict};
 use pasc_host::compact::{Origin, reseed};
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
@@ -43,6 +44,11 @@ pub(crate) struct Process<'c> {
     program: Verified<'c>,
     options: Options,
     body: Body,
+    /// Both builds of the program, if they are compared.
+    builds: Option<Builds<'c>>,
+    comparison: Option<Comparison<'c>>,
+    /// The results of the comparison, until the world takes them.
+    pub(crate) verdicts: Vec<Verdict>,
     /// Machines for faults; they are made when the first one happens.
     pair: Option<Pair>,
     /// The words that a copy may have in them.
@@ -78,6 +84,7 @@ impl<'c> Process<'c> {
         cluster: &'c Cluster,
         member: &'c Member,
         program: Verified<'c>,
+        builds: Option<Builds<'c>>,
         seed: u64,
         pair: Option<Pair>,
     ) -> Process<'c> {
@@ -94,6 +101,9 @@ impl<'c> Process<'c> {
             program,
             options: options.sealed(),
             body: Body::Down,
+            builds,
+            comparison: None,
+            verdicts: Vec::new(),
             pair,
             pair_words,
             timers: Timers::default(),
@@ -128,6 +138,9 @@ impl<'c> Process<'c> {
 
     /// Starts the process without memory. The error is a sentence.
     pub(crate) fn begin(&mut self) -> Result<(), String> {
+        self.comparison = self.builds.map(|it| Comparison::new(it, &self.options));
+        let initial = self.comparison.as_mut().map(Comparison::initial_values);
+        self.verdicts.extend(initial);
         let started = Machine::start_verified(self.kind.mode, self.program, &self.options);
         let mut shipped = started.map_err(|error| error.to_string())?;
         if self.kind.durability != Durability::None {
@@ -219,6 +232,10 @@ impl<'c> Process<'c> {
         if let Some(input) = self.kind.control.restored(address, is_new_cluster) {
             let (ordinal, time) = machine.last_input();
             let input = Input::new(ordinal + 1, now.max(time), &input);
+            if let Some(comparison) = &mut self.comparison {
+                let state = machine.words().filter(|_| !self.spoilt);
+                self.verdicts.push(compare(comparison, state, input));
+            }
             let end = machine.handle(input, &mut Batch::default()).into();
             if let End::Error(why) | End::Stopped(why) = end {
                 return Err(format!("{address} cannot be restored: {why}"));
@@ -290,6 +307,15 @@ impl<'c> Process<'c> {
         self.ordinal += 1;
         self.handled += 1;
         let input = Input::new(self.ordinal, local, frame);
+        if let Some(comparison) = &mut self.comparison {
+            // Two equal copies show that an earlier fault has left nothing in the state.
+            let is_doubtful = self.spoilt || self.wary && self.kind.mode == ModeName::Plain;
+            let state = match &mut self.body {
+                Body::Shipped(shipped) if !is_doubtful => shipped.words(),
+                _ => None,
+            };
+            self.verdicts.push(compare(comparison, state, input));
+        }
         if let Some(seed) = self.hit.take() {
             return self.inject(&input, seed, given);
         }
@@ -490,6 +516,14 @@ impl<'c> Process<'c> {
             Body::Shipped(shipped) => catch_quietly(|| shipped.state().ok()).flatten(),
             _ => None,
         }
+    }
+}
+
+/// Compares the builds on an input, if there is an undamaged state for it.
+fn compare(comparison: &mut Comparison, state: Option<&[u64]>, input: Input) -> Verdict {
+    match state {
+        Some(state) => comparison.step(state, Step::Input(input)),
+        None => Verdict::Skipped(Skip::Fault),
     }
 }
 

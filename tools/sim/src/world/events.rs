@@ -132,6 +132,7 @@ impl World<'_> {
             recording.outputs(ordinal, frames(&given.frames));
         }
         self.given = given;
+        self.take_verdicts(member);
         self.outcome.messages += 1;
         let crc = bytes
             .last_chunk::<4>()

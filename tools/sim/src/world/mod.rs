@@ -6,6 +6,7 @@
 mod checks;
 mod clients;
 mod clock;
+mod compare;
 mod events;
 mod faults;
 mod group;
@@ -29,6 +30,7 @@ use crate::random::{Random, mix};
 use crate::recording::Recording;
 use crate::schedule::Schedule;
 use net::Net;
+use pasc_compare::Builds;
 use pasc_vm::process::Batch;
 use pasc_vm::verify::Verified;
 use queue::{Event, Frames, Queue};
@@ -57,6 +59,8 @@ pub struct Worker<'c> {
     /// Is called now and then during a run, with the number of messages handled since.
     pub progress: &'c (dyn Fn(u64) + Sync),
     programs: Vec<Verified<'c>>,
+    /// The builds of each kind, if they are compared.
+    builds: Vec<Option<Builds<'c>>>,
     pairs: Vec<Option<Pair>>,
 }
 
@@ -70,6 +74,7 @@ impl<'c> Worker<'c> {
             cluster,
             progress: &|_| (),
             programs: cluster.kinds.iter().map(|kind| kind.verified()).collect(),
+            builds: cluster.kinds.iter().map(|kind| kind.builds()).collect(),
             pairs: cluster.members.iter().map(|_| None).collect(),
         }
     }
@@ -167,6 +172,7 @@ impl<'c> World<'c> {
                 cluster,
                 member,
                 worker.programs[member.kind],
+                worker.builds[member.kind],
                 own,
                 pair,
             ));
@@ -233,6 +239,7 @@ impl<'c> World<'c> {
             self.hosts[member]
                 .begin()
                 .map_err(|error| format!("{}: {error}", self.cluster.address(member)))?;
+            self.take_verdicts(member);
         }
         if let (Some(member), Some(log)) = (self.settings.records, &mut self.log) {
             log.recording = Some(Recording::new(self.hosts[member].options().clone()));
@@ -306,19 +313,17 @@ impl<'c> World<'c> {
 
     /// A check failed: the run ends.
     fn violate(&mut self, wrong: Wrong, text: String) {
+        let at = self.time;
+        let violation = Violation { wrong, at, text };
         if self.log.is_some() {
-            let line = text.lines().next().unwrap_or_default();
-            let text = format!("{}: {line}", wrong.title());
+            let line = violation.text.lines().next().unwrap_or_default();
+            let text = format!("{}: {line}", violation.title());
             self.note(Entry::All {
                 sort: Sort::Wrong,
                 text,
             });
         }
-        self.outcome.violations.push(Violation {
-            wrong,
-            at: self.time,
-            text,
-        });
+        self.outcome.violations.push(violation);
         self.over = true;
     }
 

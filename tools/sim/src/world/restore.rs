@@ -141,6 +141,7 @@ impl World<'_> {
                         self.inherit_connections(*saver, member);
                         let now = self.nodes[node].clock.now(self.time);
                         self.hosts[member].restore(snapshot, scope != Scope::Member, now)?;
+                        self.take_verdicts(member);
                     }
                     _ => self.hosts[member].lose_disk(),
                 }

@@ -86,6 +86,11 @@ impl<'p> Verified<'p> {
         verify(program).map(|()| Verified(program))
     }
 
+    /// For a verified program in which the machine itself has replaced instructions.
+    pub(crate) fn unchecked(program: &'p Program) -> Verified<'p> {
+        Verified(program)
+    }
+
     /// The program.
     pub fn program(self) -> &'p Program {
         self.0

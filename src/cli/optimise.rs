@@ -1,0 +1,28 @@
+//! `--no-optimise`, for every command that compiles a program to run or ship it.
+
+use crate::load::{Build, cluster};
+use clap::Args;
+
+#[derive(Args, Clone, Copy, Default)]
+pub(crate) struct OptimiseArgs {
+    /// Compile without optimisations: the program is slower, and uses the same saved state and messages
+    #[arg(long, alias = "no-optimize")]
+    no_optimise: bool,
+}
+
+impl OptimiseArgs {
+    pub(crate) fn build(self) -> Build {
+        match self.no_optimise {
+            true => Build::Unoptimised,
+            false => Build::Optimised,
+        }
+    }
+
+    /// The values of `--set`, followed by the setting of a cluster file that this option stands for.
+    pub(crate) fn settings(self, set: &[String]) -> Vec<String> {
+        let own = self
+            .no_optimise
+            .then(|| format!("{}=false", cluster::OPTIMISE));
+        set.iter().cloned().chain(own).collect()
+    }
+}

@@ -1,0 +1,59 @@
+//! Compares the steps of a run as far as that is affordable, and counts them.
+//!
+//! The cost is counted and not timed, so the same steps are compared on every machine.
+
+use crate::comparison::{Builds, Comparison, Step};
+use crate::verdict::{Skip, Tally, Verdict};
+use pasc_vm::process::Options;
+
+/// The work that any run may cause, which takes a fraction of a second; see [`Comparison::work`].
+const WORK_PER_RUN: u64 = 100_000_000;
+/// What each step adds to that. Once the rest is used up, a large state is compared at intervals.
+const WORK_PER_STEP: u64 = 50_000;
+
+/// How many steps are compared.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effort {
+    /// All of them, unless that makes the run much slower.
+    Bounded,
+    /// All of them.
+    Unbounded,
+}
+
+/// The comparison of one run. Each error is the report of a difference.
+pub struct Budgeted<'p> {
+    comparison: Comparison<'p>,
+    effort: Effort,
+    tally: Tally,
+}
+
+impl<'p> Budgeted<'p> {
+    /// A comparison for a process with these options.
+    pub fn new(builds: Builds<'p>, options: &Options, effort: Effort) -> Budgeted<'p> {
+        Budgeted {
+            comparison: Comparison::new(builds, options),
+            effort,
+            tally: Tally::default(),
+        }
+    }
+
+    /// See [`Comparison::initial_values`].
+    pub fn initial_values(&mut self) -> Result<(), String> {
+        self.tally.add(self.comparison.initial_values())
+    }
+
+    /// See [`Comparison::step`].
+    pub fn step(&mut self, state: &[u64], step: Step) -> Result<(), String> {
+        let allowed = WORK_PER_RUN + WORK_PER_STEP * self.tally.steps();
+        let verdict = match self.effort == Effort::Bounded && self.comparison.work() > allowed {
+            true => Verdict::Skipped(Skip::Cost),
+            false => self.comparison.step(state, step),
+        };
+        self.tally.add(verdict)
+    }
+
+    /// The steps so far.
+    pub fn tally(&self) -> &Tally {
+        &self.tally
+    }
+}

@@ -1,0 +1,107 @@
+//! Which of the files in a folder have to be compiled, so that the others are covered as their modules.
+
+use crate::project::{is_named_as_main, is_test_file};
+use pasc_lang::ast::ItemKind;
+use pasc_lang::{MAX_SOURCE_BYTES, SourceFile, parse, used_files};
+use pasc_traces::bounded::read_text;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// What a file says about its place in a project.
+#[derive(Default)]
+struct Outline {
+    /// The canonical paths of the files that it uses directly.
+    uses: Vec<PathBuf>,
+    has_tests: bool,
+}
+
+/// How some source files, and those that they use, use each other. Each file is read once.
+#[derive(Default)]
+pub struct Imports(BTreeMap<PathBuf, Outline>);
+
+impl Imports {
+    /// Reads these files and those that they lead to.
+    pub fn read(files: &[PathBuf]) -> Imports {
+        let mut imports = Imports::default();
+        let mut wanted: Vec<PathBuf> = files.iter().map(|file| canonical(file)).collect();
+        while let Some(file) = wanted.pop() {
+            imports.0.entry(file).or_insert_with_key(|file| {
+                let outline = outline(file).unwrap_or_default();
+                wanted.extend(outline.uses.iter().cloned());
+                outline
+            });
+        }
+        imports
+    }
+
+    /// Whether a file has tests, which run only if it is compiled as a program of its own.
+    pub fn has_tests(&self, file: &Path) -> bool {
+        self.0.get(&canonical(file)).is_some_and(|it| it.has_tests)
+    }
+
+    /// The canonical paths of a file and of all those that it uses, directly or not.
+    pub fn reached_from(&self, file: &Path) -> BTreeSet<&Path> {
+        let start = self.0.get_key_value(&canonical(file));
+        let mut wanted = Vec::from_iter(start.map(|(path, _)| path));
+        let mut reached = BTreeSet::new();
+        while let Some(file) = wanted.pop() {
+            if reached.insert(file.as_path()) {
+                wanted.extend(self.0.get(file).into_iter().flat_map(|it| &it.uses));
+            }
+        }
+        reached
+    }
+
+    /// The files that are certainly programs: those that are named as main files, and those that test files test.
+    pub fn programs(&self) -> BTreeSet<&Path> {
+        let programs = self
+            .0
+            .iter()
+            .filter_map(|(file, outline)| match is_test_file(file) {
+                true => outline.uses.first(),
+                false => is_named_as_main(file).then_some(file),
+            });
+        programs.map(PathBuf::as_path).collect()
+    }
+
+    /// The files that `is_wanted`, and as few others as it takes to reach all. They keep their order.
+    pub fn cover(&self, files: &[PathBuf], is_wanted: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
+        let reach = files
+            .iter()
+            .map(|file| (file, is_wanted(file), self.reached_from(file)));
+        let mut reach: Vec<_> = reach.collect();
+        // A file reaches more than those that it uses, unless they are in a cycle, where any will do.
+        reach.sort_by_key(|(_, is_wanted, reached)| (!is_wanted, Reverse(reached.len())));
+        let (mut covered, mut chosen) = (BTreeSet::new(), BTreeSet::new());
+        for (file, is_wanted, reached) in reach {
+            if is_wanted || !reached.is_subset(&covered) {
+                covered.extend(reached);
+                chosen.insert(file);
+            }
+        }
+        let chosen = files.iter().filter(|file| chosen.contains(file));
+        chosen.cloned().collect()
+    }
+}
+
+/// The one path of a file, or the path as it is if there is no such file.
+pub fn canonical(file: &Path) -> PathBuf {
+    file.canonicalize().unwrap_or_else(|_| file.to_owned())
+}
+
+fn outline(file: &Path) -> Option<Outline> {
+    // Opening a pipe would wait for whoever writes to it.
+    let is_source = file.is_file() && file.extension().is_some_and(|it| it == "pasc");
+    let text = is_source.then(|| read_text(file, MAX_SOURCE_BYTES, "a source file").ok())??;
+    let uses = used_files("", &text).into_iter();
+    let uses = uses.filter_map(|key| file.with_file_name(key).canonicalize().ok());
+    let has_tests = text.contains("test") && {
+        let items = parse(&SourceFile::new("", text.as_str())).program.items;
+        items.iter().any(|it| matches!(it.kind, ItemKind::Test(_)))
+    };
+    Some(Outline {
+        uses: uses.collect(),
+        has_tests,
+    })
+}
