@@ -21,9 +21,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from measure import heading, row
+from harness import ROOT, heading, row
 
-ROOT = pathlib.Path(__file__).resolve().parents[1]
 MODES = ["hardened", "plain"]
 SIMPLEKV = "examples/simplekv/tests"
 ZOOKEEPER = "examples/zookeeper/tests"

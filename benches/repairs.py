@@ -12,17 +12,14 @@ import os
 import pathlib
 import random
 import re
-import socket
-import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
-from collections.abc import Iterator
 from typing import Any, Protocol
 
 import redis
 from kazoo.client import KazooClient  # type: ignore[import-untyped]
+
+from harness import PASC, Node, free_ports, isolate, serving
 
 PAGE_BYTES = 4096
 # The C library puts this many bytes before a large block.
@@ -116,26 +113,15 @@ class Memory:
         os.pwrite(self.file, bytes([byte ^ 1 << bit]), self.copies[copy] + offset)
 
 
-def status(port: int) -> Any:
-    with urllib.request.urlopen(f"http://127.0.0.1:{port + 10_000}/status", timeout=60) as response:
-        return json.load(response)
+class Served(Node):
+    """A node that `pasc serve` runs."""
 
+    def __init__(self, server: str, flags: list[str]) -> None:
+        super().__init__(server, free_ports(), 1)
+        self.flags, self.peer_port = flags, self.port + 10_000
 
-@contextlib.contextmanager
-def serving(server: str, port: int, options: list[str]) -> Iterator[int]:
-    with tempfile.TemporaryDirectory() as folder, open(f"{folder}/log", "w+") as log:
-        command = [os.environ.get("PASC", "pasc"), "serve", server, "--port", str(port), "--data", f"{folder}/data", *options]
-        with subprocess.Popen(command, stderr=log) as process:
-            try:
-                while process.poll() is None:
-                    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
-                        break
-                    time.sleep(0.2)
-                yield process.pid
-            finally:
-                process.kill()
-                lines = pathlib.Path(log.name).read_text().splitlines()
-                print("\n".join([line for line in lines if "repaired" in line][:3] + [line for line in lines if "error" in line][:3]))
+    def command(self) -> list[str]:
+        return [PASC, "serve", self.cluster, "--port", str(self.port), "--data", str(self.data), *self.flags]
 
 
 def main() -> None:
@@ -144,16 +130,16 @@ def main() -> None:
     parser.add_argument("--keys", type=int, default=300_000, help="how many keys or nodes to store [default: 300000]")
     parser.add_argument("--flips", type=int, default=1000, help="how many bits to flip [default: 1000]")
     parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument("--port", type=int, default=25580)
     parser.add_argument("--two-cores", action="store_true")
     options = parser.parse_args()
+    isolate()
     draw, keys = random.Random(options.seed), range(options.keys)
     batches = [keys[start : start + BATCH] for start in keys[::BATCH]]
-    with serving(options.server, options.port, ["--two-cores"] * options.two_cores) as pid:
-        client: Client = RedisClient(options.port) if options.server == "simplekv" else ZooKeeperClient(options.port)
+    with serving([Served(options.server, ["--two-cores"] * options.two_cores)]) as (node,):
+        client: Client = RedisClient(node.port) if options.server == "simplekv" else ZooKeeperClient(node.port)
         for batch in batches:
             client.fill(batch)
-        memory = Memory(pid)
+        memory = Memory(node.pid)
         offsets, versions = memory.offsets_of_values(), dict.fromkeys(keys, 0)
         wrong, longest = 0, 0.0
         for flip in range(options.flips):
@@ -167,7 +153,9 @@ def main() -> None:
             client.write(other, value(other, versions[other]))
         for batch in batches:
             wrong += sum(found != value(key, versions[key]) for key, found in zip(batch, client.read(batch), strict=True))
-        report, has_kept_connection = status(options.port), client.has_kept_connection()
+        report, has_kept_connection = json.loads(node.page("/status") or ""), client.has_kept_connection()
+        lines = node.log().splitlines()
+    print("\n".join([line for line in lines if "repaired" in line][:3] + [line for line in lines if "error" in line][:3]))
     restarts, repairs = sum(report["restarts"].values()), report["hardware"]["faults"]
     print(f"{options.flips} flips in {memory.bytes >> 20} MiB: {repairs} repairs, {restarts} restarts, {wrong} wrong answers")
     print(f"the connection was {'kept' if has_kept_connection else 'dropped'}; the slowest read took {longest * 1000:.0f} ms")

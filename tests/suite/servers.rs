@@ -9,7 +9,6 @@ fn the_tests_in_all_their_files_pass() {
         "test",
         "examples/zookeeper",
         "examples/simplekv/tests/client.pasc",
-        "examples/simplekv/tests/load.pasc",
         "examples/simplekv/tests/model",
     ]);
     assert_eq!(ran.code, 0, "{}", ran.err);

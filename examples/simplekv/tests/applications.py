@@ -3,10 +3,10 @@
 
     pip install django celery packaging redis
     applications.py
-
-Needs the ports 25300 to 25319.
 """
 
+import os
+import subprocess
 import sys
 import time
 
@@ -14,11 +14,12 @@ import celery
 import django
 import django.conf
 
-import servers
-from servers import measure
+from harness import PATIENCE_SECONDS, free_ports, isolate, serving, verdict, wait_for
+from harness.simplekv import cluster
 
-PORT = 25300
-URLS = [f"redis://127.0.0.1:{PORT + n}" for n in (1, 2, 3)]
+# The worker imports this file, too.
+PORTS = int(os.environ.setdefault("SIMPLEKV_PORTS", str(free_ports())))
+URLS = [f"redis://127.0.0.1:{PORTS + 10 * n}" for n in (1, 2, 3)]
 JOBS = 1000
 
 # Celery moves on to the next broker when one fails, but it supports only one address for results.
@@ -44,7 +45,7 @@ def use_django():
     assert cache.incr("visits") == 42 and not cache.add("page", "other")
     assert cache.get_many(["page", "visits", "absent"]) == {"page": {"title": "Home"}, "visits": 42}
     assert cache.touch("page", 1) and cache.delete("visits") and cache.get("visits") is None
-    measure.wait_for("the page to expire", lambda: cache.get("page") is None, 3)
+    wait_for("the page to expire", lambda: cache.get("page") is None)
     session = SessionStore()
     session["cart"] = [1, 2]
     session.create()
@@ -57,15 +58,16 @@ def use_django():
 def use_celery(victim):
     results = [square.delay(n) for n in range(JOBS)]
     worker = [sys.executable, "-m", "celery", "-A", "applications", "worker", "--pool", "solo"]
-    with measure.running(worker, cwd=servers.HERE):
-        measure.wait_for("half of the jobs", results[JOBS // 2].ready, 120)
-        victim.kill()
-        assert not results[-1].ready(), "all jobs were done before the node was killed"
-        return sum(result.get(timeout=180) == n * n for n, result in enumerate(results))
+    subprocess.Popen(worker, cwd=sys.path[0], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    wait_for("half of the jobs", results[JOBS // 2].ready)
+    victim.kill()
+    assert not results[-1].ready(), "all jobs were done before the node was killed"
+    return sum(result.get(timeout=PATIENCE_SECONDS) == n * n for n, result in enumerate(results))
 
 
 if __name__ == "__main__":
-    with servers.simplekv(PORT, 3, "params = { reads = 2, writes = 2 }") as (_, nodes):
+    isolate()
+    with serving(cluster(["params.reads=2", "params.writes=2"], ports=PORTS)) as nodes:
         use_django()
         done = use_celery(nodes[0])
-    measure.verdict(done == JOBS, f"Celery {celery.__version__}: {done} of {JOBS} jobs have the right result")
+    verdict(done == JOBS, f"Celery {celery.__version__}: {done} of {JOBS} jobs have the right result")

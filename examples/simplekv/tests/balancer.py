@@ -5,21 +5,19 @@ import socket
 import socketserver
 import threading
 
-import servers
-
 
 class Balancer(socketserver.ThreadingTCPServer):
     allow_reuse_address = True
     daemon_threads = True
     request_queue_size = 128
 
-    def __init__(self, port, server_ports):
+    def __init__(self, port, servers):
         super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
-        self.server_ports = server_ports
+        self.servers = servers
 
     def finish_request(self, client, _):
-        for port in self.server_ports:
-            with contextlib.suppress(ConnectionError), servers.connect(port) as server:
+        for target in self.servers:
+            with contextlib.suppress(ConnectionError), target.connect() as server:
                 server.settimeout(None)
                 replies = threading.Thread(target=forward, args=(server, client), daemon=True)
                 replies.start()
@@ -37,6 +35,6 @@ def forward(source, target):
         target.shutdown(socket.SHUT_RDWR)
 
 
-def start(port, server_ports):
+def start(port, servers):
     """Serves in the background until the script ends."""
-    threading.Thread(target=Balancer(port, server_ports).serve_forever, daemon=True).start()
+    threading.Thread(target=Balancer(port, servers).serve_forever, daemon=True).start()

@@ -1,19 +1,21 @@
 #!/usr/bin/env python3
-"""Sends the same random commands to two servers, and compares their replies.
+"""Sends the same random commands to Redis and to SimpleKV, and compares their replies.
 
-    redis-server --port 6380 --save "" --hz 500 &
-    compare.py 127.0.0.1:6380 127.0.0.1:6379 --each 1000
+    compare.py --each 1000                          starts both servers
+    compare.py 127.0.0.1:6380 127.0.0.1:6379        compares two that are running
 
-Redis looks only `hz` times a second whether a client has waited long enough.
+Start your own Redis with `--hz 500`: it looks only that often each second whether a client has waited long enough.
 """
 
-import argparse
 import collections
 import math
 import random
 import re
 import socket
 import sys
+
+from harness import PATIENCE_SECONDS, argument_parser, isolate, serving
+from harness.simplekv import Redis, SimpleKv
 
 # Words in capitals stand for themselves. `[…]` can be missing, `a|b` is one of both, and `…` repeats what is before it.
 COMMANDS = """
@@ -279,7 +281,7 @@ def options(form):
 class Server:
     def __init__(self, address):
         host, port = address.split(":")
-        self.socket = socket.create_connection((host, int(port)), timeout=10)
+        self.socket = socket.create_connection((host, int(port)), timeout=PATIENCE_SECONDS)
         self.file = self.socket.makefile("rb")
 
     def send(self, commands):
@@ -360,17 +362,28 @@ def exchange(servers, commands):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("servers", nargs=2, metavar="HOST:PORT")
+    parser = argument_parser(__doc__)
+    parser.add_argument("servers", nargs="*", metavar="HOST:PORT")
     parser.add_argument("--each", type=int, default=100, help="how often each command is sent at least")
     parser.add_argument("--seed", type=int, default=random.randrange(10**6))
     parser.add_argument("--only", help="a regular expression for the names of commands")
     parser.add_argument("--show", type=int, default=20, help="how many differences to show")
     parser.add_argument("--counts", action="store_true", help="show how often each command was sent, and succeeded")
     arguments = parser.parse_args()
+    if len(arguments.servers) == 2:
+        compare(arguments, arguments.servers)
+    elif arguments.servers:
+        parser.error("name two servers, or none")
+    else:
+        isolate()
+        with serving([Redis("--hz", "500"), SimpleKv()]) as servers:
+            compare(arguments, [server.address for server in servers])
+
+
+def compare(arguments, addresses):
     random.seed(arguments.seed)
     forms = [form for form in COMMANDS.strip().split("\n") if re.match(arguments.only or "", form)]
-    servers = [Server(address) for address in arguments.servers]
+    servers = [Server(address) for address in addresses]
     sent, succeeded, differences = collections.Counter(), collections.Counter(), 0
     for turn in range(-(-arguments.each * len(forms) // 50)):
         if turn % 40 == 0:

@@ -10,7 +10,7 @@ import re
 import subprocess
 import sys
 
-from servers import HERE, measure
+from harness import EXAMPLES, PASC
 
 SIZE = 20_000
 REPEATS = 20
@@ -99,13 +99,13 @@ def main():
     # With so little memory, every write takes the longer path that can be undone.
     options += ["--limit", "state_words=16000000"]
     run = subprocess.run(
-        [measure.PASC, "run", HERE.parent / "simplekv.pasc", *options], input="\n".join(trace), capture_output=True, text=True
+        [PASC, "run", EXAMPLES / "simplekv/simplekv.pasc", *options], input="\n".join(trace), capture_output=True, text=True
     )
     sent = [json.loads(line) for line in run.stdout.splitlines()]
     replies = {message["to"]: message["body"]["data"] for message in sent}
     assert sum(message["to"] == "setup" for message in sent) == len(trace) - len(lines), run.stderr[-2000:]
 
-    commands = set(re.findall(r'b"(\w+)": Command', (HERE.parent / "commands/table.pasc").read_text()))
+    commands = set(re.findall(r'b"(\w+)": Command', (EXAMPLES / "simplekv/commands/table.pasc").read_text()))
     problems = [f"not checked: {name}" for name in sorted(commands - UNCHECKED - set(re.findall(r"(?:^|; |\n)(\w+)", CHEAP)))]
     for i, line in enumerate(lines):
         reply = replies.get(str(i))

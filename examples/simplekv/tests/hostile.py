@@ -1,20 +1,17 @@
 #!/usr/bin/env python3
 """Measures how much hostile clients disturb the others, in SimpleKV and in Redis.
 
-    hostile.py
-
 Each attack runs between two measurements without one. The attackers need processor time as well, so on a machine with few cores,
 compare with Redis under the same attack. Also compares how both answer invalid requests.
 """
 
 import contextlib
 import select
+import socket
 import time
 
-import servers
-from servers import connect, measure
-
-import attacks
+from harness import attacks, isolate, serving, timing_verdict
+from harness.simplekv import Redis, SimpleKv
 
 BIG = 1 << 20                           # the length of the value that slow readers ask for
 
@@ -45,25 +42,29 @@ INVALID = [
 
 def main():
     parser = attacks.parser(__doc__, ATTACKS)
-    parser.add_argument("--port", type=int, default=25150, help="the first of 20 free ports; a multiple of 10 [default: 25150]")
     options = parser.parse_args()
+    isolate()
     # Redis is set to disconnect slow readers as early as SimpleKV does.
     limits = ["--maxclients", str(attacks.IDLE + 500), "--client-output-buffer-limit", "normal 67108864 0 0"]
-    with servers.simplekv(options.port) as (_, (node,)), servers.redis(options.port + 2, *limits) as redis:
-        ours, theirs = (options.port + 1, node), (options.port + 2, redis)
-        for port, _ in ours, theirs:
-            assert servers.call(port, b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s" % (BIG, b"x" * BIG)) == b"+OK\r\n"
-        is_alike = compare_errors(ours[0], theirs[0])
-        kept = min(attacks.run(options, ATTACKS, "redis", {"SimpleKV": ours, "Redis": theirs})["SimpleKV"].values())
-    measure.verdict(is_alike and kept >= 0.8, f"other clients keep at least {kept:.2f} of their rate; 0.80 are required")
+    with serving([SimpleKv(), Redis(*limits)]) as servers:
+        for server in servers:
+            assert server.call(b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s" % (BIG, b"x" * BIG)) == b"+OK\r\n"
+        compare_errors(*servers)
+        kept = min(attacks.run(options, ATTACKS, "redis", servers).values())
+    timing_verdict(kept >= 0.8, f"other clients keep at least {kept:.2f} of their rate; 0.80 are required")
 
 
-def ask(port, data, patience):
+def connect(port):
+    return socket.create_connection(("127.0.0.1", port), timeout=10)
+
+
+def ask(server, data):
     """Everything that the server answers on a new connection, and whether it closes the connection."""
     answer = b""
-    with contextlib.suppress(OSError), connect(port) as connection:
-        connection.settimeout(patience)
+    with contextlib.suppress(OSError), server.connect() as connection:
         connection.sendall(data)
+        answer = connection.recv(65536)
+        connection.settimeout(1)
         while part := connection.recv(65536):
             answer += part
         return answer + b"(closed)"
@@ -73,12 +74,12 @@ def ask(port, data, patience):
 def compare_errors(ours, theirs):
     different = 0
     for data in INVALID:
-        answers = [ask(port, data, 0.3) for port in (ours, theirs)]
+        answers = [ask(server, data) for server in (ours, theirs)]
         if answers[0] != answers[1]:
             different += 1
             print(f"{data[:60]}: SimpleKV answers {answers[0][:200]}, Redis {answers[1][:200]}")
     print(f"{len(INVALID) - different} of {len(INVALID)} invalid requests get the same answer as from Redis")
-    return different == 0
+    assert different == 0
 
 
 def garbage(port, is_ready):

@@ -6,7 +6,6 @@ All nodes must converge. The table shows the longest time that another client of
 import argparse
 import contextlib
 import itertools
-import tempfile
 import threading
 import time
 from collections.abc import Iterator
@@ -14,11 +13,10 @@ from typing import Any
 
 import redis
 
-from nodes import NUMBERS, Nodes
-from servers import measure
+from harness import heading, isolate, row, serving, verdict, wait_for
+from harness.simplekv import SimpleKv, are_serving, cluster, failures, wait_until_serving
 
 BATCH = 500
-REPLACED = 3
 TARGET_MS = 100
 LENGTHS = {"list": "LLEN", "hash": "HLEN", "set": "SCARD", "sorted": "ZCARD"}
 
@@ -44,8 +42,8 @@ class Probe(threading.Thread):
 
 
 @contextlib.contextmanager
-def probing(nodes: Nodes, phase: str, waits_ms: list[int]) -> Iterator[None]:
-    probes = [Probe(nodes.client(n, 60)) for n in NUMBERS]
+def probing(nodes: list[SimpleKv], phase: str, waits_ms: list[int]) -> Iterator[None]:
+    probes = [Probe(node.client(60)) for node in nodes]
     start = time.monotonic()
     for probe in probes:
         probe.start()
@@ -58,16 +56,16 @@ def probing(nodes: Nodes, phase: str, waits_ms: list[int]) -> Iterator[None]:
         probe.join()
     longest = [round(probe.longest_seconds * 1000) for probe in probes]
     waits_ms.extend(longest)
-    measure.row(phase, round(time.monotonic() - start), *longest)
+    row(phase, round(time.monotonic() - start), *longest)
 
 
 def element(i: int) -> str:
     return f"element-{i:07}"
 
 
-def fill(nodes: Nodes, numbers: range) -> None:
+def fill(nodes: list[SimpleKv], numbers: range) -> None:
     """Writes through the two nodes that stay."""
-    first, second = (nodes.client(n, 120) for n in NUMBERS if n != REPLACED)
+    first, second = (node.client() for node in nodes[:2])
     for start in range(0, len(numbers), BATCH):
         batch = numbers[start : start + BATCH]
         first.execute_command("RPUSH", "list", *map(element, batch))
@@ -76,16 +74,16 @@ def fill(nodes: Nodes, numbers: range) -> None:
         second.execute_command("ZADD", "sorted", *(word for i in batch for word in (i, element(i))))
 
 
-def wait_for_lengths(nodes: Nodes, length: int, seconds: float) -> None:
+def wait_for_lengths(nodes: list[SimpleKv], length: int, seconds: float) -> None:
     """A node that is catching up passes reads on, so its lengths count only once it serves."""
-    clients = [nodes.client(n, 120) for n in NUMBERS]
+    clients = [node.client() for node in nodes]
 
     def have_converged() -> bool:
         time.sleep(0.5)
         lengths = (client.execute_command(command, key) for client in clients for key, command in LENGTHS.items())
-        return nodes.are_serving() and all(found == length for found in lengths)
+        return are_serving(nodes) and all(found == length for found in lengths)
 
-    measure.wait_for(f"{length:,} elements in each value on each node", have_converged, seconds)
+    wait_for(f"{length:,} elements in each value on each node", have_converged, seconds)
 
 
 def check_contents(client: Any, count: int) -> None:
@@ -101,54 +99,51 @@ def check_contents(client: Any, count: int) -> None:
         assert client.execute_command("ZRANGE", "sorted", start, batch[-1], "WITHSCORES") == scored, f"scores differ after {start}"
 
 
-def wait_until_idle(nodes: Nodes, seconds: float) -> None:
+def wait_until_idle(nodes: list[SimpleKv], seconds: float) -> None:
     """Nodes free a deleted value in the background."""
 
     def is_idle() -> bool:
-        before = measure.cpu_seconds(*nodes.processes.values())
+        before = sum(node.cpu_seconds() for node in nodes)
         time.sleep(3)
-        return measure.cpu_seconds(*nodes.processes.values()) - before < 1
+        return sum(node.cpu_seconds() for node in nodes) - before < 1
 
-    measure.wait_for("the nodes to become idle", is_idle, seconds)
+    wait_for("the nodes to become idle", is_idle, seconds)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--elements", type=int, default=1_000_000, help="the size of each value [default: 1000000]")
     parser.add_argument("--patience", type=float, default=900, help="the seconds that nodes get to converge [default: 900]")
-    parser.add_argument("--port", type=int, default=25460, help="the first of 20 free ports; a multiple of 10 [default: 25460]")
     options = parser.parse_args()
+    isolate()
     numbers, most = range(options.elements), options.elements * 9 // 10
     waits_ms: list[int] = []
-    with tempfile.TemporaryDirectory() as folder, Nodes(folder, options.port) as nodes:
-        for n in NUMBERS:
-            nodes.start(n)
-        nodes.wait_until_serving(60)
-        measure.heading("phase", "seconds", *(f"longest wait on n{n}, ms" for n in NUMBERS))
+    with serving(cluster()) as nodes:
+        wait_until_serving(nodes)
+        replaced = nodes[-1]
+        heading("phase", "seconds", *(f"longest wait on {node.name}, ms" for node in nodes))
         with probing(nodes, "idle", []):
             time.sleep(5)
         with probing(nodes, "write nine tenths", waits_ms):
             fill(nodes, numbers[:most])
-        with probing(nodes, f"replace n{REPLACED}, and write the rest", waits_ms):
-            nodes.kill(REPLACED)
-            nodes.wipe(REPLACED)
-            nodes.start(REPLACED)
+        with probing(nodes, f"replace {replaced.name}, and write the rest", waits_ms):
+            replaced.kill()
+            replaced.wipe()
+            replaced.start()
             fill(nodes, numbers[most:])
             wait_for_lengths(nodes, options.elements, options.patience)
         with contextlib.ExitStack() as others:
-            for n in set(NUMBERS) - {REPLACED}:
-                nodes.pause(n)
-                others.callback(nodes.resume, n)
-            check_contents(nodes.client(REPLACED, 120), options.elements)
+            for node in nodes[:2]:
+                node.pause()
+                others.callback(node.resume)
+            check_contents(replaced.client(), options.elements)
         wait_for_lengths(nodes, options.elements, options.patience)
         with probing(nodes, "delete", waits_ms):
-            nodes.client(1, 120).execute_command("DEL", *LENGTHS)
+            nodes[0].client().execute_command("DEL", *LENGTHS)
             wait_for_lengths(nodes, 0, options.patience)
             wait_until_idle(nodes, options.patience)
-        failures = nodes.failures()
-    if failures:
-        measure.verdict(False, f"{len(failures)} handlers have failed, first on {failures[0]}")
-    measure.verdict(True, f"all nodes converge; the longest wait was {max(waits_ms):,} ms (target: {TARGET_MS} ms)")
+        assert not (failed := failures(nodes)), f"{len(failed)} handlers have failed, first on {failed[0]}"
+    verdict(True, f"all nodes converge; the longest wait was {max(waits_ms):,} ms (target: {TARGET_MS} ms)")
 
 
 if __name__ == "__main__":

@@ -6,30 +6,21 @@
     queues.py --redis       runs everything on Redis, which is killed and restarted instead
 
 Each library has a program in `queues/`, which gets three ports as arguments, one for each node. The program creates the file `halfway`
-when it wants the first node killed, and this script then creates `killed`. Needs the ports 25340 to 25359.
+when it wants the first node killed, and this script then creates `killed`.
 """
 
-import argparse
-import contextlib
 import os
-import pathlib
-import signal
-import subprocess
-import sys
-import tempfile
 import time
 
 import balancer
-import servers
-from servers import measure
+from harness import EXAMPLES, ROOT, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness.sandbox import process_group
+from harness.simplekv import Redis, cluster
 
-PORT = 25340
-NODE_PORTS = [PORT + n for n in (1, 2, 3)]
-CLIENT_PORTS = [PORT + n for n in (4, 5, 6)]
 DEADLINE_SECONDS = 300
 
-PROGRAMS = servers.HERE / "queues"
-TOOLS = servers.HERE.parents[2] / "target/tools/queues"
+PROGRAMS = EXAMPLES / "simplekv/tests/queues"
+TOOLS = ROOT / "target/tools/queues"
 COMMANDS = {
     "bullmq": ["node", PROGRAMS / "bullmq_jobs.js"],
     "rq": [TOOLS / "redis-py-8/bin/python", PROGRAMS / "rq_jobs.py"],
@@ -40,65 +31,30 @@ COMMANDS = {
 }
 
 
-@contextlib.contextmanager
-def simplekv():
-    """Gives a function that kills the first node for good."""
-    with servers.simplekv(PORT, 3, "params = { reads = 2, writes = 2 }") as (_, nodes):
-        alive = list(nodes)
-
-        def kill():
-            victim = alive.pop(0)
-            assert victim.poll() is None, "the first node has exited by itself"
-            victim.kill()
-            victim.wait()
-
-        yield kill
-        assert all(node.poll() is None for node in alive), "a node has exited by itself"
-
-
-@contextlib.contextmanager
-def redis():
-    """Gives a function that kills Redis and starts it again."""
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        command = servers.redis_command(folder, NODE_PORTS[0], "--appendonly", "yes", "--appendfsync", "no")
-
-        def restart():
-            stack.close()
-            stack.enter_context(measure.running(command))
-            servers.wait(NODE_PORTS[0])
-
-        restart()
-        yield restart
-
-
-@contextlib.contextmanager
-def program(name, folder):
-    """Runs a library's program. Kills it and its workers at the end."""
-    environment = os.environ | {"NODE_PATH": str(TOOLS / "node_modules")}
-    process = subprocess.Popen([*COMMANDS[name], *map(str, CLIENT_PORTS)], cwd=folder, env=environment, process_group=0)
-    try:
-        yield process
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
-
-
-def run(name, server):
-    with server() as kill, tempfile.TemporaryDirectory() as folder, program(name, folder) as process:
-        halfway = pathlib.Path(folder, "halfway")
-        measure.wait_for("half of the work", lambda: halfway.exists() or process.poll() is not None, DEADLINE_SECONDS)
+def run(name, uses_redis):
+    stores = [Redis("--appendonly", "yes", "--appendfsync", "no")] if uses_redis else cluster(["params.reads=2", "params.writes=2"])
+    folder, first = new_directory(name), free_ports()
+    for n in range(3):
+        balancer.start(first + n, stores[n:] + stores[:n])
+    command = [*COMMANDS[name], *(str(first + n) for n in range(3))]
+    environment = os.environ | {"NODE_PATH": str(TOOLS / "node_modules"), "PYTHONPATH": str(ROOT / "tests")}
+    with serving(stores), process_group(command, cwd=folder, env=environment) as process:
+        halfway = folder / "halfway"
+        wait_for("half of the work", lambda: halfway.exists() or process.poll() is not None, DEADLINE_SECONDS)
         if halfway.exists():
-            kill()
-            pathlib.Path(folder, "killed").touch()
-        measure.wait_for("the rest of the work", lambda: process.poll() is not None, DEADLINE_SECONDS)
+            stores[0].wait().kill()
+            if uses_redis:
+                stores[0].start().wait()
+            (folder / "killed").touch()
+        wait_for("the rest of the work", lambda: process.poll() is not None, DEADLINE_SECONDS)
         assert process.returncode == 0, f"the program has exited with {process.returncode}"
+        assert all(store.process.poll() is None for store in stores if store.process), "a node has exited by itself"
 
 
-def passes(name, server):
+def passes(name, uses_redis):
     start = time.monotonic()
     try:
-        run(name, server)
+        run(name, uses_redis)
     except (AssertionError, TimeoutError) as error:
         print(f"{name} failed: {error}", flush=True)
         return False
@@ -107,7 +63,7 @@ def passes(name, server):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argument_parser(__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(COMMANDS))
     parser.add_argument("--redis", action="store_true", help="use Redis instead of SimpleKV")
     options = parser.parse_args()
@@ -116,13 +72,9 @@ def main():
         parser.error(f"there is no library `{unknown[0]}`; choose from: {', '.join(COMMANDS)}")
     if not TOOLS.exists():
         parser.error("the libraries are not installed; run `.ci/servers queues`")
-
-    # Without a handler, `timeout` would leave the workers running.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
-    for n, port in enumerate(CLIENT_PORTS):
-        balancer.start(port, NODE_PORTS[:1] if options.redis else NODE_PORTS[n:] + NODE_PORTS[:n])
-    failed = [name for name in names if not passes(name, redis if options.redis else simplekv)]
-    measure.verdict(not failed, f"{', '.join(failed or names)} on {'Redis' if options.redis else 'three nodes'}")
+    isolate()
+    failed = [name for name in names if not passes(name, options.redis)]
+    verdict(not failed, f"{', '.join(failed or names)} on {'Redis' if options.redis else 'three nodes'}")
 
 
 if __name__ == "__main__":

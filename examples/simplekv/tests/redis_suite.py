@@ -12,9 +12,9 @@ import subprocess
 import sys
 import tempfile
 
-import servers
+from harness import isolate, serving
+from harness.simplekv import SimpleKv
 
-PORT = 25620
 TYPES = ["string", "incr", "hash", "set", "zset", "list", "list-2", "list-3", "stream"]
 OTHERS = ["expire", "keyspace", "multi", "scan", "pubsub", "scripting"]
 UNITS = [f"unit/type/{name}" for name in TYPES] + [f"unit/{name}" for name in OTHERS]
@@ -58,11 +58,12 @@ MISSING = {
 
 def run(folder, unit):
     """Returns the output of the harness."""
-    options = ["--host", "127.0.0.1", "--port", str(PORT + 1), "--single", unit, "--clients", "1", "--timeout", "600", "--durable"]
+    node = SimpleKv(["mode=plain", "durability=none", "params.script_steps=200000000"])
+    options = ["--host", node.host, "--port", str(node.port), "--single", unit, "--clients", "1", "--timeout", "600", "--durable"]
     options += ["--ignore-encoding", "--ignore-digest", "--tags", "-needs:repl"]
     for tests in MISSING.values():
         options += ["--skiptest", "/" + tests]
-    with servers.simplekv(PORT, settings='mode = "plain"\ndurability = "none"\nparams.script_steps = 200_000_000'):
+    with serving([node]):
         return subprocess.run(
             ["tclsh", "tests/test_helper.tcl", *options],
             cwd=folder,
@@ -74,6 +75,9 @@ def run(folder, unit):
 
 
 def main():
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    isolate()
     has_failed = False
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(pathlib.Path(sys.argv[1], "tests"), pathlib.Path(folder, "tests"))

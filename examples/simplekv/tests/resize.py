@@ -1,43 +1,43 @@
 #!/usr/bin/env python3
 """Grows a cluster from one node to four, lets one leave and removes a dead one, as the README describes. No key may be lost."""
 
-import argparse
 import contextlib
 import subprocess
-import tempfile
 
 import redis
 
-import servers
-from servers import measure
+from harness import PASC, PATIENCE_SECONDS, free_ports, isolate, verdict, wait_for
+from harness.simplekv import cluster
 
 KEYS = 500
 
 
 class Cluster:
-    def __init__(self, folder, port, stack):
-        self.folder, self.port, self.stack = folder, port, stack
-        self.file = None
+    def __init__(self):
+        self.ports = free_ports()
         self.nodes = {}
 
     def client(self, n):
-        return redis.Redis("127.0.0.1", self.port + n, socket_timeout=30, decode_responses=True)
+        return redis.Redis("127.0.0.1", self.nodes[n].port, socket_timeout=PATIENCE_SECONDS, decode_responses=True)
 
     def stop(self, n):
-        node = self.nodes.pop(n)
-        node.kill()
-        node.wait()
+        self.nodes.pop(n).kill()
 
     def grow(self, count):
-        self.file = servers.cluster_file(self.folder, self.port, count)
-        for n in range(1, count + 1):
-            if n in self.nodes:
-                self.stop(n)
-            self.nodes[n] = self.stack.enter_context(measure.running(servers.node_command(self.file, n)))
-            measure.wait_for(f"n{n}", lambda n=n: servers.call(self.port + n, b"PING") == b"+PONG\r\n")
+        for new in cluster(size=count, ports=self.ports):
+            node = self.nodes.setdefault(new.number, new)
+            node.kill()
+            node.settings = new.settings
+            node.start()
+            wait_for(node.name, lambda node=node: node.call(b"PING") == b"+PONG\r\n")
+
+    def pasc(self, command, *arguments):
+        # `pasc send` needs the source of the program.
+        self.nodes[4].is_prebuilt = False
+        return subprocess.run([PASC, command, *self.nodes[4].cluster_arguments(), *arguments], stdout=subprocess.PIPE, text=True).stdout
 
     def tell(self, address, message):
-        reply = subprocess.check_output([measure.PASC, "send", self.file, address, message], text=True)
+        reply = self.pasc("send", address, message)
         assert "Owners" in reply, reply
 
     def check(self, copies):
@@ -45,7 +45,7 @@ class Cluster:
             with contextlib.suppress(redis.RedisError):
                 return sum(int(self.client(n).info("keyspace").get("db0", {}).get("keys", 0)) for n in self.nodes)
 
-        measure.wait_for(f"{copies} copies of each key", lambda: stored() == copies * (KEYS + 1), 120)
+        wait_for(f"{copies} copies of each key", lambda: stored() == copies * (KEYS + 1))
         for n in self.nodes:
             client = self.client(n)
             assert [client.get(f"k{i}") for i in range(KEYS)] == [str(i) for i in range(KEYS)]
@@ -54,31 +54,28 @@ class Cluster:
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--port", type=int, default=25440, help="the first of 20 free ports; a multiple of 10 [default: 25440]")
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        cluster = Cluster(folder, parser.parse_args().port, stack)
-        cluster.grow(1)
-        cluster.client(1).mset({f"k{i}": i for i in range(KEYS)} | {"gone": 1})
-        cluster.client(1).sadd("set", *range(2000))
-        cluster.client(1).delete("gone")
-        for count in (3, 4):
-            cluster.grow(count)
-            cluster.check(3)
-        cluster.tell("s1", "Leave {}")
-        measure.wait_for("n1 to hand over its keys", lambda: not cluster.client(1).info("keyspace"), 120)
-        cluster.stop(1)
-        cluster.check(3)
-        cluster.stop(2)
-        measure.wait_for("n2 to count as dead", lambda: '"s2":0' in status(cluster))
-        cluster.tell("s3", 'Remove { node: "s2" }')
-        cluster.check(2)
-    measure.verdict(True, "no key was lost")
+    isolate()
+    nodes = Cluster()
+    nodes.grow(1)
+    nodes.client(1).mset({f"k{i}": i for i in range(KEYS)} | {"gone": 1})
+    nodes.client(1).sadd("set", *range(2000))
+    nodes.client(1).delete("gone")
+    for count in (3, 4):
+        nodes.grow(count)
+        nodes.check(3)
+    nodes.tell("s1", "Leave {}")
+    wait_for("n1 to hand over its keys", lambda: not nodes.client(1).info("keyspace"))
+    nodes.stop(1)
+    nodes.check(3)
+    nodes.stop(2)
+    wait_for("n2 to count as dead", lambda: '"s2":0' in status_of_n3(nodes))
+    nodes.tell("s3", 'Remove { node: "s2" }')
+    nodes.check(2)
+    verdict(True, "no key was lost")
 
 
-def status(cluster):
-    lines = subprocess.run([measure.PASC, "status", cluster.file], capture_output=True, text=True, check=False).stdout.splitlines()
-    return "".join(line.split("ring")[0] for line in lines if line.startswith("n3"))
+def status_of_n3(nodes):
+    return "".join(line.split("ring")[0] for line in nodes.pasc("status").splitlines() if line.startswith("n3"))
 
 
 if __name__ == "__main__":

@@ -3,17 +3,13 @@
 
 import concurrent.futures
 import sys
-import tempfile
 import time
 
 import pytest
 import redis
 
-import servers
 from compare import Server
-from nodes import NUMBERS, Nodes
-
-PORT = 25820
+from harness import PATIENCE_SECONDS, isolate, serving, simplekv, wait_for
 
 # One script per line, unless the next is indented. Each runs with the key `k` and the argument `a`, in RESP2 and RESP3.
 SAME_AS_REDIS = (
@@ -98,25 +94,28 @@ RUNAWAY = {
 
 
 @pytest.fixture(scope="module")
-def node():
-    with servers.simplekv(PORT):
-        yield redis.Redis(port=PORT + 1, protocol=2, socket_timeout=120)
+def single():
+    with serving([simplekv.SimpleKv()]) as (server,):
+        yield server
+
+
+@pytest.fixture(scope="module")
+def node(single):
+    return redis.Redis(port=single.port, protocol=2, socket_timeout=PATIENCE_SECONDS)
 
 
 @pytest.fixture(scope="module")
 def cluster():
     """No node counts as dead, however slow the machine is."""
-    with tempfile.TemporaryDirectory() as folder, Nodes(folder, PORT + 20, "params = { writes = 3, silence = 30_000_000 }") as nodes:
-        for n in NUMBERS:
-            nodes.start(n)
-        nodes.wait_until_serving(120)
+    with serving(simplekv.cluster(["params.writes=3", "params.silence=30000000"])) as nodes:
+        simplekv.wait_until_serving(nodes)
         yield nodes
 
 
 @pytest.fixture(scope="module")
-def both(node):
-    with servers.redis(PORT + 2):
-        yield [Server(f"127.0.0.1:{port}") for port in (PORT + 2, PORT + 1)]
+def both(single):
+    with serving([simplekv.Redis()]) as (theirs,):
+        yield [Server(theirs.address), Server(single.address)]
 
 
 def assert_same(both, commands):
@@ -176,14 +175,14 @@ def test_eviction_catches_up_with_a_script_that_adds_many_keys(node):
     node.execute_command("CONFIG SET maxmemory 5000000 maxmemory-policy allkeys-random")
     try:
         node.eval("for i = 1, 2000 do redis.call('set', i, ARGV[1]) end", 0, "x" * 2000)
-        servers.measure.wait_for("eviction", lambda: node.info()["used_memory"] <= 5_000_000, 120)
+        wait_for("eviction", lambda: node.info()["used_memory"] <= 5_000_000)
         assert node.dbsize() > 0
     finally:
         node.execute_command("CONFIG SET maxmemory 0 maxmemory-policy noeviction")
 
 
 def test_what_is_too_large_gets_an_error(cluster):
-    client = cluster.client(2, 120)
+    client = cluster[1].client()
     with pytest.raises(redis.ResponseError, match="too large to pass on"):
         client.eval("return 1", 0, *["x" * 4_000_000] * 5)
     with pytest.raises(redis.ResponseError, match="has run on another node"):
@@ -193,7 +192,7 @@ def test_what_is_too_large_gets_an_error(cluster):
 
 def test_scripts_are_atomic_on_three_nodes_and_their_effects_are_replicated(cluster):
     source = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('mset', KEYS[1], n, 'random', math.random()) return n"
-    clients = [cluster.client(n, 120) for n in NUMBERS]
+    clients = [node.client() for node in cluster]
 
     def count(client):
         first = client.eval(source, 1, "counter")
@@ -205,8 +204,9 @@ def test_scripts_are_atomic_on_three_nodes_and_their_effects_are_replicated(clus
     with concurrent.futures.ThreadPoolExecutor() as pool:
         assert sorted(n for counts in pool.map(count, clients) for n in counts) == list(range(1, 301))
     assert len({tuple(client.mget("counter", "random")) for client in clients}) == 1
-    assert cluster.failures() == []
+    assert simplekv.failures(cluster) == []
 
 
 if __name__ == "__main__":
+    isolate()
     sys.exit(pytest.main([__file__, "-q", "-p", "no:cacheprovider", *sys.argv[1:]]))

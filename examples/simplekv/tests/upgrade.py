@@ -6,28 +6,24 @@ In every mix of versions, each node must take writes, and receive those of the o
 import argparse
 import contextlib
 import itertools
-import os
-import tempfile
 import threading
 import time
 
 import redis
-from redis.backoff import NoBackoff
-from redis.retry import Retry
 
-import servers
-from servers import measure
+from harness import isolate, serving, verdict, wait_for
+from harness.released import add_release, release
+from harness.simplekv import cluster
 
-NODES = (1, 2, 3)
 EXPIRY_DATE = int(time.time()) + 86_400
 
 
 class Writer(threading.Thread):
     """Writes to one node, and remembers what it has acknowledged."""
 
-    def __init__(self, port):
-        super().__init__(name=str(port), daemon=True)
-        self.client = redis.Redis("127.0.0.1", port, socket_timeout=30, retry=Retry(NoBackoff(), 0), decode_responses=True)
+    def __init__(self, node):
+        super().__init__(name=node.name, daemon=True)
+        self.client = node.client()
         self.values = {}  # None if the key was deleted or has to expire
         self.tried = self.acknowledged = 0  # increments
         self.done = threading.Event()
@@ -63,7 +59,7 @@ def check(writers):
         return int(client.get("counter") or 0) >= increments and client.mget(list(values)) == list(values.values())
 
     time.sleep(0.5)
-    measure.wait_for("all nodes to have all writes", lambda: all(is_complete(writer.client) for writer in writers))
+    wait_for("all nodes to have all writes", lambda: all(is_complete(writer.client) for writer in writers))
     for writer in writers:
         assert int(writer.client.get("counter")) <= sum(other.tried for other in writers), "an increment happened twice"
         sample = [key for key in values if key.endswith("0-long")]
@@ -74,39 +70,37 @@ def check(writers):
 def work(writers, seconds):
     before = {writer: writer.acknowledged for writer in writers}
     time.sleep(seconds)
-    measure.wait_for("writes on every node", lambda: all(writer.acknowledged > before[writer] for writer in writers))
+    wait_for("writes on every node", lambda: all(writer.acknowledged > before[writer] for writer in writers))
     assert all(writer.is_alive() for writer in writers), "a client failed"
     check(writers)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binary", type=os.path.abspath, help="the old `pasc` command")
-    parser.add_argument("examples", type=os.path.abspath, help="the old `examples` directory")
+    add_release(parser)
     parser.add_argument("--seconds", type=float, default=5, help="how long each mix of versions runs [default: 5]")
-    parser.add_argument("--port", type=int, default=25400, help="the first of 20 free ports; a multiple of 10 [default: 25400]")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        new_file = servers.cluster_file(folder, options.port, len(NODES))
-        old_file = new_file.with_name("old.toml")
-        old_file.write_text(new_file.read_text().replace(str(servers.HERE.parent), f"{options.examples}/simplekv"))
-        old = {n: stack.enter_context(measure.running([options.binary, *servers.node_command(old_file, n)[1:]])) for n in NODES}
-        writers = [Writer(options.port + n) for n in NODES]
-        measure.wait_for("the cluster", lambda: all(servers.call(options.port + n, b"DBSIZE").startswith(b":") for n in NODES))
+    old = release(options.release)
+    isolate()
+    nodes = cluster()
+    for node in nodes:
+        node.install(*old)
+    with serving(nodes):
+        writers = [Writer(node) for node in nodes]
         for writer in writers:
             writer.start()
         work(writers, options.seconds)
-        for n in NODES:
-            old[n].terminate()
-            old[n].wait(60)
-            stack.enter_context(measure.running(servers.node_command(new_file, n)))
+        for node in nodes:
+            node.stop()
+            node.install()
+            node.start().wait()
             work(writers, options.seconds)
-            print(f"n{n} is upgraded", flush=True)
+            print(f"{node.name} is upgraded", flush=True)
         for writer in writers:
             writer.done.set()
             writer.join()
         keys, increments = check(writers)
-    measure.verdict(True, f"all nodes have the right values for {keys:,} keys and {increments:,} increments")
+    verdict(True, f"all nodes have the right values for {keys:,} keys and {increments:,} increments")
 
 
 if __name__ == "__main__":

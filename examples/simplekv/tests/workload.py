@@ -10,7 +10,7 @@ from typing import Any
 
 import redis
 
-from nodes import NUMBERS, Nodes
+from harness.simplekv import SimpleKv
 
 # Clients go on to new keys after this long, so that later removals do not hide an earlier loss.
 GENERATION_SECONDS = 15
@@ -104,13 +104,13 @@ class Model:
             key.sent.append(str(1 << len(key.sent) if key.kind in COUNTERS else next(self.tokens)))
             return key.sent[-1]
 
-    def check(self, nodes: Nodes) -> list[str]:
+    def check(self, nodes: list[SimpleKv]) -> list[str]:
         contents = {}
-        for n in NUMBERS:
-            pipeline = nodes.client(n, 60).pipeline(transaction=False)
+        for node in nodes:
+            pipeline = node.client().pipeline(transaction=False)
             for key in self.keys.values():
                 pipeline.execute_command(*key.read_command())
-            contents[n] = [key.items(reply) for key, reply in zip(self.keys.values(), pipeline.execute(), strict=True)]
+            contents[node] = [key.items(reply) for key, reply in zip(self.keys.values(), pipeline.execute(), strict=True)]
         problems = []
         for key, *copies in zip(self.keys.values(), *contents.values(), strict=True):
             if any(copy != copies[0] for copy in copies):
@@ -122,9 +122,9 @@ class Model:
 class Client(threading.Thread):
     """Sends random commands, each to a random node."""
 
-    def __init__(self, nodes: Nodes, model: Model, done: threading.Event) -> None:
+    def __init__(self, nodes: list[SimpleKv], model: Model, done: threading.Event) -> None:
         super().__init__(daemon=True)
-        self.connections = [nodes.client(n, 2) for n in NUMBERS]
+        self.connections = [node.client(2) for node in nodes]
         self.model = model
         self.done = done
         self.answered = self.unanswered = 0

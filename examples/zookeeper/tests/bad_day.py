@@ -5,16 +5,15 @@ While a fault lasts, the healthy servers must take writes and end a dead client'
 again. No lock may have two holders, no acknowledged write may be lost, and in the end the trees must be equal.
 Needs kazoo, a C compiler, and permission to create network namespaces."""
 
-import argparse
 import contextlib
 import random
 import time
 
 import faults
-import network
 from client import OPEN, Connection, buffer, number, text
-from machine import leader, machines, running
-from servers import add_cluster, measure
+from harness import argument_parser, isolate, serving, verdict, wait_for
+from harness.faults import intercept, separate
+from harness.zookeeper import add_cluster, ensemble, leader
 from workload import Workload
 
 SHORT_SESSION_SECONDS = 4
@@ -26,7 +25,7 @@ EPHEMERAL = 1
 def abandon_session(server, path):
     """Creates an ephemeral node, and disappears without closing the session. Returns whether that worked."""
     with contextlib.suppress(OSError):
-        connection = Connection(server.port, timeout=1000 * SHORT_SESSION_SECONDS, host=server.host)
+        connection = Connection(server.port, timeout=1000 * SHORT_SESSION_SECONDS, patience=20, host=server.host)
         with contextlib.closing(connection):
             return connection.call("create", text(path) + buffer(b"") + OPEN + number(EPHEMERAL))[0] == 0
     return False
@@ -40,7 +39,7 @@ def endure(scene, kind, seconds, orphan):
         time.sleep(0.2)
         return not load.ask(healthy[0], lambda client: client.exists(orphan))
 
-    measure.wait_for("a session", lambda: abandon_session(scene.victim, orphan), load.patience)
+    wait_for("a session", lambda: abandon_session(scene.victim, orphan), load.patience)
     with faults.KINDS[kind](scene) as healthy:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
@@ -48,7 +47,7 @@ def endure(scene, kind, seconds, orphan):
             if seconds > SHORT_SESSION_SECONDS:
                 load.wait_for_writes(healthy)
         if healthy and seconds > SHORT_SESSION_SECONDS:
-            measure.wait_for("a dead client's session to end", has_session_ended, load.patience)
+            wait_for("a dead client's session to end", has_session_ended, load.patience)
         print("healed, ", end="", flush=True)
     return load.wait_for_writes(load.servers)
 
@@ -60,22 +59,20 @@ def schedule(kinds, chance):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argument_parser(__doc__)
     parser.add_argument("--minutes", type=float, default=2, help="when to stop causing faults [default: 2]")
     parser.add_argument("--seed", type=int, default=1, help="decides the faults, but not the servers' timing [default: 1]")
     parser.add_argument("--patience", type=float, default=10, help="seconds within which servers must serve [default: 10]")
     parser.add_argument("--only", nargs="+", choices=faults.KINDS, default=list(faults.KINDS), metavar="FAULT", help="%(choices)s")
-    parser.add_argument("--programs", help="the absolute path of another version of examples/zookeeper")
     add_cluster(parser)
     options = parser.parse_args()
-    network.enter()
+    isolate()
     chance = random.Random(options.seed)
-    servers = machines(24210, options.cluster)
-    for server in servers:
-        server.install(measure.PASC, options.programs or server.programs)
-    faults.prepare(servers)
-    with running(servers):
-        load = Workload(servers, options.patience, options.seed, SHORT_SESSION_SECONDS).start()
+    servers = ensemble(cluster=options.cluster)
+    separate(servers)
+    intercept(servers)
+    with serving(servers):
+        load = Workload(servers, options.patience, options.seed, lock_session_seconds=SHORT_SESSION_SECONDS).start()
         start, recoveries = time.monotonic(), []
         for kind in schedule(options.only, chance):
             head = leader(servers, options.patience)
@@ -90,7 +87,7 @@ def main():
                 break
         summary = load.finish()
     slowest = max(recoveries)
-    measure.verdict(slowest <= options.patience, f"{len(recoveries)} faults, slowest recovery {slowest:.1f} s; {summary}")
+    verdict(slowest <= options.patience, f"{len(recoveries)} faults, slowest recovery {slowest:.1f} s; {summary}")
 
 
 if __name__ == "__main__":

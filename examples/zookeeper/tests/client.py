@@ -3,6 +3,8 @@
 import socket
 import struct
 
+from harness import PATIENCE_SECONDS
+
 KINDS = {
     "create": 1, "delete": 2, "exists": 3, "get_data": 4, "set_data": 5, "get_acl": 6, "set_acl": 7, "get_children": 8,
     "sync": 9, "ping": 11, "get_children2": 12, "check": 13, "multi": 14, "create2": 15, "reconfig": 16, "check_watches": 17,
@@ -39,7 +41,7 @@ OPEN = vector([acl(31, "world", "anyone")])
 
 
 class Connection:
-    def __init__(self, port, session=0, password=b"\0" * 16, zxid=0, timeout=30000, patience=20, host="127.0.0.1"):
+    def __init__(self, port, session=0, password=b"\0" * 16, zxid=0, timeout=30000, patience=PATIENCE_SECONDS, host="127.0.0.1"):
         self.socket = socket.create_connection((host, port), timeout=patience)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.file = self.socket.makefile("rb")

@@ -12,7 +12,8 @@ import struct
 import sys
 
 from client import KINDS, OPEN, Connection, acl, buffer, long, number, text, vector
-from servers import Debian, Pasc, add_cluster, ensemble, serving
+from harness import isolate, serving
+from harness.zookeeper import Debian, Pasc, add_cluster, ensemble
 
 CLIENTS = 3
 NAMES = ["a", "b", "c", "d", "\u00e9"]
@@ -308,16 +309,16 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--requests", type=int, default=5000)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--port", type=int, default=24100, help="the first of 50 free ports; a multiple of 100")
     parser.add_argument("--ensemble", action="store_true", help="ask one of three servers of ours instead of a single one")
     add_cluster(parser)
     parser.add_argument("--verbose", action="store_true", help="print all requests")
     options = parser.parse_args()
-    ours = ensemble(options.port + 10, cluster=options.cluster) if options.ensemble else [Pasc(options.port + 10)]
+    isolate()
+    ours = ensemble(cluster=options.cluster) if options.ensemble else [Pasc()]
     if options.ensemble:
         # Debian's server is alone, so it lists no members. monitoring.py compares this node.
         BAD.remove("/zookeeper/config")
-    servers = ours + [Debian(options.port + 40)]
+    servers = ours + [Debian()]
     with serving(servers):
         sys.exit(not compare(ours[0], servers[-1], options.requests, options.seed, options.verbose))
 

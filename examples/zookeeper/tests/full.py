@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """Writes until an ensemble runs out of space: first on its disk, then within its limit for state. At that limit, all servers must refuse
 new data and go on with everything else. With more space and after a restart, every server must have all acknowledged writes and accept
-new ones. Needs root, to mount a small disk."""
+new ones. Needs permission to create namespaces, to mount a small disk."""
 
 import argparse
 import contextlib
 import subprocess
-import tempfile
 
 from client import OPEN, Connection, buffer, number, text
-from servers import add_cluster, ensemble, measure, serving
+from harness import heading, isolate, new_directory, row, serving, verdict, wait_for
+from harness.zookeeper import add_cluster, ensemble
 
 MOST_NODES = 5000
 QUOTA_EXCEEDED = -125
@@ -17,41 +17,33 @@ QUOTA_EXCEEDED = -125
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--port", type=int, default=24710, help="the first of 30 free ports; the tens are 10 [default: 24710]")
     add_cluster(parser)
     options = parser.parse_args()
-    measure.heading("what is full", "acknowledged writes", "lost")
-    with small_disk() as disk, serving(ensemble(options.port, [f"nodes.directory={disk}"], options.cluster)) as servers:
+    isolate(needs_namespaces=True)
+    heading("what is full", "acknowledged writes", "lost")
+    disk = new_directory("disk")
+    subprocess.check_call(["mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", disk])
+    with serving(ensemble([f"nodes.directory={disk}"], options.cluster)) as servers:
         count = fill_disk(servers)
         subprocess.check_call(["mount", "-o", "remount,size=500m", disk])
         lost = recover("the disk", servers, count)
     limit = f"process.{'store' if options.cluster == 'external.toml' else 'server'}.limits.state_words=1000000"
-    with serving(ensemble(options.port, [limit], options.cluster)) as servers:
+    with serving(ensemble([limit], options.cluster)) as servers:
         count = fill_state(servers)
         for server in servers:
             server.settings = [setting for setting in server.settings if setting != limit]
         lost += recover("the state", servers, count)
-    measure.verdict(lost == 0, f"{lost} acknowledged writes were lost")
-
-
-@contextlib.contextmanager
-def small_disk():
-    with tempfile.TemporaryDirectory() as folder:
-        subprocess.check_call(["mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", folder])
-        try:
-            yield folder
-        finally:
-            subprocess.check_call(["umount", folder])
+    verdict(lost == 0, f"{lost} acknowledged writes were lost")
 
 
 def fill_disk(servers):
     """Creates nodes until the ensemble gives up. Returns how many it has acknowledged."""
-    client, count = Connection(servers[0].port), 0
+    client, count = Connection(servers[0].port, patience=20), 0
     with contextlib.suppress(OSError):
         while count < MOST_NODES:
             assert create(client, count) == 0
             count += 1
-    measure.wait_for("the error message", lambda: any("No space left on device" in server.log() for server in servers))
+    wait_for("the error message", lambda: any("No space left on device" in server.log() for server in servers))
     return count
 
 
@@ -71,15 +63,15 @@ def fill_state(servers):
 def recover(name, servers, count):
     """Restarts the servers, and returns how many nodes are missing or wrong on at least one of them."""
     for server in servers:
-        server.stop(kill=True)
+        server.kill()
     for server in servers:
         server.start()
     lost = set()
     for server in servers:
         client = Connection(server.wait().port)
-        measure.wait_for("a write", lambda client=client, server=server: create(client, MOST_NODES + server.node) == 0)
+        wait_for("a write", lambda client=client, server=server: create(client, MOST_NODES + server.number) == 0)
         lost |= {n for n in range(count) if not client.call("get_data", text(f"/{n}") + b"\0")[1].startswith(data(n))}
-    measure.row(name, count, len(lost))
+    row(name, count, len(lost))
     return len(lost)
 
 

@@ -14,9 +14,8 @@ import socket
 import time
 
 from client import KINDS, OPEN, Connection, acl, buffer, number, text, vector
-from servers import Debian, add_cluster, ensemble, measure, serving
-
-import attacks
+from harness import attacks, isolate, serving, timing_verdict
+from harness.zookeeper import Debian, add_cluster, ensemble
 
 HUGE = number(2**31 - 1)
 
@@ -33,7 +32,7 @@ INVALID = [
 
 
 def error_for(server, packet):
-    with contextlib.closing(Connection(server.port, patience=5)) as connection:
+    with contextlib.closing(Connection(server.port)) as connection:
         connection.socket.sendall(packet)
         reply = connection.receive()
     return reply[2] if reply else "closed"
@@ -45,7 +44,7 @@ def compare_errors(ours, theirs):
     for packet, our_error, their_error in wrong:
         print(f"{packet}: {our_error}, but from ZooKeeper {their_error}")
     print(f"{len(errors) - len(wrong)} of {len(errors)} invalid packets get ZooKeeper's error or a closed connection")
-    return not wrong
+    assert not wrong
 
 
 def multi(operations, kind="multi"):
@@ -114,13 +113,13 @@ ATTACKS = {"idle": attacks.idle, "garbage": garbage, "endless-packets": endless_
 
 if __name__ == "__main__":
     parser = attacks.parser(__doc__, ATTACKS)
-    parser.add_argument("--port", type=int, default=24610, help="the first of 50 free ports; the tens are 10 [default: 24610]")
     add_cluster(parser)
     options = parser.parse_args()
-    with serving(ensemble(options.port, cluster=options.cluster)) as (server, *_):
-        with serving([Debian(options.port + 40)]) as (debian,):
-            is_alike = compare_errors(server, debian)
+    isolate()
+    with serving(ensemble(cluster=options.cluster)) as (server, *_):
+        with serving([Debian()]) as (debian,):
+            compare_errors(server, debian)
         send_costly(server)
-        kept = attacks.run(options, ATTACKS, "zookeeper", {"ours": (server.port, server.process)})["ours"]
+        kept = attacks.run(options, ATTACKS, "zookeeper", [server])
     kept = min((share for attack, share in kept.items() if attack != "flood"), default=1)
-    measure.verdict(is_alike and kept >= 0.8, f"except in a flood, other clients keep at least {kept:.2f} of their rate; 0.80 are required")
+    timing_verdict(kept >= 0.8, f"except in a flood, other clients keep at least {kept:.2f} of their rate; 0.80 are required")

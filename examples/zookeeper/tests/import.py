@@ -14,21 +14,10 @@ import sys
 
 from client import OPEN, Connection, acl, buffer, number, text, vector
 from compare import ANN, Reader, Requests, World
-from servers import HERE, Debian, Pasc, ensemble
+from harness import EXAMPLES, isolate, serving
+from harness.zookeeper import Debian, Pasc, ensemble
 
 LOGIN = ["--auth", "super:test"]
-
-
-class Source(Debian):
-    """Debian's ZooKeeper with a snapshot every few hundred writes."""
-
-    def __init__(self, port, compression):
-        super().__init__(port)
-        self.compression = compression
-
-    def command(self):
-        java, *rest = super().command()
-        return [java, "-Dzookeeper.snapCount=400", f"-Dzookeeper.snapshot.compression.method={self.compression}", *rest]
 
 
 def fill(server, count, seed):
@@ -75,7 +64,7 @@ def ask(client, kind, body, fields):
 
 
 def run_import(*arguments):
-    done = subprocess.run([sys.executable, f"{HERE}/../import.py", *arguments], capture_output=True, text=True)
+    done = subprocess.run([sys.executable, EXAMPLES / "zookeeper/import.py", *arguments], capture_output=True, text=True)
     return done.returncode, done.stdout + done.stderr
 
 
@@ -118,21 +107,17 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--requests", type=int, default=5000)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--port", type=int, default=24410, help="the first of 50 free ports; the tens are 10")
     parser.add_argument("--compression", default="", choices=["", "gz"], help="how snapshots are compressed")
     parser.add_argument("--ensemble", action="store_true", help="import into three servers instead of one")
     options = parser.parse_args()
-    source = Source(options.port + 40, options.compression)
-    ours = ensemble(options.port) if options.ensemble else [Pasc(options.port)]
-    try:
-        source.start().wait()
-        for server in ours:
-            server.start()
+    isolate()
+    source = Debian()
+    source.properties |= {"zookeeper.snapCount": 400, "zookeeper.snapshot.compression.method": options.compression}
+    ours = ensemble() if options.ensemble else [Pasc()]
+    with serving([source, *ours]):
         fill(source, options.requests, options.seed)
         expected = tree(source.port)
         source.stop()
-        for server in ours:
-            server.wait()
         data, address = f"{source.directory}/data", ours[0].address
         code, output = run_import(data, address)
         assert code == 0, output
@@ -148,9 +133,6 @@ def main():
         check(moved, {path: node for path, node in expected.items() if not path.startswith("/zookeeper")})
         check_damage(data, address)
         print(f"passed: {len(expected)} nodes are the same on both servers")
-    finally:
-        for server in [source] + ours:
-            server.remove()
 
 
 if __name__ == "__main__":

@@ -1,15 +1,14 @@
 """Lets the tests of kazoo, a client for Python, start our servers in place of ZooKeeper's. `kazoo_suite.py` loads this."""
 
 import os
-import pathlib
 import subprocess
 import sys
-import tempfile
 import types
 
-from servers import HERE, Debian, ensemble, measure
+from harness import PASC, free_ports, new_directory
+from harness.zookeeper import Debian, ensemble
 
-PORT = int(os.environ.get("ZOOKEEPER_PORT", "24110"))
+PORTS = free_ports()
 IS_DEBIAN = "ZOOKEEPER_DEBIAN" in os.environ
 CLUSTER = os.environ["ZOOKEEPER_CLUSTER"]
 
@@ -18,31 +17,21 @@ LEFT_OUT = ["TestSSLClient", "TestReconfig"] if IS_DEBIAN else ["TestReadOnlyMod
 
 # Each server has a second port for TLS, where clients need a certificate.
 SECURE_OFFSET = 3
-FILES = tempfile.TemporaryDirectory(prefix="kazoo-")
-TLS = pathlib.Path(FILES.name, "tls")
-
-# Some tests allow only seconds for a restart, so the programs are compiled once.
-PROGRAMS = {"server": "zookeeper.pasc", "replica": "../paxos/paxos.pasc"}
-if CLUSTER == "external.toml":
-    PROGRAMS["store"] = "store.pasc"
+TLS = new_directory("kazoo") / "tls"
 
 
 def pytest_collection_modifyitems(items):
     items[:] = [item for item in items if not any(name in item.nodeid for name in LEFT_OUT)]
 
 
-def settings():
-    """Our servers' built programs, and what they need for the tests of TLS and `reconfig`."""
+def prepare(server):
+    """Sets up one of our servers for the tests of TLS and `reconfig`."""
     if not TLS.exists():
-        for name, source in PROGRAMS.items():
-            subprocess.run([measure.PASC, "build", f"{HERE}/../{source}", "-o", f"{FILES.name}/{name}.pascb"], check=True, capture_output=True)
         for command in (["init", "all=127.0.0.1"], ["client", "kazoo"]):
-            subprocess.run([measure.PASC, "cert", *command, "--dir", TLS], check=True, capture_output=True)
-    plain, secure = (f'listen = "127.0.0.1:{PORT // 100}{{n}}{PORT % 10 + offset}", process = "server"' for offset in (0, SECURE_OFFSET))
-    files = f'certificate = "{TLS}/node-all.pem", key = "{TLS}/node-all.key", authority = "{TLS}/ca.pem"'
-    ports = f'port=[{{ {plain} }}, {{ {secure}, tls = true, {files}, client_certificates = "required" }}]'
-    programs = [f'process.{name}.program="{FILES.name}/{name}.pascb"' for name in PROGRAMS]
-    return [ports, *programs, "process.server.params.reconfig_enabled=true"]
+            subprocess.run([PASC, "cert", *command, "--dir", TLS], check=True, capture_output=True)
+    files = f'certificate = "{TLS}/node-all.pem"\nkey = "{TLS}/node-all.key"\nauthority = "{TLS}/ca.pem"'
+    server.listeners[SECURE_OFFSET] = f'tls = true\n{files}\nclient_certificates = "required"'
+    server.settings.append("process.server.params.reconfig_enabled=true")
 
 
 class ManagedServer:
@@ -50,6 +39,8 @@ class ManagedServer:
 
     def __init__(self, server):
         self.server = server
+        if not IS_DEBIAN:
+            prepare(server)
         self.address = server.address
         self.secure_address = f"{server.host}:{server.port + SECURE_OFFSET}"
         self.client_port = server.port
@@ -60,6 +51,9 @@ class ManagedServer:
 
     def run(self):
         if not self.running:
+            if IS_DEBIAN:
+                local = os.environ.get("ZOOKEEPER_LOCAL_SESSION_RO", "false")
+                self.server.keys |= {"localSessionsEnabled": local, "localSessionsUpgradingEnabled": local}
             self.server.start()
 
     def stop(self):
@@ -74,7 +68,7 @@ class Cluster:
         self.begin()
 
     def begin(self):
-        servers = Debian.ensemble(PORT) if IS_DEBIAN else ensemble(PORT, settings(), CLUSTER)
+        servers = Debian.ensemble(ports=PORTS) if IS_DEBIAN else ensemble((), CLUSTER, ports=PORTS)
         self.servers = [ManagedServer(server) for server in servers]
 
     def __iter__(self):
@@ -101,7 +95,7 @@ class Cluster:
         return {name: (TLS / file).read_bytes() for name, file in files.items()}
 
     def get_logs(self):
-        return [server.server.log() for server in self.servers]
+        return [server.server.log()[-5000:] for server in self.servers]
 
 
 common = types.ModuleType("kazoo.testing.common")

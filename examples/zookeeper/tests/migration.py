@@ -9,15 +9,12 @@ Debian's packages `zookeeper`, `libcurator-recipes-java`, `libsnappy-java` and `
 
 import argparse
 import contextlib
-import glob
 import hashlib
 import itertools
 import json
 import logging
 import os
-import shutil
 import subprocess
-import tempfile
 import threading
 import time
 
@@ -25,29 +22,26 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException
 from kazoo.security import make_acl, make_digest_acl
 
-from servers import HERE, Server, measure
+from harness import EXAMPLES, PASC, PATIENCE_SECONDS, free_ports, isolate, new_directory, serving, wait_for
+from harness.zookeeper import QUICK_JAVA, Debian, class_path
 
 IDS = [2, 7, 200]  # the sessions of the last one have negative ids
-TIMEOUT_S = 90
-JAVA = ["java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-JARS = ["zookeeper", "snappy-java", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-simple"]
-CLASS_PATH = ":".join(f"/usr/share/java/{name}.jar" for name in JARS)
+TIMEOUT_S = 180
+CLASS_PATH = class_path("zookeeper", "curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-simple")
 
 
-class Member(Server):
+class Member(Debian):
     """Runs either server from one zoo.cfg."""
 
-    def __init__(self, first_port, index):
-        super().__init__(first_port + index)
-        self.is_ours, self.config = False, f"{self.directory}/zoo.cfg"
-        os.mkdir(f"{self.directory}/data")
-        with open(f"{self.directory}/data/myid", "w") as file:
-            file.write(f"{IDS[index]}\n")
-        settings = {
-            "dataDir": f"{self.directory}/data",
-            "dataLogDir": f"{self.directory}/logs",
+    def __init__(self, ports, index):
+        super().__init__(ports, index + 1)
+        self.is_ours, self.properties = False, {"org.slf4j.simpleLogger.showDateTime": "true"}
+        (self.data.parent / "myid").write_text(f"{IDS[index]}\n")
+        self.keys = {
+            "dataDir": self.data.parent,
+            "dataLogDir": self.directory / "logs",
             "tickTime": 2000,
-            "initLimit": 30,
+            "initLimit": 10,
             "syncLimit": 10,
             "maxSessionTimeout": TIMEOUT_S * 1000,
             "admin.enableServer": "false",
@@ -56,38 +50,26 @@ class Member(Server):
             "preAllocSize": 256,
             "snapshot.compression.method": ["", "gz", "snappy"][index],
         }
-        for port, id in enumerate(IDS, first_port):
-            settings[f"server.{id}"] = f"127.0.0.1:{port + 10}:{port + 20};127.0.0.1:{port}"
-        with open(self.config, "w") as file:
-            file.writelines(f"{key}={value}\n" for key, value in settings.items())
+        for port, id in zip(itertools.count(ports + 10, 10), IDS, strict=False):
+            self.keys[f"server.{id}"] = f"127.0.0.1:{port + 1}:{port + 2};127.0.0.1:{port}"
 
     def command(self):
-        if self.is_ours:
-            return [measure.PASC, "serve", "zookeeper", "--config", self.config]
-        return [*JAVA, "-cp", CLASS_PATH, "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.config]
+        return [PASC, "serve", "zookeeper", "--config", self.write_config()] if self.is_ours else super().command()
+
+    def is_up(self):
+        return b"Mode:" in self.word(b"srvr")
 
     def export(self):
-        subprocess.run([measure.PASC, "zookeeper", "export", "--config", self.config], check=True)
+        subprocess.run([PASC, "zookeeper", "export", "--config", self.write_config()], check=True)
 
     def checksums(self):
-        found = {}
-        for path in glob.glob(f"{self.directory}/*/version-2/*"):
-            with open(path, "rb") as file:
-                found[path] = hashlib.file_digest(file, "sha256").digest()
-        return found
+        return {path: hashlib.sha256(path.read_bytes()).digest() for path in self.directory.glob("*/version-2/*")}
 
 
 def connect(hosts):
     client = KazooClient(hosts, TIMEOUT_S, connection_retry={"max_tries": -1, "max_delay": 1}, auth_data=[("digest", "ann:secret")])
-    client.start(60)
+    client.start(PATIENCE_SECONDS)
     return client
-
-
-def wait_until(what, condition):
-    end = time.monotonic() + TIMEOUT_S
-    while not condition():
-        assert time.monotonic() < end, f"gave up waiting until {what}"
-        time.sleep(0.2)
 
 
 class Holder:
@@ -101,15 +83,16 @@ class Holder:
         self.client.DataWatch("/watched", lambda data, _: setattr(self, "watched", data))
 
     def check(self, watched):
-        wait_until("kazoo has seen the change", lambda: self.watched == watched.encode() and self.client.connected)
+        wait_for("kazoo to see the change", lambda: self.watched == watched.encode() and self.client.connected)
         assert KazooState.LOST not in self.states and self.client.client_id == self.session, self.states
         assert not self.client.Lock(self.lock).acquire(blocking=False), "the lock is free"
 
 
 class Curator:
-    def __init__(self, hosts, classes):
-        subprocess.run(["javac", "-cp", CLASS_PATH, "-d", classes, "-nowarn", f"{HERE}/MigrationClient.java"], check=True)
-        command = [*JAVA, "-cp", f"{CLASS_PATH}:{classes}", "MigrationClient", hosts, str(TIMEOUT_S * 1000)]
+    def __init__(self, hosts):
+        classes, source = new_directory("curator"), EXAMPLES / "zookeeper/tests/MigrationClient.java"
+        subprocess.run(["javac", "-cp", CLASS_PATH, "-d", classes, "-nowarn", source], check=True)
+        command = ["java", *QUICK_JAVA, "-cp", f"{CLASS_PATH}:{classes}", "MigrationClient", hosts, str(TIMEOUT_S * 1000)]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         self.session = self.state()["session"]
 
@@ -119,7 +102,7 @@ class Curator:
 
     def check(self, watched):
         expected = {"connected": True, "session": self.session, "losses": 0, "leads": True, "watched": watched}
-        wait_until(f"Curator has the state {expected}", lambda: self.state() == expected)
+        wait_for(f"Curator to have the state {expected}", lambda: self.state() == expected)
 
 
 def change(client, name, count):
@@ -151,7 +134,7 @@ def dump(client, path):
 def write_until_stopped(client, acknowledged, stop):
     with contextlib.suppress(KazooException, client.handler.timeout_exception):
         while not stop.is_set():
-            acknowledged.append(client.create_async("/load/n-", sequence=True).get(timeout=10))
+            acknowledged.append(client.create_async("/load/n-", sequence=True).get(timeout=TIMEOUT_S))
 
 
 def move(members, early, client, name):
@@ -159,26 +142,25 @@ def move(members, early, client, name):
     was_ours = early.is_ours
     if not was_ours:
         early.stop()
-    wait_until("the client is back", lambda: client.connected)
+    wait_for("the client to be back", lambda: client.connected)
     client.retry(client.sync, "/")
     change(client, name, 150)
     before, acknowledged, stop = dump(client, "/"), [], threading.Event()
     writer = threading.Thread(target=write_until_stopped, args=(client, acknowledged, stop))
     writer.start()
-    wait_until("the writer is busy", lambda: len(acknowledged) > 20)
+    wait_for("the writer to be busy", lambda: len(acknowledged) > 20)
     start = time.monotonic()
     for member in members if was_ours else []:
         member.export()
     for member in members:
-        member.stop(kill=True)
+        member.kill()
     stop.set()
     checksums = [member.checksums() for member in members]
     for member in members:
         member.is_ours = not was_ours
         member.start()
     for member in members:
-        wait_until("all members serve", lambda member=member: member.process.poll() or b"Mode:" in member.word(b"srvr"))
-        assert member.process.poll() is None, member.log()
+        member.wait()
     print(f"{name}: all members serve after {time.monotonic() - start:.1f} s")
     writer.join()
     assert was_ours or checksums == [member.checksums() for member in members], "ZooKeeper's files have changed"
@@ -197,16 +179,11 @@ def compare(member, before, acknowledged):
 
 def run(members, rounds, cleanup):
     hosts = ",".join(member.address for member in members)
-    for member in members:
-        member.start()
     client = connect(hosts)
     cleanup.callback(client.stop)
     for path in ["/watched", "/load"]:
         client.create(path)
-    classes = tempfile.mkdtemp()
-    cleanup.callback(shutil.rmtree, classes)
-    curator = Curator(hosts, classes)
-    cleanup.callback(curator.process.kill)
+    curator = Curator(hosts)
     holders = []
     for number, early in zip(range(2 * rounds), itertools.cycle(members)):
         name = f"{number + 1}-to-{'zookeeper' if number % 2 else 'pasc'}"
@@ -214,7 +191,7 @@ def run(members, rounds, cleanup):
         holders.append(Holder(members[-1].address, name))
         cleanup.callback(holders[-1].client.stop)
         before, acknowledged = move(members, early, client, name)
-        wait_until("the clients are back", lambda: client.connected and curator.state()["connected"])
+        wait_for("the clients to be back", lambda: client.connected and curator.state()["connected"])
         for member in members:
             compare(member, before, acknowledged)
         client.set("/watched", name.encode())
@@ -226,18 +203,12 @@ def run(members, rounds, cleanup):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=2, help="how often to move there and back")
-    parser.add_argument("--port", type=int, default=24710, help="the first of 30 free ports")
     options = parser.parse_args()
+    isolate()
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
-    with contextlib.ExitStack() as cleanup:
-        members = [Member(options.port, index) for index in range(len(IDS))]
-        for member in members:
-            cleanup.callback(member.remove)
-        try:
-            run(members, options.rounds, cleanup)
-        except BaseException:
-            print(*(member.log() for member in members), sep="\n")
-            raise
+    ports = free_ports()
+    with serving([Member(ports, index) for index in range(len(IDS))]) as members, contextlib.ExitStack() as cleanup:
+        run(members, options.rounds, cleanup)
     print("passed")
 
 

@@ -1,28 +1,19 @@
-"""Has Debian's ZooKeeper write the files in runtime/zookeeper/fixture, which the Rust tests import.
+"""Has Debian's ZooKeeper write the files that the Rust tests import.
 
-    python3 migration_fixture.py
+    python3 migration_fixture.py runtime/zookeeper/fixture
 
 ZooKeeper runs four times, so there is a plain, a gzip and a snappy snapshot with data, and a log after each. `answers` has what it
 then told a client. Needs Debian's packages `zookeeper` and `libsnappy-java`.
 """
 
-import os
+import pathlib
 import shutil
 
 from client import KINDS, OPEN, Connection, acl, buffer, long, number, text, vector
-from servers import HERE, Debian
+from harness import argument_parser, isolate, new_directory
+from harness.zookeeper import Debian
 
-FIXTURE = f"{HERE}/../../../runtime/zookeeper/fixture"
 YEAR_MS = 365 * 86_400_000
-
-
-class Source(Debian):
-    compression = ""
-
-    def command(self):
-        java, _, jar, *rest = super().command()
-        flags = ["-Dzookeeper.preAllocSize=5", f"-Dzookeeper.snapshot.compression.method={self.compression}"]
-        return [java, "-cp", f"{jar}:/usr/share/java/snappy-java.jar", *flags, *rest]
 
 
 def create(path, data=b"data", entries=OPEN, flags=0):
@@ -77,21 +68,22 @@ def answers(client, path="/"):
 
 
 def main():
-    server, session = Source(24610), {}
-    try:
-        for run, server.compression in enumerate(["", "", "gz", "snappy"]):
-            server.start().wait(60)
-            client = Connection(server.port, **session)
-            session = {"session": client.session, "password": client.password}
-            write(client, server.port, run)
-            lines = [f"{long(client.session).hex()} {client.password.hex()}", *answers(client)]
-            server.stop()
-        shutil.rmtree(FIXTURE, ignore_errors=True)
-        shutil.copytree(server.data, os.path.join(FIXTURE, "version-2"))
-        with open(os.path.join(FIXTURE, "answers"), "w") as file:
-            file.write("\n".join(lines) + "\n")
-    finally:
-        server.remove()
+    parser = argument_parser(__doc__)
+    parser.add_argument("folder", nargs="?", type=pathlib.Path, help="where to write them; without it, they are discarded")
+    options = parser.parse_args()
+    isolate()
+    server, session = Debian(), {}
+    for run, compression in enumerate(["", "", "gz", "snappy"]):
+        server.properties |= {"zookeeper.preAllocSize": 5, "zookeeper.snapshot.compression.method": compression}
+        client = Connection(server.start().wait().port, **session)
+        session = {"session": client.session, "password": client.password}
+        write(client, server.port, run)
+        lines = [f"{long(client.session).hex()} {client.password.hex()}", *answers(client)]
+        server.stop()
+    folder = options.folder or new_directory("fixture")
+    shutil.rmtree(folder / "version-2", ignore_errors=True)
+    shutil.copytree(server.data, folder / "version-2")
+    (folder / "answers").write_text("\n".join(lines) + "\n")
 
 
 if __name__ == "__main__":

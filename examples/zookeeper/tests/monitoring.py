@@ -9,14 +9,13 @@ import http.client
 import json
 import re
 import select
-import socket
 
 from client import OPEN, Connection, buffer, long, number, text
-from servers import Debian, add_cluster, ensemble, measure, serving
+from harness import PATIENCE_SECONDS, free_ports, isolate, serving, verdict, wait_for
+from harness.zookeeper import Debian, add_cluster, ensemble
 
 ADMIN_OFFSET = 3
 MOST_CONNECTIONS = 20
-PATIENCE = 60
 WORDS = ["ruok", "isro", "gtmk", "srvr", "stat", "conf", "cons", "dirs", "dump", "wchs", "wchc", "wchp", "crst", "srst", "envi"]
 # `hash` is not in the whitelist.
 WHITELIST = [*WORDS, "mntr", "stmk"]
@@ -37,28 +36,30 @@ VARYING = [
 ]
 
 
-def our_ensemble(port, cluster):
-    hundreds = port // 100
+def our_ensemble(cluster):
+    ports = free_ports()
     params = {
-        "servers": [f"server.{n}=127.0.0.1:{port + 4 + n}:0:participant" for n in (1, 2, 3)],
+        "servers": [f"server.{n}=127.0.0.1:{ports + n}:0:participant" for n in (1, 2, 3)],
         "whitelist": WHITELIST,
-        "admin_port": f"{hundreds}{{n}}{ADMIN_OFFSET}",
+        "admin_port": f"{ports // 100}{{n}}{ADMIN_OFFSET}",
         "max_client_connections": MOST_CONNECTIONS,
         "init_limit": 4,
         "sync_limit": 2,
         "read_only_mode": False,
         "data_dir": "data",
     }
-    ports = ", ".join(f'{{ listen = "127.0.0.1:{hundreds}{{n}}{last}", process = "server" }}' for last in (0, ADMIN_OFFSET))
     settings = [f"process.server.params.{name}={json.dumps(value)}" for name, value in params.items()]
-    return ensemble(port, [*settings, f"port=[{ports}]"], cluster)
-
-
-def their_ensemble(port):
-    servers = Debian.ensemble(port)
+    servers = ensemble(settings, cluster, ports=ports)
     for server in servers:
-        server.properties = {"readonlymode.enabled": "false"}
-        server.keys = {
+        server.listeners[ADMIN_OFFSET] = ""
+    return servers
+
+
+def their_ensemble():
+    servers = Debian.ensemble()
+    for server in servers:
+        server.properties |= {"readonlymode.enabled": "false"}
+        server.keys |= {
             "4lw.commands.whitelist": ",".join(WHITELIST),
             "maxClientCnxns": MOST_CONNECTIONS,
             "admin.enableServer": "true",
@@ -81,7 +82,7 @@ def metrics(server):
 
 def admin(server, path, method="GET"):
     """The status of a page, and its content if that is JSON."""
-    connection = http.client.HTTPConnection(server.host, server.port + ADMIN_OFFSET, timeout=PATIENCE)
+    connection = http.client.HTTPConnection(server.host, server.port + ADMIN_OFFSET, timeout=PATIENCE_SECONDS)
     connection.request(method, path)
     response = connection.getresponse()
     body = response.read()
@@ -97,7 +98,7 @@ def observe_server(server, seen, role):
     assert client.call("get_data", text("/lock") + b"\1")[0] == 0
     for word in [*WORDS, "hash"]:
         # A connection counts until the server notices that it is closed.
-        measure.wait_for("earlier connections to close", lambda: metrics(server)["num_alive_connections"] == "2", PATIENCE)
+        wait_for("earlier connections to close", lambda: metrics(server)["num_alive_connections"] == "2")
         seen[f"{role}: {word}"] = shape(server.word(word.encode()).decode())
     seen[f"{role}: stmk"] = server.word(b"stmk" + long(306))
     figures, (status, page) = metrics(server), admin(server, "/commands/monitor")
@@ -113,12 +114,12 @@ def check_silent(server):
     connections = []
 
     def is_full_after_one_more():
-        connections.append(socket.create_connection((server.host, server.port)))
+        connections.append(server.connect())
         return not server.word(b"ruok")
 
-    measure.wait_for("the limit on connections", is_full_after_one_more, PATIENCE)
+    wait_for("the limit on connections", is_full_after_one_more)
     assert len(connections) > MOST_CONNECTIONS / 2, f"{len(connections)} connections reach the limit"
-    measure.wait_for("them to be closed", lambda: len(select.select(connections, [], [], 0)[0]) == len(connections), PATIENCE)
+    wait_for("them to be closed", lambda: len(select.select(connections, [], [], 0)[0]) == len(connections))
     for connection in connections:
         connection.close()
 
@@ -127,7 +128,7 @@ def observe(servers):
     """What tools see, and the type of each metric."""
     seen = {}
     with serving(servers):
-        measure.wait_for("a leader", lambda: [metrics(server).get("synced_followers") for server in servers].count("2") == 1, PATIENCE)
+        wait_for("a leader", lambda: [metrics(server).get("synced_followers") for server in servers].count("2") == 1)
         leader, follower, other = sorted(servers, key=lambda server: metrics(server)["server_state"] != "leader")
         types = observe_server(leader, seen, "leader")
         observe_server(follower, seen, "follower")
@@ -135,10 +136,10 @@ def observe(servers):
                              ("GET", "/commands"), ("GET", "/")]:  # fmt: skip
             seen[f"{method} {path}"] = admin(leader, path, method)
         check_silent(follower)
-        other.stop(kill=True)
-        measure.wait_for("one follower", lambda: metrics(leader).get("synced_followers") == "1", PATIENCE)
-        follower.stop(kill=True)
-        measure.wait_for("the loss of the quorum", lambda: not metrics(leader), PATIENCE)
+        other.kill()
+        wait_for("one follower", lambda: metrics(leader).get("synced_followers") == "1")
+        follower.kill()
+        wait_for("the loss of the quorum", lambda: not metrics(leader))
         for word in WHITELIST[:-1]:
             seen[f"no quorum: {word}"] = shape(leader.word(word.encode()).decode())
         seen["no quorum: /commands/ruok"] = admin(leader, "/commands/ruok")
@@ -148,18 +149,18 @@ def observe(servers):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--port", type=int, default=26310, help="the first of 30 free ports; the tens are 10 [default: 26310]")
     add_cluster(parser)
     options = parser.parse_args()
-    ours, our_types = observe(our_ensemble(options.port, options.cluster))
-    theirs, their_types = observe(their_ensemble(options.port))
+    isolate()
+    ours, our_types = observe(our_ensemble(options.cluster))
+    theirs, their_types = observe(their_ensemble())
     ours["types of metrics"], theirs["types of metrics"] = our_types, {name: their_types.get(name) for name in our_types}
     # Servers do not know the paths of ephemeral nodes if stores hold the tree.
     skipped = ["leader: dump", "follower: dump"] if options.cluster == "external.toml" else []
     different = [name for name in theirs if ours[name] != theirs[name] and name not in skipped]
     for name in different:
         print(f"{name}\n    ours:   {ours[name]}\n    theirs: {theirs[name]}")
-    measure.verdict(not different, f"{len(different)} of {len(theirs) - len(skipped)} answers differ from ZooKeeper's")
+    verdict(not different, f"{len(different)} of {len(theirs) - len(skipped)} answers differ from ZooKeeper's")
 
 
 if __name__ == "__main__":

@@ -9,8 +9,6 @@ import logging
 import os
 import re
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
@@ -19,10 +17,8 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
-import network
-from servers import measure
+from harness import PASC, ROOT, isolate, new_directory, wait_for
 
-ROOT = Path(__file__).resolve().parents[3]
 HOSTS = {"zk1": "10.0.0.1", "zk2": "10.0.0.2", "zk3": "10.0.0.3"}
 SERVERS = ",".join(f"{host}:2181" for host in HOSTS)
 WRITERS = 4
@@ -33,22 +29,13 @@ def shell(script: str) -> None:
     subprocess.run(["bash", "-euo", "pipefail", "-c", script], check=True, timeout=PATIENCE)
 
 
-def enter(work: Path) -> None:
-    """Starts the script again in namespaces of its own, so that all its processes, mounts and links end with it."""
-    if network.INSIDE not in os.environ:
-        command = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
-        code = subprocess.run([*command, sys.executable, *sys.argv], env={**os.environ, network.INSIDE: "1"}).returncode
-        work.rmdir()
-        sys.exit(code)
-
-
 def set_up(work: Path, hosts: dict[str, str]) -> None:
     """Creates the workstation and the hosts. What they write to the system's folders goes to memory."""
     os.environ.update(WORK=str(work), PACKAGING=str(ROOT / "packaging"), BASH_ENV=str(Path(__file__).resolve().with_name("stand_ins.sh")))
     os.environ.update(PATH=f"{work}/bin:/usr/sbin:/usr/bin:/sbin:/bin", no_proxy="*")
-    shell(f"mount -t tmpfs tmpfs {work}; mkdir {work}/bin; cp {measure.PASC} {work}/bin/pasc; touch {work}/pasc.deb")
+    shell(f"mount -t tmpfs tmpfs {work}; mkdir {work}/bin; cp {PASC} {work}/bin/pasc; touch {work}/pasc.deb")
     (work / "hosts").write_text("127.0.0.1 localhost\n" + "".join(f"{address} {host}\n" for host, address in hosts.items()))
-    shell(f"mount --bind {work}/hosts /etc/hosts; ip link set lo up")
+    shell(f"mount --bind {work}/hosts /etc/hosts")
     shell("ip link add switch type bridge; ip link set switch up; ip address add 10.0.0.100/24 dev switch")
     for host, address in hosts.items():
         shell(f"add_host {host} {address}")
@@ -97,10 +84,8 @@ def content(path: str) -> bytes:
 
 
 def await_writes(writers: list[Writer], count: int) -> None:
-    goals, end = [len(writer.acknowledged) + count for writer in writers], time.monotonic() + PATIENCE
-    while any(len(writer.acknowledged) < goal for writer, goal in zip(writers, goals, strict=True)):
-        assert time.monotonic() < end, "a client hangs"
-        time.sleep(0.1)
+    goals = {writer: len(writer.acknowledged) + count for writer in writers}
+    wait_for("all clients to write", lambda: all(len(writer.acknowledged) >= goal for writer, goal in goals.items()), PATIENCE)
 
 
 def longest_pause(writers: list[Writer], start: float, end: float) -> float:
@@ -119,10 +104,8 @@ def check_host(host: str, paths: list[str]) -> None:
 
 def main() -> None:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
-    work = Path(os.environ.setdefault("OPERATIONS_WORK", "") or tempfile.mkdtemp(prefix="operations-"))
-    os.environ["OPERATIONS_WORK"] = str(work)
-    enter(work)
-    set_up(work, HOSTS)
+    isolate(needs_namespaces=True)
+    set_up(new_directory("hosts"), HOSTS)
     try:
         check()
     except BaseException:

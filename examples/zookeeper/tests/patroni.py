@@ -14,22 +14,20 @@ import os
 import shutil
 import signal
 import subprocess
-import tempfile
 import threading
 import time
 
-from servers import Debian, ensemble
+from harness import Server, free_ports, isolate, serving, wait_for
+from harness.zookeeper import Debian, ensemble
 
 PROGRAMS = "/usr/lib/postgresql/15/bin"
-USER = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}
 
 
-class Postgres:
+class Postgres(Server):
     """A PostgreSQL server and the Patroni process that controls it."""
 
     def __init__(self, name, port, zookeeper):
-        self.name, self.port, self.process = name, port, None
-        self.directory = tempfile.mkdtemp(prefix=f"patroni-{name}-")
+        super().__init__(name, port)
         user = {"username": "postgres", "password": "secret"}
         config = {
             "scope": "test",
@@ -50,24 +48,24 @@ class Postgres:
                 "pgpass": f"{self.directory}/pgpass",
                 "use_pg_rewind": True,
                 "authentication": {"superuser": user, "replication": user},
-                "parameters": {"unix_socket_directories": self.directory, "dynamic_shared_memory_type": "mmap"},
+                "parameters": {"unix_socket_directories": str(self.directory), "dynamic_shared_memory_type": "mmap"},
             },
         }
         with open(f"{self.directory}/patroni.yml", "w") as file:
             json.dump(config, file)
-        if USER:
+        if os.geteuid() == 0:
             shutil.chown(self.directory, "postgres", "postgres")
+            self.prefix = ["setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups"]
 
-    def start(self):
-        with open(f"{self.directory}/log", "a") as log:
-            command = ["/usr/bin/patroni", f"{self.directory}/patroni.yml"]
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self.directory, **USER)
+    def command(self):
+        return ["/usr/bin/patroni", f"{self.directory}/patroni.yml"]
+
+    def is_up(self):
+        return self.ask("select 1") == "1"
 
     def kill(self):
         """Kills Patroni, PostgreSQL and all its workers, as if the machine had lost its power."""
-        self.process.kill()
-        self.process.wait()
-        self.process = None
+        super().kill()
         with open(f"{self.directory}/data/postmaster.pid") as file:
             lines = file.read().splitlines()
         postmaster, memory = int(lines[0]), lines[6].split()[1]
@@ -81,13 +79,6 @@ class Postgres:
         # Its shared memory would be gone, too.
         subprocess.run(["ipcrm", "-m", memory], stderr=subprocess.DEVNULL)
 
-    def remove(self):
-        """Patroni stops its PostgreSQL when it is asked to end."""
-        if self.process:
-            self.process.terminate()
-            self.process.wait()
-        shutil.rmtree(self.directory)
-
     def ask(self, query):
         return ask(query, [self.port])
 
@@ -96,10 +87,6 @@ class Postgres:
 
     def has_replica(self):
         return self.ask("select count(*) from pg_stat_replication where sync_state = 'sync'") == "1"
-
-    def log(self):
-        with open(f"{self.directory}/log") as log:
-            return log.read()[-3000:]
 
 
 def ask(query, ports, kind="any"):
@@ -138,12 +125,9 @@ class Writer(threading.Thread):
         return max(b - a for a, b in zip(times, times[1:]))
 
 
-def wait(condition, what, seconds=90):
-    """Returns how long it took until the condition was true."""
+def wait(condition, what):
     start = time.time()
-    while not condition():
-        assert time.time() < start + seconds, f"after {seconds} s, still not: {what}"
-        time.sleep(0.1)
+    wait_for(f"this: {what}", condition)
     print(f"{time.time() - start:6.1f} s  {what}", flush=True)
 
 
@@ -170,7 +154,7 @@ def run(zookeeper, nodes):
     leader = next(server for server in zookeeper if b"Mode: leader" in server.word(b"srvr"))
     for server in [leader] + [server for server in zookeeper if server != leader]:
         killed = time.time()
-        server.stop(kill=True)
+        server.kill()
         time.sleep(20)
         assert nodes[1].is_primary() and not nodes[0].is_primary(), "the primary has changed"
         print(f"  20.0 s  ensemble's {'leader' if server == leader else 'follower'} killed: the primary stays")
@@ -190,29 +174,14 @@ def run(zookeeper, nodes):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--debian", action="store_true", help="use Debian's ZooKeeper")
-    parser.add_argument("--port", type=int, default=24310, help="the first of 50 free ports; the tens are 10")
     options = parser.parse_args()
-    zookeeper = Debian.ensemble(options.port) if options.debian else ensemble(options.port)
-    nodes = []
-    try:
-        for server in zookeeper:
-            server.start()
-        for server in zookeeper:
-            server.wait()
-        nodes = [Postgres(name, options.port + 40 + i, zookeeper) for i, name in enumerate(["ann", "bob"])]
+    isolate()
+    with serving(Debian.ensemble() if options.debian else ensemble()) as zookeeper:
+        nodes = [Postgres(name, free_ports(), zookeeper) for name in ["ann", "bob"]]
         run(zookeeper, nodes)
-    except Exception:
+        # Patroni stops its PostgreSQL when it is asked to end.
         for node in nodes:
-            if os.path.exists(f"{node.directory}/log"):
-                print(f"--- log of {node.name}\n{node.log()}")
-        raise
-    finally:
-        for node in nodes:
-            node.remove()
-        for server in zookeeper:
-            server.stop()
-        for server in zookeeper:
-            server.remove()
+            node.stop()
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ import argparse
 import random
 
 from client import OPEN, Connection, buffer, number, text
-from servers import Debian, Pasc, measure, serving
+from harness import isolate, serving, verdict
+from harness.zookeeper import Debian, Pasc
 
 ROOT = "/zookeeper/quota"
 # As `setquota` writes them, and as older versions did.
@@ -18,21 +19,16 @@ LIMITS = {
 QUOTA_EXCEEDED = -125
 
 
-class Enforcing(Debian):
-    def command(self):
-        java, *rest = super().command()
-        return [java, "-Dzookeeper.enforceQuota=true", *rest]
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--steps", type=int, default=2000, help="how many writes [default: 2000]")
     parser.add_argument("--seed", type=int, default=1, help="for the random numbers [default: 1]")
-    parser.add_argument("--port", type=int, default=25910, help="the first of 20 free ports [default: 25910]")
     options = parser.parse_args()
+    isolate()
     chance, refused = random.Random(options.seed), 0
-    ours = Pasc(options.port, settings=["process.server.params.enforce_quota=true"])
-    with serving([ours, Enforcing(options.port + 10)]) as servers:
+    ours, theirs = Pasc(["process.server.params.enforce_quota=true"]), Debian()
+    theirs.properties["zookeeper.enforceQuota"] = "true"
+    with serving([ours, theirs]) as servers:
         clients = [Connection(server.port) for server in servers]
         for path in ["/d", *(ROOT + path for path in ["/d", *LIMITS])]:
             call(clients, "create", creation(path, b""))
@@ -44,7 +40,7 @@ def main():
                 counts = [read_stats(client, path) for client in clients]
                 assert counts[0] == counts[1], f"{path}: {counts}"
         assert "quota exceeded" in ours.log()
-    measure.verdict(refused > 0, f"{options.steps} writes had equal results and counts; {refused} were refused")
+    verdict(refused > 0, f"{options.steps} writes had equal results and counts; {refused} were refused")
 
 
 def call(clients, kind, body):

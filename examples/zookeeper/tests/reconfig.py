@@ -6,29 +6,29 @@ import argparse
 import itertools
 
 from client import OPEN, Connection, buffer, long, number, text
-from servers import Pasc, add_cluster, ensemble, measure, serving
+from harness import free_ports, isolate, serving, verdict
+from harness.zookeeper import add_cluster, ensemble
 
 NO_QUORUM, BAD_ARGUMENTS, NO_AUTH, BAD_VERSION = -13, -8, -102, -103
 CONFIG = text("/zookeeper/config")
 
 
 class Operator:
-    def __init__(self, port, cluster):
-        self.port, self.written, self.numbers = port, [], itertools.count()
-        self.servers = dict(enumerate(ensemble(port, self.settings(3), cluster), 1))
+    def __init__(self, cluster):
+        self.ports, self.written, self.numbers = free_ports(), [], itertools.count()
+        self.servers = dict(enumerate(ensemble(self.settings(3), cluster, 3, self.ports), 1))
         if cluster == "cluster.toml":
-            counts = [f"process.{name}.count=4" for name in ("replica", "server")]
-            self.servers[4] = Pasc(port + 30, 4, self.servers[1].directory, self.settings(4) + counts)
+            self.servers[4] = ensemble(self.settings(4), cluster, 4, self.ports)[-1]
 
     def line(self, n, role="participant"):
-        return f"server.{n}=127.0.0.1:{self.port + 4 + n}:{self.port + 10 * n - 9}:{role};127.0.0.1:{self.port + 10 * n - 10}"
+        return f"server.{n}=127.0.0.1:{self.ports + n}:{self.ports + 10 * n + 1}:{role};127.0.0.1:{self.ports + 10 * n}"
 
     def settings(self, size):
         lines = [self.line(n) for n in range(1, size + 1)]
         return ["process.server.params.reconfig_enabled=true", f"process.server.params.servers={lines}"]
 
     def connect(self, n):
-        return Connection(self.servers[n].wait(60).port)
+        return Connection(self.servers[n].wait().port)
 
     def ask(self, n, joining=None, leaving=None, members=None, version=-1, password="super:test"):
         """Sends a request to server `n`, and returns the error and the body of the answer."""
@@ -59,7 +59,7 @@ class Operator:
     def restart(self, *chosen):
         """Kills all servers, and checks that these alone work."""
         for server in self.servers.values():
-            server.stop(kill=True)
+            server.kill()
         for n in chosen:
             self.servers[n].start()
         for n in chosen:
@@ -68,25 +68,21 @@ class Operator:
             assert all(client.call("exists", text(path) + b"\0")[0] == 0 for path in self.written)
 
     def leader(self):
-        return next(n for n in self.running() if self.servers[n].wait(60).metrics("leads") == [1])
+        return next(n for n in self.running() if self.servers[n].wait().metrics("leads") == [1])
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--port", type=int, default=26110, help="the first of 40 free ports; the tens are 10 [default: 26110]")
     add_cluster(parser)
     options = parser.parse_args()
-    operator = Operator(options.port, options.cluster)
+    isolate()
+    operator = Operator(options.cluster)
     with serving([operator.servers[n] for n in (1, 2, 3)]):
-        try:
-            refuse(operator)
-            leave_and_return(operator)
-            if 4 in operator.servers:
-                replace(operator)
-        finally:
-            if 4 in operator.servers:
-                operator.servers[4].remove()
-    measure.verdict(True, "all changes took effect and survived restarts")
+        refuse(operator)
+        leave_and_return(operator)
+        if 4 in operator.servers:
+            replace(operator)
+    verdict(True, "all changes took effect and survived restarts")
 
 
 def refuse(operator):

@@ -4,11 +4,11 @@ others have lost their disks. In the end, all nodes must still be there."""
 
 import argparse
 import itertools
-import shutil
 import time
 
 from client import Connection, buffer, number, text
-from servers import add_cluster, ensemble, measure, serving
+from harness import PATIENCE_SECONDS, heading, isolate, row, serving, verdict
+from harness.zookeeper import add_cluster, ensemble
 from versus import fill
 
 
@@ -17,38 +17,38 @@ def main():
     parser.add_argument("--nodes", type=int, default=200_000, help="how many nodes to create [default: 200000]")
     parser.add_argument("--flat", action="store_true", help="give all nodes the same parent")
     parser.add_argument("--size", type=int, default=3, choices=[3, 5], help="how many servers there are [default: 3]")
-    parser.add_argument("--port", type=int, default=24610, help="the first of 50 free ports; the tens are 10 [default: 24610]")
     add_cluster(parser)
     options = parser.parse_args()
-    with serving(ensemble(options.port, (), options.cluster, options.size)) as servers:
+    isolate()
+    with serving(ensemble((), options.cluster, options.size)) as servers:
         start = time.monotonic()
         fill(servers[0], options.nodes, "-" if options.flat else "/")
         print(f"created {options.nodes:,} nodes in {time.monotonic() - start:.1f} s")
-        measure.heading("server", "copying took", "writes meanwhile", "longest wait")
+        heading("server", "copying took", "writes meanwhile", "longest wait")
         for victim, other in zip(servers, servers[1:] + servers):
             replace(victim, Connection(other.port), options.nodes)
         counts = [count(Connection(server.port), options.nodes, options.flat) for server in servers]
-    measure.verdict(set(counts) == {options.nodes}, f"every server has to have all {options.nodes:,} nodes")
+    verdict(set(counts) == {options.nodes}, f"every server has to have all {options.nodes:,} nodes")
 
 
 def replace(victim, client, nodes):
-    victim.stop(kill=True)
-    if victim.node == 1:
+    victim.kill()
+    if victim.number == 1:
         # This is more than the others can buffer for it.
         for _ in range(2500):
             write(client, bytes(10_000))
     else:
-        shutil.rmtree(victim.data)
+        victim.wipe()
     client.send("ping")
     zxid = client.receive()[1]
     victim.start()
     times = [time.monotonic()]
     while len(times) % 100 or not has_tree(victim, nodes, zxid):
-        assert times[-1] < times[0] + 120, f"the server does not catch up:\n{victim.log()}"
+        assert times[-1] < times[0] + PATIENCE_SECONDS, "the server does not catch up"
         write(client, b"x")
         times.append(time.monotonic())
     longest = max(b - a for a, b in itertools.pairwise(times))
-    measure.row(victim.node, f"{times[-1] - times[0]:.1f} s", len(times) - 1, f"{1000 * longest:.0f} ms")
+    row(victim.number, f"{times[-1] - times[0]:.1f} s", len(times) - 1, f"{1000 * longest:.0f} ms")
 
 
 def count(client, nodes, is_flat):
@@ -65,7 +65,7 @@ def write(client, data):
 def has_tree(server, nodes, zxid):
     """With stores, a server can answer before the store on its node has the tree."""
     is_complete = min(server.metrics("nodes"), default=0) > nodes and all(server.metrics("is_right"))
-    return is_complete and min(server.metrics("zxid"), default=0) >= zxid and server.word(b"isro") == b"rw"
+    return is_complete and min(server.metrics("zxid"), default=0) >= zxid and server.is_up()
 
 
 if __name__ == "__main__":

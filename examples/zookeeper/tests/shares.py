@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """Measures ensembles of three servers, ours and Debian's, with different shares of writes.
 
-    python3 shares.py --svg shares.svg
-
 Clients read and write nodes with 1 KiB of data. All servers sync each write to disk. Only one ensemble has clients at a time.
 The speed of a virtual machine drifts, so each ratio is the median over pairs of samples that were taken one after the other.
 """
 
-import argparse
 import json
 import os
 import pathlib
@@ -16,14 +13,15 @@ import statistics
 import subprocess
 import sys
 
-from servers import DEBIAN, ENSEMBLES, Debian, measure, serving
+from harness import argument_parser, isolate, pasc_json, serving
+from harness.zookeeper import DEBIAN, ENSEMBLES, Debian
 
 ORDER = ["external, plain", "external", "internal, plain", "internal", DEBIAN]
 PAIRS = [("external", "external, plain"), ("internal", "internal, plain"), ("internal", DEBIAN)]
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argument_parser(__doc__)
     parser.add_argument("--shares", default="0,25,50,75,100", help="percentages of writes [default: 0,25,50,75,100]")
     parser.add_argument("--only", choices=ENSEMBLES, help="compare only this ensemble with ZooKeeper")
     parser.add_argument("--clients", type=int, default=96, help="clients of all three servers together [default: 96]")
@@ -31,13 +29,12 @@ def main():
     parser.add_argument("--seconds", type=int, default=5, help="how long to measure each time; enough for two snapshots [default: 5]")
     parser.add_argument("--warmup", type=int, default=120, help="seconds in which Java optimizes its code [default: 120]")
     parser.add_argument("--rounds", type=int, default=10, help="how often to measure; the median counts [default: 10]")
-    parser.add_argument("--port", type=int, default=20110, help="the first of 500 free ports; the tens are 10 [default: 20110]")
     parser.add_argument("--json", help="write all samples to this file")
-    parser.add_argument("--svg", help="draw the results in this file")
     options = parser.parse_args()
+    isolate()
     shares = [int(share) for share in options.shares.split(",")]
     order = [name for name in ORDER if options.only in (None, name) or name == DEBIAN]
-    running = {name: start(options.port + 100 * index) for index, (name, start) in enumerate(ENSEMBLES.items()) if name in order}
+    running = {name: build() for name, build in ENSEMBLES.items() if name in order}
     written = dict.fromkeys(running, 0)
     samples = {name: {share: [] for share in shares} for name in running}
     with serving(sum(running.values(), [])):
@@ -59,21 +56,19 @@ def main():
         print(f"\n{name}: a server writes {written[name] / writes:,.0f} bytes to disk for each write")
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
-    if options.svg:
-        pathlib.Path(options.svg).write_text(draw(shares, results))
 
 
 def sample(options, servers, share, seconds, attempts=3):
     """Requests per second, and their median and 99th percentile latency in milliseconds."""
     load = ["--load", "zookeeper=" + ",".join(server.address for server in servers), "--size", 1024, "--writes", share]
     try:
-        report = measure.pasc("bench", *load, "--clients", options.clients, "--keys", options.keys, "--for", f"{seconds}s", "--warmup", "0s")
+        report = pasc_json("bench", *load, "--clients", options.clients, "--keys", options.keys, "--for", f"{seconds}s", "--warmup", "0s")
     except subprocess.CalledProcessError:
         # ZooKeeper occasionally drops a connection under this load. If our servers do, the run fails.
         if not isinstance(servers[0], Debian) or attempts == 1:
             raise
         print("repeating this sample of ZooKeeper", file=sys.stderr)
-        return sample(options, [server.wait(60) for server in servers], share, seconds, attempts - 1)
+        return sample(options, [server.wait() for server in servers], share, seconds, attempts - 1)
     return report["per_second"], report["latency_us"]["p50"] / 1000, report["latency_us"]["p99"] / 1000
 
 
@@ -85,7 +80,7 @@ def disk_bytes(servers):
     statistics_file = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
     if statistics_file.exists():
         return 512 * int(statistics_file.read_text().split()[6]) / len(servers)
-    counters = (pathlib.Path(f"/proc/{server.process.pid}/io").read_text() for server in servers)
+    counters = (pathlib.Path(f"/proc/{server.pid}/io").read_text() for server in servers)
     return statistics.mean(int(re.search(r"^write_bytes: (\d+)", text, re.MULTILINE)[1]) for text in counters)
 
 
@@ -103,44 +98,6 @@ def print_table(shares, results):
     for share in shares:
         cells = ("{:,.0f}/s, {:.1f} / {:.0f} ms".format(*of[share]) for of in results.values())
         print(f"| {share} % |", " | ".join(cells), "|")
-
-
-COLOURS = ["#c2255c", "#e8590c", "#e599b5", "#f2b48c", "#1f6fd6"]
-STYLE = (
-    "text{font:12px system-ui,sans-serif;fill:#1b1f24}.ground{fill:#fff}.grid{stroke:#d0d7de}polyline{fill:none;stroke-width:2}"
-    ".middle{text-anchor:middle}.end{text-anchor:end}.title{font-weight:600}"
-    "@media (prefers-color-scheme:dark){text{fill:#e6edf3}.ground{fill:#0d1117}.grid{stroke:#30363d}}"
-)
-
-
-def draw(shares, results):
-    parts = [
-        '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 330" role="img" aria-label="Throughput and latency by share of writes">',
-        f'<style>{STYLE}</style><rect class="ground" width="100%" height="100%"/>',
-    ]
-    for index, title in enumerate(["thousand requests per second", "median latency in ms"]):
-        scale = 1000 if index == 0 else 1
-        left, right, top, bottom = 40 + 370 * index, 360 + 370 * index, 40, 250
-        most = max(of[share][index] for of in results.values() for share in shares) / scale
-        step = next(step for step in (0.5, 1, 2, 5, 10, 20, 50, 100, 1000) if most / step <= 8)
-        most = step * (most // step + 1)
-        parts.append(f'<text class="title" x="{left}" y="20">{title}</text>')
-        for line in range(round(most / step) + 1):
-            y = bottom - (bottom - top) * line * step / most
-            parts.append(f'<line class="grid" x1="{left}" x2="{right}" y1="{y:.1f}" y2="{y:.1f}"/>')
-            parts.append(f'<text class="end" x="{left - 6}" y="{y + 4:.1f}">{line * step:g}</text>')
-        place = {share: left + (right - left) * share / 100 for share in shares}
-        for share, x in place.items():
-            parts.append(f'<text class="middle" x="{x:.1f}" y="{bottom + 16}">{share} %</text>')
-        for colour, of in zip(COLOURS, results.values()):
-            points = (f"{place[share]:.1f},{bottom - (bottom - top) * of[share][index] / scale / most:.1f}" for share in shares)
-            parts.append(f'<polyline stroke="{colour}" points="{" ".join(points)}"/>')
-    parts.append('<text class="middle" x="385" y="286">share of writes</text>')
-    for index, (colour, name) in enumerate(zip(COLOURS, results)):
-        x = 40 + 140 * index
-        parts.append(f'<line x1="{x}" x2="{x + 18}" y1="310" y2="310" stroke="{colour}" stroke-width="3"/>')
-        parts.append(f'<text x="{x + 24}" y="314">{name}</text>')
-    return "\n".join(parts + ["</svg>"]) + "\n"
 
 
 if __name__ == "__main__":

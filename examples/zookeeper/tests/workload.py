@@ -14,12 +14,12 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, NoNodeError, SessionExpiredError, SessionMovedError
 from kazoo.handlers.threading import KazooTimeoutError, SequentialThreadingHandler
 
-from failover import SHARED, check_history
-from servers import measure
+from harness import wait_for
 
 # After these, a request may or may not have been executed.
 INTERRUPTIONS = (ConnectionLoss, SessionExpiredError, SessionMovedError, KazooTimeoutError)
 LONG_SESSION_SECONDS = 30
+SHARED = "/shared"
 
 
 class SplittingSocket(socket.socket):
@@ -45,7 +45,7 @@ class SplittingHandler(SequentialThreadingHandler):
 
 
 def kazoo(servers, session_seconds=LONG_SESSION_SECONDS, handler=None):
-    hosts = ",".join(f"{server.host}:{server.port}" for server in servers)
+    hosts = ",".join(server.address for server in servers)
     return KazooClient(hosts, session_seconds, handler=handler, connection_retry={"max_tries": -1, "max_delay": 0.3})
 
 
@@ -73,7 +73,9 @@ class Writer(Worker):
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.tried, self.acknowledged = set(), set()
-        self.writes, self.reads = [], []  # as `check_history` expects them
+        self.writes = []  # of the shared node: version, start, end and data
+        self.reads = []  # version and data
+        self.seen = {}  # by session: the latest version that it has written or read
         self.spans = []  # start and end of every acknowledged write
 
     def step(self, session):
@@ -82,19 +84,34 @@ class Writer(Worker):
         start = time.monotonic()
         self.client.create(f"/nodes/{name}", content(name))
         self.acknowledged.add(name)
-        middle = time.monotonic()
-        self.spans.append((start, middle))
-        version = self.client.set(SHARED, name.encode()).version
-        self.writes.append((version, middle, time.monotonic(), name.encode()))
-        self.spans.append((middle, time.monotonic()))
-        data, stat = self.client.get(SHARED)
+        self.spans.append((start, time.monotonic()))
+        data, stat = self.client.get(SHARED, watch=lambda _: None)
         self.reads.append((stat.version, data))
         if (self.client.client_id or [None])[0] == session:
-            assert stat.version >= version, f"read version {stat.version} after writing {version}"
+            assert stat.version >= self.seen.get(session, 0), f"read version {stat.version} after {self.seen[session]}"
+            self.seen[session] = stat.version
+        start = time.monotonic()
+        self.seen[session] = self.client.set(SHARED, name.encode()).version
+        self.writes.append((self.seen[session], start, time.monotonic(), name.encode()))
+        self.spans.append((start, time.monotonic()))
+        # Callbacks run later in another thread, but kazoo forgets a watch as soon as its event arrives.
+        assert not self.client._data_watchers.get(SHARED), "a write was answered before the watch fired"
 
     def has_written_since(self, moment):
         assert self.is_alive(), f"the client {self.name} failed"
         return bool(self.spans) and self.spans[-1][0] > moment
+
+
+def check_history(writers):
+    """Versions give the order of writes. It has to agree with real time, and with what was read."""
+    writes = sorted(write for writer in writers for write in writer.writes)
+    written = {version: data for version, _, _, data in writes}
+    assert len(written) == len(writes), "two writes have the same version"
+    starts = itertools.accumulate((start for _, start, _, _ in writes), max)
+    assert all(end > start for (_, _, end, _), start in zip(writes, starts, strict=True)), "a write was ordered after one that began later"
+    for version, data in (read for writer in writers for read in writer.reads):
+        assert written.setdefault(version, data) == data, f"version {version} has two values"
+    assert len(set(written.values())) == len(written), "a write happened twice"
 
 
 def content(name):
@@ -163,13 +180,13 @@ class Workload:
 
     One more writer moves between the servers. All of them split their requests at random."""
 
-    def __init__(self, servers, patience, seed=1, lock_session_seconds=LONG_SESSION_SECONDS, pause_seconds=0.2):
+    def __init__(self, servers, patience, seed=1, pause_seconds=0.2, session_seconds=LONG_SESSION_SECONDS, lock_session_seconds=None):
         logging.getLogger("kazoo").setLevel(logging.CRITICAL)
         self.servers, self.patience = servers, patience
         chance = random.Random(seed)
 
-        def client(hosts, session_seconds=LONG_SESSION_SECONDS):
-            return kazoo(hosts, session_seconds, SplittingHandler(chance.random()))
+        def client(hosts, seconds=None):
+            return kazoo(hosts, seconds or session_seconds, SplittingHandler(chance.random()))
 
         self.writer_of = {server: Writer(server.name, client([server]), pause_seconds) for server in servers}
         self.writers = [*self.writer_of.values(), Writer("roaming", client(servers), pause_seconds)]
@@ -228,7 +245,7 @@ class Workload:
         def are_held():
             return all(any(last > start for _, last in holder.holds.copy().values()) for holder, _ in self.locks.values())
 
-        measure.wait_for("clients to get their locks", are_held, self.patience + LONG_SESSION_SECONDS)
+        wait_for("clients to get their locks", are_held, self.patience + LONG_SESSION_SECONDS)
 
     def check_locks(self):
         for path, (holder, rival) in self.locks.items():
@@ -273,7 +290,7 @@ class Workload:
             worker.client.close()
         # The trees keep changing until then.
         seconds = self.patience + LONG_SESSION_SECONDS
-        measure.wait_for("all sessions to end", lambda: not self.ask(self.servers[0], has_ephemeral_nodes), seconds)
+        wait_for("all sessions to end", lambda: not self.ask(self.servers[0], has_ephemeral_nodes), seconds)
         self.check_locks()
         self.check_writes()
         check_history(self.writers)

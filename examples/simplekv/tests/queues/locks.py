@@ -5,8 +5,9 @@ import threading
 import time
 
 import redis
-from common import DEADLINE_SECONDS, PORTS, wait_for
 from redis.exceptions import LockNotOwnedError
+
+from common import DEADLINE_SECONDS, PORTS, wait_for
 
 HOUR = 3600
 ROUNDS = 30

@@ -3,8 +3,9 @@
 import concurrent.futures
 
 import limits
-from common import PORTS, wait_for
 from limits.strategies import FixedWindowRateLimiter, MovingWindowRateLimiter, SlidingWindowCounterRateLimiter
+
+from common import PORTS, wait_for
 
 # A window begins with its first hit, so this one cannot end during the test.
 DAILY = limits.parse("200/day")

@@ -10,9 +10,10 @@ import pathlib
 
 import redis
 import rq
-from common import DEADLINE_SECONDS, PORTS, wait_for
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
+
+from common import DEADLINE_SECONDS, PORTS, wait_for
 
 JOBS = 1000
 HOUR = 3600

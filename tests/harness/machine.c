@@ -1,4 +1,4 @@
-// Preloaded into a node to give it a wrong wall clock and a slow disk. See machine.py.
+// Preloaded into a node to give it a wrong wall clock and a slow disk. See faults.py.
 
 #define _GNU_SOURCE
 #include <dlfcn.h>

@@ -15,22 +15,29 @@ import statistics
 import sys
 import threading
 import time
+from collections.abc import Callable, Iterator, Mapping
+from multiprocessing.synchronize import Event
 
-import measure
+from .node import pasc_json
+from .report import argument_parser, heading, row
+from .server import PATIENCE_SECONDS, Server
 
 IDLE = 10_000
-LONGEST = 300       # seconds after which an attack stops by itself
+# The seconds after which an attack stops by itself
+LONGEST = 300
+
+Attack = Callable[[int, Event], None]
 
 
-def parser(description, attacks):
-    found = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+def parser(description: str, attacks: Mapping[str, Attack]) -> argparse.ArgumentParser:
+    found = argument_parser(description)
     found.add_argument("--seconds", type=int, default=1, help="how long to measure each time [default: 1]")
     found.add_argument("--rounds", type=int, default=3, help="how often to measure each attack; the median counts [default: 3]")
     found.add_argument("--only", action="append", choices=attacks, help="try only this attack")
     return found
 
 
-def idle(port, is_ready):
+def idle(port: int, is_ready: Event) -> None:
     """Connects 10,000 times, and then does nothing."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
@@ -41,7 +48,7 @@ def idle(port, is_ready):
         time.sleep(LONGEST)
 
 
-def garbage(port, is_ready, invalid):
+def garbage(port: int, is_ready: Event, invalid: list[bytes]) -> None:
     """Sends invalid requests and random bytes, up to 200 times a second."""
     is_ready.set()
     while True:
@@ -52,10 +59,10 @@ def garbage(port, is_ready, invalid):
         time.sleep(0.005)
 
 
-def flood(connection, is_ready, requests):
+def flood(connection: socket.socket, is_ready: Event, requests: bytes) -> None:
     """Sends requests as fast as the server takes them, without waiting for replies."""
 
-    def discard():
+    def discard() -> None:
         while connection.recv(1 << 20):
             pass
 
@@ -66,29 +73,29 @@ def flood(connection, is_ready, requests):
         connection.sendall(requests)
 
 
-def run(options, attacks, protocol, servers):
-    """Prints a table. `servers` has a port and a process for each name. Returns the rates kept, by name and attack."""
-    measure.heading("attack", "server", "rate kept", "memory before", "peak so far")
-    kept = {name: {} for name in servers}
+def run(options: argparse.Namespace, attacks: Mapping[str, Attack], protocol: str, servers: list[Server]) -> dict[str, float]:
+    """Prints a table. Returns the share of its rate that the first server keeps under each attack."""
+    heading("attack", "server", "rate kept", "memory before", "peak so far")
+    kept: dict[str, float] = {}
     for attack in options.only or attacks:
-        for name, (port, process) in servers.items():
-            before = measure.memory_bytes(process)
-            kept[name][attack] = share_kept(options, attacks[attack], protocol, port)
-            peak = measure.memory_bytes(process, "VmHWM")
-            measure.row(attack, name, f"{kept[name][attack]:.2f}", f"{before / 1e6:.0f} MB", f"{peak / 1e6:.0f} MB")
+        for server in servers:
+            before = server.memory_bytes()
+            share = share_kept(options, attacks[attack], protocol, server.port)
+            row(attack, type(server).__name__, f"{share:.2f}", f"{before / 1e6:.0f} MB", f"{server.memory_bytes('VmHWM') / 1e6:.0f} MB")
+            kept.setdefault(attack, share)
     return kept
 
 
-def share_kept(options, attack, protocol, port):
-    def rate():
+def share_kept(options: argparse.Namespace, attack: Attack, protocol: str, port: int) -> float:
+    def rate() -> float:
         load = ["--load", f"{protocol}=127.0.0.1:{port}", "--clients", 8]
-        return measure.pasc("bench", *load, "--for", f"{options.seconds}s", "--warmup", "200ms")["per_second"]
+        return float(pasc_json("bench", *load, "--for", f"{options.seconds}s", "--warmup", "200ms")["per_second"])
 
     shares, before = [], rate()
     for _ in range(options.rounds):
         with attacked(attack, port):
             during = rate()
-        time.sleep(0.5)             # the server closes the connections
+        time.sleep(0.5)  # the server closes the connections
         after = rate()
         shares.append(2 * during / (before + after))
         before = after
@@ -96,12 +103,12 @@ def share_kept(options, attack, protocol, port):
 
 
 @contextlib.contextmanager
-def attacked(attack, port):
+def attacked(attack: Attack, port: int) -> Iterator[None]:
     is_ready = multiprocessing.Event()
     attacker = multiprocessing.Process(target=bounded, args=[attack, port, is_ready], daemon=True)
     attacker.start()
     try:
-        if not is_ready.wait(60):
+        if not is_ready.wait(PATIENCE_SECONDS):
             sys.exit(f"the attack `{attack.__name__}` does not start")
         time.sleep(0.5)
         yield
@@ -110,6 +117,6 @@ def attacked(attack, port):
         attacker.join()
 
 
-def bounded(attack, *arguments):
+def bounded(attack: Attack, port: int, is_ready: Event) -> None:
     signal.alarm(LONGEST)
-    attack(*arguments)
+    attack(port, is_ready)

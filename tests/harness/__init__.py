@@ -1,0 +1,29 @@
+"""Runs real servers for tests and benchmarks, on Linux.
+
+A script calls `isolate`, builds servers with `harness.zookeeper` or `harness.simplekv`, and runs them with `serving`. Folders with
+scripts have a symbolic link to this package. The variable PASC names the binary to test."""
+
+from .node import EXAMPLES, PASC, Node, pasc_json
+from .report import argument_parser, heading, row, timing_verdict, verdict
+from .sandbox import ROOT, free_ports, isolate, new_directory
+from .server import PATIENCE_SECONDS, Server, serving, wait_for
+
+__all__ = [
+    "EXAMPLES",
+    "PASC",
+    "PATIENCE_SECONDS",
+    "ROOT",
+    "Node",
+    "Server",
+    "argument_parser",
+    "free_ports",
+    "heading",
+    "isolate",
+    "new_directory",
+    "pasc_json",
+    "row",
+    "serving",
+    "timing_verdict",
+    "verdict",
+    "wait_for",
+]

@@ -1,0 +1,76 @@
+"""Builds earlier versions of pasc from git's history, into target/released/COMMIT. A binary that is already there is used as it is."""
+
+import argparse
+import fcntl
+import os
+import shutil
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+from typing import NamedTuple
+
+from .sandbox import ROOT
+
+LAST_RELEASE = "f4d0b75"
+PROFILE, PROFILE_FOLDER = "release", "release"
+
+
+class Release(NamedTuple):
+    binary: str
+    examples: Path
+
+
+def add_release(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--release", default=LAST_RELEASE, metavar="COMMIT", help="the version to upgrade from [default: %(default)s]")
+
+
+def is_in_history(commit: str) -> bool:
+    return subprocess.run(["git", "cat-file", "-e", f"{commit}^{{commit}}"], cwd=ROOT, capture_output=True).returncode == 0
+
+
+def release(commit: str = LAST_RELEASE) -> Release:
+    """Call this before `isolate`, because Cargo may need the network."""
+    folder = ROOT / "target/released" / commit
+    source, binary = folder / "source", folder / "pasc"
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not source.exists():
+            extract(commit, source)
+        if not binary.exists():
+            build(source, binary)
+    return Release(str(binary), source / "examples")
+
+
+def extract(commit: str, source: Path) -> None:
+    if not is_in_history(commit):
+        sys.exit(f"error: this checkout does not have the commit {commit}; try `git fetch --unshallow`")
+    partial = source.with_name("partial")
+    partial.mkdir(exist_ok=True)
+    subprocess.run(["tar", "-xC", partial], input=subprocess.check_output(["git", "archive", commit], cwd=ROOT), check=True)
+    partial.rename(source)
+
+
+def build(source: Path, binary: Path) -> None:
+    """Starts from a copy of the dependencies that this checkout has built. Sharing their folder would overwrite this checkout's crates."""
+    target = source.with_name("target")
+    for name in (".fingerprint", "build", "deps"):
+        if (built := ROOT / "target" / PROFILE_FOLDER / name).exists():
+            others = shutil.ignore_patterns("pasc*", "libpasc*")
+            shutil.copytree(built, target / PROFILE_FOLDER / name, ignore=others, copy_function=copy_library, dirs_exist_ok=True)
+    # Optimising takes most of the time, and only the virtual machine needs it under a light load.
+    optimised = tomllib.loads((source / "Cargo.toml").read_text()).get("profile", {}).get(PROFILE, {}).get("package", {})
+    slow = [name for name in optimised if name.startswith("pasc") and name != "pasc-vm"]
+    command = ["cargo", "build", "--quiet", "--locked", "--profile", PROFILE, "--target-dir", str(target)]
+    # A node needs no optional crates. With `--workspace`, the dependencies keep the features that they were built with.
+    command += ["--workspace", "--bin", "pasc", "--no-default-features", "--features", "pasc/lua"]
+    subprocess.run([*command, *(f"--config=profile.{PROFILE}.package.{name}.opt-level=0" for name in slow)], cwd=source, check=True)
+    (target / PROFILE_FOLDER / "pasc").rename(binary)
+    shutil.rmtree(target)
+
+
+def copy_library(source: str, target: str) -> None:
+    """Leaves out test programs, which are large."""
+    if not (Path(source).parent.name == "deps" and "." not in os.path.basename(source)):
+        shutil.copy2(source, target)
