@@ -2,7 +2,6 @@
 
 use pasc_host::timers;
 use pasc_lang::{Expected, StepKind, TestCase};
-use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::{
     Failure, Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential,
@@ -205,36 +204,4 @@ impl<M: Mode> Runner<'_, M> {
             frame.destination
         )
     }
-}
-
-/// Sends the message `Go` to a new process. Returns how the handler ended, and the state after it.
-pub(crate) fn go<M: Mode>(program: &Program) -> (Result<(), ErrorCode>, Vec<Value>) {
-    let text = &program.debug.source_text;
-    let go = program.find_message("Go").unwrap();
-    let header = Header {
-        fingerprint: program
-            .types
-            .fingerprint(program.message_record(go).unwrap()),
-        incarnation: 0,
-        number: 1,
-        sender: b"test",
-        destination: b"p",
-    };
-    let frame = frame::build(&header, &[]).unwrap();
-    let mut process: Process<M> = Process::start(program, &Options::reproducible("p"))
-        .unwrap_or_else(|error| panic!("{error}\n{text}"));
-    let ended = match process.handle(&Input::new(1, 0, &frame)) {
-        Ok(Handled::Done { .. }) => Ok(()),
-        Err(Failure::Error(error)) => Err(error.code),
-        other => panic!("{other:?}\n{text}"),
-    };
-    (ended, state(&mut process))
-}
-
-/// The values of the state variables.
-pub(crate) fn state<M: Mode>(process: &mut Process<M>) -> Vec<Value> {
-    let Value::Record(variables) = process.state().unwrap() else {
-        unreachable!("the state is a record")
-    };
-    variables
 }

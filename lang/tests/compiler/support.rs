@@ -57,31 +57,3 @@ pub(crate) fn without_debug(program: Program) -> Program {
     let debug = pasc_vm::program::Debug::default();
     Program { debug, ..program }
 }
-
-/// The formatted source compiles to the same program, and formatting it again changes nothing.
-pub(crate) fn assert_formatting_changes_nothing(source: &SourceFile, before: &Program) {
-    let formatted = pasc_lang::format(source);
-    let formatted = formatted.unwrap_or_else(|error| panic!("{error:?}\n{}", source.text));
-    let after = SourceFile::new(&source.name, formatted).with_modules(source.modules.clone());
-    let texts = format!("{}\n{}", source.text, after.text);
-    let twice = pasc_lang::format(&after);
-    assert_eq!(twice.as_ref(), Ok(&after.text), "{texts}");
-    let (before, after) = (before.clone(), program(&after));
-    assert_eq!(without_debug(before), without_debug(after), "{texts}");
-}
-
-/// The random numbers of the model tests: xorshift.
-pub(crate) struct Random(u64);
-
-impl Random {
-    pub(crate) fn new(seed: u32) -> Self {
-        Random(u64::from(seed).wrapping_mul(0x9e37_79b9_7f4a_7c15))
-    }
-
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 % bound as u64) as usize
-    }
-}

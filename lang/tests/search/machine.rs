@@ -218,7 +218,9 @@ impl<M: Mode> Machine<'_, M> {
             let value = value.map_or("an invalid body".to_string(), |it| it.display(types, ty));
             format!("{value} to {:?}; ", frame.destination)
         });
-        let expected = outputs.iter().map(|(to, it)| format!("{it} to {to}; "));
+        let expected = outputs
+            .iter()
+            .map(|(to, it)| format!("{} to {to}; ", it.received()));
         mismatch("the output", found.collect(), expected.collect())
     }
 

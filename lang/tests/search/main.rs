@@ -11,6 +11,7 @@
 )]
 
 mod compare;
+mod large;
 mod machine;
 mod reference;
 mod short;

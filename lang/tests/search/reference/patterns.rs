@@ -47,7 +47,8 @@ impl<'p> Evaluator<'p> {
             }
         };
         for (at, pattern) in parts {
-            let place = place.map(|place| place.clone().then(Step::Part(at)));
+            let place =
+                place.map(|place| place.clone().then(Step::Part(value.parts().0.variant, at)));
             if !self.matches(pattern, &value.parts().1[at], place.as_ref())? {
                 return Ok(false);
             }

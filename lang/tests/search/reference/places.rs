@@ -25,8 +25,8 @@ pub(super) enum Root {
 #[derive(Clone)]
 pub(super) enum Step<'p> {
     Field(&'p str),
-    /// A part of a compound, by its position.
-    Part(usize),
+    /// A part of a compound that a pattern has matched: the variant, if it has one, and the position.
+    Part(Option<u8>, usize),
     Index(Value),
 }
 
@@ -75,7 +75,7 @@ impl<'p> Evaluator<'p> {
         for step in &place.path {
             value = match (&value, step) {
                 (_, Step::Field(name)) => value.parts().1[value.field(name)].clone(),
-                (_, Step::Part(at)) => value.parts().1[*at].clone(),
+                (_, Step::Part(variant, at)) => value.matched(*variant)[*at].clone(),
                 (Value::List(items), Step::Index(at)) => items[at.index(items.len())?].clone(),
                 (Value::Map(map), Step::Index(key)) => map.get(key).ok_or(ErrorCode::MissingKey)?,
                 (_, Step::Index(at)) => Value::Int(value.bytes()[at.index(value.len())?].into()),
@@ -90,7 +90,10 @@ impl<'p> Evaluator<'p> {
         for step in &place.path {
             let at = match (&*value, step) {
                 (_, Step::Field(name)) => value.field(name),
-                (_, Step::Part(at)) => *at,
+                (_, Step::Part(variant, at)) => {
+                    value.matched(*variant);
+                    *at
+                }
                 (Value::Map(map), Step::Index(key)) => {
                     map.position(key).ok_or(ErrorCode::MissingKey)?
                 }

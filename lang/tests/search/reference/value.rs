@@ -182,6 +182,16 @@ impl Value {
         }
     }
 
+    /// The parts of a value that a `var` pattern has matched. The checker guarantees that it is still the same variant.
+    pub(super) fn matched(&self, variant: Option<u8>) -> &[Value] {
+        let (shape, parts) = self.parts();
+        assert!(
+            shape.variant == variant,
+            "a `var` of a pattern is used after its value became {self}"
+        );
+        parts
+    }
+
     /// Which part of a record or tuple has this name.
     pub(super) fn field(&self, name: &str) -> usize {
         let named = self.parts().0.fields.iter().position(|it| it == name);
@@ -189,7 +199,7 @@ impl Value {
     }
 
     /// The value as it arrives in a message or parameter: with all sets and maps sorted.
-    pub(super) fn received(&self) -> Value {
+    pub(crate) fn received(&self) -> Value {
         let all = |items: &[Value]| Rc::new(items.iter().map(Value::received).collect());
         match self {
             Value::List(items) => Value::List(all(items)),
