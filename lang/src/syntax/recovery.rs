@@ -113,6 +113,10 @@ impl<'s> Builder<'s> {
     /// none after an unbalanced bracket, or after an error before a brace on the same
     /// line, within the same declaration; one on a line.
     pub(crate) fn report_syntax(&mut self) {
+        // Finding the lines takes a pass over all files of the program.
+        if self.syntax.is_empty() {
+            return;
+        }
         let chunk = |span: Span| {
             self.lexed
                 .item_starts
