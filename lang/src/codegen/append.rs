@@ -35,9 +35,10 @@ impl Code<'_, '_> {
         let Some((old, added)) = appended(place, value) else {
             return false;
         };
-        if !self.may_edit(place, old, value) {
+        if !self.may_edit(place, value) {
             return false;
         }
+        self.look_up(old);
         self.append(place, &added, span);
         true
     }
@@ -47,8 +48,11 @@ impl Code<'_, '_> {
         let Some((old, count)) = dropped(place, value) else {
             return false;
         };
-        if !self.may_edit(place, old, value) {
+        if !self.may_edit(place, value) {
             return false;
+        }
+        if !matches!(count.kind, ExprKind::Local(_) | ExprKind::Int(_)) {
+            self.look_up(old);
         }
         let (count, at) = (self.value(count), self.place_address(place));
         let drop = Instruction::DropFront {
@@ -62,17 +66,17 @@ impl Code<'_, '_> {
         true
     }
 
-    /// Whether an assignment whose `value` begins by reading the place, as `old`, may edit the place instead. It may if
-    /// the rest of the value changes neither the place nor its keys. If so, this emits the lookup of `old`, because a
-    /// missing key is reported before any error of the rest.
-    fn may_edit(&mut self, place: &Place, old: &Expr, value: &Expr) -> bool {
+    /// Whether an assignment whose value begins by reading the place may edit the place instead. It may if the rest of the
+    /// value changes neither the place nor its keys.
+    fn may_edit(&self, place: &Place, value: &Expr) -> bool {
         let matters = |root: &Root| *root == place.root || matches!(root, Root::Local(_));
-        if !self.generator.optimises || written_in_expr(self.module(), value).iter().any(matters) {
-            return false;
-        }
+        self.generator.optimises && !written_in_expr(self.module(), value).iter().any(matters)
+    }
+
+    /// Looks the old value up first, so that a missing key is reported before any error in the rest of the new value.
+    fn look_up(&mut self, old: &Expr) {
         let old = self.view(old, None);
         self.release(old);
-        true
     }
 
     /// Appends if the call is that of a list's `extend`; whether it is.

@@ -120,7 +120,7 @@ impl Code<'_, '_> {
         let callee = &self.module().functions[function.0];
         let cells: Vec<Option<Operand>> = arguments
             .iter()
-            .map(|argument| self.argument_cell(argument, span))
+            .map(|argument| self.register_of(argument).map(|_| self.take()))
             .collect();
         let row = self.registers.take_row_at(wanted);
         let register = |index: usize| Reg(row.0.wrapping_add(index as u8));
@@ -133,11 +133,12 @@ impl Code<'_, '_> {
                 self.compute_into(value, register(index));
             }
         }
+        let keys = self.argument_keys(arguments);
         for (index, (argument, cell)) in arguments.iter().zip(&cells).enumerate() {
             if let Argument::Place(place) = argument {
-                let at = match cell {
-                    Some(cell) => Operand::borrowed(cell.register),
-                    None => self.place_address(place),
+                let at = match cell.zip(self.register_of(argument)) {
+                    Some((cell, variable)) => self.lend_variable(variable, cell.register, span),
+                    None => self.address_at(place, &keys[index]),
                 };
                 self.settle(at, Some(register(index)), place.span);
             }
@@ -199,14 +200,12 @@ impl Code<'_, '_> {
         })
     }
 
-    /// New memory for a variable that lies in a register, where the function finds it.
-    fn argument_cell(&mut self, argument: &Argument, span: Span) -> Option<Operand> {
-        let register = self.register_of(argument)?;
-        let cell = self.new_words(1, None, span);
-        let src = Operand::borrowed(register);
-        let place = Operand::borrowed(cell.register);
-        self.write_word(Location::Memory(place, Offset(0)), src, span);
-        Some(cell)
+    /// Puts a variable that lies in a register into new memory, where the function finds it.
+    fn lend_variable(&mut self, variable: Reg, cell: Reg, span: Span) -> Operand {
+        let cell = self.new_words(1, Some(cell), span);
+        let place = Location::Memory(cell, Offset(0));
+        self.write_word(place, Operand::borrowed(variable), span);
+        cell
     }
 
     /// The variable has the value that the function left in its memory.

@@ -45,12 +45,13 @@ impl Code<'_, '_> {
                 slots[index] = self.lent_value(value, by_parts[index], &changed);
             }
         }
+        let keys = self.argument_keys(arguments);
         for (index, argument) in arguments.iter().enumerate() {
             if let Argument::Place(place) = argument {
                 slots[index] = match self.register_of(argument) {
                     Some(register) => (Slot::Register(register), false),
                     None => {
-                        let at = self.place_address(place);
+                        let at = self.address_at(place, &keys[index]);
                         (Slot::Place(at.register), at.temporary)
                     }
                 };

@@ -126,6 +126,22 @@ impl Code<'_, '_> {
         self.address(at, None, place.span)
     }
 
+    /// The keys of each `var` argument of a call. They all come before any of the places is looked up, because one of
+    /// them may change another argument.
+    pub(super) fn argument_keys(&mut self, arguments: &[Argument]) -> Vec<Vec<Operand>> {
+        let keys = |it: &Argument| {
+            it.place()
+                .map_or(Vec::new(), |place| self.keys(&place.path))
+        };
+        arguments.iter().map(keys).collect()
+    }
+
+    /// The address of a place whose keys are computed already; they are used up.
+    pub(super) fn address_at(&mut self, place: &Place, keys: &[Operand]) -> Operand {
+        let at = self.walk(place, place.path.len(), keys);
+        self.address(at, None, place.span)
+    }
+
     pub(super) fn place_location(&mut self, place: &Place) -> Location {
         let keys = self.keys(&place.path);
         self.walk(place, place.path.len(), &keys)

@@ -75,7 +75,7 @@ fn try_all(actions: &[Action], longest: u32) {
 
 /// The full search has one more action in each sequence.
 fn longest(usually: u32) -> u32 {
-    usually + u32::from(std::env::var_os("PASC_FULL").is_some())
+    usually + u32::from(std::env::var("PASC_FULL").is_ok_and(|it| it == "1"))
 }
 
 #[test]
