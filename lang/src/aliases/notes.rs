@@ -43,6 +43,13 @@ pub(crate) enum Choice {
     Copy,
 }
 
+impl Choice {
+    /// Whether a value with this choice is used where it lies.
+    pub(crate) fn is_view(self) -> bool {
+        matches!(self, Choice::Plain | Choice::Pinned)
+    }
+}
+
 /// The choices for a program, and warnings about the copies among them.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {

@@ -139,7 +139,6 @@ impl Code<'_, '_> {
         let (first, base, shape) = derived.filter(|_| !is_made).unwrap_or(whole);
         let before = self.open.len();
         self.block_statements(first);
-        let bounds = self.window_bounds(&turns.clause.window);
         let mut noted = self.noted(site, base.ty, span);
         let copied = self.copied_type(base.ty, shape, turns);
         let is_dear = copied.is_some_and(|ty| has_containers(&self.module().types, ty));
@@ -158,17 +157,22 @@ impl Code<'_, '_> {
             // A constant owns its value here, so nothing can change that.
             noted.choice = Choice::Plain;
         }
-        let view = match self.starts_reading(base) {
+        let window = &turns.clause.window;
+        let mut read = window.bounds.iter().map(|it| &it.value).chain([base]);
+        let view = match read.all(|it| self.starts_reading(it)) {
             true => self.reading(|code| code.view(base, None)),
             false => self.value(base),
         };
+        let bounds = self.window_bounds(window);
         let is_copied = noted.choice == Choice::Copy && !is_made;
         let is_partial = !is_list && (copied.is_none() || !turns.clause.window.bounds.is_empty());
         let values = match is_made || is_copied && is_partial {
             true => view,
             false => self.lend(noted, view, None, span),
         };
-        let resumes = noted.choice == Choice::Resume;
+        // A loop finds its way back through the variable, so it cannot resume in a value that was moved or copied from there.
+        let is_view = self.choice(self.site(base, Role::Value)).is_view();
+        let resumes = noted.choice == Choice::Resume && is_view;
         if is_list {
             self.elements(values, base, shape, resumes, turns);
         } else if is_copied && is_partial {

@@ -188,7 +188,7 @@ impl Code<'_, '_> {
     /// Notes where a constant comes from, so that a later use can still move the value out of there.
     pub(super) fn note_origin(&mut self, local: LocalId, value: &Expr) {
         let site = self.site(value, Role::Value);
-        let is_view = matches!(self.choice(site), Choice::Plain | Choice::Pinned);
+        let is_view = self.choice(site).is_view();
         self.origins[local.0] = None;
         if is_view && !self.body.locals[local.0].changeable && !self.is_scalar(value.ty) {
             self.origins[local.0] = self.fixed_path(value);

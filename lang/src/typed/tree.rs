@@ -443,7 +443,7 @@ pub(crate) enum Source {
 /// A range of an ordered map or set. The default is all of it, in ascending order.
 #[derive(Debug, Default)]
 pub(crate) struct Window {
-    /// Each narrows what those before it left. They are computed before the collection is read.
+    /// Each narrows what those before it left. They are computed after the collection is read.
     pub(crate) bounds: Vec<Bound>,
     pub(crate) reversed: bool,
 }
