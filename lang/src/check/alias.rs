@@ -1,13 +1,23 @@
 //! `var` in patterns: a name for a part of a variable, through which the part can be changed.
 //!
 //! With `Shape.Circle(var radius)`, `radius` is short for the value that the variable's circle holds. Once something
-//! could have replaced the circle, the name cannot be used any more: the part would belong to another variant.
+//! could have replaced the circle, the name cannot be used any more; `replaced.rs` checks that.
 
 use pasc_vm::types::TypeId;
 
 use crate::source::Span;
 use crate::syntax::ast::{self, PatternKind};
 use crate::typed::*;
+
+/// A `var` name in a pattern.
+#[derive(Clone, Debug)]
+pub(super) struct PartName {
+    pub(super) alias: Alias,
+    /// The variable that holds the value as the pattern saw it.
+    pub(super) subject: LocalId,
+    /// The guards of earlier arms that do not run for any value that its own arm matches.
+    pub(super) skipped_guards: Vec<Span>,
+}
 
 /// What a name is short for.
 #[derive(Clone, Debug)]
@@ -82,16 +92,6 @@ impl Alias {
 
     fn root_ty(&self) -> TypeId {
         self.path.first().map_or(self.ty, Step::inside)
-    }
-
-    /// Whether a change of the place could replace what this is a part of.
-    pub(super) fn depends_on(&self, place: &Place) -> bool {
-        let mut steps = place.path.iter().zip(&self.path);
-        let same = |(ours, theirs): (&PathStep, &Step)| match (ours, theirs) {
-            (PathStep::Field { index, .. }, Step::Field { index: other, .. }) => index == other,
-            _ => true,
-        };
-        self.root == place.root && place.path.len() < self.path.len() && steps.all(same)
     }
 }
 

@@ -68,6 +68,7 @@ impl Checker<'_> {
             option,
             ty: hint,
             fails_with: false,
+            sketch: None,
         }));
         let body = self.value_block(&attempt.body, hint);
         let outcome = self.scope.attempts.pop().flatten()?;
@@ -137,6 +138,16 @@ impl Checker<'_> {
         span: Span,
         out: &mut Vec<Statement>,
     ) -> Option<StatementKind> {
+        if let Some(value) = value
+            && let Some(Some(Outcome {
+                sketch: Some(_), ..
+            })) = self.scope.attempts.last()
+        {
+            let found = self.sketch(value);
+            let outcome = self.scope.attempts.last_mut()?.as_mut()?;
+            outcome.sketch = outcome.sketch.take().map(|known| known.merge(found));
+            return Some(StatementKind::Undo);
+        }
         let known = self.scope.attempts.last();
         let known = known.map(|outcome| outcome.as_ref().map(|it| (it.option, it.ty)));
         let expected = known.flatten().and_then(|(_, ty)| ty);

@@ -11,12 +11,7 @@ use crate::typed::*;
 impl Checker<'_> {
     /// A block without a value.
     pub(super) fn block(&mut self, block: &ast::Block) -> Option<Block> {
-        let before = self.scope.ended.len();
         let statements = self.in_block(block, |checker| checker.statements(&block.statements));
-        if leaves(block) && self.scope.loops == 0 {
-            // Nothing that comes after the block comes after this.
-            self.scope.ended.truncate(before);
-        }
         Some(Block::new(statements?))
     }
 
@@ -66,7 +61,7 @@ impl Checker<'_> {
         );
     }
 
-    fn statements(&mut self, statements: &[ast::Statement]) -> Option<Vec<Statement>> {
+    pub(super) fn statements(&mut self, statements: &[ast::Statement]) -> Option<Vec<Statement>> {
         let mut typed = Vec::new();
         let mut complete = true;
         for (index, statement) in statements.iter().enumerate() {
@@ -75,7 +70,11 @@ impl Checker<'_> {
             }
             complete &= self.statement(statement, &mut typed).is_some();
         }
-        complete.then_some(typed)
+        if !complete {
+            self.scope.remains = Some(Block::new(typed));
+            return None;
+        }
+        Some(typed)
     }
 
     /// Warns of what stands after a statement that leaves.

@@ -4,7 +4,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::alias::{Alias, has_alias};
 use super::checker::{Checker, all};
-use super::pattern::{Part, Taken, all_of, is_flat, lets};
+use super::pattern::{Part, Taken, all_of, is_flat, joined, lets};
 use super::shape::Shape;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
@@ -45,7 +45,7 @@ fn name_first(block: &mut Block, names: Vec<(LocalId, Expr)>) {
 struct Checked {
     arm: Arm,
     shapes: Vec<Shape>,
-    is_guarded: bool,
+    guard: Option<Span>,
     span: Span,
 }
 
@@ -159,11 +159,8 @@ impl Checker<'_> {
         bound.extend(whole);
         let mut arms = Vec::new();
         let mut complete = true;
-        let mut ended = Vec::new();
         for arm in &value.arms {
-            let arm = self.way(&mut ended, |checker| {
-                checker.scoped(|checker| checker.arm(arm, &part, asked))
-            });
+            let arm = self.scoped(|checker| checker.arm(arm, &part, asked, &arms));
             match arm {
                 Some(checked) => {
                     asked = asked.after(&checked.arm.block);
@@ -172,7 +169,6 @@ impl Checker<'_> {
                 None => complete = false,
             }
         }
-        self.scope.ended.extend(ended);
         if !complete {
             return None;
         }
@@ -205,7 +201,13 @@ impl Checker<'_> {
         }
     }
 
-    fn arm(&mut self, arm: &ast::Arm, part: &Part, asked: Asked) -> Option<Checked> {
+    fn arm(
+        &mut self,
+        arm: &ast::Arm,
+        part: &Part,
+        asked: Asked,
+        earlier: &[Checked],
+    ) -> Option<Checked> {
         let bool = self.names.basic.bool;
         let first = arm.patterns.first()?.span;
         let span = first.to(arm.patterns.last()?.span);
@@ -223,6 +225,9 @@ impl Checker<'_> {
                 self.report(Diagnostic::new(&codes::BAD_PATTERN, span, message).hint(hint));
                 shapes = None;
             }
+            if let Some(shape) = &shape {
+                self.skip_guards(&taken.aliases, shape, earlier);
+            }
             names = taken.names();
             alternatives.push(all_of(taken.tests, bool, pattern.span));
             shapes = shapes.zip(shape).map(|(mut shapes, shape)| {
@@ -230,13 +235,9 @@ impl Checker<'_> {
                 shapes
             });
         }
-        let either = |left: Expr, right: Expr| {
-            Expr::new(ExprKind::Or(left.into(), right.into()), bool, span)
-        };
-        let holds = alternatives.into_iter().reduce(either)?;
+        let holds = joined(alternatives, ExprKind::Or, span)?;
         let guard = arm.condition.as_ref();
         let guard = guard.map(|guard| self.expr_of(guard, bool));
-        let is_guarded = guard.is_some();
         let mut checked = Arm::new(holds, self.asked_block(&arm.body, asked)?);
         match guard {
             Some(guard) => checked.conditions.push(Condition {
@@ -248,9 +249,20 @@ impl Checker<'_> {
         Some(Checked {
             arm: checked,
             shapes: shapes?,
-            is_guarded,
+            guard: arm.condition.as_ref().map(|guard| guard.span),
             span,
         })
+    }
+
+    /// Tells the `var` names of a pattern which guards of earlier arms cannot have run before their arm.
+    fn skip_guards(&mut self, aliases: &[LocalId], shape: &Shape, earlier: &[Checked]) {
+        let is_apart = |arm: &&Checked| !arm.shapes.iter().any(|it| it.overlaps(shape));
+        for local in aliases {
+            if let Some(name) = &mut self.scope.locals[local.0].alias {
+                let apart = earlier.iter().filter(is_apart);
+                name.skipped_guards = apart.filter_map(|arm| arm.guard).collect();
+            }
+        }
     }
 
     /// The arms that can be taken; reports what they leave over.
@@ -263,7 +275,7 @@ impl Checker<'_> {
                 if self.adds(shape, &earlier, ty) {
                     adds = true;
                 }
-                if !checked.is_guarded {
+                if checked.guard.is_none() {
                     earlier.push(shape.clone());
                 }
             }
@@ -282,6 +294,8 @@ impl Checker<'_> {
             let hint = format!("add an arm `{missing} => …`");
             return self.reject(Diagnostic::new(&codes::NOT_EXHAUSTIVE, head, message).hint(hint));
         }
+        // The arms without a guard cover everything, so no arm after the last of them runs.
+        while kept.pop_if(|arm| arm.conditions.len() > 1).is_some() {}
         Some(kept)
     }
 
@@ -307,7 +321,7 @@ impl Checker<'_> {
     }
 
     /// A condition after a pattern that gave these names, in whose place its own come.
-    fn condition(
+    pub(super) fn condition(
         &mut self,
         condition: &ast::Condition,
         names: &mut Vec<(LocalId, Expr)>,
@@ -398,16 +412,13 @@ impl Checker<'_> {
 
     pub(super) fn if_statement(&mut self, value: &ast::If) -> Option<StatementKind> {
         let mut arms = Vec::new();
-        let mut ended = Vec::new();
         for (conditions, block) in &value.arms {
-            let asked = Asked::Effect;
-            arms.push(self.way(&mut ended, |it| it.condition_arm(conditions, block, asked)));
+            arms.push(self.condition_arm(conditions, block, Asked::Effect));
         }
         let otherwise = match &value.otherwise {
-            Some(block) => Some(self.way(&mut ended, |it| it.block(block))?),
+            Some(block) => Some(self.block(block)?),
             None => None,
         };
-        self.scope.ended.extend(ended);
         Some(StatementKind::If {
             arms: all(arms)?,
             otherwise,
@@ -423,10 +434,9 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         self.scope.values += 1;
         let mut arms = Vec::new();
-        let mut ended = Vec::new();
         for (conditions, block) in &value.arms {
             let asked = Asked::Value(hint);
-            let arm = self.way(&mut ended, |it| it.condition_arm(conditions, block, asked));
+            let arm = self.condition_arm(conditions, block, asked);
             // All arms have the type of the first.
             let ty = arm.as_ref().and_then(|arm| arm.block.value.as_ref());
             hint = hint.or(ty.map(|value| value.ty));
@@ -435,8 +445,7 @@ impl Checker<'_> {
         let otherwise = value
             .otherwise
             .as_ref()
-            .map(|block| self.way(&mut ended, |it| it.value_block(block, hint)));
-        self.scope.ended.extend(ended);
+            .map(|block| self.value_block(block, hint));
         self.scope.values -= 1;
         let Some(otherwise) = otherwise else {
             let message = "an `if` used as a value needs an `else`";

@@ -240,7 +240,8 @@ impl Checker<'_> {
                 self.reject(Diagnostic::new(&codes::WRONG_COUNT, name.span, message))
             }
             [values] => {
-                let values = self.expr(values, None)?;
+                let values_hint = self.collection_type(values, hint);
+                let values = self.expr(values, values_hint)?;
                 self.extreme_of(name, values, span)
             }
             [first, rest @ ..] => {

@@ -7,6 +7,7 @@ use super::checker::Checker;
 use super::instances::is_function;
 use super::place::Change;
 use super::scope::Region;
+use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
@@ -16,6 +17,8 @@ use crate::typed::*;
 /// A call that was checked.
 #[derive(Debug)]
 pub(super) struct Called {
+    /// What computes arguments ahead of the call.
+    pub(super) before: Vec<Statement>,
     pub(super) function: FunctionId,
     pub(super) arguments: Vec<Argument>,
     pub(super) result: Option<TypeId>,
@@ -23,28 +26,23 @@ pub(super) struct Called {
     pub(super) acts: bool,
 }
 
+impl Called {
+    /// The call as a statement, which drops its value.
+    pub(super) fn statement(mut self, span: Span) -> StatementKind {
+        let kind = StatementKind::Call(self.function, self.arguments);
+        if self.before.is_empty() {
+            return kind;
+        }
+        self.before.push(Statement { kind, span });
+        StatementKind::Block(Block::new(self.before))
+    }
+}
+
 /// What a call gives, checked or not.
 pub(super) enum Given<'e> {
     Written(&'e ast::Expr),
     Value(Expr),
     Place(Place),
-}
-
-impl Given<'_> {
-    /// Whether its type depends on what is asked for.
-    pub(super) fn is_flexible(&self) -> bool {
-        let Given::Written(expr) = self else {
-            return false;
-        };
-        match &expr.kind {
-            ast::ExprKind::Name(name) => name == "none",
-            // It may stand for an address.
-            ast::ExprKind::Text(_) => true,
-            ast::ExprKind::List(items) | ast::ExprKind::Set(items) => items.is_empty(),
-            ast::ExprKind::Map(entries) => entries.is_empty(),
-            _ => false,
-        }
-    }
 }
 
 impl<'a> Checker<'a> {
@@ -97,7 +95,7 @@ impl<'a> Checker<'a> {
             );
         };
         let kind = ExprKind::Call(called.function, called.arguments);
-        Some(Expr::new(kind, ty, span))
+        Some(Expr::new(kind, ty, span).after(called.before, span))
     }
 
     /// A method that is a function of the prelude.
@@ -197,6 +195,7 @@ impl<'a> Checker<'a> {
         }
         self.note_call(function, changed, span);
         complete.then_some(Called {
+            before: self.keys_first(&mut arguments)?,
             function,
             arguments,
             result: signature.result,
@@ -232,8 +231,8 @@ impl<'a> Checker<'a> {
         self.reject(self.mismatch(ty, value.ty, value.span))
     }
 
-    /// The types for which a generic function is called: those that its arguments, or else the
-    /// type that is asked for, have at their places. Arguments are checked on the way.
+    /// The types for which a generic function is called: those of its arguments, or else of the
+    /// type that is asked for, or else of its literals. Other arguments are checked on the way.
     fn chosen_types(
         &mut self,
         declared: &'a ast::Function,
@@ -246,11 +245,8 @@ impl<'a> Checker<'a> {
         let mut complete = true;
         for (argument, parameter) in given.iter_mut().zip(&declared.parameters) {
             let asks = mentions(&parameter.ty, parameters) && !is_function(&parameter.ty);
-            // Braces make an ordered collection only if they know that one is expected.
-            let waits = parameter.ty.name.text.starts_with("ordered_")
-                && chosen.iter().all(Option::is_some);
-            let asks = asks && !waits;
-            let Some(taken) = argument.take_if(|argument| asks && !argument.is_flexible()) else {
+            let waits = matches!(argument, Some(Given::Written(it)) if self.is_flexible(it));
+            let Some(taken) = argument.take_if(|_| asks && (parameter.changeable || !waits)) else {
                 continue;
             };
             let checked = match taken {
@@ -276,15 +272,25 @@ impl<'a> Checker<'a> {
         if let (Some(result), Some(hint)) = (&declared.result, hint) {
             self.unify(result, hint, parameters, &mut chosen);
         }
+        if !complete {
+            return None;
+        }
+        let mut sketches: Vec<Sketch> = chosen.iter().map(|ty| Sketch::from(*ty)).collect();
+        let mut failed = Vec::new();
         for (argument, parameter) in given.iter().zip(&declared.parameters) {
             if let Some(Given::Written(argument)) = argument
-                && matches!(argument.kind, ast::ExprKind::Text(_))
+                && chosen.contains(&None)
+                && !is_function(&parameter.ty)
+                && mentions(&parameter.ty, parameters)
             {
-                let text = self.names.basic.text;
-                self.unify(&parameter.ty, text, parameters, &mut chosen);
+                let sketch = self.sketch(argument);
+                failed.extend(sketch.has_failed().then_some(*argument));
+                self.learn(&parameter.ty, &sketch, parameters, &mut sketches);
             }
         }
-        if !complete {
+        let chosen: Vec<_> = sketches.iter().map(|it| self.default_type(it)).collect();
+        if chosen.contains(&None) && !failed.is_empty() {
+            self.find_errors(failed);
             return None;
         }
         self.bounded_types(parameters, chosen, name)
@@ -428,7 +434,7 @@ impl<'a> Checker<'a> {
 }
 
 /// Whether a type as it is written depends on one of these parameters.
-fn mentions(written: &ast::Type, parameters: &[ast::TypeParameter]) -> bool {
+pub(super) fn mentions(written: &ast::Type, parameters: &[ast::TypeParameter]) -> bool {
     let name = &written.name.text;
     let mut arguments = written.arguments.iter();
     parameters

@@ -12,12 +12,14 @@ use super::trees::ExprTypes;
 use super::uses::Uses;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::Names;
-use crate::source::Span;
+use crate::source::{SourceFile, Span};
 use crate::syntax::ast;
 
 /// Checks one program. Each of the other files adds the methods for one part of the language.
 pub(super) struct Checker<'a> {
     pub(super) names: Names<'a>,
+    /// The text of all files, for hints.
+    pub(super) source: &'a SourceFile,
     /// The body that is being checked.
     pub(super) scope: Scope,
     pub(super) functions: Functions,
@@ -47,9 +49,10 @@ pub(super) enum DefaultValue<'a> {
 }
 
 impl<'a> Checker<'a> {
-    pub(super) fn new(names: Names<'a>) -> Self {
+    pub(super) fn new(names: Names<'a>, source: &'a SourceFile) -> Self {
         Checker {
             names,
+            source,
             scope: Scope::new(Region::Constant),
             functions: Functions::default(),
             used_bytes: 0,

@@ -1,7 +1,6 @@
 //! What functions may do, and whether they are called where that may be done.
 
 use super::checker::Checker;
-use super::place::replaced;
 use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
@@ -58,8 +57,6 @@ impl Checker<'_> {
             let twice = call.changed.iter().find(
                 |(root, _)| matches!(root, Root::State(state) if effects.writes.contains(state)),
             );
-            let mut later = call.parts_used_later.iter();
-            let later = later.find(|(state, _)| effects.writes.contains(state));
             let diagnostic = if region == Region::Upgrade && effects.messages {
                 let message = format!("{place} cannot call `{name}`, which sends messages");
                 Diagnostic::new(&codes::NO_EFFECTS, span, message)
@@ -80,8 +77,6 @@ impl Checker<'_> {
                 let message = format!("`{name}` already changes this state variable itself");
                 Diagnostic::new(&codes::CHANGED_TWICE, *span, message)
                     .hint("pass a copy, or remove the `var` parameter")
-            } else if let Some((_, used)) = later {
-                replaced(*used, span, format!("`{name}` may replace it"))
             } else {
                 continue;
             };

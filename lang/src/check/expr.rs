@@ -1,5 +1,5 @@
 //! Types of expressions. A type that the context asks for comes down as a hint,
-//! which gives `{}` and address literals their type.
+//! which gives `{}` and address literals their type. Without one, `flexible.rs` looks for it.
 
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::native::Native;
@@ -100,6 +100,7 @@ impl Checker<'_> {
     /// The expression with the type that it has by itself; `hint` decides where it
     /// could have several.
     pub(super) fn expr(&mut self, expr: &ast::Expr, hint: Option<TypeId>) -> Option<Expr> {
+        let hint = hint.or_else(|| self.own_type(expr));
         self.watch_expression(expr, hint);
         let checked = self.lower(expr, hint)?;
         self.note_type(expr, checked.ty);
@@ -132,14 +133,14 @@ impl Checker<'_> {
             }
             ast::ExprKind::Field(base, name) => return self.field(base, name, span),
             ast::ExprKind::Index(base, index) => {
-                let base = self.expr(base, None);
-                let Some(base) = base else {
+                let base_hint = self.indexed_type(base, index, hint);
+                let Some(base) = self.expr(base, base_hint) else {
                     self.expr(index, None);
                     return None;
                 };
                 if base.ty == basic.bytes {
                     let index = self.expr_of(index, basic.int)?;
-                    return Some(self.native_expr(Native::ByteAt, vec![base, index], span));
+                    return self.byte_at(base, index, span);
                 }
                 let (key, value) = self.indexed(base.ty, base.span)?;
                 let key = self.expr_of(index, key)?;
@@ -158,7 +159,7 @@ impl Checker<'_> {
                 return self.method(base, name, arguments, hint, span);
             }
             ast::ExprKind::Quantifier(name, body, clause) => {
-                return self.quantifier(name, body, clause, span);
+                return self.quantifier(name, body, clause, hint, span);
             }
             ast::ExprKind::Unary(operator, operand) => return self.unary(*operator, operand, span),
             ast::ExprKind::Binary(operator, left, right) => {
@@ -184,7 +185,7 @@ impl Checker<'_> {
             ast::ExprKind::Attempt(value) => return self.attempt_value(value, hint, span),
             ast::ExprKind::Match(value) => return self.match_value(value, hint, span),
             ast::ExprKind::Slice(base, from, to) => {
-                return self.slice(base, from.as_deref(), to.as_deref(), span);
+                return self.slice(base, from.as_deref(), to.as_deref(), hint, span);
             }
             ast::ExprKind::Interpolation(texts, values) => {
                 return self.interpolation(texts, values, span);
@@ -332,10 +333,11 @@ impl Checker<'_> {
         base: &ast::Expr,
         from: Option<&ast::Expr>,
         to: Option<&ast::Expr>,
+        hint: Option<TypeId>,
         span: Span,
     ) -> Option<Expr> {
         let int = self.names.basic.int;
-        let base = self.expr(base, None);
+        let base = self.expr(base, hint.filter(|ty| *ty != self.names.basic.address));
         let from = match from {
             Some(from) => self.expr_of(from, int),
             None => Some(self.number(0, span)),

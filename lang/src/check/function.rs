@@ -48,6 +48,7 @@ impl<'a> Checker<'a> {
                 self.functions.used.insert(callee.declared);
             }
         }
+        self.check_flows();
         let mut functions = all(functions)?;
         self.settle_effects(&mut functions);
         self.judge_calls(&functions).then_some(functions)
@@ -98,7 +99,7 @@ impl<'a> Checker<'a> {
             types.push(ty);
         }
         let (instances, calls) = (self.functions.instances.len(), self.functions.calls.len());
-        let known = self.functions.known.clone();
+        let (known, bodies) = (self.functions.known.clone(), self.functions.bodies.len());
         if let Some(asked) = self.asked(declared, &types) {
             let passed = asked
                 .into_iter()
@@ -116,6 +117,7 @@ impl<'a> Checker<'a> {
         }
         self.functions.instances.truncate(instances);
         self.functions.calls.truncate(calls);
+        self.functions.bodies.truncate(bodies);
         self.functions.known = known;
         self.functions.without_equality.clear();
     }

@@ -154,8 +154,7 @@ impl Checker<'_> {
             return None;
         }
         let visible = self.scope.visible.iter().map(|id| &self.scope.locals[id.0]);
-        // The variables that the checker adds have a space in their names.
-        let written = visible.filter(|local| !local.name.contains(' '));
+        let written = visible.filter(|local| !local.is_hidden());
         let locals = written.map(|local| Local {
             name: ast::Name {
                 text: local.name.clone(),

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::TypeId;
 
+use super::bodies::BodyFlow;
 use super::scope::CallSite;
 use crate::syntax::ast::{self, TypeForm};
 use crate::typed::FunctionId;
@@ -36,6 +37,8 @@ pub(super) struct Functions {
     pub(super) instances: Vec<Instance>,
     pub(super) known: BTreeMap<(usize, Vec<TypeId>, Vec<FunctionId>), FunctionId>,
     pub(super) calls: Vec<CallSite>,
+    /// The bodies that were checked so far.
+    pub(super) bodies: Vec<BodyFlow>,
     /// The function whose body is being checked.
     pub(super) current: Option<FunctionId>,
     /// The module whose code is being checked; empty for the program itself.

@@ -5,6 +5,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
 use super::pattern::{Part, Taken, lets};
+use super::sketch::Form;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -36,10 +37,13 @@ impl Checker<'_> {
         name: &ast::Name,
         body: &ast::Expr,
         clause: &ast::ForClause,
+        hint: Option<TypeId>,
         span: Span,
     ) -> Option<Expr> {
         if name.text == "min" || name.text == "max" {
-            let values = self.comprehension(false, body, clause, None, span)?;
+            let list = hint.filter(|_| self.is_flexible(body));
+            let list = self.default_type(&Form::List.with([list.into()]));
+            let values = self.comprehension(false, body, clause, list, span)?;
             return self.extreme_of(name, values, span);
         }
         let Some(asked) = Asked::of(&name.text) else {
@@ -183,6 +187,11 @@ impl Checker<'_> {
         let local = self.declare_hidden("element", ty, span)?;
         let mut taken = Taken::default();
         self.pattern(pattern, &Part::whole(local, ty), false, &mut taken);
+        if let Some(test) = taken.tests.first() {
+            let message = "a `for` loop cannot compare its elements with a pattern";
+            let hint = "use a new name here, and compare it with `if` inside the loop";
+            self.report(Diagnostic::new(&codes::BAD_PATTERN, test.span, message).hint(hint));
+        }
         parts.extend(lets(taken.names()));
         Some(local)
     }

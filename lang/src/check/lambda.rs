@@ -3,6 +3,7 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
+use super::order::jumps;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -144,25 +145,16 @@ impl Checker<'_> {
             };
             let statement = |kind| Statement { kind, span };
 
-            let found = vec![
-                statement(StatementKind::Assign { place, value: some }),
-                statement(StatementKind::Break),
-            ];
-            let look = StatementKind::If {
-                arms: vec![Arm::new(condition, Block::new(found))],
-                otherwise: None,
+            let keep = statement(StatementKind::Assign { place, value: some });
+            let clause = Clause {
+                key: None,
+                value: Some(item),
+                source: Source::Values(list.into()),
+                window: Window::default(),
+                parts: Vec::new(),
+                condition: None,
             };
-            let search = StatementKind::For {
-                clause: Clause {
-                    key: None,
-                    value: Some(item),
-                    source: Source::Values(list.into()),
-                    window: Window::default(),
-                    parts: Vec::new(),
-                    condition: None,
-                },
-                body: Block::new(vec![statement(look)]),
-            };
+            let search = search(clause, condition, keep, span);
             let start = StatementKind::Let {
                 local: result,
                 value: none,
@@ -171,4 +163,25 @@ impl Checker<'_> {
             Some(Expr::local(result, option, span).after(statements, span))
         })
     }
+}
+
+/// A loop that runs `keep` for the first element that meets the condition.
+fn search(clause: Clause, condition: Expr, keep: Statement, span: Span) -> StatementKind {
+    let statement = |kind| Statement { kind, span };
+    // A `for` statement would catch a `break` or `continue` that is meant for the loop around it.
+    if jumps(&condition) || matches!(&clause.source, Source::Values(list) if jumps(list)) {
+        let bool = condition.ty;
+        let kept = Expr::new(ExprKind::Bool(true), bool, span).after(vec![keep], span);
+        let body = Expr::new(ExprKind::And(condition.into(), kept.into()), bool, span).into();
+        let all = false;
+        let any = ExprKind::Quantifier { all, body, clause };
+        return StatementKind::Expr(Expr::new(any, bool, span));
+    }
+    let found = Block::new(vec![keep, statement(StatementKind::Break)]);
+    let look = StatementKind::If {
+        arms: vec![Arm::new(condition, found)],
+        otherwise: None,
+    };
+    let body = Block::new(vec![statement(look)]);
+    StatementKind::For { clause, body }
 }

@@ -3,7 +3,6 @@
 use pasc_vm::program::MessageId;
 use pasc_vm::types::{Field, Type, TypeId};
 
-use super::call::Given;
 use super::checker::Checker;
 use super::pattern::{Part, lets};
 use crate::diagnostics::{Diagnostic, codes};
@@ -27,29 +26,15 @@ impl<'a> Checker<'a> {
         let types = match hinted {
             Some((ty, types)) if types.len() == parameters.len() && fits(ty) => types,
             _ => {
-                let mut chosen = vec![None; parameters.len()];
-                for (name, value) in &literal.fields {
-                    let mut fields = declared.fields.iter();
-                    let field = fields.find(|field| field.name.text == name.text);
-                    let flexible = matches!(&value.kind, ast::ExprKind::Name(name) if name == "none")
-                        || matches!(&value.kind, ast::ExprKind::List(list) if list.is_empty())
-                        || matches!(&value.kind, ast::ExprKind::Map(list) if list.is_empty());
-                    let missing = chosen.iter().any(Option::is_none);
-                    if let (Some(field), false, true) = (field, flexible, missing) {
-                        let (calls, reported) =
-                            (self.scope.calls.len(), self.names.diagnostics.len());
-                        let used_bytes = self.used_bytes;
-                        let ty = self.expr(value, None).map(|value| value.ty);
-                        // It is checked again with the type that its field has.
-                        self.scope.calls.truncate(calls);
-                        self.names.diagnostics.truncate(reported);
-                        self.used_bytes = used_bytes;
-                        if let Some(ty) = ty {
-                            self.unify(&field.ty, ty, parameters, &mut chosen);
-                        }
-                    }
+                let chosen = self.record_arguments(literal);
+                let types: Option<Vec<TypeId>> =
+                    chosen.iter().map(|it| self.default_type(it)).collect();
+                let values = literal.fields.iter().map(|field| &field.1);
+                if types.is_none()
+                    && let Some(failed) = values.into_iter().find(|it| self.sketch(it).has_failed())
+                {
+                    return self.expr(failed, None).and(None);
                 }
-                let types: Option<Vec<TypeId>> = chosen.into_iter().collect();
                 let Some(types) = types else {
                     let message = format!(
                         "the type arguments of this `{}` are unknown",
@@ -437,7 +422,7 @@ impl<'a> Checker<'a> {
     ) -> Option<(Vec<Expr>, Option<TypeId>)> {
         let mut element = self.hinted_element(hint);
         let mut typed = Some(Vec::with_capacity(items.len()));
-        let own = |item: &ast::Expr| !Given::Written(item).is_flexible();
+        let own = |item: &ast::Expr| !self.is_flexible(item);
         let leader = items.iter().position(own).filter(|_| element.is_none());
         let mut led = None;
         if let Some(leader) = leader {

@@ -66,7 +66,8 @@ impl Checker<'_> {
             return self.type_call(of, base.span, name, arguments, span);
         }
         let is_call = matches!(base.kind, ast::ExprKind::Method(..));
-        let base = self.expr(base, None)?;
+        let base_hint = self.receiver_type(base, &name.text, arguments, hint);
+        let base = self.expr(base, base_hint)?;
         if let Some(Method::Range(bounds)) = self.receiver(base.ty).method(&name.text) {
             return self.range(base, is_call, bounds, name, arguments, span);
         }
@@ -336,7 +337,7 @@ impl Checker<'_> {
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
                 let called = self.prelude(&function, given, name, None, span)?;
                 self.forget_places(&called);
-                return Some(StatementKind::Call(called.function, called.arguments));
+                return Some(called.statement(span));
             }
             ("push", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
@@ -393,7 +394,14 @@ impl Checker<'_> {
                     _ => ExprKind::Map(Vec::new()),
                 };
                 let value = Expr::new(kind, place.ty, span);
-                return Some(StatementKind::Assign { place, value });
+                if !matches!(place.path.last(), Some(PathStep::Index { .. })) {
+                    return Some(StatementKind::Assign { place, value });
+                }
+                // An assignment would add a key that is missing.
+                let given = vec![Given::Place(place), Given::Value(value)];
+                let called = self.prelude("value_replace", given, name, None, span)?;
+                self.forget_places(&called);
+                return Some(called.statement(span));
             }
         };
         Some(StatementKind::Change { place, change })
@@ -401,7 +409,14 @@ impl Checker<'_> {
 
     fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
         let known = self.receiver(ty).method_names();
-        let hint = self.names.near(&name.text, known);
+        let function = self.names.function(&self.functions.module, &name.text);
+        let call = function.map(|_| {
+            format!(
+                "you cannot add methods; call the function: `{}(value)`",
+                name.text
+            )
+        });
+        let hint = call.or_else(|| self.names.near(&name.text, known));
         let message = format!("`{}` has no method `{}`", self.type_name(ty), name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).maybe_hint(hint))
     }

@@ -6,6 +6,7 @@
 mod alias;
 mod attempt;
 mod block;
+mod bodies;
 mod branch;
 mod builtin;
 mod call;
@@ -13,6 +14,8 @@ mod checker;
 mod declarations;
 mod effects;
 mod expr;
+mod flexible;
+mod flow;
 mod function;
 mod handler;
 mod inspect;
@@ -20,18 +23,22 @@ mod instances;
 mod iteration;
 mod lambda;
 mod literal;
+mod lost;
 mod method;
 mod method_table;
 mod modules;
 mod operator;
 mod order;
 mod ordered;
+mod origin;
 mod packed;
 mod passed;
 mod pattern;
 mod place;
+mod replaced;
 mod scope;
 mod shape;
+mod sketch;
 mod startup;
 mod statement;
 mod test;
@@ -89,7 +96,7 @@ fn with_checker<T>(
         module.is_edited = is_edited(module);
     }
     modules.push(prelude);
-    let mut checker = Checker::new(resolve(&modules));
+    let mut checker = Checker::new(resolve(&modules), &files.source);
     checker.declare_defaults(&modules);
     run(checker)
 }

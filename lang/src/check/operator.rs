@@ -97,7 +97,8 @@ impl Checker<'_> {
 
     /// `left in right`
     fn contains(&mut self, left: &ast::Expr, right: &ast::Expr) -> Option<ExprKind> {
-        let Some(right) = self.expr(right, None) else {
+        let hint = self.searched_type(right, left);
+        let Some(right) = self.expr(right, hint) else {
             self.expr(left, None);
             return None;
         };
@@ -186,20 +187,29 @@ impl Checker<'_> {
         right: &ast::Expr,
         hint: Option<TypeId>,
     ) -> Option<(Expr, Expr)> {
-        let is_literal = |expr: &ast::Expr| {
-            use ast::ExprKind as Kind;
-            let is_none = matches!(&expr.kind, Kind::Name(name) if name == "none");
-            is_none || matches!(expr.kind, Kind::Map(_) | Kind::List(_) | Kind::Set(_))
-        };
-        let flexible = matches!(left.kind, ast::ExprKind::Text(_)) || is_literal(left);
-        if flexible && hint.is_none() && !is_literal(right) {
-            let right = self.expr(right, None);
-            let Some(right) = right else {
-                self.expr(left, None);
-                return None;
-            };
-            return Some((self.expr_of(left, right.ty)?, right));
+        if hint.is_none() && self.is_flexible(left) {
+            return self.flexible_operands(left, right);
         }
+        self.operands_like_left(left, right, hint)
+    }
+
+    fn flexible_operands(&mut self, left: &ast::Expr, right: &ast::Expr) -> Option<(Expr, Expr)> {
+        let other = self.sketch(right);
+        let has_failed = other.has_failed();
+        match self.type_with(left, other) {
+            Some(ty) => Some((self.expr_of(left, ty)?, self.expr_of(right, ty)?)),
+            None if has_failed => self.expr(right, None).and(None),
+            None => self.operands_like_left(left, right, None),
+        }
+    }
+
+    /// Two operands that have the type of the left one.
+    fn operands_like_left(
+        &mut self,
+        left: &ast::Expr,
+        right: &ast::Expr,
+        hint: Option<TypeId>,
+    ) -> Option<(Expr, Expr)> {
         let left = self.expr(left, hint);
         let Some(left) = left else {
             self.expr(right, None);

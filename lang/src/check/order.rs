@@ -1,7 +1,77 @@
 //! What is written first is computed first, where that can be told from the outside.
 
+use pasc_vm::native::Native;
+
 use super::checker::Checker;
+use super::pattern::lets;
+use super::scope::Region;
+use crate::source::Span;
+use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
+
+/// Finds out what an expression does besides computing a value.
+#[derive(Default)]
+struct Behaviour {
+    callees: Vec<FunctionId>,
+    /// The variables that it changes, other than through the code of a callee.
+    changed: Vec<Root>,
+    /// It changes a place, or has a statement that does more than declare a variable.
+    acts: bool,
+    /// It has a `break` or `continue`.
+    jumps: bool,
+}
+
+impl Behaviour {
+    fn of(expr: &Expr) -> Behaviour {
+        let mut behaviour = Behaviour::default();
+        walk::expr(&mut behaviour, expr);
+        behaviour
+    }
+}
+
+impl Visitor for Behaviour {
+    fn statement(&mut self, statement: &Statement) {
+        self.acts |= !matches!(statement.kind, StatementKind::Let { .. });
+        self.jumps |= matches!(
+            statement.kind,
+            StatementKind::Break | StatementKind::Continue
+        );
+    }
+
+    fn call(&mut self, function: FunctionId) {
+        self.callees.push(function);
+    }
+
+    fn place(&mut self, place: &Place) {
+        self.changed.push(place.root);
+        self.acts = true;
+    }
+}
+
+/// Whether an expression may change a variable, leave its statement, or call a function that `acts`.
+pub(super) fn has_effects(expr: &Expr, acts: impl Fn(FunctionId) -> bool) -> bool {
+    let behaviour = Behaviour::of(expr);
+    behaviour.acts || behaviour.callees.into_iter().any(acts)
+}
+
+/// Whether an expression has a `break` or `continue`.
+pub(super) fn jumps(expr: &Expr) -> bool {
+    Behaviour::of(expr).jumps
+}
+
+/// The keys on the way to a part of a variable, from left to right; `None` for any other expression.
+fn keys_of(part: &mut Expr) -> Option<Vec<&mut Expr>> {
+    match &mut part.kind {
+        ExprKind::Local(_) | ExprKind::State(_) | ExprKind::Param(_) => Some(Vec::new()),
+        ExprKind::Field(base, _) => keys_of(base),
+        ExprKind::Index(base, key) => {
+            let mut keys = keys_of(base)?;
+            keys.push(key);
+            Some(keys)
+        }
+        _ => None,
+    }
+}
 
 /// What can be told of when an expression is computed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -76,24 +146,98 @@ impl Checker<'_> {
             let mut before = before.filter(|earlier| **earlier > later);
             before.any(|earlier| hastes[*earlier].matters(hastes[later]))
         });
-        if !turned {
+        // A constant has no effects, and no variables either.
+        if !turned || self.scope.region == Region::Constant {
             return Some(Vec::new());
         }
-        let waiting = written.iter().filter(|index| hastes[**index] > Haste::None);
+        let mut values: Vec<Option<&mut Expr>> = values.iter_mut().map(Option::as_mut).collect();
+        let values = written.iter().filter_map(|index| values[*index].take());
+        self.computed_first("field", values.collect())
+    }
+
+    /// Replaces values with hidden variables. Returns the statements that compute them, in this order.
+    pub(super) fn computed_first(
+        &mut self,
+        what: &str,
+        values: Vec<&mut Expr>,
+    ) -> Option<Vec<Statement>> {
         self.scoped(|checker| {
-            let mut lets = Vec::new();
-            for &index in waiting {
-                let Some(value) = values[index].take() else {
-                    continue;
-                };
-                let (ty, span) = (value.ty, value.span);
-                let local = checker.declare_hidden("field", ty, span)?;
-                let kind = StatementKind::Let { local, value };
-                lets.push(Statement { kind, span });
-                let kind = ExprKind::Local(local);
-                values[index] = Some(Expr::new(kind, ty, span));
+            let mut bound = Vec::new();
+            for value in values {
+                if checker.haste(value) > Haste::None {
+                    let (ty, span) = (value.ty, value.span);
+                    let local = checker.declare_hidden(what, ty, span)?;
+                    bound.push((
+                        local,
+                        std::mem::replace(value, Expr::local(local, ty, span)),
+                    ));
+                }
             }
-            Some(lets)
+            Some(lets(bound).collect())
         })
+    }
+
+    /// `bytes[index]`. As with lists, all indices are evaluated before the variable is read.
+    pub(super) fn byte_at(&mut self, mut bytes: Expr, mut index: Expr, span: Span) -> Option<Expr> {
+        let writes = has_effects(&index, |it| self.functions.instances[it.0].acts);
+        let mut before = Vec::new();
+        if let Some(mut keys) = keys_of(&mut bytes)
+            && (writes || !keys.is_empty() && self.haste(&index) >= Haste::Fails)
+            && self.scope.region != Region::Constant
+        {
+            keys.push(&mut index);
+            before = self.computed_first("key", keys)?;
+        }
+        let byte = self.native_expr(Native::ByteAt, vec![bytes, index], span);
+        Some(byte.after(before, span))
+    }
+
+    /// Statements that compute the arguments of a call first, and then the keys of its places, if one of them could
+    /// otherwise change a place that was already looked up.
+    pub(super) fn keys_first(&mut self, arguments: &mut [Argument]) -> Option<Vec<Statement>> {
+        let (mut values, mut keys, mut roots) = (Vec::new(), Vec::new(), Vec::new());
+        let mut matters = false;
+        for argument in arguments {
+            match argument {
+                Argument::Value(value) => values.push(value),
+                Argument::Place(place) => {
+                    for step in &mut place.path {
+                        if let PathStep::Index { key, .. } = step {
+                            let acts = |it: FunctionId| self.functions.instances[it.0].acts;
+                            matters |= !roots.is_empty() && has_effects(key, acts);
+                            keys.push(key);
+                        }
+                    }
+                    roots.push(place.root);
+                }
+            }
+        }
+        values.extend(keys);
+        // A variable in a register is put into memory before the other arguments are computed.
+        roots.retain(|root| matches!(root, Root::Local(_)));
+        let changes = |value: &Expr| {
+            let changed = Behaviour::of(value).changed;
+            changed.iter().any(|root| roots.contains(root))
+        };
+        matters |= !roots.is_empty() && values.iter().any(|value| changes(value));
+        if !matters {
+            return Some(Vec::new());
+        }
+        self.computed_first("argument", values)
+    }
+
+    /// Statements that compute the source of a `for` loop first, if a `break` or `continue` in it would otherwise
+    /// act on that loop instead of the one around it.
+    pub(super) fn source_first(&mut self, clause: &mut Clause) -> Option<Vec<Statement>> {
+        let bounds = clause.window.bounds.iter_mut();
+        let mut values: Vec<&mut Expr> = bounds.map(|bound| &mut bound.value).collect();
+        match &mut clause.source {
+            Source::Values(source) => values.push(source),
+            Source::Range(from, to) => values.extend([&mut **from, &mut **to]),
+        }
+        if !values.iter().any(|value| jumps(value)) {
+            return Some(Vec::new());
+        }
+        self.computed_first("source", values)
     }
 }

@@ -90,6 +90,10 @@ impl<'a> Checker<'a> {
         }
     }
 
+    pub(super) fn is_passed(&self, name: &str) -> bool {
+        self.scope.passed.iter().any(|it| it.name.text == name)
+    }
+
     /// The function for which a parameter with this name stands.
     pub(super) fn passed(&mut self, name: &str) -> Option<FunctionId> {
         let mut passed = self.scope.passed.iter_mut();
@@ -122,6 +126,7 @@ impl<'a> Checker<'a> {
             .collect();
         self.note_call(function, Vec::new(), value.span);
         let called = all(arguments).map(|arguments| Called {
+            before: Vec::new(),
             function,
             arguments,
             result: signature.result,
@@ -269,22 +274,31 @@ impl<'a> Checker<'a> {
     ) {
         let parameters = &declared.type_parameters;
         for (argument, parameter) in given.iter().zip(&declared.parameters) {
-            let Some(Given::Written(argument)) = argument else {
-                continue;
-            };
-            if !is_function(&parameter.ty) {
-                continue;
+            if let Some(Given::Written(argument)) = argument
+                && is_function(&parameter.ty)
+            {
+                self.unify_function(&parameter.ty, argument, parameters, chosen);
             }
-            let Some(signature) = self.known_signature(argument) else {
-                continue;
-            };
-            let (asked, result) = parts(&parameter.ty);
-            for (asked, (ty, _)) in asked.iter().zip(signature.parameters) {
-                self.unify(asked, ty, parameters, chosen);
-            }
-            if let (Some(asked), Some(ty)) = (result, signature.result) {
-                self.unify(asked, ty, parameters, chosen);
-            }
+        }
+    }
+
+    /// The same for one argument, whose parameter has the type `written`.
+    pub(super) fn unify_function(
+        &mut self,
+        written: &ast::Type,
+        argument: &ast::Expr,
+        parameters: &[ast::TypeParameter],
+        chosen: &mut [Option<TypeId>],
+    ) {
+        let Some(signature) = self.known_signature(argument) else {
+            return;
+        };
+        let (asked, result) = parts(written);
+        for (asked, (ty, _)) in asked.iter().zip(signature.parameters) {
+            self.unify(asked, ty, parameters, chosen);
+        }
+        if let (Some(asked), Some(ty)) = (result, signature.result) {
+            self.unify(asked, ty, parameters, chosen);
         }
     }
 

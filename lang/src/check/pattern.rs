@@ -2,10 +2,10 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::Alias;
+use super::alias::{Alias, PartName};
 use super::checker::Checker;
 use super::shape::{Search, Shape};
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, codes, lacks};
 use crate::source::Span;
 use crate::syntax::ast::{self, PatternKind};
 use crate::typed::*;
@@ -71,6 +71,8 @@ pub(super) struct Taken {
     pub(super) bound: Vec<(LocalId, Part, Span)>,
     /// Where the first name stands that changes its part.
     pub(super) alias: Option<Span>,
+    /// All such names.
+    pub(super) aliases: Vec<LocalId>,
 }
 
 impl Taken {
@@ -110,12 +112,22 @@ pub(super) fn is_flat(pattern: &ast::Pattern) -> bool {
 
 /// All of these hold.
 pub(super) fn all_of(tests: Vec<Expr>, ty: TypeId, span: Span) -> Expr {
-    let tests = tests.into_iter();
-    let both =
-        |left: Expr, right: Expr| Expr::new(ExprKind::And(left.into(), right.into()), ty, span);
-    tests
-        .reduce(both)
-        .unwrap_or(Expr::new(ExprKind::Bool(true), ty, span))
+    joined(tests, ExprKind::And, span).unwrap_or(Expr::new(ExprKind::Bool(true), ty, span))
+}
+
+/// Joins conditions with `and` or `or`. The tree is balanced, so that any number of them stays shallow.
+pub(super) fn joined(
+    mut tests: Vec<Expr>,
+    operator: fn(Box<Expr>, Box<Expr>) -> ExprKind,
+    span: Span,
+) -> Option<Expr> {
+    if tests.len() < 2 {
+        return tests.pop();
+    }
+    let right = joined(tests.split_off(tests.len().div_ceil(2)), operator, span)?;
+    let left = joined(tests, operator, span)?;
+    let ty = left.ty;
+    Some(Expr::new(operator(left.into(), right.into()), ty, span))
 }
 
 impl Checker<'_> {
@@ -158,7 +170,12 @@ impl Checker<'_> {
             PatternKind::Var(name) => {
                 let alias = part.variable.as_ref()?.part(&part.steps);
                 if let Some(local) = self.declare(name, Some(ty), true) {
-                    self.scope.locals[local.0].alias = Some(alias);
+                    self.scope.locals[local.0].alias = Some(PartName {
+                        alias,
+                        subject: part.local,
+                        skipped_guards: Vec::new(),
+                    });
+                    taken.aliases.push(local);
                     taken.alias.get_or_insert(span);
                 }
                 Some(Shape::Any)
@@ -277,7 +294,7 @@ impl Checker<'_> {
                 None => complete = false,
             }
         }
-        complete.then_some(Shape::Made(0, shapes))
+        complete.then(|| Shape::of_parts(shapes))
     }
 
     /// Whether the type is the record with this name, for whatever types a generic one stands.
@@ -316,7 +333,7 @@ impl Checker<'_> {
                 None => complete = false,
             }
         }
-        complete.then_some(Shape::Made(0, shapes))
+        complete.then(|| Shape::of_parts(shapes))
     }
 
     /// `none`, or `some` of a pattern.
@@ -380,6 +397,16 @@ impl Checker<'_> {
         parts: &[ast::Pattern],
         ty: TypeId,
     ) -> Option<(usize, Vec<usize>)> {
+        if of.is_none()
+            && matches!(name.text.as_str(), "Some" | "None")
+            && self.option_value(ty).is_some()
+        {
+            return self.reject(lacks(
+                &codes::UNKNOWN_VARIANT,
+                name.span,
+                CAPITALIZED_OPTIONS,
+            ));
+        }
         let Some(of) = of else {
             let enum_name = match self.types().get(ty) {
                 Some(Type::Enum { name, .. }) => name.clone(),

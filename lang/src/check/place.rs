@@ -1,8 +1,10 @@
-//! Places: the variables and parts of variables that code may change, and the aliases that a change ends.
+//! Places: the variables and parts of variables that code may change.
+
+use pasc_vm::types::TypeId;
 
 use super::alias::{Alias, Step};
 use super::checker::Checker;
-use super::scope::{CallSite, End};
+use super::scope::CallSite;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -19,19 +21,8 @@ pub(super) enum Change<'n> {
 }
 
 impl Checker<'_> {
-    /// The expression as a place that may be changed here.
-    pub(super) fn place(&mut self, expr: &ast::Expr, change: Change<'_>) -> Option<Place> {
-        let place = self.part_of_variable(expr, change)?;
-        self.note_change(&place);
-        Some(place)
-    }
-
     /// A variable that may be changed here, or a part of one.
-    pub(super) fn part_of_variable(
-        &mut self,
-        expr: &ast::Expr,
-        change: Change<'_>,
-    ) -> Option<Place> {
+    pub(super) fn place(&mut self, expr: &ast::Expr, change: Change<'_>) -> Option<Place> {
         match &expr.kind {
             ast::ExprKind::Name(name) => self.root(name, expr.span),
             ast::ExprKind::Field(base, name) => {
@@ -39,34 +30,30 @@ impl Checker<'_> {
                     return self.root(&member, expr.span);
                 }
                 self.check_member(base, name)?;
-                let mut place = self.part_of_variable(base, change)?;
+                let mut place = self.place(base, change)?;
                 let (index, ty) = self.field_of(place.ty, name)?;
                 place.path.push(PathStep::Field {
                     record: place.ty,
                     index,
                 });
-                Some(Place {
-                    ty,
-                    span: expr.span,
-                    ..place
-                })
+                Some(self.extended(place, ty, expr.span))
             }
             ast::ExprKind::Index(base, index) => {
-                let mut place = self.part_of_variable(base, change)?;
+                let mut place = self.place(base, change)?;
                 let (key, ty) = self.indexed(place.ty, base.span)?;
                 let key = self.expr_of(index, key)?;
                 let container = place.ty;
                 place.path.push(PathStep::Index { container, key });
-                Some(Place {
-                    ty,
-                    span: expr.span,
-                    ..place
-                })
+                Some(self.extended(place, ty, expr.span))
             }
             ast::ExprKind::Error => None,
             _ => {
                 let mut hint = "store the value in a `var` first";
                 let message = match change {
+                    Change::Assignment if matches!(expr.kind, ast::ExprKind::Tuple(_)) => {
+                        hint = "assign the variables one by one";
+                        "cannot assign to a tuple of variables".to_string()
+                    }
                     Change::Assignment => {
                         hint = "assign to a variable, or to one of its fields or elements";
                         "cannot assign to this expression".to_string()
@@ -82,6 +69,14 @@ impl Checker<'_> {
                 self.reject(Diagnostic::new(code, expr.span, message).hint(hint))
             }
         }
+    }
+
+    /// A place that got a further step, with the type and span that it has now.
+    fn extended(&mut self, place: Place, ty: TypeId, span: Span) -> Place {
+        if let Some(&alias) = self.scope.alias_uses.get(&place.span) {
+            self.scope.alias_uses.insert(span, alias);
+        }
+        Place { ty, span, ..place }
     }
 
     fn root(&mut self, name: &str, span: Span) -> Option<Place> {
@@ -160,7 +155,7 @@ impl Checker<'_> {
                 ty,
             });
         }
-        let place = self.part_of_variable(subject, Change::Assignment)?;
+        let place = self.place(subject, Change::Assignment)?;
         match place.root {
             Root::Local(local) => self.scope.locals[local.0].used = true,
             Root::State(_) => self.scope.effects.reads = true,
@@ -182,76 +177,22 @@ impl Checker<'_> {
         Some(Alias { root, path, ty })
     }
 
-    /// Notes a change of a place: names of parts that it could replace end here.
-    pub(super) fn note_change(&mut self, place: &Place) {
-        for local in self.scope.visible.clone() {
-            let alias = self.scope.locals[local.0].alias.as_ref();
-            if alias.is_some_and(|alias| alias.depends_on(place)) {
-                self.end_alias(local, End::Changed(place.span));
-            }
-        }
-    }
-
-    /// Notes a call, which may change these roots. Aliases of state variables end here if the function
-    /// turns out to change them.
+    /// Notes a call, which may change these roots.
     pub(super) fn note_call(&mut self, callee: FunctionId, changed: Vec<(Root, Span)>, span: Span) {
-        let call = self.scope.calls.len();
         self.scope.calls.push(CallSite {
             callee,
             span,
             region: self.scope.region,
             caller: self.functions.current,
             changed,
-            parts_used_later: Vec::new(),
         });
-        for local in self.scope.visible.clone() {
-            let alias = self.scope.locals[local.0].alias.as_ref();
-            if alias.is_some_and(|alias| matches!(alias.root, Root::State(_))) {
-                self.end_alias(local, End::Called(call));
-            }
-        }
     }
 
-    fn end_alias(&mut self, local: LocalId, end: End) {
-        self.scope.ended.push((local, end));
-        let known = &self.scope.locals[local.0];
-        let (loops, span) = (known.loops, known.span);
-        if self.scope.loops > loops {
-            // The loop may come to a use of it again.
-            self.use_alias(local, span);
-        }
-    }
-
-    /// A use of a name for a part, which must still be there.
+    /// Notes a use of a `var` name from a pattern, and returns what it is short for.
     pub(super) fn use_alias(&mut self, local: LocalId, span: Span) -> Option<Alias> {
-        let alias = self.scope.locals[local.0].alias.clone()?;
-        let ended = self.scope.ended.iter().filter(|(ended, _)| *ended == local);
-        let mut changed = None;
-        for (_, end) in ended {
-            match (*end, alias.root) {
-                (End::Changed(at), _) => changed = changed.or(Some(at)),
-                (End::Called(call), Root::State(state)) => {
-                    self.scope.calls[call].parts_used_later.push((state, span));
-                }
-                (End::Called(_), Root::Local(_)) => {}
-            }
-        }
-        let Some(changed) = changed else {
-            return Some(alias);
-        };
-        self.reject(replaced(span, changed, "it is replaced here"))
+        self.scope.alias_uses.insert(span, local);
+        Some(self.scope.locals[local.0].alias.as_ref()?.alias.clone())
     }
-}
-
-/// A part is used after something could have replaced it.
-pub(super) fn replaced(used: Span, at: Span, how: impl Into<String>) -> Diagnostic {
-    Diagnostic::new(
-        &codes::CHANGED_TWICE,
-        used,
-        "this value may no longer exist",
-    )
-    .label(at, how)
-    .hint("use it before it is replaced, or match the variable again")
 }
 
 /// Whether the expression is written like a variable or a part of one.

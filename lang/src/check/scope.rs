@@ -1,11 +1,14 @@
 //! What the checker knows about the body that it is checking: its variables, effects and calls.
 
+use std::collections::BTreeMap;
+
 use pasc_vm::types::TypeId;
 
-use super::alias::Alias;
+use super::alias::PartName;
+use super::sketch::Sketch;
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::{Effects, FunctionId, LocalId, MAX_REGISTERS, Root, StateId};
+use crate::typed::{Block, Effects, FunctionId, LocalId, MAX_REGISTERS, Root};
 
 /// The kind of code that is being checked, which decides what it may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,8 +65,6 @@ pub(super) struct CallSite {
     pub(super) caller: Option<FunctionId>,
     /// The roots that are given to be changed.
     pub(super) changed: Vec<(Root, Span)>,
-    /// Where parts of variables of the state are used that had their names before the call.
-    pub(super) parts_used_later: Vec<(StateId, Span)>,
 }
 
 /// Where an attempt puts its value.
@@ -73,6 +74,8 @@ pub(super) struct Outcome {
     pub(super) ty: Option<TypeId>,
     /// It may fail with a value.
     pub(super) fails_with: bool,
+    /// While the attempt is only sketched: what the values after `fail` say about its type.
+    pub(super) sketch: Option<Sketch>,
 }
 
 /// A parameter that stands for a function.
@@ -81,15 +84,6 @@ pub(super) struct Passed {
     pub(super) name: ast::Name,
     pub(super) function: FunctionId,
     pub(super) used: bool,
-}
-
-/// Where a name for a part may end.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum End {
-    /// The place around it was changed there.
-    Changed(Span),
-    /// The call with this number among those of the body may change its variable.
-    Called(usize),
 }
 
 /// A local variable while its body is checked.
@@ -102,9 +96,14 @@ pub(super) struct LocalName {
     pub(super) used: bool,
     pub(super) parts_only: bool,
     /// It is short for a part of another variable.
-    pub(super) alias: Option<Alias>,
-    /// How many loops surround its declaration.
-    pub(super) loops: usize,
+    pub(super) alias: Option<PartName>,
+}
+
+impl LocalName {
+    /// Whether the checker added it. Such a name has a space in it.
+    pub(super) fn is_hidden(&self) -> bool {
+        self.name.contains(' ')
+    }
 }
 
 /// One body and what is known about it so far.
@@ -126,8 +125,12 @@ pub(super) struct Scope {
     pub(super) unstable: Vec<Root>,
     /// What the code may do itself.
     pub(super) effects: Effects,
-    /// Names of parts that something on the way here could have replaced.
-    pub(super) ended: Vec<(LocalId, End)>,
+    /// Where `var` names from patterns are used, alone or as the start of a place.
+    pub(super) alias_uses: BTreeMap<Span, LocalId>,
+    /// The sketches of expressions that were needed so far.
+    pub(super) sketches: BTreeMap<Span, Sketch>,
+    /// The statements without errors of the last block that had some.
+    pub(super) remains: Option<Block>,
     /// What it calls.
     pub(super) calls: Vec<CallSite>,
     /// The type of the function's value: `None` outside of functions.
@@ -148,7 +151,9 @@ impl Scope {
             values: 0,
             unstable: Vec::new(),
             effects: Effects::default(),
-            ended: Vec::new(),
+            alias_uses: BTreeMap::new(),
+            sketches: BTreeMap::new(),
+            remains: None,
             calls: Vec::new(),
             result: None,
             too_many: None,
@@ -178,7 +183,6 @@ impl Scope {
             used: false,
             parts_only: false,
             alias: None,
-            loops: self.loops,
         });
         self.visible.push(id);
         Some(id)

@@ -16,6 +16,26 @@ pub(super) enum Shape {
     Literal(String),
 }
 
+impl Shape {
+    /// The shape of a record or tuple whose parts have these shapes.
+    pub(super) fn of_parts(parts: Vec<Shape>) -> Shape {
+        match parts.iter().all(|part| *part == Shape::Any) {
+            true => Shape::Any,
+            false => Shape::Made(0, parts),
+        }
+    }
+
+    /// Whether a value may have both shapes.
+    pub(super) fn overlaps(&self, other: &Shape) -> bool {
+        match (self, other) {
+            (Shape::Made(ours, parts), Shape::Made(theirs, others)) => {
+                ours == theirs && parts.iter().zip(others).all(|(a, b)| a.overlaps(b))
+            }
+            _ => true,
+        }
+    }
+}
+
 /// A way to make a value of a type.
 struct Constructor {
     name: String,
@@ -97,10 +117,15 @@ impl<'t> Search<'t> {
         wanted: &[Shape],
         types: &[TypeId],
     ) -> Option<Vec<String>> {
+        // This comes before the limit, so a `match` that ends in `_` is complete whatever its size.
+        let takes_all = |row: &Vec<Shape>| row.iter().all(|shape| *shape == Shape::Any);
+        if rows.iter().any(takes_all) {
+            return None;
+        }
         self.steps += 1;
         let ((first, rest), (ty, other_types)) = match (wanted.split_first(), types.split_first()) {
             (Some(wanted), Some(types)) => (wanted, types),
-            _ => return rows.is_empty().then(Vec::new),
+            _ => return Some(Vec::new()),
         };
         if self.steps > MAX_STEPS {
             return Some(vec!["_".to_string(); types.len()]);
@@ -109,7 +134,16 @@ impl<'t> Search<'t> {
         let constructors = self.constructors(*ty);
         match (first, constructors) {
             (Shape::Any, Some(list)) if !rows.iter().all(is_any) => {
-                list.iter().enumerate().find_map(|(index, constructor)| {
+                // Only rows that take anything match a constructor that no row names. They match all others too,
+                // so if they leave nothing over for this one, they leave nothing over at all.
+                let is_named = |index: &usize| {
+                    let mut firsts = rows.iter().map(|row| &row[0]);
+                    firsts.any(|first| matches!(first, Shape::Made(made, _) if made == index))
+                };
+                let unnamed = (0..list.len()).find(|index| !is_named(index));
+                let tried = unnamed.map_or(0..list.len(), |index| index..index + 1);
+                tried.into_iter().find_map(|index| {
+                    let constructor = &list[index];
                     let parts = vec![Shape::Any; constructor.parts.len()];
                     let wanted = [parts, rest.to_vec()].concat();
                     self.made(rows, index, constructor, &wanted, other_types)

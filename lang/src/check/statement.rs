@@ -7,6 +7,7 @@ use super::alias::has_alias;
 use super::branch::Asked;
 use super::call::Given;
 use super::checker::Checker;
+use super::order::jumps;
 use super::pattern::lets;
 use super::place::Change;
 use super::scope::Region;
@@ -39,10 +40,9 @@ impl Checker<'_> {
             ast::StatementKind::For { clause, body } => {
                 let (clause, body) =
                     self.scoped(|checker| (checker.clause(clause), checker.loop_body(body)));
-                StatementKind::For {
-                    clause: clause?,
-                    body: body?,
-                }
+                let (mut clause, body) = (clause?, body?);
+                out.extend(self.source_first(&mut clause)?);
+                StatementKind::For { clause, body }
             }
             ast::StatementKind::While { conditions, body } => {
                 self.scope.loops += 1;
@@ -112,8 +112,9 @@ impl Checker<'_> {
 
     /// A loop as long as the arm's condition holds.
     fn while_statement(&mut self, mut arm: Arm, span: Span) -> StatementKind {
-        if let [Condition { bound, .. }] = &arm.conditions[..]
+        if let [Condition { bound, holds }] = &arm.conditions[..]
             && bound.is_empty()
+            && !jumps(holds)
             && let Some(condition) = arm.conditions.pop()
         {
             let (condition, body) = (condition.holds, arm.block);
@@ -135,8 +136,8 @@ impl Checker<'_> {
     /// A list or set of addresses.
     fn addresses(&mut self, to: &ast::Expr) -> Option<Expr> {
         let address = self.names.basic.address;
-        let hint = Type::List { element: address };
-        let hint = self.names.intern(hint, to.span);
+        let list = self.names.intern(Type::List { element: address }, to.span);
+        let hint = self.collection_type(to, Some(address)).or(list);
         let to = self.expr(to, hint)?;
         if self.hinted_element(Some(to.ty)) == Some(address) {
             return Some(to);
@@ -327,7 +328,7 @@ impl Checker<'_> {
             self.scope.locals[local.0].used = used;
         }
         self.forget_places(&called);
-        Some(StatementKind::Call(called.function, called.arguments))
+        Some(called.statement(span))
     }
 
     /// An expression that stands as a statement.
@@ -343,7 +344,7 @@ impl Checker<'_> {
                 self.unused_value(value.span);
             }
             self.forget_places(&called);
-            return Some(StatementKind::Call(called.function, called.arguments));
+            return Some(called.statement(value.span));
         }
         let typed = self.expr(value, None)?;
         if let ExprKind::Remove(place, _) | ExprKind::Insert(place, _) | ExprKind::Take(place, _) =
@@ -380,7 +381,7 @@ impl Checker<'_> {
         if let Some(call) = self.user_call(value, None) {
             let called = call?;
             self.forget_places(&called);
-            return Some(StatementKind::Call(called.function, called.arguments));
+            return Some(called.statement(value.span));
         }
         self.expr(value, None).map(StatementKind::Expr)
     }

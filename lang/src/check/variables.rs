@@ -4,7 +4,7 @@ use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
 use super::modules::how_to_use;
-use super::scope::{End, Region, Scope};
+use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{OWN_NAMES, declared_twice, reserved};
 use crate::source::Span;
@@ -64,18 +64,6 @@ impl Checker<'_> {
         let before = self.scope.visible.len();
         let result = check(self);
         self.scope.visible.truncate(before);
-        result
-    }
-
-    /// One of several ways: what ends on it is there `later`, where the ways meet.
-    pub(super) fn way<T>(
-        &mut self,
-        later: &mut Vec<(LocalId, End)>,
-        check: impl FnOnce(&mut Self) -> T,
-    ) -> T {
-        let before = self.scope.ended.len();
-        let result = check(self);
-        later.extend(self.scope.ended.drain(before..));
         result
     }
 
@@ -268,6 +256,9 @@ impl Checker<'_> {
         }
         // A local without a type had an error in its value.
         let known = scope.locals.iter().all(|local| local.ty.is_some());
+        if let Some(code) = block.as_ref().or(scope.remains.as_ref()) {
+            self.note_flow(code, &scope, known && block.is_some());
+        }
         let locals = scope.locals.into_iter();
         let locals = locals.map(|local| Local {
             name: local.name,

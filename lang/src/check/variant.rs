@@ -134,14 +134,16 @@ impl Checker<'_> {
             .collect();
         let slots = self.types().variant_slots(ty, variant).to_vec();
         let types: Vec<TypeId> = self.types().fields(ty).iter().map(|slot| slot.ty).collect();
-        let empty = |ty| Expr::new(ExprKind::Empty, ty, span);
-        let mut parts: Vec<Expr> = types.into_iter().map(empty).collect();
-        parts[0].kind = ExprKind::Int(variant as i64);
-        for (slot, value) in slots.into_iter().zip(values) {
-            parts[slot] = value?;
+        let empty = |ty| Some(Expr::new(ExprKind::Empty, ty, span));
+        let mut parts: Vec<Option<Expr>> = types.into_iter().map(empty).collect();
+        parts[0] = Some(self.number(variant as i64, span));
+        for (slot, value) in slots.iter().zip(values) {
+            parts[*slot] = Some(value?);
         }
-        let kind = ExprKind::Record(parts);
-        Some(Expr::new(kind, ty, span))
+        // Variants share slots, so these need not be in the order of the values.
+        let before = self.in_written_order(&mut parts, &slots)?;
+        let kind = ExprKind::Record(parts.into_iter().flatten().collect());
+        Some(Expr::new(kind, ty, span).after(before, span))
     }
 
     /// `(a, b)`

@@ -140,4 +140,5 @@ codes! {
     UNUSED_DECLARATION = "W0004" Warning "unused declaration"
     GUARD_NEVER_HOLDS = "W0005" Warning "guard is always false"
     IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
+    LOST_CHANGE = "W0007" Warning "change to a copy is lost"
 }

@@ -4,11 +4,15 @@
 
 pub mod codes;
 mod diagnostic;
+mod lacks;
 mod render;
 mod suggest;
 
 pub use codes::Severity;
 pub(crate) use diagnostic::settle;
 pub use diagnostic::{Diagnostic, Label, MAX_DIAGNOSTICS};
+pub(crate) use lacks::{
+    ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS, LACKS, QUOTES_IN_TEXT, lacks,
+};
 pub use render::{MAX_LINE_WIDTH, render, render_coloured};
 pub(crate) use suggest::did_you_mean;

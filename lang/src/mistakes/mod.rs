@@ -6,17 +6,24 @@
 
 mod around;
 mod brackets;
+mod constructs;
 mod names;
+mod outline;
+mod recognise;
 mod syntax;
 
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, LACKS, codes};
 use crate::source::SourceFile;
 use around::Around;
 
-/// Adds hints, and drops what only follows from a character that begins nothing.
+/// Adds hints, and drops the errors that only follow from another one.
 pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
+    recognise::name_constructs(diagnostics, source);
     drop_closing_quotes(diagnostics, source);
-    for diagnostic in diagnostics {
+    for diagnostic in diagnostics
+        .iter_mut()
+        .filter(|it| !it.message.starts_with(LACKS))
+    {
         let (file, span) = source.find(diagnostic.span);
         let offset = diagnostic.span.start - span.start;
         diagnostic.span = span;
@@ -46,6 +53,8 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
             diagnostic.message = message;
         }
         Some(guess.hint)
+    } else if diagnostic.code == &codes::BRACE_IN_TEXT && around.after.starts_with('}') {
+        Some("to insert a value, write it between the braces: `\"{done} of {total}\"`".to_string())
     } else if diagnostic.code == &codes::BAD_CHARACTER {
         syntax::character(text, &around).map(str::to_string)
     } else if is_declared_elsewhere(diagnostic, text) {
@@ -67,9 +76,7 @@ fn is_declared_elsewhere(diagnostic: &Diagnostic, name: &str) -> bool {
 fn drop_closing_quotes(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
     let mut opened: Option<u32> = None;
     diagnostics.retain(|diagnostic| {
-        if diagnostic.code != &codes::BAD_CHARACTER
-            || !matches!(source.slice(diagnostic.span), "'" | "`")
-        {
+        if diagnostic.code != &codes::BAD_CHARACTER || source.slice(diagnostic.span) != "'" {
             return true;
         }
         let line = source.position(diagnostic.span.start).line;

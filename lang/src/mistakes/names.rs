@@ -202,7 +202,11 @@ const FUNCTIONS: &[(&[&str], &str)] = &[
     ),
     (
         &["int", "parseInt", "atoi", "Number"],
-        "use `.parse_int()` on a text, which returns an option",
+        "use `.parse_int()` on a text, which returns an option, or `.to_int()` on a `float`",
+    ),
+    (
+        &["float", "float64", "parseFloat"],
+        "use `.to_float()` on an `int`, or `.parse_float()` on a text",
     ),
     (
         &["format", "sprintf", "concat"],

@@ -48,8 +48,7 @@ pub(super) fn character(text: &str, around: &Around) -> Option<&'static str> {
         "|" => "use `or` for conditions, or `a.bit_or(b)` for bits",
         "||" => "use `or`",
         "!" | "¬" => "use `not`",
-        "'" | "`" | "“" | "”" | "„" | "‘" | "’" => "use double quotes: `\"ann\"`",
-        "?" => "use `if c { a } else { b }`",
+        "'" | "“" | "”" | "„" | "‘" | "’" => "use double quotes: `\"ann\"`",
         "#" => "comments start with `//`",
         "≤" => "write `<=`",
         "≥" => "write `>=`",
@@ -91,7 +90,7 @@ const STATEMENTS: &[(&[&str], &str)] = &[
     (&["unless"], "use `if not`"),
     (&["until"], "use `while not`"),
     (
-        &["do", "loop", "repeat"],
+        &["do", "repeat"],
         "use `while`, for example `while true { … }`",
     ),
     (
@@ -105,10 +104,6 @@ const STATEMENTS: &[(&[&str], &str)] = &[
     (
         &["delete", "del"],
         "use `.remove(…)`, for example `map.remove(key)`",
-    ),
-    (
-        &["await", "yield", "async"],
-        "handlers cannot wait; handle the answer in `on Message(m)`, or set a timer",
     ),
     (
         &["const", "val", "auto", "final"],
@@ -140,6 +135,9 @@ fn missing_part(around: &Around, expected: &str) -> Option<Guess> {
         }
         ("`:`", _) if is_name(found) => {
             format!("put a colon before the type: `{last}: {found}`")
+        }
+        ("`=`", "\n" | "\r\n" | "}" | ";") if matches!(first, "let" | "var") => {
+            "every variable needs an initial value; write `= …` after it".to_string()
         }
         ("`from`", _) => "name the sender: `send Message { … } from \"ann\"`".to_string(),
         ("`{`", _) if first == "state" => {
@@ -253,13 +251,7 @@ fn operators(around: &Around) -> Option<Guess> {
         "*=" if adjacent && tail.ends_with('*') => {
             Guess::new("there is no power operator; multiply instead")
         }
-        "<=" | "<" if adjacent && tail.ends_with('<') => {
-            Guess::new("there are no shift operators; use `a.shift_left(n)` or `a.shift_right(n)`")
-        }
         "=" if adjacent && tail.ends_with("==") => Guess::new("use `==` to compare"),
-        "=" if adjacent && tail.ends_with("..") => {
-            Guess::new("ranges exclude their end; to include `b`, write `a..b + 1`")
-        }
         "." if adjacent && tail.ends_with("..") => {
             Guess::new("write a range with two dots: `a..b`, which excludes `b`")
         }
@@ -351,6 +343,13 @@ fn statements(around: &Around) -> Option<Guess> {
         }
         "else" if line.is_empty() => {
             Guess::new("put `else` on the line of the closing brace: `} else {`")
+        }
+        "else" if matches!(first, "for" | "while") && !line.contains("if ") => {
+            Guess::new("loops have no `else`; set a flag before `break`, or use `any(…)`")
+        }
+        "," if first == "assert" => Guess::new("`assert` takes only a condition, and no message"),
+        "or" if line.starts_with("if let ") => {
+            Guess::new("only `and` can follow a `let` in a condition; use `else if` or `match`")
         }
         "to" if first == "send" => {
             Guess::new("write the receiver first: `send address, Message { … }`")
@@ -447,7 +446,7 @@ fn declarations(around: &Around) -> Option<Guess> {
     let (found, line) = (around.found, around.line());
     let begins = line.is_empty();
     match found {
-        "struct" | "class" | "type" | "data" | "interface" if begins => {
+        "struct" | "class" | "type" | "data" if begins => {
             Guess::new("use a record: `record Name { field: type }`")
         }
         "/" if around.after.starts_with(['*', ' ']) => {

@@ -188,6 +188,8 @@ pub(crate) struct Names<'a> {
     pub(super) records: IndexMap<&'a str, (Record<'a>, Span)>,
     /// Records whose uses choose types.
     pub(super) generic: IndexMap<&'a str, &'a ast::Fields>,
+    /// The generic records whose fields are being looked at.
+    pub(super) open_generics: Vec<&'a str>,
     /// For which types the instances of generic records stand.
     pub(super) instances: BTreeMap<TypeId, Vec<TypeId>>,
     pub(crate) packed: Packings,
@@ -222,6 +224,7 @@ impl<'a> Names<'a> {
             basic,
             records: IndexMap::new(),
             generic: IndexMap::new(),
+            open_generics: Vec::new(),
             instances: BTreeMap::new(),
             packed: Packings::default(),
             type_arguments: Vec::new(),

@@ -164,6 +164,10 @@ impl<'a> Names<'a> {
             self.type_error(TypeError::TooDeep, span);
             return None;
         }
+        if self.open_generics.contains(&declared.name.text.as_str()) {
+            self.report(recursive(&declared.name.text, span, declared.name.span));
+            return None;
+        }
         let names: Vec<String> = arguments.iter().map(|ty| self.types.name(*ty)).collect();
         let name = format!("{}<{}>", declared.name.text, names.join(", "));
         let parameters = declared.type_parameters.iter();
@@ -173,7 +177,9 @@ impl<'a> Names<'a> {
             .collect();
         let outer = std::mem::replace(&mut self.type_arguments, environment);
         let packed = self.packed.enter(None);
+        self.open_generics.push(&declared.name.text);
         let fields = self.field_types(declared, level + 1);
+        self.open_generics.pop();
         self.packed.leave(packed);
         self.type_arguments = outer;
         let fields = fields?;
@@ -258,13 +264,7 @@ impl<'a> Names<'a> {
     fn record_field_type(&mut self, index: usize, span: Span, level: u32) -> Option<TypeId> {
         if matches!(self.records[index].0, Record::Open) {
             let name = self.records.get_index(index).map_or("", |row| row.0);
-            let message = format!("`{name}` contains itself");
-            let declared = self.records[index].1;
-            self.report(
-                Diagnostic::new(&codes::RECURSIVE_RECORD, span, message)
-                    .label(declared, "declared here")
-                    .hint("store the inner values in a state map and refer to them by key"),
-            );
+            self.report(recursive(name, span, self.records[index].1));
             return None;
         }
         if level > MAX_TYPE_DEPTH {
@@ -391,4 +391,12 @@ impl<'a> Names<'a> {
         };
         self.report(Diagnostic::new(&codes::TYPE_TOO_LARGE, span, message));
     }
+}
+
+/// The error for a type that is used at `span`, inside its own declaration.
+fn recursive(name: &str, span: Span, declared: Span) -> Diagnostic {
+    let message = format!("`{name}` contains itself");
+    Diagnostic::new(&codes::RECURSIVE_RECORD, span, message)
+        .label(declared, "declared here")
+        .hint("store the inner values in a state map and refer to them by key")
 }

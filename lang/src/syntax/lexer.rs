@@ -12,6 +12,7 @@ use logos::Logos;
 
 use super::ast::MAX_TREE_DEPTH;
 use super::contextual;
+use super::foreign::foreign;
 use super::token::{Spanned, Token};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
@@ -73,7 +74,19 @@ pub(crate) fn lex(text: &str) -> Lexed<'_> {
 fn scan<'s>(text: &'s str, lexed: &mut Lexed<'s>) -> Vec<Spanned<'s>> {
     let mut tokens: Vec<Spanned<'s>> = Vec::new();
     let mut pending: Vec<&'s str> = Vec::new();
-    for (result, range) in Token::lexer(text).spanned() {
+    let mut lexer = Token::lexer(text);
+    while let Some(result) = lexer.next() {
+        let range = lexer.span();
+        if let Some(foreign) = foreign(text, range.start, range.end) {
+            lexer.bump(foreign.end - range.end);
+            lexed.diagnostics.push(foreign.error);
+            tokens.extend(
+                foreign
+                    .is_text
+                    .then_some((range.start, Token::Bad, foreign.end)),
+            );
+            continue;
+        }
         let slice = &text[range.clone()];
         let token = match result {
             Ok(Token::Comment) => {

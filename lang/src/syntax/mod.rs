@@ -7,6 +7,7 @@ pub mod ast;
 mod builder;
 mod contextual;
 mod dump;
+mod foreign;
 mod lexer;
 mod literals;
 mod parser;

@@ -265,6 +265,33 @@ impl Token<'_> {
         )
     }
 
+    /// Whether this is a word that cannot be a name.
+    pub(crate) fn is_reserved(self) -> bool {
+        use Token::*;
+        matches!(
+            self,
+            Let | Var
+                | If
+                | Else
+                | For
+                | In
+                | While
+                | Break
+                | Continue
+                | Return
+                | Match
+                | And
+                | Or
+                | Not
+                | True
+                | False
+                | Send
+                | Reply
+                | Broadcast
+                | Assert
+        )
+    }
+
     /// Whether a newline before this token ends nothing.
     pub(crate) fn continues_before(self) -> bool {
         use Token::*;

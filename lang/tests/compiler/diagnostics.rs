@@ -109,6 +109,7 @@ fn cases() -> Vec<(&'static str, String)> {
             "W0006",
             on("let old = votes; votes.remove(m.n); total = old.len()"),
         ),
+        ("W0007", on("var vote = votes[m.n]\n    vote.ballot += 1")),
     ]
 }
 

@@ -6,6 +6,7 @@
 #![allow(clippy::disallowed_methods, reason = "a test reads its files")]
 
 mod code;
+mod constructs;
 mod containers;
 mod copy_warnings;
 mod costs;
@@ -13,6 +14,7 @@ mod diagnostics;
 mod examples;
 mod format;
 mod limits;
+mod matches;
 mod programs;
 mod reference;
 mod robustness;

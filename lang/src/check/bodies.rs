@@ -1,0 +1,50 @@
+//! The checks that follow the flow of control. They run last, because they need to know what each function changes.
+
+use super::checker::Checker;
+use super::flow::{Builder, Graph};
+use super::origin::{Variable, variables};
+use super::replaced::{MatchedPart, matched_parts};
+use super::scope::Scope;
+use crate::resolve::PRELUDE;
+use crate::typed::{Block, FunctionId};
+
+/// What those checks keep of a body.
+#[derive(Debug)]
+pub(super) struct BodyFlow {
+    /// The function whose body it is.
+    pub(super) function: Option<FunctionId>,
+    pub(super) graph: Graph,
+    /// Its `var` names from patterns.
+    pub(super) parts: Vec<MatchedPart>,
+    /// Its `var` variables, without the parameters.
+    pub(super) variables: Vec<Variable>,
+}
+
+impl Checker<'_> {
+    /// Keeps the flow of a body that was checked in `scope`. If it is not complete, what is missing may read any change.
+    pub(super) fn note_flow(&mut self, block: &Block, scope: &Scope, is_complete: bool) {
+        let builder = Builder::new(block, scope);
+        let body = BodyFlow {
+            function: self.functions.current.filter(|_| is_complete),
+            parts: matched_parts(&builder, self.types()),
+            variables: match self.functions.module == PRELUDE || !is_complete {
+                true => Vec::new(),
+                false => variables(self, &builder),
+            },
+            graph: builder.finish(),
+        };
+        self.functions.bodies.push(body);
+    }
+
+    pub(super) fn check_flows(&mut self) {
+        let bodies = std::mem::take(&mut self.functions.bodies);
+        self.refuse_replaced_parts(&bodies);
+        self.warn_of_lost_changes(&bodies);
+    }
+
+    /// The name of a function, and whether it belongs to the prelude.
+    pub(super) fn function_name_of(&self, function: FunctionId) -> (&str, bool) {
+        let row = &self.names.functions[self.functions.instances[function.0].declared];
+        (&row.declared.name.text, row.module == PRELUDE)
+    }
+}

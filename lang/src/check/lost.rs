@@ -1,0 +1,263 @@
+//! Warns of a change to a copy that nothing reads afterwards, which was probably meant for the original.
+//!
+//! A change is lost if no path of control leads from it to a read of the part that it changed. Further changes, such as
+//! `+=` or `push`, do not count as reads. The graph has more paths than the code can take, so the warning is never wrong.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::bodies::BodyFlow;
+use super::checker::Checker;
+use super::flow::{ChangeKind, Event, Graph, Path, Step, Target};
+use super::origin::{Name, Origin, Variable};
+use crate::diagnostics::{Diagnostic, codes};
+use crate::typed::{FunctionId, LocalId, Root};
+
+/// The longest statement that a hint repeats, in bytes.
+const MAX_QUOTED_BYTES: usize = 80;
+
+/// The `var` parameters that have a change which only the caller can read.
+type Outputs = BTreeSet<(FunctionId, usize)>;
+
+/// A change at a node of the graph.
+struct Change<'g> {
+    node: usize,
+    target: &'g Target,
+    /// `None` for a call.
+    kind: Option<ChangeKind>,
+}
+
+/// What a body does with one of its variables.
+#[derive(Default)]
+struct Accesses<'g> {
+    changes: Vec<Change<'g>>,
+    reads: Vec<(usize, &'g Path)>,
+    /// Calls that can pass on what they read only through the variable itself.
+    silent_calls: Vec<(usize, &'g Path)>,
+}
+
+/// Whether two paths from one variable may share a part. Elements can move, so all keys count as the same.
+fn overlap(ours: &[Step], theirs: &[Step]) -> bool {
+    let mut steps = ours.iter().zip(theirs);
+    steps.all(|steps| matches!(steps, (Step::Key(_), Step::Key(_))) || steps.0 == steps.1)
+}
+
+/// The nodes after which one of `reads` can see the value that a variable has at `steps`.
+fn live(
+    graph: &Graph,
+    local: LocalId,
+    steps: &[Step],
+    reads: &[(usize, &Path)],
+) -> BTreeSet<usize> {
+    let keeps = |event: &Event| match event {
+        Event::Bind(bound) => *bound != local,
+        Event::Change(ChangeKind::Replace, Target { path, .. }) => {
+            path.root != Root::Local(local)
+                || !steps.starts_with(&path.steps)
+                || path.steps.iter().any(|step| matches!(step, Step::Key(_)))
+        }
+        _ => true,
+    };
+    let mut seen = BTreeSet::new();
+    for (node, _) in reads.iter().filter(|read| overlap(&read.1.steps, steps)) {
+        graph.search(*node, &mut seen, keeps);
+    }
+    seen
+}
+
+impl<'g> Accesses<'g> {
+    /// The changes that nothing in the body reads.
+    fn unread(&self, graph: &Graph, local: LocalId) -> Vec<&Change<'g>> {
+        let mut reads = self.reads.clone();
+        if !self.silent_calls.is_empty() {
+            let is_read = live(graph, local, &[], &reads);
+            let calls = self.silent_calls.iter();
+            reads.extend(calls.filter(|call| is_read.contains(&call.0)));
+        }
+        let mut by_part: BTreeMap<Vec<Step>, Vec<&Change>> = BTreeMap::new();
+        for change in &self.changes {
+            let steps = change.target.path.steps.iter().map(|step| match step {
+                Step::Key(_) => Step::Key(None),
+                other => other.clone(),
+            });
+            by_part.entry(steps.collect()).or_default().push(change);
+        }
+        let mut unread = Vec::new();
+        for (steps, changes) in by_part {
+            let is_read = live(graph, local, &steps, &reads);
+            unread.extend(changes.into_iter().filter(|it| !is_read.contains(&it.node)));
+        }
+        unread.sort_by_key(|change| change.node);
+        unread
+    }
+
+    /// Whether an unread change looks like one that was meant for another variable.
+    fn is_surprise(&self, change: &Change<'_>, origin: &Origin) -> bool {
+        let is_part = !change.target.path.steps.is_empty();
+        match origin {
+            // It is no copy itself, but a copy of it may have been stored before.
+            Origin::New => {
+                (is_part || change.kind == Some(ChangeKind::Grow))
+                    && !change.target.is_value
+                    && self.reads.iter().any(|read| read.1.steps.is_empty())
+            }
+            // Only a `var` can be asked to `pop()`, and there is no original that could be asked instead.
+            // A variable that is only assigned has the warning that it is never used.
+            Origin::Value => {
+                let is_only_assigned =
+                    !is_part && self.reads.is_empty() && change.kind == Some(ChangeKind::Replace);
+                !change.target.is_value && !is_only_assigned
+            }
+            _ => true,
+        }
+    }
+}
+
+impl Checker<'_> {
+    pub(super) fn warn_of_lost_changes(&mut self, bodies: &[BodyFlow]) {
+        let outputs = self.outputs(bodies);
+        for body in bodies.iter().filter(|body| !body.variables.is_empty()) {
+            let accesses = self.accesses(&body.graph, &outputs);
+            // A change that is always undone by `fail` is lost on purpose.
+            let mut finishes = BTreeSet::new();
+            if let Some(exit) = body.graph.exit {
+                body.graph.search(exit, &mut finishes, |_| true);
+            }
+            for variable in &body.variables {
+                let Some(accesses) = accesses.get(&variable.local) else {
+                    continue;
+                };
+                let mut lost = accesses.unread(&body.graph, variable.local);
+                lost.retain(|change| finishes.contains(&change.node));
+                self.report_lost(variable, accesses, &lost);
+            }
+        }
+    }
+
+    fn outputs(&self, bodies: &[BodyFlow]) -> Outputs {
+        let mut open = Vec::new();
+        for body in bodies {
+            let Some(id) = body.function else { continue };
+            let signature = self.functions.instances[id.0].signature.iter();
+            let parameters = signature.flat_map(|it| &it.parameters).enumerate();
+            let changeable = parameters.filter(|(_, (_, changeable))| *changeable);
+            open.extend(changeable.map(|(index, _)| (id, index, &body.graph)));
+        }
+        // The index that `unpack` moves has to be a `var`, even if only the record is wanted.
+        open.retain(|(id, ..)| self.function_name_of(*id) != ("unpack_at", true));
+        let mut outputs = Outputs::new();
+        loop {
+            let before = open.len();
+            open.retain(|&(id, index, graph)| {
+                let accesses = self.accesses(graph, &outputs).remove(&LocalId(index));
+                let unread = accesses.map_or(0, |it| it.unread(graph, LocalId(index)).len());
+                outputs.extend((unread > 0).then_some((id, index)));
+                unread == 0
+            });
+            if open.len() == before {
+                return outputs;
+            }
+        }
+    }
+
+    fn accesses<'g>(&self, graph: &'g Graph, outputs: &Outputs) -> BTreeMap<LocalId, Accesses<'g>> {
+        let mut all: BTreeMap<Root, Accesses> = BTreeMap::new();
+        for (node, event) in graph.nodes.iter().map(|it| &it.event).enumerate() {
+            match event {
+                Event::Read(path) => all.entry(path.root).or_default().reads.push((node, path)),
+                Event::Change(kind, target) => {
+                    let (accesses, kind) = (all.entry(target.path.root).or_default(), Some(*kind));
+                    accesses.changes.push(Change { node, target, kind });
+                }
+                Event::Call(function, places, _) => {
+                    let acts = self.functions.instances[function.0].acts;
+                    for (index, target) in places {
+                        let accesses = all.entry(target.path.root).or_default();
+                        let is_output = outputs.contains(&(*function, *index));
+                        if acts || target.is_value || places.len() > 1 || !is_output {
+                            accesses.reads.push((node, &target.path));
+                        } else {
+                            accesses.silent_calls.push((node, &target.path));
+                        }
+                        if is_output {
+                            let kind = None;
+                            accesses.changes.push(Change { node, target, kind });
+                        }
+                    }
+                }
+                Event::Join | Event::Bind(_) | Event::Use(..) => {}
+            }
+        }
+        let locals = all.into_iter().filter_map(|(root, accesses)| match root {
+            Root::Local(local) => Some((local, accesses)),
+            Root::State(_) => None,
+        });
+        locals.collect()
+    }
+
+    /// Reports the first lost change of each name.
+    fn report_lost(&mut self, variable: &Variable, accesses: &Accesses<'_>, lost: &[&Change<'_>]) {
+        let mut reported = BTreeSet::new();
+        for change in lost {
+            let target = change.target;
+            let Some(name) = variable.name.as_ref().or(variable.parts.get(&target.span)) else {
+                continue;
+            };
+            if name.text.starts_with('_')
+                || !accesses.is_surprise(change, &name.origin)
+                || !reported.insert(name.span)
+            {
+                continue;
+            }
+            let is_unused =
+                |it: &Diagnostic| it.span == name.span && it.code == &codes::UNUSED_VARIABLE;
+            self.names.diagnostics.retain(|it| !is_unused(it));
+            let message = match name.origin {
+                Origin::New => format!("a change to `{}` is lost", name.text),
+                _ => format!("`{}` is a copy, so a change to it is lost", name.text),
+            };
+            let hint = self.working_form(name, target);
+            self.report(
+                Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
+                    .label(target.span, "nothing reads this change")
+                    .hint(hint),
+            );
+        }
+    }
+
+    /// How to make the change last.
+    fn working_form(&self, name: &Name, target: &Target) -> String {
+        let copy = &name.text;
+        match &name.origin {
+            Origin::Place(place) => match self.rewritten(target, copy, place) {
+                Some(direct) => {
+                    format!(
+                        "change the original, `{direct}`, or store the copy afterwards: `{place} = {copy}`"
+                    )
+                }
+                None => format!("store the copy after the change: `{place} = {copy}`"),
+            },
+            Origin::Entry(place) => format!("store the copy after the change: `{place} = {copy}`"),
+            Origin::Lookup(place) => format!("change `{place}` itself, if it exists"),
+            Origin::Inside(place) => format!(
+                "match `{place}` itself, with `var` before the name inside the pattern: `if let …(var {copy}) = {place}`"
+            ),
+            Origin::Value => format!(
+                "store `{copy}` after the change, or change the original in place, as in `accounts[name].balance += 1`"
+            ),
+            Origin::New => format!(
+                "assignments and calls copy values, so change `{copy}` before you store or pass it"
+            ),
+        }
+    }
+
+    /// The code that changes `copy`, with `place` instead of that name.
+    fn rewritten(&self, target: &Target, copy: &str, place: &str) -> Option<String> {
+        let whole = self.source.slice(target.whole);
+        let start = target.span.start.checked_sub(target.whole.start)?;
+        let (before, rest) = whole.split_at_checked(start as usize)?;
+        let after = rest.strip_prefix(copy)?;
+        let is_other_name = after.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_');
+        let is_short = whole.len() <= MAX_QUOTED_BYTES && !whole.contains('\n');
+        (is_short && !is_other_name).then(|| format!("{before}{place}{after}"))
+    }
+}

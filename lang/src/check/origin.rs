@@ -1,0 +1,227 @@
+//! Where the value of a `var` comes from, so that a warning can show how to change the original.
+
+use std::collections::BTreeMap;
+
+use pasc_vm::types::Type;
+
+use super::checker::Checker;
+use super::flow::{Builder, Initial};
+use crate::source::Span;
+use crate::typed::*;
+
+/// How many variables and fields are followed to find an original.
+const MAX_STEPS: usize = 32;
+
+/// A `var` variable, or the hidden one that holds a matched value.
+#[derive(Debug)]
+pub(super) struct Variable {
+    pub(super) local: LocalId,
+    /// Its name; `None` if it is hidden.
+    pub(super) name: Option<Name>,
+    /// The `var` names from patterns for parts of a hidden variable, by the places where they are used.
+    pub(super) parts: BTreeMap<Span, Name>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Name {
+    pub(super) text: String,
+    pub(super) span: Span,
+    pub(super) origin: Origin,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A literal or a calculation.
+    New,
+    /// The result of a call, or a part of something that cannot change.
+    Value,
+    /// A place that can change, as it is written.
+    Place(String),
+    /// The same for an entry that may be missing.
+    Entry(String),
+    /// An option that holds a copy of this place, if that exists.
+    Lookup(String),
+    /// A part of this place that only a pattern can name.
+    Inside(String),
+}
+
+impl Origin {
+    /// The origin of the part that is written with `step` after the whole.
+    fn part(self, step: &str) -> Origin {
+        match self {
+            Origin::Place(place) | Origin::Entry(place) => Origin::Place(place + step),
+            Origin::New => Origin::Value,
+            other => other,
+        }
+    }
+
+    /// The origin of the value in an option or variant.
+    fn content(self) -> Origin {
+        match self {
+            Origin::Lookup(place) => Origin::Place(place),
+            Origin::Place(place) | Origin::Entry(place) => Origin::Inside(place),
+            Origin::New => Origin::Value,
+            other => other,
+        }
+    }
+
+    /// Changes the kind of a place.
+    fn into_kind(self, kind: fn(String) -> Origin) -> Origin {
+        match self {
+            Origin::Place(place) => kind(place),
+            other => other,
+        }
+    }
+}
+
+/// The variables of a body whose changes can be lost.
+pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variable> {
+    let tracer = Tracer { checker, body };
+    let locals = &body.scope.locals;
+    let mut variables = BTreeMap::new();
+    for (&local, initial) in &body.initial {
+        let known = &locals[local.0];
+        if let (true, Initial::Value(value)) = (known.changeable, initial) {
+            let origin = tracer.origin(value, MAX_STEPS);
+            let name = (!known.is_hidden()).then(|| Name {
+                text: known.name.clone(),
+                span: known.span,
+                origin,
+            });
+            let parts = BTreeMap::new();
+            let variable = Variable { local, name, parts };
+            variables.insert(Root::Local(local), variable);
+        }
+    }
+    for (&used, local) in &body.scope.alias_uses {
+        let known = &locals[local.0];
+        if let Some(part) = &known.alias
+            && let Some(variable) = variables.get_mut(&part.alias.root)
+            && variable.name.is_none()
+        {
+            let name = Name {
+                text: known.name.clone(),
+                span: known.span,
+                origin: tracer.origin(&part.alias.value(known.span), MAX_STEPS),
+            };
+            variable.parts.insert(used, name);
+        }
+    }
+    variables.into_values().collect()
+}
+
+struct Tracer<'t> {
+    checker: &'t Checker<'t>,
+    body: &'t Builder<'t>,
+}
+
+impl Tracer<'_> {
+    fn origin(&self, value: &Expr, steps: usize) -> Origin {
+        if self.is_place(value) {
+            return Origin::Place(self.text(value).to_string());
+        }
+        let Some(steps) = steps.checked_sub(1) else {
+            return Origin::Value;
+        };
+        let of = |value| self.origin(value, steps);
+        let entry = |base, key| of(base).part(&format!("[{}]", self.text(key)));
+        match &value.kind {
+            ExprKind::Local(local) => self.origin_of_local(*local, steps),
+            ExprKind::Field(base, index) => match self.checker.types().get(base.ty) {
+                Some(Type::Option { .. } | Type::Enum { .. }) => of(base).content(),
+                _ => {
+                    let field = &self.checker.types().fields(base.ty)[*index];
+                    of(base).part(&format!(".{}", field.name))
+                }
+            },
+            ExprKind::Index(base, key) => entry(base, key),
+            ExprKind::Get(map, key) => entry(map, key).into_kind(Origin::Lookup),
+            ExprKind::GetOr(map, key, _) => entry(map, key).into_kind(Origin::Entry),
+            ExprKind::Call(function, arguments) => {
+                use Argument::Value;
+                match (self.checker.function_name_of(*function), &arguments[..]) {
+                    (("list_get", true), [Value(list), Value(index)]) => {
+                        entry(list, index).into_kind(Origin::Lookup)
+                    }
+                    (("list_get_or", true), [Value(list), Value(index), _]) => entry(list, index),
+                    (("list_first", true), [Value(list)]) => {
+                        of(list).part("[0]").into_kind(Origin::Lookup)
+                    }
+                    (("list_last", true), [Value(list)]) => {
+                        let last = format!("[{}.len() - 1]", self.text(list));
+                        of(list).part(&last).into_kind(Origin::Lookup)
+                    }
+                    (("option_get_or", true), [Value(option), _]) => match of(option) {
+                        Origin::Lookup(place) => Origin::Entry(place),
+                        other => other.content(),
+                    },
+                    _ => Origin::Value,
+                }
+            }
+            ExprKind::If { arms, otherwise } => {
+                let blocks = arms.iter().map(|arm| &arm.block).chain([otherwise]);
+                let mut values = blocks.filter_map(|block| block.value.as_deref());
+                match values.all(|value| of(value) == Origin::New) {
+                    true => Origin::New,
+                    false => Origin::Value,
+                }
+            }
+            ExprKind::Block(block) => match block.value.as_deref() {
+                Some(Expr {
+                    kind: ExprKind::Local(_),
+                    ..
+                }) => Origin::Value,
+                Some(value) => of(value),
+                None => Origin::New,
+            },
+            ExprKind::Param(_) | ExprKind::Take(..) | ExprKind::ListSlice(..) => Origin::Value,
+            _ => Origin::New,
+        }
+    }
+
+    fn origin_of_local(&self, local: LocalId, steps: usize) -> Origin {
+        match self.body.initial.get(&local) {
+            Some(Initial::Value(value)) => match self.origin(value, steps) {
+                Origin::New => Origin::Value,
+                origin => origin,
+            },
+            Some(Initial::Element(Clause {
+                source: Source::Values(values),
+                key,
+                ..
+            })) => {
+                let key = key.map(|key| &self.body.scope.locals[key.0]);
+                let key = key.filter(|key| !key.is_hidden());
+                let step = format!("[{}]", key.map_or("…", |key| &key.name));
+                match values.kind {
+                    ExprKind::ListSlice(..) => Origin::Value,
+                    _ => self.origin(values, steps).part(&step),
+                }
+            }
+            _ => Origin::Value,
+        }
+    }
+
+    /// Whether the value is written as a variable that can change, or as a part of one.
+    fn is_place(&self, value: &Expr) -> bool {
+        match self.body.path_of(value).map(|path| path.root) {
+            Some(Root::State(_)) => true,
+            Some(Root::Local(local)) => {
+                let known = &self.body.scope.locals[local.0];
+                known.changeable && !known.is_hidden()
+            }
+            None => false,
+        }
+    }
+
+    /// The source of a value; for a hidden variable, that of the value which it holds.
+    fn text(&self, value: &Expr) -> &str {
+        if let ExprKind::Local(local) = value.kind
+            && self.body.scope.locals[local.0].is_hidden()
+            && let Some(Initial::Value(held)) = self.body.initial.get(&local)
+        {
+            return self.checker.source.slice(held.span);
+        }
+        self.checker.source.slice(value.span)
+    }
+}

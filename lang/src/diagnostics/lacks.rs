@@ -1,0 +1,33 @@
+//! The wording for constructs that the language lacks, as far as several stages share it.
+
+use super::codes::Code;
+use super::diagnostic::Diagnostic;
+use crate::source::Span;
+
+/// How the message about such a construct begins.
+pub(crate) const LACKS: &str = "pasc has no ";
+
+pub(crate) const QUOTES_IN_TEXT: (&str, &str) = (
+    "quotes inside `{}` in a text",
+    "store the value in a variable first, and put its name in the braces; for a literal brace, write `{{`",
+);
+
+pub(crate) const HASH_COMMENTS: (&str, &str) = (
+    "`#` comments",
+    "comments start with `//` and end with the line",
+);
+
+pub(crate) const CAPITALIZED_OPTIONS: (&str, &str) = (
+    "`Some`, `None`, `Ok` or `Err`",
+    "an option is `some(x)` or `none`; for a result, declare an enum or use `attempt`",
+);
+
+pub(crate) const ATTRIBUTES: (&str, &str) = (
+    "attributes or decorators",
+    "leave it out; all values can be copied, compared and sent",
+);
+
+/// The error for a construct with this name, and the hint that says what to write instead.
+pub(crate) fn lacks(code: &'static Code, span: Span, (name, hint): (&str, &str)) -> Diagnostic {
+    Diagnostic::new(code, span, format!("{LACKS}{name}")).hint(hint)
+}

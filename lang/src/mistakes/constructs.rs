@@ -1,0 +1,214 @@
+//! The constructs of other languages that this one lacks, with what to write instead.
+//!
+//! A pattern is a row of tokens with spaces between them, which must include the token at which the error is found:
+//!
+//! | element | matches |
+//! | --- | --- |
+//! | `impl`, `..`, `fn\|proc` | this token, or one of these words |
+//! | `NAME`, `UPPER`, `CAPITALS`, `NUMBER` | a token of this kind |
+//! | `VALUE`, `END`, `ANY` | the last token of a value; the end of a statement; any token |
+//! | `(…)` | parentheses with their contents |
+//! | `START` | nothing, at the start of a statement |
+//! | `«`, `»` | nothing; the underlined part begins or ends here |
+
+use super::outline::Context::{self, *};
+use crate::diagnostics::{ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS, QUOTES_IN_TEXT};
+
+pub(super) struct Construct {
+    /// Where its first token can stand; anywhere if this is empty.
+    pub(super) contexts: &'static [Context],
+    pub(super) patterns: &'static [&'static str],
+    /// What follows "pasc has no".
+    pub(super) name: &'static str,
+    pub(super) hint: &'static str,
+}
+
+const fn row(
+    (name, hint): (&'static str, &'static str),
+    contexts: &'static [Context],
+    patterns: &'static [&'static str],
+) -> Construct {
+    Construct {
+        contexts,
+        patterns,
+        name,
+        hint,
+    }
+}
+
+const NAMED_FIELDS: (&str, &str) = (
+    "variants with named fields",
+    "list only the types, as in `Circle(int)`, or declare a record and let the variant hold it",
+);
+const METHODS: (&str, &str) = (
+    "methods of your own",
+    "declare a function that takes the value, as in `fn area(shape: Shape) -> int`, and call `area(shape)`",
+);
+const VISIBILITY: (&str, &str) = (
+    "visibility modifiers",
+    "leave the word out; a file can use every declaration of the modules that it imports",
+);
+const CAPITALS: (&str, &str) = (
+    "constants in capitals",
+    "start the name with a lowercase letter: `const max_size: int = 10`",
+);
+const REFERENCES: (&str, &str) = (
+    "references or pointers",
+    "pass the value itself; to let a function change it, declare the parameter with `var`",
+);
+const OPTIONAL_TYPES: (&str, &str) = ("`?` in types", "write `option<T>`");
+const LIST_PATTERNS: (&str, &str) = (
+    "list patterns",
+    "match `xs.first()` or `xs.len()`, or use a guard: `_ if xs.is_empty() => …`",
+);
+const RANGE_PATTERNS: (&str, &str) = (
+    "range patterns",
+    "use a guard: `n if 1 <= n and n < 5 => …`",
+);
+const BARS: (&str, &str) = (
+    "`|` in patterns",
+    "join the patterns of an arm with `or`: `1 or 2 => …`",
+);
+
+/// The constructs that are reported only where they occur first, because one use of them takes several places.
+pub(super) const REPORTED_ONCE: &[&str] = &[
+    NAMED_FIELDS.0,
+    METHODS.0,
+    VISIBILITY.0,
+    CAPITALS.0,
+    REFERENCES.0,
+    LIST_PATTERNS.0,
+    RANGE_PATTERNS.0,
+    BARS.0,
+    HASH_COMMENTS.0,
+    CAPITALIZED_OPTIONS.0,
+];
+
+/// The first row that matches counts.
+#[rustfmt::skip]
+pub(super) const CONSTRUCTS: &[Construct] = &[
+    row(QUOTES_IN_TEXT, &[Text], &["« ' »"]),
+    row(("format specifiers", "write only the value in the braces; to format it, use a method such as `x.to_scientific(3)`, `x.round()` or `b.to_hex()`"),
+        &[Text], &[":", "« ! » NAME"]),
+    row(("generic enums", "declare an enum for each type that you need, or use `option<T>` or a generic record"),
+        &[Top], &["enum UPPER « < ANY"]),
+    row(("generic messages", "declare a message for each type; its fields can be generic records, such as `Pair<int, text>`"),
+        &[Top], &["message UPPER « < ANY"]),
+    row(NAMED_FIELDS, &[Variants], &["UPPER « {", "UPPER ( « NAME :"]),
+    row(NAMED_FIELDS, &[], &["UPPER . UPPER « {"]),
+    row(METHODS, &[Top], &["START impl", "START fn|proc|func « (", "START fn|proc « UPPER ."]),
+    row(METHODS, &[Fields], &["START fn|proc|def|func NAME"]),
+    row(METHODS, &[Parameters], &["self )", "self ,", "& self", "& mut self"]),
+    row(("traits or interfaces", "use a record for data, an enum for alternatives, or pass a function to a generic function"),
+        &[Top], &["START trait|interface|protocol"]),
+    row(("type aliases", "write the type itself, or wrap it in a record: `record Id { value: int }`"),
+        &[Top], &["START type UPPER =", "START type UPPER <", "START type UPPER int|text|string",
+            "START typedef|alias|newtype"]),
+    row(("inheritance", "give the record a field that holds the other one"),
+        &[Top], &["record|message UPPER « extends|implements » UPPER", "record|message UPPER « :"]),
+    row(VISIBILITY, &[Top], &["START pub|public|private|export"]),
+    row(VISIBILITY, &[Fields], &["START pub|public|private|readonly » NAME"]),
+    row(("module declarations", "every file is a module; import it with `use \"./name.pasc\"`"),
+        &[Top], &["START mod|module|namespace|package"]),
+    row(("imports of this form", "import the whole module with `use std.list`, and write its name before its functions: `list.sort_by(…)`"),
+        &[Top], &["use NAME « : :", "use NAME . NAME « as", "use NAME . NAME . « {", "use NAME . NAME . « *"]),
+    row(("global variables", "declare variables in `state { … }`, and constants with `const`"),
+        &[Top], &["START static|global"]),
+    row(ATTRIBUTES, &[Top], &["START @ NAME"]),
+    row(("`where` clauses", "write the bound after the type parameter: `fn f<T: ord>(…)`"),
+        &[Top], &["where UPPER"]),
+    row(CAPITALS, &[], &["const « CAPITALS"]),
+    row(("nested functions", "declare the function outside, and pass it the values that it needs"),
+        &[Code, Arguments], &["START fn|proc|def|func|function NAME ("]),
+    row(("declarations inside blocks", "move it to the top level of the file"),
+        &[Code], &["START record|enum|message|struct|class UPPER", "START use std"]),
+    row(("default arguments", "pass every argument, or take a record; its fields can have defaults"),
+        &[Parameters], &["="]),
+    row(("variadic functions", "take a list: `values: list<int>`"),
+        &[Parameters], &[".. .", "* NAME", "* * NAME"]),
+    row(("named arguments", "pass the values in the order of the parameters, or pass a record"),
+        &[Arguments], &["NAME :", "NAME ="]),
+    row(REFERENCES, &[Parameters, Fields, Top, Variants], &["&", ": « *"]),
+    row(REFERENCES, &[], &["( « &", ", « &", "= « &", "in « &"]),
+    row(("union types", "declare an enum with a variant for each type, or use `option<T>`"),
+        &[Parameters, Fields], &["NAME « |", "UPPER « |"]),
+    row(OPTIONAL_TYPES, &[Parameters, Fields, Top], &["?"]),
+    row(OPTIONAL_TYPES, &[], &["let|var NAME : ANY « ?"]),
+    row(("`..` in patterns", "leave out the fields that you do not need, and write `_` for the other values of a tuple or variant"),
+        &[Pattern], &[".. END", ", « .. » )"]),
+    row(LIST_PATTERNS, &[Pattern], &["["]),
+    row(RANGE_PATTERNS, &[Pattern], &["..", "<", ">", "<=", ">="]),
+    row(LIST_PATTERNS, &[], &["if|while let « ["]),
+    row(BARS, &[Pattern], &["|"]),
+    row(("`or` inside a pattern", "join whole patterns: `some(1) or some(2) => …`"),
+        &[Pattern], &["or"]),
+    row(("names for whole patterns", "store the value in a variable before the `match`, and use that in the arm"),
+        &[Pattern], &["@", "as"]),
+    row(("`case` labels", "write each arm as `pattern => …`, and the last one as `_ => …`"),
+        &[Pattern], &["START case » ANY", "START default :"]),
+    row(("closures", "declare functions with `fn name(x: int) -> int { … }` and pass their names; `x => …` works only in `sorted` and `find`"),
+        &[Code, Arguments], &["= « |", "( « |", ", « |", "= « ||", "( « ||", ", « ||", "move |", "move ||",
+            "lambda NAME", "lambda :", "(…) « =>", "( ) =>", "= NAME « =>", "fn|func|function (…) {",
+            "fn|func|function (…) ->", "fn|func|function (…) NAME"]),
+    row(("`?` operator", "use `let some(x) = value else { return }`, `if let` or `value.get_or(default)`"),
+        &[], &["? .", "? END", "? )", "? ,", "? ]", "? ?"]),
+    row(("conditional operator `? :`", "use `if c { a } else { b }`"),
+        &[], &["?"]),
+    row(("`a if c else b`", "use `if c { a } else { b }`"),
+        &[Code, Arguments], &["VALUE « if » NAME else", "VALUE « if » NAME ANY ANY else",
+            "VALUE « if » NAME . NAME (…) else"]),
+    row(("endless loop statement", "use `while`, for example `while true { … }`"),
+        &[Code], &["START loop » {", "START for » {"]),
+    row(("loop labels", "`break` and `continue` act on the innermost loop; set a flag, or move the loops into a function and `return`"),
+        &[Code], &["' NAME :", "START NAME : » for|while|loop", "break|continue « ' NAME", "break|continue « NAME"]),
+    row(("`break` with a value", "assign the value to a `var` before the `break`"),
+        &[Code], &["break « VALUE"]),
+    row(("loops with three clauses", "to count, write `for i in 0..n { … }`; otherwise use `while`"),
+        &[Code], &["for NAME : =", "for NAME =", "for « ( » let|var|int"]),
+    row(("`range` clauses", "write `for i, x in xs { … }`"),
+        &[Code], &["for NAME , NAME « : = range"]),
+    row(("`for` with a condition", "use `while`"),
+        &[Code], &["for NAME <", "for NAME <=", "for NAME >", "for NAME !="]),
+    row(("inclusive ranges", "ranges exclude their end; to include `b`, write `a..b + 1`"),
+        &[], &[".. ="]),
+    row(("ranges with a step", "use `while`, or compute the value from the counter: `2 * i`"),
+        &[Code], &[".. VALUE « step|by"]),
+    row(("spread operator", "join lists with `+`; to copy a record, write `{ ..old, field: value }`"),
+        &[], &["[ « .. .", "{ « .. .", ", « .. .", "( « .. .", "[ « * NAME"]),
+    row(("ranges as values", "`a..b` works only after `for … in` and in slices; write `a <= x and x < b`, or `[i for i in a..b]` for a list"),
+        &[Code, Arguments], &["VALUE « .. » VALUE"]),
+    row(("casts", "convert with a method, such as `.to_float()`, `.to_int()` or `.to_text()`"),
+        &[], &["as NAME", "as UPPER", "( int|float ) VALUE"]),
+    row(("type arguments in calls", "leave them out; if the arguments do not decide the type, declare that of the result: `let x: list<int> = …`"),
+        &[], &["NAME « : : <", "NAME « < NAME > (", "NAME « < UPPER > ("]),
+    row(("slices with a colon", "write a slice with two dots, `xs[a..b]`; for a step, use a comprehension"),
+        &[], &["[ « : :", "[ VALUE « : :"]),
+    row(("`::` operator", "use a dot, as in `Role.Leader` or `list.sort_by(…)`; to make a record, write `Point { x: 1 }`"),
+        &[], &[": :"]),
+    row(("macros", "write lists as `[1, 2]`, texts as `\"total: {total}\"` and checks as `assert condition`"),
+        &[], &["NAME ! (", "NAME ! ["]),
+    row(("bitwise operators", "use methods such as `a.bit_and(b)`, `a.bit_or(b)`, `a.bit_xor(b)`, `a.shift_left(n)` and `a.shift_right(n)`; for conditions, use `and` and `or`"),
+        &[Code, Arguments], &["VALUE « &", "VALUE « |", "VALUE « ^", "~", "< <", "> >", "< <=", "> >="]),
+    row(("template literals", "use double quotes; texts can contain values: `\"total: {total}\"`"),
+        &[], &["`"]),
+    row(("`is` operator", "compare with `==`, or use `if let` or `match`"),
+        &[Code, Arguments], &["VALUE « is|instanceof"]),
+    row(CAPITALIZED_OPTIONS, &[], &["Some » (", "Ok|Err » ("]),
+    row(("threads or `await`", "handlers cannot wait; send a message and handle the answer in `on Message(m)`, or set a timer"),
+        &[], &["async|await|yield|go|spawn » ANY"]),
+    row(("`defer` or `finally`", "put the code at the end of the block; a handler that fails is undone as a whole"),
+        &[Code], &["START defer|finally » ANY"]),
+    row(("assignment to several variables", "assign them one by one; to declare several, write `let (a, b) = (1, 2)`"),
+        &[Code], &["START NAME , NAME ="]),
+    row(("free-standing blocks", "write the statements without the braces, or move them into a function"),
+        &[Code], &["= « { » let|var", "START { » let|var", "START { » NAME =", "START unsafe » {"]),
+    row(("functions with several results", "return a tuple: `-> (int, text)`"),
+        &[], &["-> NAME « ,", "-> UPPER « ,"]),
+    row(("`..` after the fields of a record", "put it first: `Point { ..old, x: 1 }`"),
+        &[Code], &[", « .. NAME }"]),
+    row(("unit value `()`", "leave it out; a function without `->` returns nothing"),
+        &[], &["= « ( )", "return « ( )", "=> « ( )"]),
+    row(("repeated list literals", "use a comprehension: `[0 for _ in 0..n]`"),
+        &[Code], &["[ VALUE « ; » VALUE"]),
+    row(CAPITALS, &[Code, Arguments], &["CAPITALS » END", "CAPITALS » )", "CAPITALS » ,"]),
+];
