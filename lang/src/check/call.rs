@@ -17,8 +17,6 @@ use crate::typed::*;
 /// A call that was checked.
 #[derive(Debug)]
 pub(super) struct Called {
-    /// What computes arguments ahead of the call.
-    pub(super) before: Vec<Statement>,
     pub(super) function: FunctionId,
     pub(super) arguments: Vec<Argument>,
     pub(super) result: Option<TypeId>,
@@ -28,13 +26,8 @@ pub(super) struct Called {
 
 impl Called {
     /// The call as a statement, which drops its value.
-    pub(super) fn statement(mut self, span: Span) -> StatementKind {
-        let kind = StatementKind::Call(self.function, self.arguments);
-        if self.before.is_empty() {
-            return kind;
-        }
-        self.before.push(Statement { kind, span });
-        StatementKind::Block(Block::new(self.before))
+    pub(super) fn statement(self) -> StatementKind {
+        StatementKind::Call(self.function, self.arguments)
     }
 }
 
@@ -95,7 +88,7 @@ impl<'a> Checker<'a> {
             );
         };
         let kind = ExprKind::Call(called.function, called.arguments);
-        Some(Expr::new(kind, ty, span).after(called.before, span))
+        Some(Expr::new(kind, ty, span))
     }
 
     /// A method that is a function of the prelude.
@@ -195,7 +188,6 @@ impl<'a> Checker<'a> {
         }
         self.note_call(function, changed, span);
         complete.then_some(Called {
-            before: self.keys_first(&mut arguments)?,
             function,
             arguments,
             result: signature.result,

@@ -517,12 +517,12 @@ impl<'b> Builder<'b> {
 
     /// Evaluates the source of a loop, and begins a turn. Returns the head of the loop.
     fn begin_turn(&mut self, clause: &'b Clause) -> Option<usize> {
-        let bounds = clause.window.bounds.iter();
-        bounds.for_each(|bound| self.expr(&bound.value));
         match &clause.source {
             Source::Values(values) => self.expr(values),
             Source::Range(from, to) => [from, to].into_iter().for_each(|it| self.expr(it)),
         }
+        let bounds = clause.window.bounds.iter();
+        bounds.for_each(|bound| self.expr(&bound.value));
         self.add(Event::Join);
         let head = self.current;
         let element = clause.value.map(|local| (local, Initial::Element(clause)));

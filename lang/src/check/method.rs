@@ -337,7 +337,7 @@ impl Checker<'_> {
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
                 let called = self.prelude(&function, given, name, None, span)?;
                 self.forget_places(&called);
-                return Some(called.statement(span));
+                return Some(called.statement());
             }
             ("push", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
@@ -401,7 +401,7 @@ impl Checker<'_> {
                 let given = vec![Given::Place(place), Given::Value(value)];
                 let called = self.prelude("value_replace", given, name, None, span)?;
                 self.forget_places(&called);
-                return Some(called.statement(span));
+                return Some(called.statement());
             }
         };
         Some(StatementKind::Change { place, change })

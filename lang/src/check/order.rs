@@ -13,8 +13,6 @@ use crate::typed::*;
 #[derive(Default)]
 struct Behaviour {
     callees: Vec<FunctionId>,
-    /// The variables that it changes, other than through the code of a callee.
-    changed: Vec<Root>,
     /// It changes a place, or has a statement that does more than declare a variable.
     acts: bool,
     /// It has a `break` or `continue`.
@@ -42,8 +40,7 @@ impl Visitor for Behaviour {
         self.callees.push(function);
     }
 
-    fn place(&mut self, place: &Place) {
-        self.changed.push(place.root);
+    fn place(&mut self, _: &Place) {
         self.acts = true;
     }
 }
@@ -192,49 +189,15 @@ impl Checker<'_> {
         Some(byte.after(before, span))
     }
 
-    /// Statements that compute the arguments of a call first, and then the keys of its places, if one of them could
-    /// otherwise change a place that was already looked up.
-    pub(super) fn keys_first(&mut self, arguments: &mut [Argument]) -> Option<Vec<Statement>> {
-        let (mut values, mut keys, mut roots) = (Vec::new(), Vec::new(), Vec::new());
-        let mut matters = false;
-        for argument in arguments {
-            match argument {
-                Argument::Value(value) => values.push(value),
-                Argument::Place(place) => {
-                    for step in &mut place.path {
-                        if let PathStep::Index { key, .. } = step {
-                            let acts = |it: FunctionId| self.functions.instances[it.0].acts;
-                            matters |= !roots.is_empty() && has_effects(key, acts);
-                            keys.push(key);
-                        }
-                    }
-                    roots.push(place.root);
-                }
-            }
-        }
-        values.extend(keys);
-        // A variable in a register is put into memory before the other arguments are computed.
-        roots.retain(|root| matches!(root, Root::Local(_)));
-        let changes = |value: &Expr| {
-            let changed = Behaviour::of(value).changed;
-            changed.iter().any(|root| roots.contains(root))
-        };
-        matters |= !roots.is_empty() && values.iter().any(|value| changes(value));
-        if !matters {
-            return Some(Vec::new());
-        }
-        self.computed_first("argument", values)
-    }
-
     /// Statements that compute the source of a `for` loop first, if a `break` or `continue` in it would otherwise
     /// act on that loop instead of the one around it.
     pub(super) fn source_first(&mut self, clause: &mut Clause) -> Option<Vec<Statement>> {
+        let mut values: Vec<&mut Expr> = match &mut clause.source {
+            Source::Values(source) => vec![source],
+            Source::Range(from, to) => vec![from, to],
+        };
         let bounds = clause.window.bounds.iter_mut();
-        let mut values: Vec<&mut Expr> = bounds.map(|bound| &mut bound.value).collect();
-        match &mut clause.source {
-            Source::Values(source) => values.push(source),
-            Source::Range(from, to) => values.extend([&mut **from, &mut **to]),
-        }
+        values.extend(bounds.map(|bound| &mut bound.value));
         if !values.iter().any(|value| jumps(value)) {
             return Some(Vec::new());
         }

@@ -126,7 +126,6 @@ impl<'a> Checker<'a> {
             .collect();
         self.note_call(function, Vec::new(), value.span);
         let called = all(arguments).map(|arguments| Called {
-            before: Vec::new(),
             function,
             arguments,
             result: signature.result,

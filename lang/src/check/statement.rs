@@ -328,7 +328,7 @@ impl Checker<'_> {
             self.scope.locals[local.0].used = used;
         }
         self.forget_places(&called);
-        Some(called.statement(span))
+        Some(called.statement())
     }
 
     /// An expression that stands as a statement.
@@ -344,7 +344,7 @@ impl Checker<'_> {
                 self.unused_value(value.span);
             }
             self.forget_places(&called);
-            return Some(called.statement(value.span));
+            return Some(called.statement());
         }
         let typed = self.expr(value, None)?;
         if let ExprKind::Remove(place, _) | ExprKind::Insert(place, _) | ExprKind::Take(place, _) =
@@ -381,7 +381,7 @@ impl Checker<'_> {
         if let Some(call) = self.user_call(value, None) {
             let called = call?;
             self.forget_places(&called);
-            return Some(called.statement(value.span));
+            return Some(called.statement());
         }
         self.expr(value, None).map(StatementKind::Expr)
     }
