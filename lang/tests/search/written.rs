@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use pasc_lang::SourceFile;
 use pasc_traces::Whose;
 use pasc_traces::jsonl::{self, Codec};
+use pasc_vm::extension::{self, Extension};
 use pasc_vm::frame::Frame;
 use pasc_vm::wire;
 
@@ -90,9 +91,19 @@ fn the_programs_of_the_manual_pass_on_the_evaluator() {
     check(blocks.filter(|it| pasc_lang::trees(it).is_ok()), true, 15);
 }
 
+/// Lets SimpleKV start. The evaluator leaves out the inputs that run a script.
+struct NoScripts;
+
+impl Extension for NoScripts {
+    fn call(&mut self, _: &[u8], _: &mut u64) -> Result<Vec<u8>, extension::Error> {
+        panic!("the machine runs a script, but the evaluator does not")
+    }
+}
+
 /// The servers take minutes to compile, so they need `PASC_FULL=1`.
 #[test]
 fn the_tests_of_the_examples_pass_on_the_evaluator() {
+    extension::register("lua", || NoScripts);
     let is_full = std::env::var("PASC_FULL").is_ok_and(|value| value == "1");
     let is_server = |it: &SourceFile| it.name.contains("simplekv") || it.name.contains("zookeeper");
     let examples = programs("examples").filter(|it| is_full || !is_server(it));

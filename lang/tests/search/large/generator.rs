@@ -29,6 +29,18 @@ pub(super) enum Access {
     ChangeKey,
 }
 
+/// What a body has most of.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Theme {
+    /// Values that are read, moved and changed.
+    #[default]
+    Values,
+    /// Side effects in the middle of an expression.
+    Effects,
+    /// Arithmetic and branches, for the optimiser.
+    Numbers,
+}
+
 /// What the code that is being generated may do.
 #[derive(Default)]
 pub(super) struct Body {
@@ -38,6 +50,7 @@ pub(super) struct Body {
     pub(super) exits: Vec<String>,
     /// A factor for the weight of each row. With only some rows in each body, rare rows meet each other more often.
     pub(super) emphasis: Vec<usize>,
+    pub(super) theme: Theme,
     /// The variables that it changes.
     pub(super) writes: BTreeSet<String>,
 }
@@ -155,6 +168,9 @@ impl Generator {
 
     /// Mostly the type of a recent place, or of a part of it.
     pub(super) fn any_type(&mut self) -> Ty {
+        if self.body.theme == Theme::Numbers && self.chance(70) {
+            return INT;
+        }
         let Some(mut ty) = self
             .recent_place(false)
             .filter(|_| self.chance(90))
@@ -256,6 +272,7 @@ impl Generator {
 
     pub(super) fn key(&mut self, ty: Ty, depth: usize) -> String {
         let chosen = match self.below(100) {
+            0..45 if depth > 0 && self.body.theme == Theme::Effects => self.form("key", ty, depth),
             0..62 => self.place(ty, Access::ReadKey, 0).map(|it| it.text),
             62..82 if depth > 0 => self.form("key", ty, depth),
             _ => None,
@@ -267,6 +284,9 @@ impl Generator {
     pub(super) fn value(&mut self, ty: Ty, has_context: bool, depth: usize) -> String {
         let is_simple = depth == 0 || self.chance(if ty == BOOL { 10 } else { 45 });
         let chosen = match self.below(100) {
+            0..25 if depth > 0 && self.body.theme == Theme::Effects => {
+                self.form("effect", ty, depth)
+            }
             0..15 => None,
             15..55 if ty == BOOL => None,
             _ if is_simple && self.chance(60) => self.other_place(ty, Access::Read, depth),
@@ -434,7 +454,11 @@ impl Generator {
 
     pub(super) fn statement(&mut self) -> String {
         self.room = self.room.saturating_sub(1);
-        let depth = self.pick(&[1, 1, 2, 2, 3]);
+        let depth = match self.body.theme {
+            Theme::Values => self.pick(&[1, 1, 2, 2, 3]),
+            _ if self.nesting > 1 => 2,
+            _ => 3,
+        };
         let statement = match self.below(100) {
             0..8 => self.call(None, depth),
             8..18 => self.change(true, depth),

@@ -6,6 +6,7 @@ use pasc_lang::SourceFile;
 use pasc_vm::seeded::SplitMix64;
 
 use super::forms::FORMS;
+use super::generator::Theme::{Effects, Numbers, Values};
 use super::generator::{Body, Function, Generator, Variable};
 use super::types::{BOOL, BYTES, INT, Kind, TEXT, Ty, Types};
 
@@ -175,6 +176,7 @@ impl Generator {
         let emphasis = FORMS.iter().map(|_| self.pick(&[0, 0, 1, 1, 1, 1, 2, 12]));
         self.body = Body {
             emphasis: emphasis.collect(),
+            theme: self.pick(&[Values, Values, Values, Values, Effects, Effects, Numbers]),
             has_effects,
             has_sender,
             exits: vec!["return".to_string()],

@@ -1,5 +1,7 @@
 //! Patterns, and what uses them: `if`, `match` and the header of a `for`.
 
+use std::rc::Rc;
+
 use pasc_lang::ast::*;
 
 use super::names::Local;
@@ -123,7 +125,7 @@ impl<'p> Evaluator<'p> {
                 Box::new(numbers.map(|number| (Value::Int(number), Value::Nothing)))
             }
             Source::Values(source) => match self.expr(source)? {
-                Value::Map(map) => Box::new(map.entries.to_vec().into_iter()),
+                Value::Map(map) => Box::new(Rc::unwrap_or_clone(map.entries).into_iter()),
                 list if clause.second.is_some() => {
                     Box::new((0..).map(Value::Int).zip(list.elements()))
                 }
