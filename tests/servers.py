@@ -19,6 +19,8 @@ TIMEOUT_SECONDS = 1800
 SHORT = {
     # The long patience tells a stuck ensemble from a slow machine.
     "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 2 --patience 120"],
+    # On a fresh machine, these first wait for the last release to be built.
+    "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or test_queue'"
     ],
@@ -30,9 +32,8 @@ SHORT = {
         f"{SIMPLEKV}/complexity.py",
     ],
     "metrics": ["tests/metrics.py"],
-    "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
 }
-SIDE_BY_SIDE = 3
+SIDE_BY_SIDE = 4
 
 # What `all` adds, one script at a time.
 LONG = {

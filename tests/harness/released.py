@@ -1,6 +1,7 @@
 """Builds earlier versions of pasc from git's history, into target/released/COMMIT. A binary that is already there is used as it is."""
 
 import argparse
+import contextlib
 import fcntl
 import os
 import shutil
@@ -56,13 +57,14 @@ def build(source: Path, binary: Path) -> None:
     """Starts from a copy of the dependencies that this checkout has built. Sharing their folder would overwrite this checkout's crates."""
     target = source.with_name("target")
     for name in (".fingerprint", "build", "deps"):
-        if (built := ROOT / "target" / PROFILE_FOLDER / name).exists():
-            others = shutil.ignore_patterns("pasc*", "libpasc*")
+        # Cargo builds whatever is missing.
+        with contextlib.suppress(OSError):
+            built, others = ROOT / "target" / PROFILE_FOLDER / name, shutil.ignore_patterns("pasc*", "libpasc*")
             shutil.copytree(built, target / PROFILE_FOLDER / name, ignore=others, copy_function=copy_library, dirs_exist_ok=True)
     # Optimising takes most of the time, and only the virtual machine needs it under a light load.
     optimised = tomllib.loads((source / "Cargo.toml").read_text()).get("profile", {}).get(PROFILE, {}).get("package", {})
     slow = [name for name in optimised if name.startswith("pasc") and name != "pasc-vm"]
-    command = ["cargo", "build", "--quiet", "--locked", "--profile", PROFILE, "--target-dir", str(target)]
+    command = ["nice", "cargo", "build", "--quiet", "--locked", "--profile", PROFILE, "--target-dir", str(target)]
     # A node needs no optional crates. With `--workspace`, the dependencies keep the features that they were built with.
     command += ["--workspace", "--bin", "pasc", "--no-default-features", "--features", "pasc/lua"]
     subprocess.run([*command, *(f"--config=profile.{PROFILE}.package.{name}.opt-level=0" for name in slow)], cwd=source, check=True)

@@ -14,13 +14,15 @@ import celery
 import django
 import django.conf
 
-from harness import PATIENCE_SECONDS, free_ports, isolate, serving, verdict, wait_for
+from harness import free_ports, isolate, new_directory, serving, verdict, wait_for
 from harness.simplekv import cluster
 
 # The worker imports this file, too.
 PORTS = int(os.environ.setdefault("SIMPLEKV_PORTS", str(free_ports())))
 URLS = [f"redis://127.0.0.1:{PORTS + 10 * n}" for n in (1, 2, 3)]
 JOBS = 1000
+# Celery looks for lost jobs only every 100 s, and under a lock that can stay taken for 300 s.
+RESTORE_SECONDS = 600
 
 # Celery moves on to the next broker when one fails, but it supports only one address for results.
 app = celery.Celery("applications", broker=URLS, backend=URLS[2])
@@ -58,11 +60,12 @@ def use_django():
 def use_celery(victim):
     results = [square.delay(n) for n in range(JOBS)]
     worker = [sys.executable, "-m", "celery", "-A", "applications", "worker", "--pool", "solo"]
-    subprocess.Popen(worker, cwd=sys.path[0], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    with open(new_directory("celery") / "log", "w") as log:
+        subprocess.Popen(worker, cwd=sys.path[0], stdout=log, stderr=log)
     wait_for("half of the jobs", results[JOBS // 2].ready)
     victim.kill()
     assert not results[-1].ready(), "all jobs were done before the node was killed"
-    return sum(result.get(timeout=PATIENCE_SECONDS) == n * n for n, result in enumerate(results))
+    return sum(result.get(timeout=RESTORE_SECONDS) == n * n for n, result in enumerate(results))
 
 
 if __name__ == "__main__":

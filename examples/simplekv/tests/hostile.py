@@ -61,7 +61,7 @@ def connect(port):
 def ask(server, data):
     """Everything that the server answers on a new connection, and whether it closes the connection."""
     answer = b""
-    with contextlib.suppress(OSError), server.connect() as connection:
+    with contextlib.suppress(OSError), server.connect(10) as connection:
         connection.sendall(data)
         answer = connection.recv(65536)
         connection.settimeout(1)

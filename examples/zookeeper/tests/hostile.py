@@ -75,7 +75,7 @@ def send_costly(server):
         for n in range(14):
             assert client.call("auth", number(0) + text("digest") + text(f"{n:200}:x"))[0] == 0
         client.socket.sendall(b"".join(packets))
-        assert all(client.receive() for _ in packets), f"{name}: no answer\n{server.log()}"
+        assert all(client.receive() for _ in packets), f"{name}: no answer"
         assert owner.call("set_data", text("/") + buffer(b"") + anyhow)[0] == 0
         print(f"costly {name} took {time.monotonic() - start:.1f} s")
 
