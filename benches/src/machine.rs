@@ -1,6 +1,5 @@
-//! The machine as a contender.
+//! A process that handles one frame after the other.
 
-use crate::native::Handler;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Handled, Input, Mode, Options, Process};
 use pasc_vm::{Program, Value, wire};
@@ -30,14 +29,6 @@ impl<M: Mode> Machine<M> {
             Ok(Handled::Done { outputs, .. }) => outputs.bytes(),
             other => panic!("{other:?}"),
         }
-    }
-}
-
-impl<M: Mode> Handler for Machine<M> {
-    #[inline]
-    fn handle(&mut self, frame: &[u8], out: &mut Vec<u8>) -> bool {
-        out.extend_from_slice(Machine::handle(self, frame));
-        true
     }
 }
 

@@ -1,38 +1,38 @@
-//! What the contenders are given to do: programs with their sizes, handlers with their frames.
+//! The benchmarks: programs with their sizes, and handlers with their messages.
 
 use crate::{compile, message_from};
 use pasc_vm::process::Options;
 use pasc_vm::{Program, Value};
 use std::path::{Path, PathBuf};
 
-#[path = "../contenders/shared.rs"]
-pub mod shared;
-
 /// A program: it runs for one message, with all its work inside.
 pub struct ProgramWork {
     /// Its name and folder.
     pub name: &'static str,
-    /// The size of the work, in a quick run and otherwise.
-    pub sizes: [i64; 2],
-    /// Whether it exists in C.
-    pub in_c: bool,
+    /// The size at which its instructions are counted, which takes about a second.
+    pub counted_size: i64,
+    /// The size at which it is timed.
+    pub timed_size: i64,
 }
 
 /// The programs.
 pub const PROGRAMS: &[ProgramWork] = &[
-    program("loop", [1_000_000, 5_000_000], true),
-    program("fib", [24, 28], true),
-    program("sieve", [300_000, 2_000_000], true),
-    program("parse", [10, 50], true),
-    // 1,000,000 entries, whatever the run.
-    program("map", [1_000_000, 1_000_000], false),
-    program("records", [200, 1_000], false),
-    program("sort", [30_000, 200_000], false),
-    program("strings", [2_000, 10_000], false),
+    program("loop", 5_000, 5_000_000),
+    program("fib", 15, 28),
+    program("sieve", 5_000, 2_000_000),
+    program("parse", 1, 50),
+    program("map", 5_000, 1_000_000),
+    program("records", 10, 1_000),
+    program("sort", 5_000, 200_000),
+    program("strings", 100, 10_000),
 ];
 
-const fn program(name: &'static str, sizes: [i64; 2], in_c: bool) -> ProgramWork {
-    ProgramWork { name, sizes, in_c }
+const fn program(name: &'static str, counted_size: i64, timed_size: i64) -> ProgramWork {
+    ProgramWork {
+        name,
+        counted_size,
+        timed_size,
+    }
 }
 
 impl ProgramWork {
@@ -50,11 +50,27 @@ impl ProgramWork {
     pub fn frame(&self, program: &Program, size: i64) -> Vec<u8> {
         let mut fields = Vec::new();
         if self.name == "parse" {
-            fields.push(Value::Bytes(shared::parse_input()));
+            fields.push(Value::Bytes(parse_input()));
         }
         fields.push(Value::Int(size));
         message_from("p1", program, "Run", fields)
     }
+}
+
+/// The bytes that `parse` takes apart: 64 KiB of lines `name=number`, one in eight a comment.
+pub fn parse_input() -> Vec<u8> {
+    let mut text = Vec::new();
+    let mut x: u64 = 1;
+    while text.len() < 65_500 {
+        x = x * 16_807 % 2_147_483_647;
+        let line = match x % 8 {
+            0 => format!("# comment {x}\n"),
+            1 | 2 => format!("name_{}=-{}\n", x % 997, x % 100_000),
+            _ => format!("key{}={}\n", x % 97, x % 1_000_000),
+        };
+        text.extend(line.bytes());
+    }
+    text
 }
 
 /// Options under which no limit is met. A message has up to 2 GiB of temporary memory in each lane.
@@ -86,13 +102,10 @@ fn compiled(name: &str) -> Program {
 }
 
 /// The names of the handlers.
-pub const HANDLERS: &[&str] = &["counter", "accept", "kv", "two-phase", "gossip"];
-
-/// Requests of servers that parse bytes from connections. Their instructions are counted; nothing else runs them.
-pub const REQUESTS: &[&str] = &["redis-get", "get-data", "set-data"];
+pub const HANDLERS: &[&str] = &["counter", "accept", "kv", "two-phase", "gossip", "redis-get", "get-data", "set-data"];
 
 /// The limit of the counter: it is never met.
-pub const COUNTER_LIMIT: i64 = 1 << 60;
+const COUNTER_LIMIT: i64 = 1 << 60;
 
 /// A handler with its messages.
 pub struct HandlerWork {
@@ -105,7 +118,7 @@ pub struct HandlerWork {
 }
 
 impl HandlerWork {
-    /// The work with this name, one of [`HANDLERS`] or [`REQUESTS`].
+    /// The work with this name, one of [`HANDLERS`].
     pub fn new(name: &'static str) -> HandlerWork {
         let program = compiled(name);
         let mut options = options();

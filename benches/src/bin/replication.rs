@@ -5,21 +5,15 @@
 //! and, with `--json FILE` and `--svg FILE`, figures and picture. `replication PROTOCOL MODE BATCH` is one run.
 //! Only the servers' `Process::handle` is counted; applications run beside them, and clients are not of pasc.
 
+use pasc_benches::callgrind::{self, pasc_measured};
 use pasc_benches::replication::{Costs, Group, run};
 use serde_json::json;
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 
 const BATCHES: [usize; 9] = [1, 2, 4, 8, 16, 32, 64, 128, 256];
 const LINES: [(&str, &str); 3] = [("paxos", "plain"), ("paxos", "lockstep"), ("pbft", "plain")];
 /// How many times the instructions of plain lockstep may take.
 const MOST: f64 = 2.2;
-
-/// What callgrind counts: it knows the function by its name.
-#[unsafe(no_mangle)]
-#[inline(never)]
-fn pasc_measured(work: &mut dyn FnMut()) {
-    work();
-}
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -118,27 +112,11 @@ fn row(batch: usize) -> Vec<Row> {
 }
 
 fn counted(protocol: &'static str, mode: &'static str, batch: usize) -> Row {
-    let own = std::env::current_exe().expect("this program has a path");
-    let output = Command::new("valgrind")
-        .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
-        .args(["--collect-atstart=no", "--toggle-collect=pasc_measured"])
-        .arg(own)
-        .args([protocol, mode, &batch.to_string()])
-        .output()
-        .expect("valgrind is installed");
-    let report = String::from_utf8_lossy(&output.stderr);
-    let numbers = String::from_utf8_lossy(&output.stdout);
-    let numbers: Vec<u64> = numbers
-        .split_whitespace()
-        .filter_map(|n| n.parse().ok())
-        .collect();
-    let collected = report
-        .lines()
-        .find_map(|line| line.split("Collected : ").nth(1));
-    let instructions = collected.and_then(|number| number.trim().parse().ok());
-    let (&[commands, messages, bytes], Some(instructions)) = (numbers.as_slice(), instructions)
-    else {
-        panic!("{protocol}, {mode}, {batch}: {report}");
+    let counted = callgrind::count(&[protocol, mode, &batch.to_string()]);
+    let (instructions, output) = counted.unwrap_or_else(|error| panic!("{error}"));
+    let numbers = output.split_whitespace().filter_map(|n| n.parse().ok());
+    let &[commands, messages, bytes] = numbers.collect::<Vec<u64>>().as_slice() else {
+        panic!("{protocol}, {mode}, {batch}: {output}");
     };
     let costs = Costs {
         commands,
