@@ -5,7 +5,7 @@
 
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{self, Header};
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential};
+use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process};
 use pasc_vm::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -113,5 +113,4 @@ fn an_acceptor_whose_keys_exist_allocates_nothing_in_any_mode() {
     let frames = frames(&program);
     steady_state_allocates_nothing::<Plain>(&program, &frames);
     steady_state_allocates_nothing::<Lockstep>(&program, &frames);
-    steady_state_allocates_nothing::<Sequential>(&program, &frames);
 }

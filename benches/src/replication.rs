@@ -83,6 +83,7 @@ impl Group {
     }
 }
 
+#[expect(clippy::large_enum_variant, reason = "a group has few processes")]
 enum Machine {
     Plain(Process<Plain>),
     Lockstep(Process<Lockstep>),
@@ -156,10 +157,13 @@ fn handle<M: Mode>(process: &mut Process<M>, input: &Input, sent: &mut Vec<u8>) 
     }
 }
 
+/// The time, a number that breaks ties, the destination and the frame.
+type Delivery = (u64, u64, String, Vec<u8>);
+
 /// The whole group, and what is on its way.
 struct World {
     hosts: HashMap<String, Host>,
-    queue: BinaryHeap<Reverse<(u64, u64, String, Vec<u8>)>>,
+    queue: BinaryHeap<Reverse<Delivery>>,
     time: u64,
     number: u64,
     costs: Costs,

@@ -102,7 +102,16 @@ fn compiled(name: &str) -> Program {
 }
 
 /// The names of the handlers.
-pub const HANDLERS: &[&str] = &["counter", "accept", "kv", "two-phase", "gossip", "redis-get", "get-data", "set-data"];
+pub const HANDLERS: &[&str] = &[
+    "counter",
+    "accept",
+    "kv",
+    "two-phase",
+    "gossip",
+    "redis-get",
+    "get-data",
+    "set-data",
+];
 
 /// The limit of the counter: it is never met.
 const COUNTER_LIMIT: i64 = 1 << 60;

@@ -1,7 +1,6 @@
 //! The modes that `--mode` takes: the only list of them in the command.
 //!
-//! Users choose between `hardened` and `plain`. The variants of `hardened` are for experiments; the help
-//! leaves them out, and `docs/command.md` explains them.
+//! Users choose between `hardened` and `plain`. The help leaves out the other names of `hardened`.
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 pub(crate) use pasc_host::config::ModeName;
@@ -26,7 +25,7 @@ const MODES: [(&str, ModeName, &str); 4] = [
 ];
 
 /// Every mode once.
-pub(crate) const ALL: [ModeName; 3] = [ModeName::Plain, ModeName::Lockstep, ModeName::Sequential];
+pub(crate) const ALL: [ModeName; 2] = [ModeName::Plain, ModeName::Lockstep];
 
 /// Reads the value of `--mode`.
 pub(crate) fn parser() -> impl TypedValueParser<Value = ModeName> {

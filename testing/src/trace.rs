@@ -5,7 +5,7 @@ use crate::expected::Expected;
 use pasc_compare::{Budgeted, Builds, Effort, Step};
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
-use pasc_vm::process::{Lockstep, Mode, Options, Plain, Sequential};
+use pasc_vm::process::{Lockstep, Mode, Options, Plain};
 use std::path::Path;
 
 /// Runs a program on a trace, in every mode, and compares what it sends with the lines of a file. It also
@@ -42,7 +42,6 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
             run::<Plain> as fn(Whose, &[Record]) -> Result<Vec<String>, String>,
         ),
         ("lockstep", run::<Lockstep>),
-        ("sequential", run::<Sequential>),
     ] {
         let sent =
             run(whose, &records).map_err(|problem| format!("{trace} ({mode}): {problem}"))?;

@@ -7,7 +7,7 @@ use crate::tally::Tally;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{
-    Failure, Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential, StartError,
+    Failure, Handled, Input, Lockstep, Mode, Options, Plain, Process, StartError,
 };
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::verify::Verified;
@@ -88,8 +88,6 @@ pub(crate) struct Case<'c> {
 pub(crate) fn in_all(case: &Case, tally: &mut Tally) -> Option<()> {
     let plain = in_one::<Plain>(case, tally);
     let lockstep = in_one::<Lockstep>(case, tally);
-    let sequential = in_one::<Sequential>(case, tally);
-    assert_eq!(lockstep, sequential, "lockstep and sequential differ");
     let (Ok(plain), Ok(lockstep)) = (&plain, &lockstep) else {
         let budget = [&plain, &lockstep]
             .iter()

@@ -5,7 +5,7 @@ use crate::dice::Dice;
 use crate::modes::{Case, traps};
 use crate::tally::Tally;
 use crate::{mutate, programs};
-use pasc_vm::process::{Input, Lockstep, Mode, Plain, Process, Sequential};
+use pasc_vm::process::{Input, Lockstep, Mode, Plain, Process};
 use pasc_vm::recovery::{Recovery, Released};
 
 /// A process runs; what it leaves is damaged, and a new one made of it in some mode.
@@ -42,8 +42,7 @@ pub(crate) fn case(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
     }
     let recovered = match dice.below(3) {
         0 => recover::<Plain>(&case, &snapshot, &records, tally),
-        1 => recover::<Lockstep>(&case, &snapshot, &records, tally),
-        _ => recover::<Sequential>(&case, &snapshot, &records, tally),
+        _ => recover::<Lockstep>(&case, &snapshot, &records, tally),
     };
     if intact {
         assert_eq!(recovered, source.state().ok(), "what is intact recovers");

@@ -357,14 +357,19 @@ mod campaigns {
     fn copies_that_go_downwards_are_noticed() {
         let copies = "tools/inject/tests/programs/copies";
         let (program, trace) = (format!("{copies}.pasc"), format!("{copies}.jsonl"));
-        for mode in short_or_full(&["lockstep"][..], &["lockstep", "sequential"]) {
-            let options = ["--mode", mode, "--only", "direction", "--samples", "1000"];
-            let Some(ran) = allowed(pasc_at(&program, &trace, &options)) else {
-                return;
-            };
-            assert_eq!(ran.code, 0, "{}", ran.err);
-            assert!(ran.err.contains(" had an effect, 0 silent"), "{}", ran.err);
-        }
+        let options = [
+            "--mode",
+            "lockstep",
+            "--only",
+            "direction",
+            "--samples",
+            "1000",
+        ];
+        let Some(ran) = allowed(pasc_at(&program, &trace, &options)) else {
+            return;
+        };
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert!(ran.err.contains(" had an effect, 0 silent"), "{}", ran.err);
     }
 
     /// An entry of a table through which both lanes call: a log grows without the functions that fill and copy.
@@ -412,15 +417,15 @@ mod campaigns {
         }
     }
 
-    /// 300 faults in each hardened mode. Without `--only`, a third of the faults is of each kind.
+    /// 600 faults. Without `--only`, a third of the faults is of each kind.
     #[test]
     fn faults_in_registers_memory_and_control_are_not_silent() {
         let inputs = short_or_full(2, usize::MAX);
         let trace = text(&first_inputs(ACCEPTOR.1, "native_acceptor", inputs));
         let each =
-            ["registers", "memory", "jumps"].map(|only| format!("--samples 100 --only {only}"));
-        for faults in short_or_full(&["--samples 300".to_owned()][..], &each) {
-            let options = format!("--mode sequential --mode lockstep {faults}");
+            ["registers", "memory", "jumps"].map(|only| format!("--samples 200 --only {only}"));
+        for faults in short_or_full(&["--samples 600".to_owned()][..], &each) {
+            let options = format!("--mode lockstep {faults}");
             let options: Vec<&str> = options.split(' ').collect();
             let Some(ran) = allowed(pasc_at(ACCEPTOR.0, &trace, &options)) else {
                 return;

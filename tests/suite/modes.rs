@@ -188,7 +188,6 @@ fn every_example_recovers_from_a_snapshot_after_any_message_in_every_mode() {
         let inputs = inputs(&program, &name);
         recovers_from_everywhere::<Plain>(&program, &name, &inputs);
         recovers_from_everywhere::<Lockstep>(&program, &name, &inputs);
-        recovers_from_everywhere::<Sequential>(&program, &name, &inputs);
     }
 }
 

@@ -1,10 +1,10 @@
 //! Both dispatchers give the same: outputs, states, errors and traps, bit by bit of damaged code.
 
 use crate::exercise::exercise;
-use crate::programs::{frame, give, looping, reg, start};
+use crate::programs::{as_on_two_cores, frame, give, looping, reg, start};
 use pasc_vm::Program;
 use pasc_vm::isa::{Immediate, Instruction, ROWS};
-use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain, Portable, Sequential};
+use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain, Portable};
 
 /// Answers to some messages, and the state after.
 type Run = (
@@ -38,7 +38,10 @@ fn each_opcode_gives_the_same_with_both_dispatchers() {
         let plain = same::<Plain>(&program, 1_000_000, None);
         assert!(plain.0.iter().all(Result::is_ok), "{row:?}: {plain:?}");
         assert_eq!(same::<Lockstep>(&program, 1_000_000, None), plain);
-        assert_eq!(same::<Sequential>(&program, 1_000_000, None), plain);
+        assert_eq!(
+            as_on_two_cores(|| run::<Lockstep>(&program, 1_000_000, None)),
+            plain
+        );
     }
 }
 
@@ -68,7 +71,10 @@ fn errors_are_the_same_with_both_dispatchers() {
         let failed = |answer: &Result<_, Failure>| matches!(answer, Err(Failure::Error(_)));
         assert!(plain.0.iter().all(failed), "{plain:?}");
         assert_eq!(same::<Lockstep>(&program, 10_000, None), plain);
-        assert_eq!(same::<Sequential>(&program, 10_000, None), plain);
+        assert_eq!(
+            as_on_two_cores(|| run::<Lockstep>(&program, 10_000, None)),
+            plain
+        );
     }
 }
 
@@ -90,8 +96,12 @@ fn every_flipped_bit_of_the_code_gives_the_same_with_both_dispatchers() {
             let _ = same::<Plain>(&program, 10_000, fault(0));
             for lane in 0..2 {
                 let damaged = same::<Lockstep>(&program, 10_000, fault(lane));
-                let _ = same::<Sequential>(&program, 10_000, fault(lane));
+                let on_two = as_on_two_cores(|| run::<Lockstep>(&program, 10_000, fault(lane)));
                 let trap = |answer: &Result<_, Failure>| matches!(answer, Err(Failure::Trap(_)));
+                assert!(
+                    on_two.0.iter().any(trap) || on_two.0 == right.0,
+                    "{on_two:?}"
+                );
                 if damaged.0.iter().any(trap) {
                     trapped += 1;
                 } else {

@@ -1,6 +1,7 @@
 //! Programs that the assembler builds: one handler of one message, which runs a piece of code in a loop.
 
 use pasc_vm::assemble::{Assembler, ConstantPool};
+use pasc_vm::cores::{SecondCore, set_second_core};
 use pasc_vm::frame::{self, Header};
 use pasc_vm::isa::{Immediate, Instruction, Reg, StateOffset, Target, Words};
 use pasc_vm::packing::{Form, Number, Packing, Part};
@@ -438,4 +439,19 @@ pub(crate) fn give<M: Mode>(
         Handled::Unhandled(_) => Ok(None),
         Handled::Refused(refusal) => panic!("refused: {refusal}"),
     }
+}
+
+/// Runs `work` with the code for two cores, in which each lane has a dispatcher of its own. Both lanes stay on this thread.
+pub(crate) fn as_on_two_cores<T>(work: impl FnOnce() -> T) -> T {
+    struct SameThread;
+    impl SecondCore for SameThread {
+        fn join(&self, here: &mut dyn FnMut(), there: &mut (dyn FnMut() + Send)) {
+            here();
+            there();
+        }
+    }
+    set_second_core(Some(&SameThread));
+    let result = work();
+    set_second_core(None);
+    result
 }

@@ -1,9 +1,9 @@
 //! Each opcode many times on a small stack: a call that is no jump overflows it.
 
 use crate::exercise::exercise;
-use crate::programs::{frame, give, looping, start};
+use crate::programs::{as_on_two_cores, frame, give, looping, start};
 use pasc_vm::isa::{Opcode, ROWS};
-use pasc_vm::process::{Lockstep, Mode, Plain, Sequential};
+use pasc_vm::process::{Lockstep, Mode, Plain};
 
 const STACK_BYTES: usize = 1 << 20;
 /// A call leaves 16 bytes or more, so that this many are too much for the stack.
@@ -34,7 +34,7 @@ fn each_opcode_runs_many_times_on_a_small_stack() {
         for row in ROWS {
             run::<Plain>(row.opcode);
             run::<Lockstep>(row.opcode);
-            run::<Sequential>(row.opcode);
+            as_on_two_cores(|| run::<Lockstep>(row.opcode));
         }
     });
     let joined = all.expect("a thread").join();

@@ -5,7 +5,7 @@
 //! | to | use |
 //! | --- | --- |
 //! | load a built program | [`file::read`], which gives a [`Program`] |
-//! | start it | [`Process::start`] with [`Options`], in the mode [`Lockstep`], [`Sequential`] or [`Plain`] |
+//! | start it | [`Process::start`] with [`Options`], in the mode [`Lockstep`] or [`Plain`] |
 //! | build and read messages | [`frame`], and [`wire`] for their [`Value`]s |
 //! | handle them | [`Process::handle_batch`], which turns [`Input`]s into a [`Batch`] of frames and redo records |
 //! | fire timers | [`timer`] |

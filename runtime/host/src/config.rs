@@ -128,7 +128,7 @@ pub enum ModeName {
     /// Two lanes, by basic block.
     #[serde(rename = "hardened", alias = "lockstep")]
     Lockstep,
-    /// Two lanes, by handler.
+    /// The same as `Lockstep`.
     Sequential,
 }
 

@@ -33,7 +33,7 @@ pub enum Machine {
     Plain(Box<Process<Plain>>),
     /// Two copies, compared by basic block.
     Lockstep(Box<Process<Lockstep>>),
-    /// Two copies, compared by handler.
+    /// The same as `Lockstep`.
     Sequential(Box<Process<Sequential>>),
 }
 

@@ -7,7 +7,7 @@
 use libfuzzer_sys::fuzz_target;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header};
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential};
+use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process};
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
@@ -54,5 +54,4 @@ fuzz_target!(|data: &[u8]| {
     let frames = frames(data);
     let plain = run::<Plain>(&frames);
     assert_eq!(plain, run::<Lockstep>(&frames));
-    assert_eq!(plain, run::<Sequential>(&frames));
 });

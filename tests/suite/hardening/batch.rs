@@ -2,7 +2,7 @@
 
 use super::bench::{compile, message};
 use pasc_vm::process::{
-    Batch, End, Handled, Input, Lockstep, Mode, Options, Outputs, Plain, Process, Sequential,
+    Batch, End, Handled, Input, Lockstep, Mode, Options, Outputs, Plain, Process,
 };
 use pasc_vm::record::needs_sync;
 use pasc_vm::timer::{self, Order, Setting, start_input};
@@ -92,7 +92,6 @@ fn a_batch_gives_what_its_inputs_give_one_by_one<M: Mode>() {
 fn a_batch_gives_what_its_inputs_give_one_by_one_in_every_mode() {
     a_batch_gives_what_its_inputs_give_one_by_one::<Plain>();
     a_batch_gives_what_its_inputs_give_one_by_one::<Lockstep>();
-    a_batch_gives_what_its_inputs_give_one_by_one::<Sequential>();
 }
 
 #[test]

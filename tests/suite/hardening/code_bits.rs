@@ -2,13 +2,12 @@
 
 use super::bench::{Answer, acceptor, give, message, start};
 use pasc_vm::Value;
-use pasc_vm::process::{Failure, Location, Lockstep, Mode, Sequential};
+use pasc_vm::process::{Failure, Location, Lockstep, Mode};
 use pasc_vm::trap::Trap;
 
 #[test]
 fn a_flipped_bit_of_one_lanes_code_never_gives_a_wrong_answer() {
     never_gives_a_wrong_answer::<Lockstep>();
-    never_gives_a_wrong_answer::<Sequential>();
 }
 
 fn never_gives_a_wrong_answer<M: Mode>() {

@@ -2,7 +2,7 @@
 
 use super::bench::{Answer, acceptor, acceptor_frames, compile, give, message};
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Failure, Lockstep, Mode, Options, Plain, Process, Sequential};
+use pasc_vm::process::{Failure, Lockstep, Mode, Options, Plain, Process};
 use pasc_vm::{Program, Value};
 
 /// What each message gives when it may take only so many steps, with the state checked.
@@ -47,9 +47,7 @@ fn running_out_of_fuel_anywhere_leaves_the_state_as_it_was_in_every_mode() {
     for steps in 1..400 {
         let plain = answers_with_fuel::<Plain>(program, &frames, steps);
         let lockstep = answers_with_fuel::<Lockstep>(program, &frames, steps);
-        let sequential = answers_with_fuel::<Sequential>(program, &frames, steps);
         assert_eq!(plain, lockstep, "{steps} steps");
-        assert_eq!(plain, sequential, "{steps} steps");
         for answer in plain {
             kinds.insert(match answer {
                 Answer::Frames(_) => "frames",
@@ -121,7 +119,6 @@ fn errors<M: Mode>() -> Vec<String> {
 fn an_error_names_place_values_and_message_alike_in_every_mode() {
     let texts = errors::<Lockstep>();
     assert_eq!(texts, errors::<Plain>());
-    assert_eq!(texts, errors::<Sequential>());
     insta::assert_snapshot!(texts.join("\n\n"));
 }
 
@@ -156,11 +153,6 @@ fn running_out_of_temporary_memory_is_the_same_in_every_mode() {
         assert_eq!(
             plain,
             answers_within::<Lockstep>(&program, &frames, limits),
-            "{words} words"
-        );
-        assert_eq!(
-            plain,
-            answers_within::<Sequential>(&program, &frames, limits),
             "{words} words"
         );
         failed += plain

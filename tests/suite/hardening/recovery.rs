@@ -1,7 +1,7 @@
 //! Snapshots and redo records: what comes back is what was there, or nothing.
 
 use super::bench::{acceptor, acceptor_frames, compile, give};
-use pasc_vm::process::{Input, Lockstep, Mode, Options, Plain, Process, Sequential};
+use pasc_vm::process::{Input, Lockstep, Mode, Options, Plain, Process};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 
 fn options() -> Options {
@@ -71,15 +71,13 @@ fn a_snapshot_and_the_records_after_it_give_the_live_state<M: Mode>() {
 fn a_snapshot_and_the_records_after_it_give_the_live_state_in_every_mode() {
     a_snapshot_and_the_records_after_it_give_the_live_state::<Plain>();
     a_snapshot_and_the_records_after_it_give_the_live_state::<Lockstep>();
-    a_snapshot_and_the_records_after_it_give_the_live_state::<Sequential>();
 }
 
 #[test]
 fn snapshots_and_records_are_the_same_in_every_mode() {
     let (plain, lockstep) = (history::<Plain>(), history::<Lockstep>());
-    let sequential = history::<Sequential>();
-    assert!(plain.records == lockstep.records && plain.records == sequential.records);
-    assert!(plain.snapshots == lockstep.snapshots && plain.snapshots == sequential.snapshots);
+    assert!(plain.records == lockstep.records);
+    assert!(plain.snapshots == lockstep.snapshots);
 }
 
 #[test]
@@ -202,5 +200,4 @@ fn what_a_host_spoils_is_gone_and_nothing_else<M: Mode>() {
 fn what_a_host_spoils_is_gone_and_nothing_else_in_every_mode() {
     what_a_host_spoils_is_gone_and_nothing_else::<Plain>();
     what_a_host_spoils_is_gone_and_nothing_else::<Lockstep>();
-    what_a_host_spoils_is_gone_and_nothing_else::<Sequential>();
 }

@@ -1,7 +1,7 @@
 //! Every bit of every word of the state, in either copy.
 
 use super::bench::{Answer, compile, give, looks_valid, message, start};
-use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain, Sequential};
+use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain};
 use pasc_vm::state::ROOT;
 use pasc_vm::trap::Trap;
 use pasc_vm::{Program, Value};
@@ -73,11 +73,6 @@ fn writes(program: &Program) -> Vec<Vec<u8>> {
 #[test]
 fn a_flipped_bit_of_the_state_traps_the_message_that_reads_it_in_lockstep() {
     traps_whoever_reads_a_flipped_bit::<Lockstep>();
-}
-
-#[test]
-fn a_flipped_bit_of_the_state_traps_the_message_that_reads_it_in_sequential() {
-    traps_whoever_reads_a_flipped_bit::<Sequential>();
 }
 
 /// The address of the word that holds the address behind the last word in use.

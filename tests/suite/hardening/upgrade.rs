@@ -1,9 +1,7 @@
 //! A state outlives its program: other versions take it over, or say why not.
 
 use super::bench::{compile, message};
-use pasc_vm::process::{
-    Batch, Input, Lockstep, Mode, Options, Outputs, Plain, Process, Sequential,
-};
+use pasc_vm::process::{Batch, Input, Lockstep, Mode, Options, Outputs, Plain, Process};
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
 use pasc_vm::timer::Order;
 use pasc_vm::upgrade::{Fate, Plan, Schema};
@@ -155,7 +153,6 @@ fn a_state_is_taken_over<M: Mode>() {
 fn a_state_is_taken_over_in_every_mode() {
     a_state_is_taken_over::<Plain>();
     a_state_is_taken_over::<Lockstep>();
-    a_state_is_taken_over::<Sequential>();
 }
 
 #[test]
@@ -292,5 +289,4 @@ fn maps_are_read_with_another_hash_key<M: Mode>() {
 fn maps_of_state_and_parameters_are_read_after_recovery_and_upgrade_in_every_mode() {
     maps_are_read_with_another_hash_key::<Plain>();
     maps_are_read_with_another_hash_key::<Lockstep>();
-    maps_are_read_with_another_hash_key::<Sequential>();
 }

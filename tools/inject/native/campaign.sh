@@ -35,9 +35,7 @@ part() {
 
 both() {
     for example in acceptor lww-store; do
-        for mode in lockstep sequential; do
-            part "$example" "$mode" "$@"
-        done
+        part "$example" lockstep "$@"
     done
 }
 

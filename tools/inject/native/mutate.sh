@@ -42,38 +42,34 @@ for names in "${all[@]}"; do
     if [[ $names == poison ]]; then
         build none
     fi
-    for mode in lockstep sequential; do
-        case $names in
-        barriers)
-            # A register between the comparison of two places to go on at and the jump.
-            turns=tools/inject/tests/programs/turns
-            campaign "$names" $turns $turns "$mode" --only registers --seed "${SEED:-77}" \
-                --within threaded::behind::jump_unequal_immediate --samples "${DIRECTED:-400000}"
-            ;;
-        direction)
-            copies=tools/inject/tests/programs/copies
-            campaign "$names" $copies $copies "$mode" --only direction --samples 100000
-            ;;
-        poison)
-            # An instruction that both lanes share is changed, and both leave out what they should write. What
-            # poison cannot show is silent with it as well: the two numbers are to be compared.
-            surface=tools/inject/tests/programs/surface
-            for built in none poison; do
-                campaign "$built" $surface $surface "$mode" --only code --seed "${SEED:-1}" \
-                    --within natives::run_native --samples "${DIRECTED:-8000}"
-            done
-            ;;
-        poison,*)
-            acceptor=examples/acceptor
-            campaign "$names" $acceptor/acceptor $acceptor/trace "$mode" --only jumps --samples "${DIRECTED:-20000}"
-            ;;
-        esac
-    done
+    case $names in
+    barriers)
+        # A register between the comparison of two places to go on at and the jump.
+        turns=tools/inject/tests/programs/turns
+        campaign "$names" $turns $turns lockstep --only registers --seed "${SEED:-77}" \
+            --within threaded::behind::jump_unequal_immediate --samples "${DIRECTED:-400000}"
+        ;;
+    direction)
+        copies=tools/inject/tests/programs/copies
+        campaign "$names" $copies $copies lockstep --only direction --samples 100000
+        ;;
+    poison)
+        # An instruction that both lanes share is changed, and both leave out what they should write. What
+        # poison cannot show is silent with it as well: the two numbers are to be compared.
+        surface=tools/inject/tests/programs/surface
+        for built in none poison; do
+            campaign "$built" $surface $surface lockstep --only code --seed "${SEED:-1}" \
+                --within natives::run_native --samples "${DIRECTED:-8000}"
+        done
+        ;;
+    poison,*)
+        acceptor=examples/acceptor
+        campaign "$names" $acceptor/acceptor $acceptor/trace lockstep --only jumps --samples "${DIRECTED:-20000}"
+        ;;
+    esac
     case $names in *,*) continue ;; esac
     for only in registers memory jumps bases flags; do
-        for mode in lockstep sequential; do
-            acceptor=examples/acceptor
-            campaign "$names" $acceptor/acceptor $acceptor/trace "$mode" --only "$only" --samples "${SAMPLES:-10000}"
-        done
+        acceptor=examples/acceptor
+        campaign "$names" $acceptor/acceptor $acceptor/trace lockstep --only "$only" --samples "${SAMPLES:-10000}"
     done
 done

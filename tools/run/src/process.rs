@@ -34,12 +34,8 @@ macro_rules! in_mode {
                 type $M = $machine::process::Plain;
                 $run
             }
-            pasc_host::config::ModeName::Lockstep => {
+            pasc_host::config::ModeName::Lockstep | pasc_host::config::ModeName::Sequential => {
                 type $M = $machine::process::Lockstep;
-                $run
-            }
-            pasc_host::config::ModeName::Sequential => {
-                type $M = $machine::process::Sequential;
                 $run
             }
         }

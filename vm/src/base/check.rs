@@ -39,7 +39,7 @@ checks! {
     StateRead "state-read" "each word of the state that is read is compared with its replica";
     Opcode "opcode" "an instruction's code compares its opcode with the word that was fetched";
     Signature "signature" "a block's sum is compared with a constant of the code";
-    Decision "decision" "the lanes go on at the same block; in sequential, went the same way";
+    Decision "decision" "the lanes go on at the same block; on two cores, they took the same path";
     Bases "bases" "the distances of the lanes' parts are compared whenever lanes change";
     Ends "ends" "the lanes end alike, with the same result or error";
     Tokens "tokens" "each lane halted at an end of its handler, by the other lane's code";

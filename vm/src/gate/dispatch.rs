@@ -12,7 +12,7 @@ use crate::memory::state::StateCopy;
 use crate::program::isa::REGISTERS;
 use crate::seam::keeps;
 
-/// Goes from instruction to instruction through a region, in one of three ways. `positions` are where
+/// Goes from instruction to instruction through a region, on one lane or two. `positions` are where
 /// the lanes start, `apart` is how far their parts lie apart, compared where a region ends.
 /// Control flow that differs between the lanes is a trap; errors of the first
 /// lane wait for the second.
@@ -26,14 +26,6 @@ pub trait Dispatcher: Send + Sync + 'static {
 
     /// Each basic block on the first lane, then on the second.
     fn by_block(
-        lanes: &mut [Lane; 2],
-        copies: &mut [StateCopy; 2],
-        positions: [u32; 2],
-        apart: &Bases,
-    ) -> Result<Next, Stop>;
-
-    /// The whole region on the first lane, then on the second. Each lane sums up its way.
-    fn by_handler(
         lanes: &mut [Lane; 2],
         copies: &mut [StateCopy; 2],
         positions: [u32; 2],

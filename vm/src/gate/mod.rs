@@ -1,7 +1,7 @@
 //! The gate: runs a message on both lanes, compares what they did, applies it and emits the outputs.
 //!
 //! The steps have the numbers of `docs/hardening.md`: 0 enter, 1 receive, 2 decode, 3 guard and body, 4 compare, 5 apply,
-//! 6 emit. `hardened` is the gate of `lockstep` and `sequential`. `plain` has one lane and no checks, and is the baseline
+//! 6 emit. `hardened` is the gate with two lanes. `plain` has one lane and no checks, and is the baseline
 //! for every cost. A dispatcher (`portable`, `threaded` or `stepped`) takes the lanes through a handler's instructions.
 
 pub(crate) mod agree;
@@ -10,7 +10,6 @@ pub(crate) mod defect;
 mod dispatch;
 #[cfg(pasc_probe)]
 mod drive;
-mod grain;
 mod hardened;
 pub(crate) mod mode;
 mod plain;

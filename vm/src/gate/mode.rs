@@ -14,7 +14,7 @@ pub enum Plain {}
 #[derive(Debug)]
 pub enum Lockstep {}
 
-/// Two lanes, one after the other, each for the whole handler: the order of the PASC paper.
+/// Runs exactly as [`Lockstep`] does. It is a type of its own so that a host can implement a trait for both.
 #[derive(Debug)]
 pub enum Sequential {}
 
@@ -42,7 +42,6 @@ impl<M: Mode> Mode for Portable<M> {
 mod sealed {
     use super::machines;
     use crate::gate::Gate;
-    use crate::gate::grain::{ByBlock, ByHandler};
     use crate::gate::hardened::HardenedGate;
     use crate::gate::plain::PlainGate;
     use crate::gate::portable::Portable;
@@ -69,12 +68,12 @@ mod sealed {
 
     impl Mode for super::Lockstep {
         type Gate = machines::Lockstep;
-        type PortableGate = HardenedGate<ByBlock<Portable>>;
+        type PortableGate = HardenedGate<Portable>;
     }
 
     impl Mode for super::Sequential {
-        type Gate = machines::Sequential;
-        type PortableGate = HardenedGate<ByHandler<Portable>>;
+        type Gate = machines::Lockstep;
+        type PortableGate = HardenedGate<Portable>;
     }
 }
 
@@ -84,7 +83,6 @@ mod machines {
     use crate::base::error::Stop;
     use crate::codec::input::Input;
     use crate::gate::dispatch::Fastest;
-    use crate::gate::grain::{ByBlock, ByHandler};
     use crate::gate::hardened::HardenedGate;
     use crate::gate::plain::PlainGate;
     use crate::gate::{Emission, Gate, Outcome, Prepare};
@@ -148,7 +146,6 @@ mod machines {
     }
     machines! {
         Plain(PlainGate<Fastest>);
-        Lockstep(HardenedGate<ByBlock<Fastest>>);
-        Sequential(HardenedGate<ByHandler<Fastest>>);
+        Lockstep(HardenedGate<Fastest>);
     }
 }

@@ -1,7 +1,7 @@
 //! The portable dispatcher: a `match` over the instruction table.
 
 use super::agree::agree;
-use super::dispatch::{Dispatcher, NOWHERE, Whole, agree_as_a_whole, lie_apart};
+use super::dispatch::{Dispatcher, NOWHERE, Whole, lie_apart};
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
 use crate::base::error::Cause;
@@ -220,21 +220,5 @@ impl Dispatcher for Portable {
                 _ => return agree(next_a, next_b, Trap::ControlFlow),
             }
         }
-    }
-
-    #[inline]
-    fn by_handler(
-        [lane_a, lane_b]: &mut [Lane; 2],
-        [copy_a, copy_b]: &mut [StateCopy; 2],
-        positions: [u32; 2],
-        apart: &Bases,
-    ) -> Result<Next, Stop> {
-        lane_a.begin_region();
-        lane_b.begin_region();
-        let a = lane_a.cpu::<First>(copy_a, copy_b);
-        let a = whole(a, positions[0]);
-        let b = lane_b.cpu::<Second>(black_box(copy_b), black_box(copy_a));
-        let b = whole(b, black_box(positions[1]));
-        agree_as_a_whole(a, b, apart)
     }
 }

@@ -5,7 +5,7 @@
 //! Which lane's parts an instruction works on, a matter of base pointers elsewhere, is a number here.
 
 use super::agree::agree;
-use super::dispatch::{Dispatcher, Ground, NOWHERE, Whole, agree_as_a_whole, lie_apart};
+use super::dispatch::{Dispatcher, Ground, NOWHERE, lie_apart};
 use super::portable::Course;
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
@@ -15,7 +15,6 @@ use crate::lane::Lane;
 use crate::lane::exec::{Bases, Context, Cpu, Next};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Memory, Role, Second, Single};
-use crate::program::signature;
 use crate::seam::session::{ANEW, at_instruction, is_jumping, pass, take_turn};
 use crate::seam::{Visit, Visitor, keeps, point};
 
@@ -29,7 +28,6 @@ struct Held {
     apart: Bases,
     wires: [Wires; 2],
     next: [Result<Next, Stop>; 2],
-    ways: [u64; 2],
 }
 
 /// For registers, constants, code, work, outbox, own copy and the other: whether they are the other
@@ -45,7 +43,6 @@ impl Held {
             apart: *apart,
             wires: [[false; 7]; 2],
             next: [NO_END; 2],
-            ways: [0; 2],
         }
     }
 
@@ -55,15 +52,13 @@ impl Held {
             apart,
             wires,
             next,
-            ways,
         } = self;
-        let sides = positions.iter_mut().zip(wires).zip(next).zip(ways);
-        for (side, (((position, wires), next), way)) in sides.enumerate() {
+        let sides = positions.iter_mut().zip(wires).zip(next);
+        for (side, ((position, wires), next)) in sides.enumerate() {
             v.side = side as u8;
             v.local("turn.position", position);
             v.local_slice("wire", wires);
             v.local("turn.next", next);
-            v.local("turn.way", way);
         }
         v.side = crate::seam::visitor::SHARED;
         v.local_slice("apart", apart);
@@ -196,46 +191,19 @@ fn grounds(lanes: &mut [Lane; 2], copies: &[StateCopy; 2], held: &Held) -> [Grou
     [a, b]
 }
 
-/// Runs one lane to the end of its block.
-fn to_next<R: Role>(
-    lanes: &mut [Lane; 2],
-    copies: &mut [StateCopy; 2],
-    held: &mut Held,
-    side: usize,
-) -> Result<(), Stop> {
-    held.next[side] = block::<R>(lanes, copies, held, side)?;
-    Ok(())
-}
-
-/// Runs one lane to the end of its region.
-fn whole<R: Role>(
-    lanes: &mut [Lane; 2],
-    copies: &mut [StateCopy; 2],
-    held: &mut Held,
-    side: usize,
-) -> Result<(), Stop> {
-    loop {
-        let from = held.positions[side];
-        held.next[side] = block::<R>(lanes, copies, held, side)?;
-        let Ok(Next::Block(to)) = held.next[side] else {
-            return Ok(());
-        };
-        let hop = u64::from(to) << 32 | u64::from(from);
-        held.ways[side] = signature::step(held.ways[side], hop);
-        held.positions[side] = to;
-    }
-}
-
 /// How a turn ends: the next one follows, or the region is over.
 type Turn = Result<Option<Result<Next, Stop>>, Stop>;
 
-/// What a lane does in its turn.
-trait Run: Fn(&mut [Lane; 2], &mut [StateCopy; 2], &mut Held, usize) -> Result<(), Stop> {}
-impl<F: Fn(&mut [Lane; 2], &mut [StateCopy; 2], &mut Held, usize) -> Result<(), Stop>> Run for F {}
-
-/// The comparison after both.
-trait Compare: Fn(&mut [Lane; 2], &mut [StateCopy; 2], &mut Held) -> Turn {}
-impl<F: Fn(&mut [Lane; 2], &mut [StateCopy; 2], &mut Held) -> Turn> Compare for F {}
+/// The turn of a lane: it runs one block.
+fn take_block<R: Role>(
+    lanes: &mut [Lane; 2],
+    copies: &mut [StateCopy; 2],
+    held: &mut Held,
+    side: usize,
+) -> Turn {
+    held.next[side] = block::<R>(lanes, copies, held, side)?;
+    Ok(None)
+}
 
 /// Runs a region: goes round its turns, the first lane's, the second's and the comparison, until one is
 /// the last. A fault can change which one comes next.
@@ -244,9 +212,7 @@ fn region(
     copies: &mut [StateCopy; 2],
     positions: [u32; 2],
     apart: &Bases,
-    turns: (impl Run, impl Run, impl Compare),
 ) -> Result<Next, Stop> {
-    let (first, second, compare) = turns;
     let mut held = Held::new(positions, apart);
     let mut next = ANEW;
     loop {
@@ -256,9 +222,9 @@ fn region(
                 lanes.iter_mut().for_each(Lane::begin_region);
                 Ok(None)
             }
-            0 => first(lanes, copies, &mut held, 0).map(|()| None),
-            1 => second(lanes, copies, &mut held, 1).map(|()| None),
-            _ => compare(lanes, copies, &mut held),
+            0 => take_block::<First>(lanes, copies, &mut held, 0),
+            1 => take_block::<Second>(lanes, copies, &mut held, 1),
+            _ => after_block(lanes, copies, &mut held),
         };
         if let Some(to) = take_turn() {
             next = to;
@@ -295,22 +261,6 @@ fn after_block(lanes: &mut [Lane; 2], copies: &mut [StateCopy; 2], held: &mut He
     }
 }
 
-/// The comparison at the end of a region that each lane ran as a whole.
-fn after_handler(lanes: &mut [Lane; 2], copies: &mut [StateCopy; 2], held: &mut Held) -> Turn {
-    point!("handler end", |v: &mut Visitor| {
-        visit_all(v, lanes, copies);
-        held.visit(v);
-    });
-    let [ground_a, ground_b] = grounds(lanes, copies, held);
-    let lane = |side: usize, ground| Whole {
-        end: held.next[side],
-        way: held.ways[side],
-        ground,
-    };
-    let (a, b) = (lane(0, ground_a), lane(1, ground_b));
-    Ok(Some(agree_as_a_whole(a, b, &held.apart)))
-}
-
 #[expect(private_interfaces, reason = "see the trait")]
 impl Dispatcher for Stepped {
     fn plain(lane: &mut Lane, copy: &mut StateCopy, mut position: u32) -> Result<Next, Stop> {
@@ -341,17 +291,6 @@ impl Dispatcher for Stepped {
         positions: [u32; 2],
         apart: &Bases,
     ) -> Result<Next, Stop> {
-        let turns = (to_next::<First>, to_next::<Second>, after_block);
-        region(lanes, copies, positions, apart, turns)
-    }
-
-    fn by_handler(
-        lanes: &mut [Lane; 2],
-        copies: &mut [StateCopy; 2],
-        positions: [u32; 2],
-        apart: &Bases,
-    ) -> Result<Next, Stop> {
-        let turns = (whole::<First>, whole::<Second>, after_handler);
-        region(lanes, copies, positions, apart, turns)
+        region(lanes, copies, positions, apart)
     }
 }

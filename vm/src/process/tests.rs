@@ -111,7 +111,6 @@ fn what_changed_since_is_refused<M: Mode>() {
 fn what_changed_since_it_was_sealed_is_refused_in_every_mode() {
     what_changed_since_is_refused::<Plain>();
     what_changed_since_is_refused::<Lockstep>();
-    what_changed_since_is_refused::<Sequential>();
 }
 
 #[test]
@@ -180,7 +179,7 @@ fn fail<M: Mode>(code: ErrorCode) -> Failure {
 fn an_error_that_the_code_cannot_raise_is_a_trap() {
     let trap = Failure::Trap(Trap::Error);
     assert_eq!(fail::<Lockstep>(ErrorCode::BadBound), trap);
-    assert_eq!(fail::<Sequential>(ErrorCode::DivisionByZero), trap);
+    assert_eq!(fail::<Lockstep>(ErrorCode::DivisionByZero), trap);
     assert!(matches!(
         fail::<Lockstep>(ErrorCode::OutOfMemory),
         Failure::Error(_)

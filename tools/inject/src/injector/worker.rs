@@ -20,12 +20,8 @@ macro_rules! in_mode {
                 type $M = pasc_vm_probed::process::Plain;
                 $run
             }
-            $crate::ModeName::Lockstep => {
+            $crate::ModeName::Lockstep | $crate::ModeName::Sequential => {
                 type $M = pasc_vm_probed::process::Lockstep;
-                $run
-            }
-            $crate::ModeName::Sequential => {
-                type $M = pasc_vm_probed::process::Sequential;
                 $run
             }
         }

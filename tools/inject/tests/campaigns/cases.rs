@@ -7,34 +7,23 @@ use pasc_inject::{
     parse_damage, parse_fault, replay, replay_recovery, run, run_recovery,
 };
 
-const HARDENED: [ModeName; 2] = [ModeName::Lockstep, ModeName::Sequential];
-
-/// What a campaign finds in each hardened mode, in none of which a fault may be silent.
-fn hardened(workload: &Workload, settings: &Settings) -> [Report; 2] {
-    HARDENED.map(|mode| {
-        let settings = Settings {
-            mode,
-            ..settings.clone()
-        };
-        let report = run(workload, &settings, &|_, _| {}).unwrap();
-        assert_eq!(report.sdc_list, []);
-        report
-    })
+/// What a campaign finds in the hardened mode, in which no fault may be silent.
+fn hardened(workload: &Workload, settings: &Settings) -> Report {
+    let report = run(workload, settings, &|_, _| {}).unwrap();
+    assert_eq!(report.sdc_list, []);
+    report
 }
 
 /// As [`hardened`], with every fault in the full form. The campaign must also reach all memory.
-fn hardened_whole(name: &str) -> [Report; 2] {
+fn hardened_whole(name: &str) {
     let settings = Settings {
         samples: short_or_full(Some(20_000), None),
         ..Settings::default()
     };
-    let reports = hardened(&own_program(name), &settings);
-    for report in &reports {
-        assert_eq!(report.exhaustive, settings.samples.is_none());
-        assert_eq!(report.counts.sdc, 0);
-        assert_eq!((report.missed, &report.strangers), (0, &vec![]));
-    }
-    reports
+    let report = hardened(&own_program(name), &settings);
+    assert_eq!(report.exhaustive, settings.samples.is_none());
+    assert_eq!(report.counts.sdc, 0);
+    assert_eq!((report.missed, &report.strangers), (0, &vec![]));
 }
 
 #[test]
@@ -53,10 +42,9 @@ fn no_fault_is_silent_in_floats_ordered_maps_queues_and_moves() {
         samples: Some(short_or_full(10_000, 200_000)),
         ..Settings::default()
     };
-    for report in hardened(&own_program("containers"), &settings) {
-        assert_eq!((report.missed, report.strangers), (0, vec![]));
-        assert!(report.counts.trapped > 500, "{:?}", report.counts);
-    }
+    let report = hardened(&own_program("containers"), &settings);
+    assert_eq!((report.missed, report.strangers), (0, vec![]));
+    assert!(report.counts.trapped > 500, "{:?}", report.counts);
 }
 
 #[test]
@@ -73,11 +61,10 @@ fn campaigns_over_inputs_that_end_in_errors_are_whole_and_no_fault_is_silent() {
         only: vec!["type.part".to_owned()],
         ..Settings::default()
     };
-    for report in hardened(&own_program("failing"), &settings) {
-        // What only the text of an error reads is run: a record that is a part of itself.
-        let parts = report.by_place["type.part"];
-        assert!(parts.hung > 0, "{parts:?}");
-    }
+    let report = hardened(&own_program("failing"), &settings);
+    // What only the text of an error reads is run: a record that is a part of itself.
+    let parts = report.by_place["type.part"];
+    assert!(parts.hung > 0, "{parts:?}");
 }
 
 #[test]
@@ -109,9 +96,8 @@ fn memory_that_moves_twice_is_found_where_it_was_in_between() {
         samples: Some(10),
         ..Settings::default()
     };
-    for report in hardened(&own_program("turns"), &settings) {
-        assert_eq!((report.missed, report.strangers), (0, vec![]));
-    }
+    let report = hardened(&own_program("turns"), &settings);
+    assert_eq!((report.missed, report.strangers), (0, vec![]));
 }
 
 /// A counter of the words of frames that was hit asked for gigabytes.
@@ -122,13 +108,12 @@ fn frames_of_calls_are_places_and_no_fault_in_them_is_silent() {
         samples: short_or_full(Some(3_000), None),
         ..Settings::default()
     };
-    for report in hardened(&own_program("surface"), &settings) {
-        for name in ["frames", "frames.depth", "frames.end", "frames.most"] {
-            let counts = report.by_place.get(name).unwrap();
-            let harmless = counts.masked + counts.latent;
-            let wanted = name == "frames.most" || counts.total() > harmless;
-            assert!(wanted && counts.total() > 100, "{name}: {counts:?}");
-        }
+    let report = hardened(&own_program("surface"), &settings);
+    for name in ["frames", "frames.depth", "frames.end", "frames.most"] {
+        let counts = report.by_place.get(name).unwrap();
+        let harmless = counts.masked + counts.latent;
+        let wanted = name == "frames.most" || counts.total() > harmless;
+        assert!(wanted && counts.total() > 100, "{name}: {counts:?}");
     }
 }
 
@@ -138,10 +123,9 @@ fn calls_enums_natives_and_the_library_are_run_in_sampled_campaigns() {
         samples: Some(20_000),
         ..Settings::default()
     };
-    for report in hardened(&own_program("surface"), &settings) {
-        assert_eq!((report.missed, report.strangers), (0, vec![]));
-        assert!(report.counts.trapped > 2_000, "{:?}", report.counts);
-    }
+    let report = hardened(&own_program("surface"), &settings);
+    assert_eq!((report.missed, report.strangers), (0, vec![]));
+    assert!(report.counts.trapped > 2_000, "{:?}", report.counts);
 }
 
 #[test]
@@ -152,10 +136,9 @@ fn messages_with_which_containers_grow_are_a_campaign() {
         growing: true,
         ..Settings::default()
     };
-    for report in hardened(&own_program("growing"), &settings) {
-        assert!(!report.exhaustive && report.performed > samples / 20);
-        assert_eq!(report.missed, 0);
-    }
+    let report = hardened(&own_program("growing"), &settings);
+    assert!(!report.exhaustive && report.performed > samples / 20);
+    assert_eq!(report.missed, 0);
     // A state that stays as it is has no such message.
     let still = program(
         "still",
@@ -181,20 +164,17 @@ fn recoveries_that_are_hit_are_refused_or_go_on_as_before() {
             "adder" => program(name, ADDER, ADDER_TRACE),
             name => own_program(name),
         };
-        for mode in HARDENED {
-            let settings = Settings {
-                mode,
-                samples: Some(samples),
-                ..Settings::default()
-            };
-            let report = run_recovery(&workload, &settings, &|_, _| {}).unwrap();
-            assert_eq!(report.sdc_list, Vec::<String>::new(), "{name}");
-            let flipped = report.by_damage.get("snapshot flipped").unwrap();
-            assert_eq!(flipped.trapped, flipped.total(), "{name}");
-            let making = report.by_damage.get("while the snapshot is made").unwrap();
-            assert_eq!(making.trapped, making.total(), "{name}");
-            assert!(report.performed >= samples);
-        }
+        let settings = Settings {
+            samples: Some(samples),
+            ..Settings::default()
+        };
+        let report = run_recovery(&workload, &settings, &|_, _| {}).unwrap();
+        assert_eq!(report.sdc_list, Vec::<String>::new(), "{name}");
+        let flipped = report.by_damage.get("snapshot flipped").unwrap();
+        assert_eq!(flipped.trapped, flipped.total(), "{name}");
+        let making = report.by_damage.get("while the snapshot is made").unwrap();
+        assert_eq!(making.trapped, making.total(), "{name}");
+        assert!(report.performed >= samples);
     }
 }
 

@@ -16,25 +16,25 @@ fn settings(mode: ModeName, samples: u64) -> Settings {
 }
 
 #[test]
-fn no_fault_is_silent_in_the_hardened_modes() {
+fn no_fault_is_silent_in_the_hardened_mode() {
     let samples = short_or_full(1_000, SAMPLES);
-    // Recording the reference run takes most of the time, whatever the number of samples.
-    let modes = [ModeName::Lockstep, ModeName::Sequential];
-    let modes = short_or_full(&modes[..1], &modes);
     for name in EXAMPLES {
         let workload = example(name);
-        for &mode in modes {
-            let report = run(&workload, &settings(mode, samples), &|_, _| {}).unwrap();
-            assert_eq!(report.sdc_list, [], "{name}");
-            assert_eq!(report.counts.sdc, 0, "{name}");
-            assert!(
-                report.counts.trapped > samples / 10,
-                "{name}: {:?}",
-                report.counts
-            );
-            assert_eq!(report.missed, 0, "{name}");
-            assert_eq!(report.strangers, Vec::<String>::new(), "{name}");
-        }
+        let report = run(
+            &workload,
+            &settings(ModeName::Lockstep, samples),
+            &|_, _| {},
+        )
+        .unwrap();
+        assert_eq!(report.sdc_list, [], "{name}");
+        assert_eq!(report.counts.sdc, 0, "{name}");
+        assert!(
+            report.counts.trapped > samples / 10,
+            "{name}: {:?}",
+            report.counts
+        );
+        assert_eq!(report.missed, 0, "{name}");
+        assert_eq!(report.strangers, Vec::<String>::new(), "{name}");
     }
 }
 
@@ -59,22 +59,19 @@ on Get(m) { reply Value { value } }
 ";
     let trace = "{\"from\": \"a\", \"type\": \"Get\", \"body\": {}}\n".repeat(2);
     let workload = program("reader", reader, &trace);
-    for mode in [ModeName::Lockstep, ModeName::Sequential] {
-        let settings = Settings {
-            mode,
-            only: vec!["phase".to_owned(), "position".to_owned()],
-            ..Settings::default()
-        };
-        let report = run(&workload, &settings, &|_, _| {}).unwrap();
-        assert_eq!(report.sdc_list, []);
-        assert!(report.performed > 5_000, "{}", report.performed);
-    }
+    let settings = Settings {
+        only: vec!["phase".to_owned(), "position".to_owned()],
+        ..Settings::default()
+    };
+    let report = run(&workload, &settings, &|_, _| {}).unwrap();
+    assert_eq!(report.sdc_list, []);
+    assert!(report.performed > 5_000, "{}", report.performed);
 }
 
 #[test]
 fn all_faults_of_a_class_behave_alike() {
     let workload = program("adder", ADDER, ADDER_TRACE);
-    for mode in [ModeName::Plain, ModeName::Lockstep, ModeName::Sequential] {
+    for mode in [ModeName::Plain, ModeName::Lockstep] {
         for only in [
             "register",
             "fuel",

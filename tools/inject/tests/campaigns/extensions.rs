@@ -2,13 +2,13 @@
 
 use crate::short_or_full;
 use crate::workloads::program;
-use pasc_inject::{ModeName, Settings, run};
+use pasc_inject::{Settings, run};
 use pasc_lang::SourceFile;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::extension::{Error, Extension, register};
 use pasc_vm::frame::{self, Header};
 use pasc_vm::process::{Handled, Mode};
-use pasc_vm::{Failure, Input, Lockstep, Options, Plain, Process, Program, Sequential};
+use pasc_vm::{Failure, Input, Lockstep, Options, Plain, Process, Program};
 use std::sync::atomic::{AtomicU8, Ordering};
 
 /// Returns all the bytes of the current message so far.
@@ -90,7 +90,6 @@ fn each_lane_has_an_instance_that_remembers_one_message() {
     "#;
     assert_eq!(handle::<Plain>(body), Ok(()));
     assert_eq!(handle::<Lockstep>(body), Ok(()));
-    assert_eq!(handle::<Sequential>(body), Ok(()));
 }
 
 #[test]
@@ -118,7 +117,6 @@ impl Extension for Spend {
 fn a_result_that_differs_between_the_lanes_traps() {
     let body = r#"last = extension("clock", b"")"#;
     assert!(matches!(handle::<Lockstep>(body), Err(Failure::Trap(_))));
-    assert!(matches!(handle::<Sequential>(body), Err(Failure::Trap(_))));
 }
 
 #[test]
@@ -141,14 +139,11 @@ fn no_fault_around_a_call_is_silent() {
     let source = source(r#"for _ in 0..2 { last = extension("collect", last + b"x") }"#);
     let trace = "{\"from\": \"a\", \"type\": \"Go\", \"body\": {}}\n".repeat(2);
     let workload = program("caller", &source, &trace);
-    for mode in [ModeName::Lockstep, ModeName::Sequential] {
-        let settings = Settings {
-            mode,
-            samples: short_or_full(Some(5_000), None),
-            ..Settings::default()
-        };
-        let report = run(&workload, &settings, &|_, _| {}).unwrap();
-        assert_eq!(report.sdc_list, []);
-        assert!(report.counts.trapped > 250, "{:?}", report.counts);
-    }
+    let settings = Settings {
+        samples: short_or_full(Some(5_000), None),
+        ..Settings::default()
+    };
+    let report = run(&workload, &settings, &|_, _| {}).unwrap();
+    assert_eq!(report.sdc_list, []);
+    assert!(report.counts.trapped > 250, "{:?}", report.counts);
 }

@@ -8,23 +8,20 @@ use pasc_inject::{
     run,
 };
 
-/// Checks without which a fault gets through: in which mode, and in which places.
-const NOTICED: [(Check, &[ModeName], &str); 8] = [
-    (Check::RecordCrc, &BOTH, "input."),
-    (Check::FrameCrc, &BOTH, "input.frame"),
-    (Check::Bases, &[ModeName::Lockstep], "wire"),
-    (Check::Trail, &BOTH, "result"),
-    (Check::Borders, &BOTH, "region"),
-    (Check::Progress, &BOTH, "phase"),
-    (Check::Stages, &BOTH, "phase"),
-    (Check::OtherCrc, &BOTH, "outbox"),
+/// Checks without which a fault gets through: the check, and the places of the faults.
+const NOTICED: [(Check, &str); 8] = [
+    (Check::RecordCrc, "input."),
+    (Check::FrameCrc, "input.frame"),
+    (Check::Bases, "wire"),
+    (Check::Trail, "result"),
+    (Check::Borders, "region"),
+    (Check::Progress, "phase"),
+    (Check::Stages, "phase"),
+    (Check::OtherCrc, "outbox"),
 ];
 
-const BOTH: [ModeName; 2] = [ModeName::Lockstep, ModeName::Sequential];
-
-fn settings(mode: ModeName, only: &str) -> Settings {
+fn settings(only: &str) -> Settings {
     Settings {
-        mode,
         only: vec![only.to_owned()],
         until_sdc: true,
         ..Settings::default()
@@ -34,28 +31,33 @@ fn settings(mode: ModeName, only: &str) -> Settings {
 #[test]
 fn the_campaign_notices_each_check_that_is_missing_and_nothing_while_it_is_there() {
     let workload = own_program("mixed");
-    for (check, modes, only) in NOTICED {
-        for mode in modes {
-            let whole = Settings {
-                samples: short_or_full(Some(2_000), None),
-                ..settings(*mode, only)
-            };
-            let without = Settings {
-                without: Some(check),
-                ..settings(*mode, only)
-            };
-            let what = format!("{} in {}", check.label(), mode.label());
-            let right = run(&workload, &whole, &|_, _| {}).unwrap();
-            assert_eq!(right.sdc_list, [], "{what}");
-            let wrong = run(&workload, &without, &|_, _| {}).unwrap();
-            assert!(wrong.counts.sdc > 0, "{what}");
-        }
+    for (check, only) in NOTICED {
+        let whole = Settings {
+            samples: short_or_full(Some(2_000), None),
+            ..settings(only)
+        };
+        let without = Settings {
+            without: Some(check),
+            ..settings(only)
+        };
+        let what = check.label();
+        let right = run(&workload, &whole, &|_, _| {}).unwrap();
+        assert_eq!(right.sdc_list, [], "{what}");
+        let wrong = run(&workload, &without, &|_, _| {}).unwrap();
+        assert!(wrong.counts.sdc > 0, "{what}");
     }
 }
 
-fn once(workload: &Workload, mode: ModeName, without: &[Check], fault: &str) -> Outcome {
+fn once(workload: &Workload, without: &[Check], fault: &str) -> Outcome {
     let fault = parse_fault(fault).unwrap();
-    replay(workload, mode, without, &fault, Happening::Once).unwrap()
+    replay(
+        workload,
+        ModeName::Lockstep,
+        without,
+        &fault,
+        Happening::Once,
+    )
+    .unwrap()
 }
 
 /// The checks of a row: that which was taken out, then those behind it.
@@ -69,27 +71,24 @@ fn checks(row: &Mutation) -> Vec<Check> {
 fn what_the_table_says_of_a_check_is_shown_by_its_fault() {
     let workload = own_program("mixed");
     let (samples, least) = short_or_full((10_000, 4), (200_000, 10));
-    for mode in BOTH {
-        let settings = Settings {
-            mode,
-            samples: Some(samples),
-            ..Settings::default()
+    let settings = Settings {
+        samples: Some(samples),
+        ..Settings::default()
+    };
+    let rows = mutate(&workload, &settings, &|_, _| {}).unwrap();
+    assert_eq!(rows.len(), Check::ALL.len());
+    let mut shown = 0;
+    for row in &rows {
+        let Some(fault) = &row.fault else {
+            assert!(!row.noticed && row.behind.is_empty(), "{row:?}");
+            continue;
         };
-        let rows = mutate(&workload, &settings, &|_, _| {}).unwrap();
-        assert_eq!(rows.len(), Check::ALL.len());
-        let mut shown = 0;
-        for row in &rows {
-            let Some(fault) = &row.fault else {
-                assert!(!row.noticed && row.behind.is_empty(), "{row:?}");
-                continue;
-            };
-            let all = checks(row);
-            assert_eq!(row.noticed, all.len() == 1, "{row:?}");
-            assert_eq!(once(&workload, mode, &all, fault), Outcome::Sdc, "{row:?}");
-            let others = once(&workload, mode, &all[1..], fault);
-            assert_ne!(others, Outcome::Sdc, "{row:?}");
-            shown += 1;
-        }
-        assert!(shown > least, "{shown} in {}", mode.label());
+        let all = checks(row);
+        assert_eq!(row.noticed, all.len() == 1, "{row:?}");
+        assert_eq!(once(&workload, &all, fault), Outcome::Sdc, "{row:?}");
+        let others = once(&workload, &all[1..], fault);
+        assert_ne!(others, Outcome::Sdc, "{row:?}");
+        shown += 1;
     }
+    assert!(shown > least, "{shown}");
 }

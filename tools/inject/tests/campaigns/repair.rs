@@ -2,7 +2,7 @@
 
 use crate::short_or_full;
 use crate::workloads::{ADDER, ADDER_TRACE, example, example_parts, own_program, program};
-use pasc_inject::{Change, Check, ModeName, OldDamage, Place, Settings, is_intact, run};
+use pasc_inject::{Change, Check, OldDamage, Place, Settings, is_intact, run};
 use pasc_vm::process::{Batch, Input, Location, Lockstep, Options, Owner, Process};
 use pasc_vm::program::abi::ROOT;
 use pasc_vm_probed as probed;
@@ -121,7 +121,6 @@ fn no_new_fault_is_silent_after_old_damage_or_during_its_repair() {
     for (workload, seed) in workloads.into_iter().zip(0..) {
         let workload = workload.with_repair(seed).unwrap();
         let settings = Settings {
-            mode: [ModeName::Lockstep, ModeName::Sequential][seed as usize % 2],
             samples: Some(short_or_full(2_000, 100_000)),
             ..Settings::default()
         };

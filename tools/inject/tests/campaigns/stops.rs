@@ -7,9 +7,10 @@ use pasc_inject::{ModeName, force_stops};
 
 /// Before the first log is applied the state is as it was, bit for bit. Inside of apply the copies
 /// differ to be seen: their epochs or their words. After it both hold the commit.
-fn leaves_no_half_state(mode: ModeName) {
+#[test]
+fn a_stop_before_apply_leaves_the_state_and_one_inside_shows() {
     for name in short_or_full(&["counter", "lease", "lww-store"][..], &EXAMPLES) {
-        let stops = force_stops(&example(name), mode).unwrap();
+        let stops = force_stops(&example(name), ModeName::Lockstep).unwrap();
         let mut inside = 0;
         for stop in &stops {
             let (input, point, site, left) = (stop.input, stop.point, stop.site, stop.left);
@@ -32,14 +33,4 @@ fn leaves_no_half_state(mode: ModeName) {
             stops.len()
         );
     }
-}
-
-#[test]
-fn a_stop_before_apply_leaves_the_state_and_one_inside_shows_in_lockstep() {
-    leaves_no_half_state(ModeName::Lockstep);
-}
-
-#[test]
-fn a_stop_before_apply_leaves_the_state_and_one_inside_shows_in_sequential() {
-    leaves_no_half_state(ModeName::Sequential);
 }

@@ -6,9 +6,7 @@ use pasc_lang::SourceFile;
 use pasc_vm_probed::frame::{Header, build};
 use pasc_vm_probed::probe::session::{self, Plan};
 use pasc_vm_probed::probe::{Change, Fault, Place};
-use pasc_vm_probed::process::{
-    Batch, Input, Lockstep, Mode, Options, Outputs, Plain, Process, Sequential,
-};
+use pasc_vm_probed::process::{Batch, Input, Lockstep, Mode, Options, Outputs, Plain, Process};
 use pasc_vm_probed::recovery::{Recovery, Released};
 use pasc_vm_probed::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -136,12 +134,10 @@ fn no_fault_during_an_upgrade_is_silent() {
     let faults = short_or_full(1_000, 5_000);
     IS_BOUNDED.set(true);
     let plain = campaign::<Plain>(faults);
-    let hardened = [campaign::<Lockstep>(faults), campaign::<Sequential>(faults)];
+    let found = campaign::<Lockstep>(faults);
     IS_BOUNDED.set(false);
     // The same faults do harm where nothing is compared.
     assert!(plain.silent.len() > faults / 100, "{}", plain.silent.len());
-    for found in hardened {
-        assert!(found.silent.is_empty(), "{:?}", found.silent);
-        assert!(found.stopped > faults / 100, "{found:?}");
-    }
+    assert!(found.silent.is_empty(), "{:?}", found.silent);
+    assert!(found.stopped > faults / 100, "{found:?}");
 }

@@ -14,7 +14,7 @@ use pasc_host::config::ModeName;
 use pasc_lang::TestCase;
 use pasc_traces::Whose;
 use pasc_vm::Program;
-use pasc_vm::process::{Mode, Options};
+use pasc_vm::process::{Lockstep, Mode, Options};
 use pasc_vm::program::HandlerId;
 use runner::Runner;
 
@@ -31,7 +31,10 @@ pub fn run(
         (mode.label(), ran.err())
     };
     let results: Vec<_> = modes.iter().map(run).collect();
-    let mode = crate::in_mode!(reported_mode(modes, &results), pasc_vm::M => M::NAME);
+    let mode = match reported_mode(modes, &results) {
+        ModeName::Lockstep => Lockstep::NAME,
+        other => other.label(),
+    };
     (mode, common_failure(results))
 }
 

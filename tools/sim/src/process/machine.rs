@@ -56,10 +56,10 @@ pub(crate) fn recover(
 }
 
 /// A process of the probed machine.
+#[expect(clippy::large_enum_variant, reason = "the larger one is the usual one")]
 pub(crate) enum Probed {
     Plain(Machine<probed::process::Plain>),
     Lockstep(Machine<probed::process::Lockstep>),
-    Sequential(Machine<probed::process::Sequential>),
 }
 
 macro_rules! each {
@@ -67,7 +67,6 @@ macro_rules! each {
         match $probed {
             Probed::Plain($machine) => $with,
             Probed::Lockstep($machine) => $with,
-            Probed::Sequential($machine) => $with,
         }
     };
 }
@@ -81,8 +80,9 @@ impl Probed {
     ) -> Option<Probed> {
         Some(match mode {
             ModeName::Plain => Probed::Plain(Machine::start(program, options).ok()?),
-            ModeName::Lockstep => Probed::Lockstep(Machine::start(program, options).ok()?),
-            ModeName::Sequential => Probed::Sequential(Machine::start(program, options).ok()?),
+            ModeName::Lockstep | ModeName::Sequential => {
+                Probed::Lockstep(Machine::start(program, options).ok()?)
+            }
         })
     }
 
@@ -107,9 +107,6 @@ impl Probed {
         match (self, other) {
             (Probed::Plain(this), Probed::Plain(other)) => this.take_back(other, constants),
             (Probed::Lockstep(this), Probed::Lockstep(other)) => this.take_back(other, constants),
-            (Probed::Sequential(this), Probed::Sequential(other)) => {
-                this.take_back(other, constants)
-            }
             _ => {}
         }
     }
@@ -119,7 +116,6 @@ impl Probed {
         match (self, other) {
             (Probed::Plain(this), Probed::Plain(other)) => this.is_same(other, true),
             (Probed::Lockstep(this), Probed::Lockstep(other)) => this.is_same(other, true),
-            (Probed::Sequential(this), Probed::Sequential(other)) => this.is_same(other, true),
             _ => false,
         }
     }
@@ -129,7 +125,6 @@ impl Probed {
         let phases = match self {
             Probed::Plain(_) => Machine::<probed::process::Plain>::phases(),
             Probed::Lockstep(_) => Machine::<probed::process::Lockstep>::phases(),
-            Probed::Sequential(_) => Machine::<probed::process::Sequential>::phases(),
         };
         phases.len() as u32
     }

@@ -1,12 +1,10 @@
-//! The hardened modes: two lanes on two copies of the state. They differ in one thing, the grain at
-//! which the machine changes lanes (`grain.rs`).
+//! The hardened mode: two lanes on two copies of the state. They take turns by basic block, or each has a core.
 
 mod phases;
 mod two_cores;
 
 use super::agree::{agree, both};
-use super::dispatch::distances;
-use super::grain::Grain;
+use super::dispatch::{Dispatcher, distances};
 use super::record::needs_sync;
 use super::{Emission, Gate, Outcome, Prepare, words_needed};
 use crate::base::barrier::black_box;
@@ -38,13 +36,13 @@ const SCRUB_EVERY: u64 = 1024;
 
 /// Two lanes, and two copies of the state.
 #[derive(Debug)]
-pub struct HardenedGate<G> {
+pub struct HardenedGate<D> {
     pub(crate) lanes: [Lane; 2],
     pub(crate) copies: [StateCopy; 2],
-    grain: PhantomData<G>,
+    dispatcher: PhantomData<D>,
 }
 
-impl<G: Grain> HardenedGate<G> {
+impl<D: Dispatcher> HardenedGate<D> {
     /// Runs a region, which each lane takes from its own program, to its end.
     fn run(&mut self, regions: [Region; 2]) -> Result<Next, Stop> {
         let apart = self.apart()?;
@@ -52,7 +50,7 @@ impl<G: Grain> HardenedGate<G> {
         loop {
             let end = match has_second_core() {
                 true => two_cores::run_region(&mut self.lanes, &self.copies, starts, &apart),
-                false => G::run(&mut self.lanes, &mut self.copies, starts, &apart),
+                false => D::by_block(&mut self.lanes, &mut self.copies, starts, &apart),
             };
             if !end.is_err_and(Stop::is_error) {
                 return end;
@@ -354,18 +352,18 @@ impl<G: Grain> HardenedGate<G> {
     }
 }
 
-impl<G: Grain> Gate for HardenedGate<G> {
+impl<D: Dispatcher> Gate for HardenedGate<D> {
     #[cfg(pasc_probe)]
     const PHASES: &[&str] = Self::PHASE_NAMES;
 
-    fn new(parts: &LaneParts) -> Result<HardenedGate<G>, Stop> {
+    fn new(parts: &LaneParts) -> Result<HardenedGate<D>, Stop> {
         let (lane_a, copy_a) = Lane::new(parts, POISON[0])?;
         let poison = POISON[usize::from(keeps(Check::Poison))];
         let (lane_b, copy_b) = Lane::new(black_box(parts), poison)?;
         Ok(HardenedGate {
             lanes: [lane_a, lane_b],
             copies: [copy_a, copy_b],
-            grain: PhantomData,
+            dispatcher: PhantomData,
         })
     }
 

@@ -13,7 +13,7 @@ use crate::base::trap::Trap;
 use crate::codec::frame::CRC_BYTES;
 use crate::codec::input::Input;
 use crate::gate::agree::agree;
-use crate::gate::grain::Grain;
+use crate::gate::dispatch::Dispatcher;
 #[cfg(pasc_probe)]
 use crate::gate::stepped;
 use crate::gate::{Emission, ON, Outcome, SPOILT, append_with_crc, phases, record};
@@ -27,7 +27,7 @@ use crate::seam::{keeps, point, touch};
 /// How a phase ends.
 type Phase = Result<Option<Outcome>, Stop>;
 
-impl<G: Grain> HardenedGate<G> {
+impl<D: Dispatcher> HardenedGate<D> {
     phases! {
         enter_a enter_b check_entry receive_a receive_b check_received choose_handler run_handler
         note_a note_b check_notes compare_lanes check_choices reserve_room write_record_a

@@ -13,8 +13,7 @@ use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
 use crate::gate::agree::agree;
-use crate::gate::dispatch::{agree_as_a_whole, alone};
-use crate::gate::grain::Grain;
+use crate::gate::dispatch::{Dispatcher, agree_as_a_whole, alone};
 use crate::gate::{Emission, Outcome, append_with_crc, record};
 use crate::lane::Lane;
 use crate::lane::choice::{handler, next_handler};
@@ -143,7 +142,7 @@ pub(super) fn run_region(
     agree_as_a_whole(a, b, apart)
 }
 
-impl<G: Grain> HardenedGate<G> {
+impl<D: Dispatcher> HardenedGate<D> {
     #[inline(never)]
     pub(super) fn handle_on_two_cores(
         &mut self,

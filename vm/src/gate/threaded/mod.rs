@@ -48,7 +48,7 @@ mod quick;
 mod turn;
 
 use super::agree::agree;
-use super::dispatch::{Dispatcher, Whole, agree_as_a_whole, lie_apart};
+use super::dispatch::{Dispatcher, Whole, lie_apart};
 use crate::base::barrier::{black_box, by_branch};
 use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Stop};
@@ -358,21 +358,5 @@ impl Dispatcher for Threaded {
             return Err(Trap::Base.into());
         }
         agree(end_a, end_b, Trap::ControlFlow)
-    }
-
-    #[inline(never)]
-    fn by_handler(
-        [lane_a, lane_b]: &mut [Lane; 2],
-        [copy_a, copy_b]: &mut [StateCopy; 2],
-        positions: [u32; 2],
-        apart: &Bases,
-    ) -> Result<Next, Stop> {
-        lane_a.begin_region();
-        lane_b.begin_region();
-        let a = lane_a.cpu::<Paired>(copy_a, copy_b);
-        let a = whole(a, positions[0]);
-        let b = lane_b.cpu::<Paired>(black_box(copy_b), black_box(copy_a));
-        let b = whole(b, black_box(positions[1]));
-        agree_as_a_whole(a, b, apart)
     }
 }

@@ -16,7 +16,7 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{Signal, raise};
 use pasc_inject::ModeName;
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Lockstep, Mode, Options, Plain, Sequential};
+use pasc_vm::process::{Lockstep, Mode, Options, Plain};
 use protocol::{
     Digest, Entry, Event, Given, Handled, Kind, MOST_EXTENTS, MOST_INPUTS, Places, encode, epoch,
 };
@@ -122,8 +122,7 @@ fn started() -> Result<(), ()> {
     let given: Given = postcard::from_bytes(&given).map_err(drop)?;
     let subject = match given.mode {
         ModeName::Plain => subject::<Plain>(&given),
-        ModeName::Lockstep => subject::<Lockstep>(&given),
-        ModeName::Sequential => subject::<Sequential>(&given),
+        ModeName::Lockstep | ModeName::Sequential => subject::<Lockstep>(&given),
     };
     match subject {
         Ok(subject) => run(given, subject),
