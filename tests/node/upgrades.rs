@@ -2,6 +2,7 @@
 
 use super::{Running, free_ports};
 use crate::common::{content, file, folder, pasc, root};
+use std::path::Path;
 
 const FIRST: &str = "param peers: list<address> = [\"p1\", \"p2\"]
 message Add { by: int }
@@ -93,34 +94,53 @@ fn nodes_are_upgraded_one_by_one_and_keep_their_state() {
     reads("p1", "\"total\": 15, \"heard\": 7");
 }
 
-#[test]
-fn a_node_opens_the_directory_that_a_released_version_left() {
-    let released = root().join("tests/released/02bbb64");
-    let expected = content("tests/released/02bbb64/node.json");
+/// A cluster file in a new folder, for a program of a release and with `data/` beside it.
+fn released_cluster(folder: &Path, release: &str, program: &str) -> String {
+    let program = root().join("tests/released").join(release).join(program);
+    let cluster = content(&format!("tests/released/{release}/cluster.toml"));
+    let cluster = cluster.replace("../notes.pasc", &program.display().to_string());
+    let nodes = format!("[nodes]\nport = {}\ndirectory = \"data\"\n", free_ports(1));
+    file(folder, "cluster.toml", cluster + &nodes)
+}
+
+fn assert_has_the_released_notes(cluster: &str) {
+    let expected = content("tests/released/node.json");
     let message = r#"{"type": "Dump", "body": {}}"#;
-    for program in ["notes.pascb", "../notes.pasc"] {
-        let folder = folder("node_released");
-        let directory = folder.join("data/notes");
-        std::fs::create_dir_all(&directory).unwrap();
-        for entry in std::fs::read_dir(released.join("node")).unwrap() {
-            let entry = entry.unwrap();
-            std::fs::copy(entry.path(), directory.join(entry.file_name())).unwrap();
-        }
-        let program = released.join(program).display().to_string();
-        let cluster =
-            content("tests/released/02bbb64/cluster.toml").replace("../notes.pasc", &program);
-        let nodes = format!("[nodes]\nport = {}\ndirectory = \"data\"\n", free_ports(1));
-        let cluster = file(&folder, "cluster.toml", cluster + &nodes);
-        // The second start reads what the first one added.
-        for _ in 0..2 {
-            let node = Running::start(&["node", &cluster]);
-            node.wait_for("listening on ");
-            let dump = || pasc(&["send", &cluster, "notes", message, "--wait", "60s"]).out;
-            // A timer that was set before the upgrade has to remove a note first.
-            let since = std::time::Instant::now();
-            while !dump().contains(expected.trim_end()) {
-                assert!(since.elapsed() < super::PATIENCE, "{}", dump());
-            }
+    // The second start reads what the first one added.
+    for _ in 0..2 {
+        let node = Running::start(&["node", cluster]);
+        node.wait_for("listening on ");
+        let dump = || pasc(&["send", cluster, "notes", message, "--wait", "60s"]).out;
+        // A timer that was set before the upgrade has to remove a note first.
+        let since = std::time::Instant::now();
+        while !dump().contains(expected.trim_end()) {
+            assert!(since.elapsed() < super::PATIENCE, "{}", dump());
         }
     }
+}
+
+#[test]
+fn a_node_opens_the_directory_that_a_released_version_left() {
+    for release in ["02bbb64", "f4d0b75"] {
+        for program in ["notes.pascb", "../notes.pasc"] {
+            let folder = folder("node_released");
+            let directory = folder.join("data/notes");
+            std::fs::create_dir_all(&directory).unwrap();
+            let left = root().join("tests/released").join(release).join("node");
+            for entry in std::fs::read_dir(left).unwrap() {
+                let entry = entry.unwrap();
+                std::fs::copy(entry.path(), directory.join(entry.file_name())).unwrap();
+            }
+            assert_has_the_released_notes(&released_cluster(&folder, release, program));
+        }
+    }
+}
+
+#[test]
+fn the_backup_of_a_released_version_is_restored() {
+    let folder = folder("backup_released");
+    let cluster = released_cluster(&folder, "f4d0b75", "../notes.pasc");
+    let ran = pasc(&["restore", &cluster, "tests/released/f4d0b75/notes.backup"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert_has_the_released_notes(&cluster);
 }
