@@ -1,7 +1,8 @@
 //! Chooses the dispatcher: threaded where tail calls are jumps, `match` elsewhere.
 //!
-//! `PASC_DISPATCH=match` in the environment of the build says `match` everywhere. `PASC_WITHOUT` takes out
-//! checks and countermeasures, whose names commas part: a build to inject faults into, and no other.
+//! `PASC_DISPATCH=match` in the environment of the build says `match` everywhere, and `PASC_DISPATCH=threaded`
+//! fails a build that cannot have that one. `PASC_WITHOUT` takes out checks and countermeasures, whose names commas
+//! part: a build to inject faults into, and no other.
 
 #![allow(
     clippy::disallowed_macros,
@@ -40,6 +41,8 @@ fn main() {
         && !is("OPT_LEVEL", "0");
     if calls_are_jumps && !is("PASC_DISPATCH", "match") {
         println!("cargo::rustc-cfg=pasc_threaded");
+    } else if is("PASC_DISPATCH", "threaded") {
+        println!("cargo::error=PASC_DISPATCH=threaded needs an optimised build for Unix on x86-64");
     }
 }
 

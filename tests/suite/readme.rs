@@ -72,7 +72,8 @@ fn commands_in_documents_run() {
     let mut tried = 0;
     for (name, document) in documents() {
         for line in blocks(&document, "sh").concat().lines() {
-            let Some(args) = line.strip_prefix("cargo run --release -- ") else {
+            let command = line.strip_prefix("cargo run --release ");
+            let Some((_, args)) = command.and_then(|rest| rest.split_once("-- ")) else {
                 continue;
             };
             let (args, code) = args.split_once("   # exits ").unwrap_or((args, "0"));

@@ -47,6 +47,16 @@ fn offences(applies: impl Fn(&str) -> bool, breaks: impl Fn(&str) -> bool) -> Ve
     found
 }
 
+/// What Cargo knows about the workspace and its dependencies.
+fn metadata() -> serde_json::Value {
+    let metadata = std::process::Command::new(env!("CARGO"))
+        .args(["metadata", "--locked", "--format-version", "1"])
+        .current_dir(root())
+        .output()
+        .unwrap();
+    serde_json::from_slice(&metadata.stdout).unwrap()
+}
+
 fn is_rust(name: &str) -> bool {
     name.ends_with(".rs")
 }
@@ -100,6 +110,30 @@ fn no_folder_of_a_crate_is_in_an_import_cycle() {
                     paths.push([path.as_slice(), &[*next]].concat());
                 }
             }
+        }
+    }
+}
+
+#[test]
+fn the_runtime_does_not_depend_on_the_tools() {
+    let metadata = metadata();
+    let packages = metadata["packages"].as_array().unwrap();
+    let is_in = |path: &serde_json::Value, folder| {
+        path.as_str()
+            .is_some_and(|path| Path::new(path).starts_with(root().join(folder)))
+    };
+    let runtime: Vec<_> = packages
+        .iter()
+        .filter(|package| is_in(&package["manifest_path"], "runtime"))
+        .collect();
+    assert!(runtime.iter().any(|package| package["name"] == "pasc-node"));
+    for package in runtime {
+        for dependency in package["dependencies"].as_array().unwrap() {
+            let (user, used) = (&package["name"], &dependency["name"]);
+            assert!(
+                !is_in(&dependency["path"], "tools"),
+                "{user} depends on {used}"
+            );
         }
     }
 }
@@ -181,12 +215,7 @@ fn every_dependency_has_a_licence_that_deny_toml_allows() {
     let allowed = rules["licenses"]["allow"].as_array().unwrap();
     let exceptions = rules["licenses"]["exceptions"].as_array().unwrap();
     let is_exception = |name| exceptions.iter().any(|one| one["crate"].as_str() == name);
-    let metadata = std::process::Command::new(env!("CARGO"))
-        .args(["metadata", "--locked", "--format-version", "1"])
-        .current_dir(root())
-        .output()
-        .unwrap();
-    let metadata: serde_json::Value = serde_json::from_slice(&metadata.stdout).unwrap();
+    let metadata = metadata();
     let packages = metadata["packages"].as_array().unwrap();
     assert!(packages.len() > 100);
     for package in packages {
