@@ -7,7 +7,7 @@ use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::cluster_file::merge::{merge, set};
-use pasc_host::cluster_file::{self, Config, Tls};
+use pasc_host::cluster_file::{self, Additions, Config, Tls};
 use pasc_host::members::Members;
 use pasc_traces::bounded;
 use pasc_vm::Program;
@@ -24,8 +24,9 @@ pub(crate) const OPTIMISE: &str = "optimise";
 /// Reads a cluster for the simulator, with the values of `--set`.
 #[cfg(feature = "sim")]
 pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cluster, Failed> {
-    let (config, programs) = load(path, settings)?;
-    pasc_sim::Cluster::new(config, programs).map_err(|error| Failed::in_file(path, error))
+    let (config, additions, programs) = load(path, settings)?;
+    let cluster = pasc_sim::Cluster::with_additions(config, additions, programs);
+    cluster.map_err(|error| Failed::in_file(path, error))
 }
 
 /// Makes the simulator compare each process with its unoptimised build.
@@ -41,25 +42,32 @@ pub(crate) fn compare(path: &Path, cluster: &mut pasc_sim::Cluster) -> Result<()
 
 /// Reads a cluster for real nodes. A mistake in the tables of the simulator must not keep a server from starting.
 pub(crate) fn plan(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
-    let (config, programs) = load(path, settings)?;
-    if let Err(error) = check_for_simulator(&config, &programs) {
+    let (config, additions, programs) = load(path, settings)?;
+    if let Err(error) = check_for_simulator(&config, &additions, &programs) {
         let path = path.display();
         say(format!(
             "warning: {path}: {error} (`pasc sim` refuses this)"
         ));
     }
-    Plan::new(path, config, programs)
+    let mut plan = Plan::new(path, config, programs)?;
+    plan.additions = additions;
+    Ok(plan)
 }
 
 /// Checks all tables of a cluster file.
 pub(crate) fn check(path: &Path) -> Result<(), Failed> {
-    let (config, programs) = load(path, &[])?;
-    check_for_simulator(&config, &programs).map_err(|error| Failed::in_file(path, error))
+    let (config, additions, programs) = load(path, &[])?;
+    check_for_simulator(&config, &additions, &programs)
+        .map_err(|error| Failed::in_file(path, error))
 }
 
-fn check_for_simulator(_config: &Config, _programs: &[Program]) -> Result<(), String> {
+fn check_for_simulator(
+    _config: &Config,
+    _additions: &Additions,
+    _programs: &[Program],
+) -> Result<(), String> {
     #[cfg(feature = "sim")]
-    pasc_sim::Cluster::new(_config.clone(), _programs.to_vec())?;
+    pasc_sim::Cluster::with_additions(_config.clone(), _additions.clone(), _programs.to_vec())?;
     Ok(())
 }
 
@@ -70,7 +78,10 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Failed> {
 }
 
 /// Reads and checks a cluster file, and compiles the program of each kind of process. Both directories are always set.
-pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Program>), Failed> {
+pub(crate) fn load(
+    path: &Path,
+    settings: &[String],
+) -> Result<(Config, Additions, Vec<Program>), Failed> {
     let inside = path.join("cluster.toml");
     if inside.is_file() {
         let text = format!("this is a directory; did you mean {}?", inside.display());
@@ -91,7 +102,7 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Prog
         Some(Value::Boolean(false)) => Build::Unoptimised,
         Some(_) => return Err(invalid(format!("`{OPTIMISE}` is `true` or `false`"))),
     };
-    let mut config = cluster_file::parse(table).map_err(invalid)?;
+    let (mut config, additions) = cluster_file::parse_all(table).map_err(invalid)?;
     config.check().map_err(invalid)?;
     let programs = config.process.iter().map(|kind| {
         let program = Path::new(&kind.program);
@@ -115,7 +126,7 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<(Config, Vec<Prog
         let default = || beside(path, Tls::DIRECTORY).to_string_lossy().into_owned();
         tls.directory.get_or_insert_with(default);
     }
-    Ok((config, programs))
+    Ok((config, additions, programs))
 }
 
 /// The table of a file, merged over those of the files that it extends.

@@ -1,7 +1,7 @@
 //! The standard library: modules in the language, which programs use as `std.name`.
 //!
 //! In: a name. Out: the text of the module. The native functions of the language are in the machine's
-//! own registry, `pasc_vm::native`.
+//! own registry, `pasc_vm::natives`.
 
 macro_rules! modules {
     ($($name:literal)+) => {

@@ -3,7 +3,7 @@
 use crate::dice::Dice;
 use pasc_vm::Program;
 use pasc_vm::assemble::block_starts;
-use pasc_vm::isa::{Instruction, OperandValue, ROWS, Word};
+use pasc_vm::instructions::{Instruction, OperandValue, ROWS, Word};
 use pasc_vm::signature;
 
 /// Changes one to four bytes; sometimes cuts, repeats or inserts some.

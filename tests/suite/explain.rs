@@ -4,7 +4,7 @@ use crate::common::{content, file, folder, pasc, text};
 use pasc_lang::SourceFile;
 use pasc_lang::codes::CODES;
 use pasc_vm::error::{ErrorCode, Refusal};
-use pasc_vm::trap::Trap;
+use pasc_vm::trap::TrapKind;
 
 /// The first two `pasc` blocks of a page: the wrong program and the right one.
 fn programs(page: &str) -> [String; 2] {
@@ -109,7 +109,7 @@ fn without_a_code_all_are_listed() {
 fn machine_codes() -> Vec<(String, &'static str)> {
     let errors = ErrorCode::ALL.iter().map(|code| (code.code(), code.text()));
     let refusals = Refusal::ALL.iter().map(|code| (code.code(), code.text()));
-    let traps = Trap::ALL.iter();
+    let traps = TrapKind::ALL.iter();
     let traps = traps.map(|trap| (format!("T{:02}", trap.code()), trap.text()));
     errors.chain(refusals).chain(traps).collect()
 }

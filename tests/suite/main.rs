@@ -8,6 +8,8 @@ mod common;
 mod expectations;
 #[path = "../../src/extensions.rs"]
 mod extensions;
+#[path = "../released/f4d0b75/api.rs"]
+mod released_api;
 
 mod command;
 mod compare;

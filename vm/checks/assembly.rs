@@ -4,7 +4,7 @@
 //! A function is found by its name, `threaded::` lane `::` instruction. Operands are in the order of
 //! AT&T: sources, then destination.
 
-use pasc_vm::isa::{Kind, Opcode, ROWS, Row};
+use pasc_vm::instructions::{Kind, Opcode, ROWS, Row};
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 use std::sync::LazyLock;

@@ -3,7 +3,7 @@
 use crate::exercise::exercise;
 use crate::programs::{as_on_two_cores, frame, give, looping, reg, start};
 use pasc_vm::Program;
-use pasc_vm::isa::{Immediate, Instruction, ROWS};
+use pasc_vm::instructions::{Immediate, Instruction, ROWS};
 use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain, Portable};
 
 /// Answers to some messages, and the state after.

@@ -3,8 +3,10 @@
 use crate::programs::reg::*;
 use crate::programs::{FUNCTIONS, Types, Variable, emit};
 use pasc_vm::assemble::{Assembler, Label};
-use pasc_vm::isa::{Count, Immediate, Instruction, Narrow, NativeId, Offset, Opcode, Short, Words};
-use pasc_vm::native::Native;
+use pasc_vm::instructions::{
+    Count, Immediate, Instruction, Narrow, NativeId, Offset, Opcode, Short, Words,
+};
+use pasc_vm::natives::Native;
 use pasc_vm::packing::PackingId;
 use pasc_vm::program::{MessageId, TimerId};
 

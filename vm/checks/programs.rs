@@ -3,7 +3,7 @@
 use pasc_vm::assemble::{Assembler, ConstantPool};
 use pasc_vm::cores::{SecondCore, set_second_core};
 use pasc_vm::frame::{self, Header};
-use pasc_vm::isa::{Immediate, Instruction, Reg, StateOffset, Target, Words};
+use pasc_vm::instructions::{Immediate, Instruction, Reg, StateOffset, Target, Words};
 use pasc_vm::packing::{Form, Number, Packing, Part};
 use pasc_vm::process::{Failure, Handled, Input, Mode, Options, Process};
 use pasc_vm::program::{

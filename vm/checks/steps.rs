@@ -2,7 +2,7 @@
 
 use crate::exercise::exercise;
 use crate::programs::{as_on_two_cores, frame, give, looping, start};
-use pasc_vm::isa::{Opcode, ROWS};
+use pasc_vm::instructions::{Opcode, ROWS};
 use pasc_vm::process::{Lockstep, Mode, Plain};
 
 const STACK_BYTES: usize = 1 << 20;

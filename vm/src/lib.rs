@@ -72,13 +72,15 @@ pub const DISPATCH: &str = if cfg!(pasc_threaded) {
     "match"
 };
 
-// Released paths that embedders rarely need. They stay, but not on the front page.
+// Paths that embedders rarely need. `instructions` and `natives` are for our own crates; the others are released, and stay.
 #[doc(hidden)]
 pub use {
     base::check,
     codec::versions as peers,
     process::Extent,
     program::{abi as bytes, abi as map, abi as state, host_value as value},
-    program::{assemble, disassemble, isa, native, packing, signature, verify},
+    program::{
+        assemble, disassemble, instructions, isa, native, natives, packing, signature, verify,
+    },
     storage::legacy,
 };

@@ -3,7 +3,7 @@
 //! A case here only ever saves copies. An instruction without one gets the worst that its row in the instruction table
 //! allows.
 
-use pasc_vm::isa::{Instruction, Opcode, Output, Reg, StateOffset};
+use pasc_vm::instructions::{Instruction, Opcode, Output, Reg, StateOffset};
 use pasc_vm::program::abi::{MUST_SYNC, entry_value};
 use pasc_vm::program::{constants_offset, state_offset};
 use pasc_vm::types::{Type, TypeId};

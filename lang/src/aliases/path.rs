@@ -6,7 +6,7 @@
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
-use pasc_vm::isa::{Opcode, Reg};
+use pasc_vm::instructions::{Opcode, Reg};
 use pasc_vm::program::abi::TRACKED_DEPTH;
 
 /// The owner of some memory. Numbers of type `usize` are those of the steps that make it.

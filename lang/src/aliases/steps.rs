@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::{Instruction, Reg};
+use pasc_vm::instructions::{Instruction, Reg};
 
 use super::notes::{Note, Value};
 use crate::optimise::{Item, RegisterSet, each_read, target, written};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pasc_vm::native::{Native, NativeType};
+use pasc_vm::natives::{Native, NativeType};
 use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;

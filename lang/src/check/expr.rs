@@ -2,7 +2,7 @@
 //! which gives `{}` and address literals their type. Without one, `flexible.rs` looks for it.
 
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;

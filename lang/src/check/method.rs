@@ -1,6 +1,6 @@
 //! Method calls. `method_table.rs` lists the methods; this file checks their arguments and lowers them.
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;

@@ -2,7 +2,7 @@
 //!
 //! A test checks that `docs/language.md` mentions every row.
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use crate::typed::BoundKind;

@@ -1,6 +1,6 @@
 //! Types of operators.
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;

@@ -1,6 +1,6 @@
 //! Statements.
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::types::Type;
 
 use super::alias::has_alias;

@@ -1,6 +1,6 @@
 //! Editing a text, bytes or list in place: `a += b`, `a.extend(b)`, `a = a + b` and `a = a[n..]`.
 
-use pasc_vm::isa::Instruction;
+use pasc_vm::instructions::Instruction;
 
 use super::analysis::written_in_expr;
 use super::code::{Code, Operand};

@@ -3,7 +3,7 @@
 //! The machine does all the undoing: of the state, the registers and, after `track`, the arena. Only the value that an
 //! attempt fails with is written so that it stays.
 
-use pasc_vm::isa::{Count, Instruction};
+use pasc_vm::instructions::{Count, Instruction};
 
 use super::code::Code;
 use crate::source::Span;

@@ -1,6 +1,6 @@
 //! Conditions as jumps, and `if` with and without a value.
 
-use pasc_vm::isa::{Instruction, Reg};
+use pasc_vm::instructions::{Instruction, Reg};
 
 use super::code::{Code, Mark, Operand};
 use crate::source::Span;

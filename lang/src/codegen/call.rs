@@ -3,8 +3,8 @@
 //! A call puts its arguments into a row of registers above all that are in use: values, and addresses
 //! of the places that the function may change. A result belongs to nobody but the caller.
 
-use pasc_vm::isa::{Count, Instruction, NativeId, Offset, Reg};
-use pasc_vm::native::Native;
+use pasc_vm::instructions::{Count, Instruction, NativeId, Offset, Reg};
+use pasc_vm::natives::Native;
 
 use super::analysis::Part;
 use super::code::{Code, Operand, Slot};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use pasc_vm::isa::{Instruction, Reg, StateOffset};
+use pasc_vm::instructions::{Instruction, Reg, StateOffset};
 use pasc_vm::program::{self, RegisterName};
 use pasc_vm::types::{Type, TypeId};
 

@@ -1,6 +1,6 @@
 //! Lists, sets and maps: made from their parts, searched, and changed in place.
 
-use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
+use pasc_vm::instructions::{Immediate, Instruction, Offset, Reg};
 use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Operand};

@@ -1,7 +1,7 @@
 //! Expressions.
 
 use pasc_vm::assemble::load_int;
-use pasc_vm::isa::{FixedOffset, Immediate, Instruction, Offset, Reg};
+use pasc_vm::instructions::{FixedOffset, Immediate, Instruction, Offset, Reg};
 use pasc_vm::program;
 
 use super::code::{Code, Operand, Slot};
@@ -46,7 +46,7 @@ impl Code<'_, '_> {
         let span = expr.span;
         if let Some(value) = constant_int(expr) {
             let result = self.destination(wanted);
-            let load = load_int(&mut self.generator.pool, result.register, value);
+            let load = load_int(&mut self.generator.pool, result.register, value).into();
             self.emit(load, span);
             return result;
         }
@@ -61,7 +61,7 @@ impl Code<'_, '_> {
             ExprKind::Float(number) => {
                 let result = self.destination(wanted);
                 let bits = number.to_bits().cast_signed();
-                let load = load_int(&mut self.generator.pool, result.register, bits);
+                let load = load_int(&mut self.generator.pool, result.register, bits).into();
                 self.emit(load, span);
                 result
             }

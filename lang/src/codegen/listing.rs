@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::assemble::{self, Assembler};
-use pasc_vm::isa::{Instruction, Kind, Target};
+use pasc_vm::instructions::{Instruction, Kind, Target};
 use pasc_vm::program::Region;
 use pasc_vm::types::TypeTable;
 

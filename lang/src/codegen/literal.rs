@@ -1,6 +1,6 @@
 //! Records and messages made from their parts. A record shares the strings and containers of its parts.
 
-use pasc_vm::isa::{Instruction, Offset, Reg, Words};
+use pasc_vm::instructions::{Instruction, Offset, Reg, Words};
 use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Operand};

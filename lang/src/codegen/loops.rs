@@ -1,7 +1,7 @@
 //! Loops: `while`, `for`, comprehensions, quantifiers and sums.
 
-use pasc_vm::isa::{Immediate, Instruction, Reg};
-use pasc_vm::native::Native;
+use pasc_vm::instructions::{Immediate, Instruction, Reg};
+use pasc_vm::natives::Native;
 use pasc_vm::types::Type;
 
 use super::code::{Code, Mark, Operand, Slot};

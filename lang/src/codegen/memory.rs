@@ -1,6 +1,6 @@
 //! Where values lie in memory, and how words get from there and back.
 
-use pasc_vm::isa::{FixedOffset, Instruction, Offset, Reg, StateOffset};
+use pasc_vm::instructions::{FixedOffset, Instruction, Offset, Reg, StateOffset};
 use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Operand};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::{Instruction, Offset, Reg};
+use pasc_vm::instructions::{Instruction, Offset, Reg};
 use pasc_vm::types::TypeId;
 
 use super::code::{CachedField, Code, Operand, Slot};

@@ -1,6 +1,6 @@
 //! Arithmetic and comparisons.
 
-use pasc_vm::isa::{Immediate, Instruction, NativeId, Reg};
+use pasc_vm::instructions::{Immediate, Instruction, NativeId, Reg};
 
 use super::code::{Code, Operand};
 use crate::source::Span;

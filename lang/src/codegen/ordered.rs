@@ -1,6 +1,6 @@
 //! Ranks and ranges of ordered maps and sets. A window becomes a range of ranks, which a loop walks entry by entry.
 
-use pasc_vm::isa::{Immediate, Instruction, Offset, Reg, Short};
+use pasc_vm::instructions::{Immediate, Instruction, Offset, Reg, Short};
 use pasc_vm::map::ENTRY_KEY;
 use pasc_vm::types::{Type, TypeId};
 

@@ -3,7 +3,7 @@
 //! A variable of which only parts are looked at needs no memory if its value is made where it is declared:
 //! each word of the value has a register, as the parts of a pattern's subject mostly do.
 
-use pasc_vm::isa::{Immediate, Instruction, Offset, Reg};
+use pasc_vm::instructions::{Immediate, Instruction, Offset, Reg};
 use pasc_vm::types::TypeId;
 
 use super::code::{Code, Operand, Slot};

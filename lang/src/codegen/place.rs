@@ -1,6 +1,6 @@
 //! Assignments.
 
-use pasc_vm::isa::{Instruction, Offset};
+use pasc_vm::instructions::{Instruction, Offset};
 use pasc_vm::types::TypeId;
 
 use super::code::{Code, Operand, Slot};

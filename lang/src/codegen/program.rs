@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::Program;
 use pasc_vm::assemble::{self, ConstantPool};
-use pasc_vm::isa::Instruction;
+use pasc_vm::instructions::Instruction;
 use pasc_vm::program::{
     self, Debug, DebugModule, FunctionParam, HandlerId, HandlerKind, Lifetime, MessageSchema,
     Region, TimerSchema,

@@ -1,6 +1,6 @@
 //! Expressions of a certain form, for which there is cheaper code than the general one.
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 
 use crate::typed::*;
 

@@ -1,6 +1,6 @@
 //! Statements and blocks.
 
-use pasc_vm::isa::{Instruction, Reg};
+use pasc_vm::instructions::{Instruction, Reg};
 
 use super::analysis::Part;
 use super::code::Code;

@@ -3,7 +3,7 @@
 //! The parts may be the same one, so `aliases` would not let either move. But taking both out and putting each into the
 //! other's place is right even then.
 
-use pasc_vm::isa::Instruction;
+use pasc_vm::instructions::Instruction;
 
 use super::analysis::Part;
 use super::code::Code;

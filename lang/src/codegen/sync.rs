@@ -3,7 +3,7 @@
 //! A program with volatile variables marks these commits itself. Code writes [`MUST_SYNC`] before it changes
 //! another variable, once in a row of statements.
 
-use pasc_vm::isa::{Immediate, Instruction, StateOffset};
+use pasc_vm::instructions::{Immediate, Instruction, StateOffset};
 use pasc_vm::program::TimerId;
 use pasc_vm::state::MUST_SYNC;
 

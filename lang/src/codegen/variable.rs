@@ -3,7 +3,7 @@
 //! A variable that changes in place owns its value and has an address. Any other variable is a register, which may hold
 //! a view.
 
-use pasc_vm::isa::{Instruction, Offset, Reg};
+use pasc_vm::instructions::{Instruction, Offset, Reg};
 
 use super::code::{Code, Operand, Slot};
 use super::expr::writes_once;

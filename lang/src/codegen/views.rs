@@ -4,7 +4,7 @@
 
 use std::rc::Rc;
 
-use pasc_vm::isa::{Count, Instruction, Offset, Reg};
+use pasc_vm::instructions::{Count, Instruction, Offset, Reg};
 use pasc_vm::program::abi::HELD_SLOTS;
 use pasc_vm::types::TypeId;
 

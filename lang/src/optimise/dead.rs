@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pasc_vm::isa::{Effect, Instruction};
+use pasc_vm::instructions::{Effect, Instruction};
 
 use super::flow::{Flow, Line};
 use super::operands::{RegisterSet, each_read, with_written, written};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::{Instruction, Reg, Target};
+use pasc_vm::instructions::{Instruction, Reg, Target};
 
 use super::flow::{Flow, target};
 use super::operands::written;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::{Instruction, Target};
+use pasc_vm::instructions::{Instruction, Target};
 
 use super::flow::{Block, Flow, Line, target, with_target};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pasc_vm::isa::{Instruction, Kind, Target, Word};
+use pasc_vm::instructions::{Instruction, Kind, Target, Word};
 
 /// How often the ways are simplified at most; one simplification can make another one possible.
 const ROUNDS: usize = 16;

@@ -1,6 +1,6 @@
 //! Which registers an instruction reads and writes.
 
-use pasc_vm::isa::{Effect, Instruction, OperandValue, ROWS, Reg, Word};
+use pasc_vm::instructions::{Effect, Instruction, OperandValue, ROWS, Reg, Word};
 
 /// A set of registers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

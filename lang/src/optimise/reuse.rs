@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::{Instruction, Reg};
+use pasc_vm::instructions::{Instruction, Reg};
 
 use super::flow::Flow;
 use super::operands::{changes_memory, with_reads, written};

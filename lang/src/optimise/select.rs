@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::{Immediate, Instruction, Narrow, NativeId, Offset, Reg, Short};
-use pasc_vm::native::Native;
+use pasc_vm::instructions::{Immediate, Instruction, Narrow, NativeId, Offset, Reg, Short};
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use super::dead::{before, live};

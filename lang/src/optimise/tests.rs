@@ -1,6 +1,6 @@
 //! Regions made by hand, and what is left of them.
 
-use pasc_vm::isa::{Count, Immediate, Instruction as I, Offset, Reg, StateOffset, Words};
+use pasc_vm::instructions::{Count, Immediate, Instruction as I, Offset, Reg, StateOffset, Words};
 use pasc_vm::types::TypeTable;
 
 use super::{Flow, Item, Label, optimise};

@@ -5,7 +5,7 @@
 
 use indexmap::{IndexMap, IndexSet};
 use pasc_vm::Value;
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use super::tree::*;

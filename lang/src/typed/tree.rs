@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 use pasc_vm::packing::{Packing, PackingId};
 use pasc_vm::program::{FieldDefault, MessageId, TimerId};
 use pasc_vm::types::{TypeId, TypeTable};

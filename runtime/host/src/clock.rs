@@ -5,7 +5,7 @@
 
 use crate::control::Control;
 use pasc_vm::Program;
-use pasc_vm::isa::{Opcode, Word};
+use pasc_vm::instructions::{Opcode, Word};
 use serde::{Deserialize, Serialize};
 
 /// The clocks of a machine at one moment.

@@ -85,6 +85,11 @@ impl Machine {
             (Ok(()), Some(process::End::Refused(refusal))) => End::Refused(refusal),
             (Ok(()), Some(process::End::Failed(error))) => End::Failed(error),
             (Ok(()), None) => End::Stopped("the end of an input is missing".to_owned()),
+            (Err(Failure::Trap(_)), _)
+                if let Some(kind) = each!(Machine, self, process => process.trap()) =>
+            {
+                End::Stopped(kind.to_string())
+            }
             (Err(failure), _) => End::Stopped(failure.to_string()),
         }
     }

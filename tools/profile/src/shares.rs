@@ -2,7 +2,7 @@
 
 use crate::count::{At, Step};
 use pasc_vm::Program;
-use pasc_vm::isa::{Instruction, Word};
+use pasc_vm::instructions::{Instruction, Word};
 use pasc_vm::program::Region;
 use std::collections::{BTreeMap, HashMap};
 

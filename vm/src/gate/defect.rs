@@ -1,6 +1,6 @@
 //! A defective core: a thread that computes one operation wrongly every time. Only in builds with `cfg(pasc_probe)`.
 
-use crate::program::isa::{Opcode, REGISTERS, ROWS, Word};
+use crate::program::instructions::{Opcode, REGISTERS, ROWS, Word};
 use std::cell::Cell;
 
 /// An operation of the machine.

@@ -9,7 +9,7 @@ use crate::lane::exec::{Bases, Cpu, Next};
 use crate::lane::outbox::Outbox;
 use crate::memory::Role;
 use crate::memory::state::StateCopy;
-use crate::program::isa::REGISTERS;
+use crate::program::instructions::REGISTERS;
 use crate::seam::keeps;
 
 /// Goes from instruction to instruction through a region, on one lane or two. `positions` are where

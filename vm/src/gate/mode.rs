@@ -89,7 +89,7 @@ mod machines {
     use crate::lane::{Lane, LaneParts};
     use crate::memory::state::StateCopy;
     use crate::program::host_value::Value;
-    use crate::program::isa::StateOffset;
+    use crate::program::instructions::StateOffset;
     use crate::program::types::TypeId;
     use crate::program::{HandlerId, HandlerKind};
 

@@ -12,7 +12,7 @@ use crate::lane::{Lane, LaneParts};
 use crate::memory::Single;
 use crate::memory::state::StateCopy;
 use crate::program::host_value::Value;
-use crate::program::isa::StateOffset;
+use crate::program::instructions::StateOffset;
 use crate::program::types::TypeId;
 use crate::program::{HandlerId, HandlerKind, Region};
 use crate::seam::touch;

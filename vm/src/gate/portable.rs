@@ -11,7 +11,7 @@ use crate::lane::Lane;
 use crate::lane::exec::{Bases, Cpu, Next, Step};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Role, Second, Single};
-use crate::program::isa::{Word, instruction_table};
+use crate::program::instructions::{Word, instruction_table};
 use crate::program::signature;
 use crate::seam::{keeps, point, touch};
 

@@ -14,7 +14,7 @@ use crate::base::error::{ErrorCode, ErrorPlace, Stop};
 use crate::base::trap::Trap;
 use crate::memory::call_stack::NO_CALL;
 use crate::memory::work::Work;
-use crate::program::isa::REGISTERS;
+use crate::program::instructions::REGISTERS;
 use crate::seam::touch;
 
 /// The words of a savepoint: end and depth of the call stack, writes that the log noted and the end of its pages, frames in

@@ -88,7 +88,7 @@ impl Guarded<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::program::isa::{Opcode, Word};
+    use crate::program::instructions::{Opcode, Word};
 
     #[test]
     fn the_guard_is_no_instruction() {

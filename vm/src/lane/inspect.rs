@@ -10,7 +10,7 @@ use crate::memory::state::StateCopy;
 use crate::memory::{Memory, Role, Single, Survey, heap};
 use crate::program::abi::ROOT;
 use crate::program::host_value::Value;
-use crate::program::isa::StateOffset;
+use crate::program::instructions::StateOffset;
 use crate::program::types::TypeId;
 use crate::program::{Program, TimerId};
 use crate::seam::copied;

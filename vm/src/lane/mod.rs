@@ -24,7 +24,7 @@ use crate::memory::local::LocalMemory;
 use crate::memory::state::{ORDINAL, SENT, StateCopy, TIME};
 use crate::memory::work::Work;
 use crate::memory::{LANE, Memory, Role, Single};
-use crate::program::isa::REGISTERS;
+use crate::program::instructions::REGISTERS;
 use crate::program::{FIXED_START, HandlerId, HandlerKind, MessageId, Program, abi};
 use crate::seam::touch;
 use code::Code;

@@ -8,7 +8,7 @@ use crate::base::barrier::opaque;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{copy_words, fill_words};
 use crate::base::trap::Trap;
-use crate::program::isa::REGISTERS;
+use crate::program::instructions::REGISTERS;
 use crate::seam::touch;
 
 /// The open calls of a lane.

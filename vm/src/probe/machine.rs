@@ -146,10 +146,10 @@ impl<M: Mode> Machine<M> {
         let Process {
             gate,
             out,
-            stopped: _, // set once the machine has stopped; a second fault would be needed
+            trap: _,       // set once the machine has stopped; a second fault would be needed
             statistics: _, // counts for people
-            heartbeat: _, // the host's
-            damage: _,  // reports for people
+            heartbeat: _,  // the host's
+            damage: _,     // reports for people
         } = &mut self.process;
         let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);
@@ -166,7 +166,7 @@ impl<M: Mode> Machine<M> {
     /// Gives each state copy these words, as another process of the same program has them. A machine
     /// that had stopped works again.
     pub fn load(&mut self, copies: &[Vec<u64>]) {
-        self.process.stopped = false;
+        self.process.trap = None;
         let (_, own) = self.process.gate.parts_mut();
         for (copy, words) in own.iter_mut().zip(copies) {
             copy.words.clone_from(words);
@@ -206,7 +206,7 @@ impl<M: Mode> Machine<M> {
         let (out, from) = (&mut self.process.out, &other.process.out);
         out.frames.clone_from(&from.frames);
         out.record.clone_from(&from.record);
-        self.process.stopped = other.process.stopped;
+        self.process.trap = other.process.trap;
     }
 
     /// Whether later messages cannot tell this machine from the other one. Without `constants` what
@@ -218,6 +218,6 @@ impl<M: Mode> Machine<M> {
         copies == other_copies
             && (lanes.iter().zip(other_lanes)).all(|(a, b)| same_lane(a, b, constants))
             && (&out.frames, &out.record) == (&other_out.frames, &other_out.record)
-            && self.process.stopped == other.process.stopped
+            && self.process.trap == other.process.trap
     }
 }

@@ -16,7 +16,7 @@ pub mod trial;
 
 use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};
-use crate::base::trap::Trap;
+use crate::base::trap::{Trap, TrapKind};
 pub use crate::codec::input::Input;
 use crate::codec::{frame, params};
 pub use crate::gate::mode::{Lockstep, Mode, Plain, Portable, Sequential};
@@ -27,7 +27,7 @@ pub use crate::lane::options::Options;
 use crate::memory::state::{ORDINAL, SENT, STARTED, StateCopy, TIME};
 use crate::program::abi::{MAX_ADDRESS_BYTES, ROOT};
 use crate::program::host_value::Value;
-use crate::program::isa::{Instruction, StateOffset, Word};
+use crate::program::instructions::{Instruction, StateOffset, Word};
 use crate::program::types::TypeId;
 use crate::program::verify::{self, Verified};
 use crate::program::{HandlerId, HandlerKind, Program};
@@ -157,7 +157,8 @@ pub struct Statistics {
 pub struct Process<M: Mode> {
     pub(crate) gate: M::Gate,
     pub(crate) out: Emission,
-    pub(crate) stopped: bool,
+    /// Set once the process has stopped.
+    pub(crate) trap: Option<TrapKind>,
     pub(crate) statistics: Statistics,
     pub(crate) heartbeat: Option<Arc<AtomicU64>>,
     /// What was found since the host last asked.
@@ -236,17 +237,22 @@ impl<M: Mode> Process<M> {
             options: sealed,
         };
         let gate = M::Gate::new(&parts).map_err(|stop| match stop.cause() {
-            Cause::Trap(trap) => StartError::Init(Failure::Trap(trap)),
+            Cause::Trap(kind) => StartError::Init(Failure::Trap(kind.trap())),
             _ => StartError::Param("the parameters exceed the limits".to_owned()),
         })?;
         Ok(Process {
             gate,
             out: Emission::default(),
-            stopped: false,
+            trap: None,
             statistics: Statistics::default(),
             heartbeat: options.heartbeat.clone(),
             damage: Vec::new(),
         })
+    }
+
+    /// Exactly why the process has stopped, if it has.
+    pub fn trap(&self) -> Option<TrapKind> {
+        self.trap
     }
 
     /// The number of commits so far, the initial values included.
@@ -276,7 +282,7 @@ impl<M: Mode> Process<M> {
     /// The orders of all timers that are set, one after another as in [`Outputs`]: for a host that lost its own after a
     /// crash. Takes time in proportion to their number.
     pub fn armed_timers(&mut self) -> Result<Vec<u8>, Failure> {
-        if self.stopped {
+        if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         let armed = self.repairing(|process| process.gate.armed());
@@ -299,7 +305,7 @@ impl<M: Mode> Process<M> {
     /// The whole state as bytes for [`recovery::Recovery`]. Both copies, and what the lanes hold of the
     /// program, are compared first.
     pub fn snapshot(&mut self) -> Result<Vec<u8>, Failure> {
-        if self.stopped {
+        if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         if self.repairs() {
@@ -315,7 +321,7 @@ impl<M: Mode> Process<M> {
 
     /// Handles one input. Hosts that keep records use [`Process::handle_batch`].
     pub fn handle(&mut self, input: &Input) -> Result<Handled<'_>, Failure> {
-        if self.stopped {
+        if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         self.beat();
@@ -350,7 +356,7 @@ impl<M: Mode> Process<M> {
     /// Runs a probe or invariant on the state without changing it: its result, if it has one, and
     /// the frames that it sent. Nothing for handlers of other kinds.
     pub fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Outputs<'_>), Failure> {
-        if self.stopped {
+        if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         let handlers = &self.gate.first().0.constants.program.handlers;
@@ -389,7 +395,7 @@ impl<M: Mode> Process<M> {
 
     /// Reads a part of the state.
     fn read(&mut self, ty: TypeId, place: StateOffset) -> Result<Value, Failure> {
-        if self.stopped {
+        if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         let value = self.repairing(|process| process.gate.read(ty, place));
@@ -441,9 +447,9 @@ impl<M: Mode> Process<M> {
     /// Notes a failure: a trap stops the process.
     pub(crate) fn fail(&mut self, stop: Stop) -> Failure {
         match stop.cause() {
-            Cause::Trap(trap) => {
-                self.stopped = true;
-                Failure::Trap(trap)
+            Cause::Trap(kind) => {
+                self.trap = Some(kind);
+                Failure::Trap(kind.trap())
             }
             // The code is one word that both lanes agreed on, so a later fault can change it.
             Cause::Error(code) if self.gate.parts_mut().0.len() > 1 && !self.can_raise(code) => {
@@ -457,10 +463,7 @@ impl<M: Mode> Process<M> {
                 Failure::Error(Box::new(described))
             }
             // Only messages can be refused.
-            Cause::Refused(_) => {
-                self.stopped = true;
-                Failure::Trap(Trap::Input)
-            }
+            Cause::Refused(_) => self.fail(Trap::Input.into()),
         }
     }
 }

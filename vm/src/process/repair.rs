@@ -51,7 +51,7 @@ impl<M: Mode> Process<M> {
     /// Compares the copies of these pages, as far as they exist, and repairs or traps. Along with page 0, it compares the
     /// lanes' programs.
     pub fn scrub(&mut self, pages: Range<usize>) -> Result<(), Failure> {
-        if self.stopped {
+        if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         let pages = pages.start..pages.end.min(self.pages());
@@ -129,7 +129,7 @@ impl<M: Mode> Process<M> {
     /// After a stop: repairs the damage that can have caused it, or returns the reason to give up.
     #[cold]
     pub(super) fn repair_after(&mut self, stop: Stop) -> Result<(), Stop> {
-        let is_about_state = matches!(stop.cause(), Cause::Trap(Trap::State | Trap::Epoch));
+        let is_about_state = matches!(stop.cause(), Cause::Trap(kind) if matches!(kind.trap(), Trap::State | Trap::Epoch));
         if !is_about_state || !self.repairs() {
             return Err(stop);
         }

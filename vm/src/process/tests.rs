@@ -176,6 +176,16 @@ fn fail<M: Mode>(code: ErrorCode) -> Failure {
 }
 
 #[test]
+fn a_new_kind_of_trap_is_reported_as_a_released_one_and_named_exactly() {
+    let mut process = Process::<Lockstep>::start(&program(), &options()).expect("it starts");
+    assert_eq!(process.trap(), None);
+    let failure = process.fail(TrapKind::Sample.into());
+    assert_eq!(failure, Failure::Trap(Trap::Heap));
+    assert_eq!(process.trap(), Some(TrapKind::Sample));
+    assert_eq!(process.snapshot(), Err(Failure::Stopped));
+}
+
+#[test]
 fn an_error_that_the_code_cannot_raise_is_a_trap() {
     let trap = Failure::Trap(Trap::Error);
     assert_eq!(fail::<Lockstep>(ErrorCode::BadBound), trap);

@@ -4,8 +4,8 @@
 use super::{Options, Plain, Process, StartError};
 use crate::gate::Gate;
 use crate::memory::state::{HASH_KEY, RANDOM};
-use crate::program::isa::{Immediate, Instruction, Kind, NativeId, Word};
-use crate::program::native::Native;
+use crate::program::instructions::{Immediate, Instruction, Kind, NativeId, Word};
+use crate::program::natives::Native;
 use crate::program::verify::Verified;
 use crate::program::{Program, signature};
 
@@ -36,7 +36,7 @@ pub fn start(
 
 /// Gives a process the words of a state of the same schema. Its options must have that state's [`hash_key`].
 pub fn load(process: &mut Process<Plain>, state: &[u64]) {
-    process.stopped = false;
+    process.trap = None;
     for copy in process.gate.parts_mut().1 {
         state.clone_into(&mut copy.words);
     }

@@ -5,7 +5,7 @@
 //! the second word of each `end` instruction is the signature of its block.
 
 use super::abi::LANE;
-use super::isa::{FixedOffset, Immediate, Instruction, Kind, Target, Word};
+use super::instructions::{FixedOffset, Immediate, Instruction, Kind, Target, Word, released};
 use super::{CodeSpan, Region, signature};
 use std::collections::BTreeMap;
 
@@ -88,7 +88,8 @@ impl Assembler {
 
     /// Appends an instruction that comes from the bytes `span` of the source. `Target` operands
     /// are labels.
-    pub fn emit(&mut self, instruction: Instruction, span: (u32, u32)) {
+    pub fn emit(&mut self, instruction: impl Into<Instruction>, span: (u32, u32)) {
+        let instruction = instruction.into();
         let position = self.words.len() as u32;
         if !self.block_open {
             self.blocks.push(position);
@@ -109,7 +110,7 @@ impl Assembler {
             .operands()
             .iter()
             .find_map(|operand| match operand.value {
-                crate::program::isa::OperandValue::Target(target) => Some(Label(target.0)),
+                crate::program::instructions::OperandValue::Target(target) => Some(Label(target.0)),
                 _ => None,
             });
         if let Some(label) = jump {
@@ -223,13 +224,17 @@ pub fn reference(offset: FixedOffset) -> u64 {
 }
 
 /// The instruction that gives `dst` an integer, from the pool where it is too large for one word.
-pub fn load_int(pool: &mut ConstantPool, dst: crate::program::isa::Reg, value: i64) -> Instruction {
+pub fn load_int(
+    pool: &mut ConstantPool,
+    dst: crate::program::instructions::Reg,
+    value: i64,
+) -> released::Instruction {
     match i32::try_from(value) {
-        Ok(value) => Instruction::Const {
+        Ok(value) => released::Instruction::Const {
             dst,
             value: Immediate(value),
         },
-        Err(_) => Instruction::Fixed {
+        Err(_) => released::Instruction::Fixed {
             dst,
             from: pool.word(value as u64),
         },

@@ -2,8 +2,8 @@
 //! block signatures.
 
 use super::abi::ROOT;
-use super::isa::{Instruction, Kind, Opcode, Operand, OperandValue, Reg, Word};
-use super::native::Native;
+use super::instructions::{Instruction, Kind, Opcode, Operand, OperandValue, Reg, Word};
+use super::natives::Native;
 use super::types::TypeId;
 use super::{Function, Handler, HandlerKind, Program, Region};
 use std::fmt::Write;

@@ -4,7 +4,7 @@
 //! would be NaN fails instead, because processors disagree on the bits of NaN, and because it has no place in the order of
 //! keys. The compiler's constants, the machine and hosts all use this type.
 
-use super::native::Native;
+use super::natives::Native;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -46,8 +46,8 @@ impl Float {
     }
 
     /// The result of one of the native functions for `+`, `-`, `*`, `/` and `%`; none if it is NaN.
-    pub fn calculate(self, operation: Native, right: Float) -> Option<Float> {
-        Float::new(match operation {
+    pub fn calculate(self, operation: impl Into<Native>, right: Float) -> Option<Float> {
+        Float::new(match operation.into() {
             Native::FloatAdd => self.0 + right.0,
             Native::FloatSub => self.0 - right.0,
             Native::FloatMul => self.0 * right.0,

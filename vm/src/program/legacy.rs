@@ -1,7 +1,7 @@
 //! Reads program files of format 2, which the first release wrote.
 
-use super::isa::{Instruction, Kind, NativeId, Opcode, Word};
-use super::native::Native;
+use super::instructions::{Instruction, Kind, NativeId, Opcode, Word};
+use super::natives::Native;
 use super::types::{TypeId, TypeTable};
 use super::{
     Debug, Function, Handler, HandlerKind, Lifetime, MessageId, MessageSchema, Param, Program,

@@ -11,9 +11,11 @@ pub mod file;
 pub mod float;
 #[doc(hidden)]
 pub mod host_value;
-pub mod isa;
+#[doc(hidden)]
+pub mod instructions;
 mod legacy;
-pub mod native;
+#[doc(hidden)]
+pub mod natives;
 pub mod packing;
 pub mod signature;
 pub mod types;
@@ -21,7 +23,10 @@ pub mod verify;
 
 use crate::seam::touch;
 use host_value::Value;
-use isa::{FixedOffset, Instruction, Kind, NativeId, StateOffset, Target, Word};
+#[doc(inline)]
+pub use {instructions::released as isa, natives::released as native};
+
+use instructions::{FixedOffset, Instruction, Kind, NativeId, StateOffset, Target, Word};
 use packing::Packing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -318,7 +323,7 @@ impl Program {
 
     /// The name of the extension that a number stands for.
     pub(crate) fn extension_name(&self, which: NativeId) -> Option<String> {
-        let offset = which.0.checked_sub(native::FIRST_EXTENSION)?;
+        let offset = which.0.checked_sub(natives::FIRST_EXTENSION)?;
         let index = offset.checked_sub(self.constants_offset().0)?;
         let (header, words) = self.constants.get(index as usize..)?.split_first()?;
         let name = bytemuck::cast_slice(words).get(..*header as u32 as usize)?;

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use pasc_lang::{Diagnostic, SourceFile, codes};
-use pasc_vm::isa::{Instruction, Opcode, Word};
+use pasc_vm::instructions::{Instruction, Opcode, Word};
 
 use crate::compare::{Builds, Difference, Kind, Tally, compare, with_test};
 use program::{Case, generate};

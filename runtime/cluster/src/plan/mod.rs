@@ -6,7 +6,7 @@ mod tls;
 pub use tls::{check_is_local, check_is_protected};
 
 use pasc_console::exit::Failed;
-use pasc_host::cluster_file::Config;
+use pasc_host::cluster_file::{Additions, Config};
 use pasc_host::compact::Origin;
 use pasc_host::config::{Durability, Kind, check_socket};
 use pasc_host::members::{Member, Members, numbered};
@@ -29,6 +29,8 @@ pub struct Plan {
     path: PathBuf,
     /// The content of the file.
     pub config: Config,
+    /// Its keys that are newer than [`Config`].
+    pub additions: Additions,
     /// The program of each kind of process.
     pub programs: Vec<Program>,
     /// The processes and their nodes.
@@ -46,6 +48,7 @@ impl Plan {
         Ok(Plan {
             path,
             config,
+            additions: Additions::default(),
             programs,
             members,
             secrets: Vec::new(),
@@ -59,9 +62,14 @@ impl Plan {
             .collect::<Result<Vec<_>, _>>()
             .map_err(io::Error::other)?;
         let config = toml::to_string(&self.config).map_err(io::Error::other)?;
-        let mut bytes =
-            postcard::to_stdvec(&(self.path.as_os_str(), config, programs, &self.secrets))
-                .map_err(io::Error::other)?;
+        let additions = toml::to_string(&self.additions).map_err(io::Error::other)?;
+        let mut bytes = postcard::to_stdvec(&(
+            self.path.as_os_str(),
+            [config, additions],
+            programs,
+            &self.secrets,
+        ))
+        .map_err(io::Error::other)?;
         bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
         Ok(bytes)
     }
@@ -72,8 +80,12 @@ impl Plan {
         if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
             return None;
         }
-        let (path, config, programs, secrets): (std::ffi::OsString, &str, Vec<&[u8]>, _) =
-            postcard::from_bytes(bytes).ok()?;
+        let (path, [config, additions], programs, secrets): (
+            std::ffi::OsString,
+            [&str; 2],
+            Vec<&[u8]>,
+            _,
+        ) = postcard::from_bytes(bytes).ok()?;
         let programs = programs
             .into_iter()
             .map(|bytes| pasc_vm::file::read(bytes).ok());
@@ -83,6 +95,7 @@ impl Plan {
             programs.collect::<Option<_>>()?,
         );
         Some(Plan {
+            additions: toml::from_str(additions).ok()?,
             secrets,
             ..plan.ok()?
         })

@@ -2,12 +2,14 @@
 //!
 //! Real nodes use only some tables, but they parse all of them, so that one file serves every command.
 
+mod additions;
 mod clients;
 mod limits;
 pub mod merge;
 mod range;
 mod tls;
 
+pub use additions::{Additions, parse_all};
 pub use clients::{Ask, Busy, Clients, Meaning, Operation, Redirect, Reply, Suspect};
 pub use limits::{MAX_ENDPOINTS, MOST_OPERATIONS};
 pub use range::Range;
@@ -61,11 +63,13 @@ pub struct Config {
     pub model: Model,
 }
 
-/// Reads the table of a cluster file. The error is a sentence.
+/// Reads the table of a cluster file that has no [`Additions`]. The error is a sentence.
 pub fn parse(table: toml::Table) -> Result<Config, String> {
-    table
-        .try_into()
-        .map_err(|error: toml::de::Error| error.to_string().trim_end().replace('\n', " "))
+    table.try_into().map_err(sentence)
+}
+
+fn sentence(error: toml::de::Error) -> String {
+    error.to_string().trim_end().replace('\n', " ")
 }
 
 /// Links between nodes.

@@ -3,7 +3,7 @@
 use crate::workloads::{EXAMPLES, example_parts, own_program_parts};
 use pasc_inject::{WorkloadInput, catch_quietly, frames, is_intact};
 use pasc_vm_probed::cores::{SecondCore, set_second_core};
-use pasc_vm_probed::isa::{Instruction, NativeId, Word};
+use pasc_vm_probed::instructions::{Instruction, NativeId, Word};
 use pasc_vm_probed::probe::{Check, Input, Judged, Machine, Operation, session, set_defect};
 use pasc_vm_probed::process::{Lockstep, Options};
 use pasc_vm_probed::{Program, limits::Limits};

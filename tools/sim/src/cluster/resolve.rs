@@ -6,6 +6,7 @@ use super::{
     StaleOf, Stream,
 };
 use crate::config::{Config, Kind, Sessions, Suspect};
+use pasc_host::cluster_file::Additions;
 use pasc_host::control::Control;
 use pasc_host::members::{self, Members, check_address, numbered};
 use pasc_traces::near::did_you_mean;
@@ -18,6 +19,15 @@ use std::collections::BTreeMap;
 impl Cluster {
     /// Takes the programs of the kinds, in their order. The error is a sentence.
     pub fn new(config: Config, programs: Vec<Program>) -> Result<Cluster, String> {
+        Cluster::with_additions(config, Additions::default(), programs)
+    }
+
+    /// Like [`Cluster::new`], with the newer keys of the file.
+    pub fn with_additions(
+        config: Config,
+        additions: Additions,
+        programs: Vec<Program>,
+    ) -> Result<Cluster, String> {
         let mut cluster = Cluster {
             kinds: Vec::new(),
             members: Vec::new(),
@@ -36,6 +46,7 @@ impl Cluster {
             inputs: Vec::new(),
             directory: BTreeMap::new(),
             config: config.clone(),
+            additions,
         };
         config.check()?;
         if config.process.len() != programs.len() {

@@ -22,7 +22,7 @@ use crate::memory::delta::Stamp;
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Second};
 use crate::program::host_value::Value;
-use crate::program::isa::{Opcode, StateOffset, Word};
+use crate::program::instructions::{Opcode, StateOffset, Word};
 use crate::program::types::TypeId;
 use crate::program::{Handler, HandlerId, HandlerKind, Region};
 use crate::seam::{keeps, touch};

@@ -58,7 +58,7 @@ use crate::lane::exec::control::Condition;
 use crate::lane::exec::{Bases, Cpu, Next, Step};
 use crate::memory::state::StateCopy;
 use crate::memory::{Paired, Role, Single};
-use crate::program::isa::{Opcode, REGISTERS, Word, instruction_table};
+use crate::program::instructions::{Opcode, REGISTERS, Word, instruction_table};
 use crate::program::signature;
 use turn::{Ahead, Alone, Behind, Entry, NO_END, NOWHERE, Pair, Solo, Turn};
 

@@ -7,7 +7,7 @@
 use crate::base::error::Stop;
 use crate::lane::exec::Step;
 use crate::memory::{Role, at};
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::program::types::TypeId;
 use crate::values::{bytes, growing, list};
 

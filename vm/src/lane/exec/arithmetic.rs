@@ -3,7 +3,7 @@
 use super::{Step, type_of};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::Role;
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::program::types::Kind;
 use crate::values::{self, bytes};
 

@@ -6,7 +6,7 @@ use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::memory::Role;
 use crate::memory::call_stack::NO_CALL;
-use crate::program::isa::{Reg, Word};
+use crate::program::instructions::{Reg, Word};
 use crate::seam::touch;
 
 /// The target of the jump if it is taken, else the next block.

@@ -9,7 +9,7 @@ use crate::memory::state::SENT;
 use crate::memory::{LANE, Role, at};
 use crate::program::MessageId;
 use crate::program::abi::MAX_ADDRESS_BYTES;
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::seam::touch;
 use crate::values::{self, bytes, random};
 

@@ -3,7 +3,7 @@
 use super::{Step, type_of};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::{Role, at};
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::values::list::{self, ListType};
 
 impl<R: Role> Step<'_, '_, R> {

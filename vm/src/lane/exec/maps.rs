@@ -3,7 +3,7 @@
 use super::{Step, type_of};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::{Memory, Role};
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::program::types::{Kind, TypeId, TypeTable};
 use crate::values::map::{self, MapType};
 use crate::values::{self, growing};

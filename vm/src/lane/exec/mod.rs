@@ -18,7 +18,7 @@ use super::outbox::Outbox;
 use crate::base::error::{ErrorCode, ErrorPlace, Stop};
 use crate::memory::{Memory, Role};
 use crate::program::Program;
-use crate::program::isa::{REGISTERS, ROWS, Reg, Word};
+use crate::program::instructions::{REGISTERS, ROWS, Reg, Word};
 use crate::program::types::{TypeId, TypeTable};
 use crate::seam::touch;
 

@@ -3,7 +3,7 @@
 use super::{Step, type_of};
 use crate::base::error::Stop;
 use crate::memory::{Role, at};
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::seam::touch;
 use crate::values::map::{self, MapType};
 use crate::values::{self, moves};

@@ -5,7 +5,7 @@ use crate::base::barrier::clear_direction;
 use crate::base::error::Stop;
 use crate::codec::{packed, wire};
 use crate::memory::Role;
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::program::packing::PackingId;
 use crate::program::types::TypeId;
 use crate::values::list::{self, ListType};

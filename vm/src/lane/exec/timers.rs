@@ -8,7 +8,7 @@ use crate::codec::wire;
 use crate::memory::state::TIMERS_SET;
 use crate::memory::{Role, at};
 use crate::program::TimerId;
-use crate::program::isa::Word;
+use crate::program::instructions::Word;
 use crate::seam::touch;
 use crate::values::map::{self, MapType};
 

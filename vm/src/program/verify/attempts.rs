@@ -6,7 +6,7 @@
 
 use super::region::Blocks;
 use super::{Fault, fault};
-use crate::program::isa::Instruction;
+use crate::program::instructions::Instruction;
 
 /// How many attempts are open at the start of each block; 0 where control never comes.
 pub(super) fn open(blocks: &Blocks) -> Result<Vec<u32>, Fault> {

@@ -9,8 +9,8 @@ use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
 use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
-use crate::program::isa::{Count, NativeId, Reg, Target};
-use crate::program::native::{MAX_NATIVE_ARGUMENTS, Native, NativeType};
+use crate::program::instructions::{Count, NativeId, Reg, Target};
+use crate::program::natives::{MAX_NATIVE_ARGUMENTS, Native, NativeType};
 use crate::program::{Function, FunctionParam};
 
 /// The numbers from this one down stand for the places that a function was given, among those of variables.

@@ -8,7 +8,7 @@ use super::kind::strings;
 use super::{Fault, fault};
 use crate::program::Program;
 use crate::program::abi::{MAX_ADDRESS_BYTES, MAX_BYTES};
-use crate::program::isa::{Instruction, Word};
+use crate::program::instructions::{Instruction, Word};
 use std::collections::BTreeMap;
 
 /// Checks the blocks that the code names.
@@ -22,8 +22,8 @@ pub(super) fn find(program: &Program) -> Result<BTreeMap<u32, u8>, Fault> {
             continue;
         }
         let instruction = Instruction::decode(Word(*word));
-        is_signature =
-            instruction.is_some_and(|it| it.opcode().kind() == crate::program::isa::Kind::End);
+        is_signature = instruction
+            .is_some_and(|it| it.opcode().kind() == crate::program::instructions::Kind::End);
         if let Some(Instruction::Address { of, .. }) = instruction
             && let Some(index) = of.0.checked_sub(start)
         {

@@ -4,7 +4,7 @@
 //! dead register holds does not matter, so paths that meet need to agree on live ones only.
 
 use super::region::Blocks;
-use crate::program::isa::{Instruction, OperandValue};
+use crate::program::instructions::{Instruction, OperandValue};
 use std::collections::BTreeSet;
 
 /// A set of registers.

@@ -44,8 +44,8 @@ mod tests;
 
 use self::region::{Blocks, Scope};
 use super::abi::{MUST_SYNC, ROOT};
-use super::isa::{Instruction, Kind, Opcode, Operand, OperandValue, REGISTERS, Word};
-use super::native::Native;
+use super::instructions::{Instruction, Kind, Opcode, Operand, OperandValue, REGISTERS, Word};
+use super::natives::Native;
 use super::types::Type;
 use super::{FIXED_START, Function, Handler, HandlerKind, Program, Region, TimerId, signature};
 

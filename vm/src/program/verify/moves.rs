@@ -7,7 +7,7 @@ use super::kind::{Kind, Lies};
 use super::region::Typing;
 use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
-use crate::program::isa::{Instruction, Reg};
+use crate::program::instructions::{Instruction, Reg};
 use crate::program::types::TypeId;
 
 /// The numbers from this one on stand for the places that `hold` makes, among those of variables.

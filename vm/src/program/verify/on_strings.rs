@@ -4,7 +4,7 @@ use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
 use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
-use crate::program::isa::{Instruction, Reg};
+use crate::program::instructions::{Instruction, Reg};
 use crate::program::types::{Type, TypeId};
 
 impl Typing<'_> {

@@ -8,7 +8,7 @@ use super::region::Typing;
 use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use crate::program::abi::entry_value;
-use crate::program::isa::{Offset, Reg};
+use crate::program::instructions::{Offset, Reg};
 use crate::program::types::{Type, TypeId};
 
 impl Typing<'_> {

@@ -6,7 +6,7 @@ use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use super::{Fault, fault};
 use crate::program::Program;
-use crate::program::isa::Reg;
+use crate::program::instructions::Reg;
 use crate::program::packing::{Form, Length, Number, PackingId, Part};
 use crate::program::types::{Type, TypeId};
 

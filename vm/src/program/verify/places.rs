@@ -9,7 +9,7 @@ use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use crate::program::FIXED_START;
 use crate::program::abi::{ENTRY_KEY, MUST_SYNC, ROOT, entry_value};
-use crate::program::isa::{FixedOffset, Offset, Reg, StateOffset, Words};
+use crate::program::instructions::{FixedOffset, Offset, Reg, StateOffset, Words};
 use crate::program::types::TypeId;
 
 impl Typing<'_> {

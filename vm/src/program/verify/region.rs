@@ -10,7 +10,7 @@ use super::live::{RegisterSet, live};
 use super::roots::Roots;
 use super::sites::Sites;
 use super::{Fault, Part, attempts, fault};
-use crate::program::isa::{Instruction, Kind as End, Narrow, Reg, Word};
+use crate::program::instructions::{Instruction, Kind as End, Narrow, Reg, Word};
 use crate::program::types::TypeId;
 use crate::program::{Function, Program, Region};
 use std::collections::{BTreeMap, BTreeSet};
@@ -110,7 +110,9 @@ impl<'p> Blocks<'p> {
     /// Where control goes from a block: where its jump leads, and the block that follows.
     pub(super) fn successors(&self, block: usize) -> [Option<usize>; 2] {
         use Instruction as I;
-        let at = |target: crate::program::isa::Target| self.starts.binary_search(&target.0).ok();
+        let at = |target: crate::program::instructions::Target| {
+            self.starts.binary_search(&target.0).ok()
+        };
         let after = Some(block + 1).filter(|next| *next < self.count());
         match self.last(block) {
             Some(I::Jump { to }) => [at(to), None],

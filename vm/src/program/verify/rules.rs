@@ -7,7 +7,7 @@
 use super::kind::{Kind, Lies, strings};
 use super::region::Typing;
 use super::roots::Roots;
-use crate::program::isa::{Instruction, Offset, Reg, Short};
+use crate::program::instructions::{Instruction, Offset, Reg, Short};
 use crate::program::types::TypeId;
 use crate::program::{MessageId, TimerId};
 

@@ -8,7 +8,7 @@
 
 use super::kind::{Kind, Lies, join_plain, leaf, starts};
 use super::roots::Roots;
-use crate::program::isa::Count;
+use crate::program::instructions::Count;
 use crate::program::types::{MAX_WIDTH_WORDS, TypeId, TypeTable};
 use std::collections::BTreeMap;
 

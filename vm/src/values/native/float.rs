@@ -6,7 +6,7 @@ use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role};
 use crate::program::float::Float;
-use crate::program::native::Native;
+use crate::program::natives::Native;
 use crate::values::bytes;
 
 const NOT_A_NUMBER: Stop = Stop::error(ErrorCode::NotANumber);

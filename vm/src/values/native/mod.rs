@@ -1,4 +1,4 @@
-//! The code of the native functions, which `program/native.rs` lists.
+//! The code of the native functions, which `program/natives.rs` lists.
 //!
 //! A function takes words as registers hold them, and returns a word or a runtime error. Each lane calls it on its own
 //! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs` and
@@ -15,7 +15,7 @@ mod usage;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role};
-use crate::program::native::{FIRST_EXTENSION, MAX_NATIVE_ARGUMENTS, native_table};
+use crate::program::natives::{FIRST_EXTENSION, MAX_NATIVE_ARGUMENTS, native_table};
 use range::ByteRange;
 use smallvec::SmallVec;
 

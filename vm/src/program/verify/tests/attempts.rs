@@ -1,7 +1,7 @@
 //! Attempts begin and end in pairs, and what they leave behind is of no use after they were undone.
 
 use super::*;
-use crate::program::isa::Count;
+use crate::program::instructions::Count;
 
 /// A program with an attempt that saves a register: what is done before it, in it, and after it failed. All ways lead
 /// to the end.

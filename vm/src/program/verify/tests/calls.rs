@@ -1,8 +1,8 @@
 //! Calls: what a function is given, changes and gives back.
 
 use super::*;
-use crate::program::isa::{Count, NativeId, Target};
-use crate::program::native::Native;
+use crate::program::instructions::{Count, NativeId, Target};
+use crate::program::natives::Native;
 use crate::program::{Effects, Function, FunctionParam};
 
 /// A function: its parameters, whether each is changeable; its result, effects and code.

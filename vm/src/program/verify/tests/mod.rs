@@ -15,7 +15,7 @@ mod types;
 
 use super::*;
 use crate::program::assemble::{Assembler, Label};
-use crate::program::isa::{
+use crate::program::instructions::{
     FixedOffset, Immediate, Instruction as I, Offset, Reg, StateOffset, Words,
 };
 use crate::program::types::{Field, TypeId, TypeTable};

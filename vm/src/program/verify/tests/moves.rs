@@ -1,7 +1,7 @@
 //! What a write or a move leaves usable.
 
 use super::*;
-use crate::program::isa::Count;
+use crate::program::instructions::Count;
 
 /// The last instruction is refused because of this register.
 fn freed(code: &[I], register: u8) {

@@ -2,6 +2,7 @@
 //!
 //! In: nothing. Out: [`Opcode`], [`Instruction`], [`ROWS`], and the macro `instruction_table!` that
 //! hands the same rows to the dispatchers. Adding a row here is the only way to add an instruction.
+//! These types grow with the table, so they are hidden; [`released`] has the public ones, which never grow.
 //!
 //! An instruction is one 64-bit [`Word`]: `opcode:8 a:8 b:8 c:8 immediate:32`, from the least
 //! significant bit up; in some the last part is `d:8 wide:24` or
@@ -116,6 +117,16 @@ pub enum Output {
 /// A row is `method = code, Name, kind, (operand: Type @ slot, …), (Effect, Output), "meaning"`.
 macro_rules! instruction_table {
     ($callback:ident) => {
+        $crate::program::instructions::released_rows! { $callback
+            // New rows go here.
+        }
+    };
+}
+pub(crate) use instruction_table;
+
+/// Hands the rows of [`released`] to `$callback`, followed by the added ones. This list never changes.
+macro_rules! released_rows {
+    ($callback:ident $($added:tt)*) => {
         $callback! {
             constant = 0x01, Const, Straight, (dst: Reg @ A, value: Immediate @ I), (Pure, Plain), "dst = value";
             fixed = 0x02, Fixed, Straight, (dst: Reg @ A, from: FixedOffset @ I), (Pure, Part), "dst = the word of the fixed area";
@@ -230,10 +241,12 @@ macro_rules! instruction_table {
             undo = 0x92, Undo, End, (), (Changes, Nothing), "undo all since the last open attempt began, and go on where it says";
             halt = 0x8e, Halt, End, (), (Acts, Nothing), "the handler's body is done";
             result = 0x8f, Result, End, (value: Reg @ A), (Acts, Nothing), "the guard, invariant or probe gives value";
+
+            $($added)*
         }
     };
 }
-pub(crate) use instruction_table;
+pub(crate) use released_rows;
 
 /// An operand as the disassembler and the verifier see it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -319,21 +332,6 @@ slots! {
     PackingId(u32, u32) as Packing;
 }
 
-/// A row of the table, for documentation and tools.
-#[derive(Clone, Copy, Debug)]
-pub struct Row {
-    /// The opcode.
-    pub opcode: Opcode,
-    /// The name in listings.
-    pub mnemonic: &'static str,
-    /// Whether it ends a block.
-    pub kind: Kind,
-    /// Operand names, types and slots.
-    pub operands: &'static [(&'static str, &'static str, &'static str)],
-    /// The meaning in one line.
-    pub meaning: &'static str,
-}
-
 macro_rules! generate {
     ($($method:ident = $code:literal, $name:ident, $kind:ident,
        ($($field:ident : $ty:ident @ $slot:ident),*), ($effect:ident, $output:ident),
@@ -415,6 +413,21 @@ macro_rules! generate {
             }
         }
 
+        /// A row of the table, for documentation and tools.
+        #[derive(Clone, Copy, Debug)]
+        pub struct Row {
+            /// The opcode.
+            pub opcode: Opcode,
+            /// The name in listings.
+            pub mnemonic: &'static str,
+            /// Whether it ends a block.
+            pub kind: Kind,
+            /// Operand names, types and slots.
+            pub operands: &'static [(&'static str, &'static str, &'static str)],
+            /// The meaning in one line.
+            pub meaning: &'static str,
+        }
+
         /// Every row of the table, by opcode.
         pub const ROWS: &[Row] = &[$(Row {
             opcode: Opcode::$name,
@@ -452,6 +465,37 @@ mod mask {
 }
 
 instruction_table!(generate);
+
+pub mod released {
+    //! The instructions of the release `f4d0b75`.
+    //!
+    //! These enums never grow, so an exhaustive `match` keeps compiling. [`Instruction::decode`] returns `None` for a newer
+    //! instruction; [`disassemble`](crate::program::disassemble) shows all of them.
+
+    pub use super::{
+        Count, FixedOffset, Immediate, Kind, Narrow, NativeId, Offset, Operand, OperandValue,
+        REGISTERS, Reg, Short, StateOffset, Target, Word, Words,
+    };
+    use super::{
+        Effect, MessageId, Output, PackingId, Slot, SmallVec, TimerId, TypeId, mask, shift,
+    };
+
+    super::released_rows!(generate);
+
+    macro_rules! conversion {
+        ($($method:ident = $code:literal, $name:ident, $kind:ident,
+           ($($field:ident : $ty:ident @ $slot:ident),*), $effects:tt, $meaning:literal;)+) => {
+            impl From<Instruction> for super::Instruction {
+                fn from(instruction: Instruction) -> Self {
+                    match instruction {
+                        $(Instruction::$name { $($field),* } => Self::$name { $($field),* },)+
+                    }
+                }
+            }
+        };
+    }
+    super::released_rows!(conversion);
+}
 
 /// One instruction word.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

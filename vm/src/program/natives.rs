@@ -1,7 +1,7 @@
 //! The table of native functions: what programs can call that is written in Rust.
 //!
 //! A row gives the function's number, its types and the name of its code in `values/native`. Built programs contain
-//! the numbers, so a number never changes.
+//! the numbers, so a number never changes. [`Native`] grows with the table, so it is hidden; [`released`] has the public one.
 //!
 //! A native function changes no value, and a string that it returns is new. The compiler and the verifier rely on that,
 //! by the row of the `native` instruction.
@@ -35,6 +35,16 @@ pub const FIRST_EXTENSION: u32 = Native::Extension as u32;
 /// Calls the macro `$user` with all rows of the table.
 macro_rules! native_table {
     ($user:ident) => {
+        $crate::program::natives::released_rows! { $user
+            // New rows go here.
+        }
+    };
+}
+pub(crate) use native_table;
+
+/// Calls `$user` with the rows of [`released`], followed by the added ones. This list never changes.
+macro_rules! released_rows {
+    ($user:ident $($added:tt)*) => {
         $user! {
             0 WrappingAdd(Int, Int) -> Int = number::wrapping_add, "the sum modulo 2^64";
             1 WrappingSub(Int, Int) -> Int = number::wrapping_sub, "the difference modulo 2^64";
@@ -111,10 +121,12 @@ macro_rules! native_table {
             96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";
             97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the number that the text is, 0 if it is none";
             98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first begins with the second";
+
+            $($added)*
         }
     };
 }
-pub(crate) use native_table;
+pub(crate) use released_rows;
 
 macro_rules! natives {
     ($($code:literal $name:ident($($ty:ident),*) -> $result:ident = $module:ident::$method:ident, $meaning:literal;)+) => {
@@ -155,6 +167,22 @@ macro_rules! natives {
     };
 }
 native_table!(natives);
+
+pub mod released {
+    //! The native functions of the release `f4d0b75`.
+    //!
+    //! [`Native`] never grows, so an exhaustive `match` keeps compiling. [`Native::from_number`] returns `None` for a newer function.
+
+    pub use super::{FIRST_EXTENSION, MAX_NATIVE_ARGUMENTS, NativeType};
+
+    super::released_rows!(natives);
+
+    impl From<Native> for super::Native {
+        fn from(native: Native) -> Self {
+            Self::from_number(native as u32).expect("the table includes the released rows")
+        }
+    }
+}
 
 #[cfg(test)]
 mod tests {
