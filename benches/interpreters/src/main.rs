@@ -31,7 +31,11 @@ fn main() -> ExitCode {
 fn compare_all(names: &[String]) -> Result<()> {
     let known: Vec<&str> = PROGRAMS.iter().map(|work| work.name).collect();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
-        return Err(format!("there is no program `{name}`; choose from: {}", known.join(", ")).into());
+        return Err(format!(
+            "there is no program `{name}`; choose from: {}",
+            known.join(", ")
+        )
+        .into());
     }
     println!("| milliseconds | plain | hardened | Lua 5.4 | wasmi |");
     println!("| --- | --- | --- | --- | --- |");
@@ -116,5 +120,7 @@ fn wasm(work: &ProgramWork) -> Result<Run> {
     memory.write(&mut store, address as usize, &data)?;
     let run = instance.get_typed_func::<(i64, i64), i64>(&store, "run")?;
     let arguments = (size, data.len() as i64);
-    Ok(Box::new(move || timed(|| Ok(run.call(&mut store, arguments)?))))
+    Ok(Box::new(move || {
+        timed(|| Ok(run.call(&mut store, arguments)?))
+    }))
 }
