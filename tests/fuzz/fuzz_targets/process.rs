@@ -36,7 +36,8 @@ fn frames(mut data: &[u8]) -> Vec<Vec<u8>> {
 
 /// What a mode answered to each frame.
 fn run<M: Mode>(frames: &[Vec<u8>]) -> Vec<Result<Vec<u8>, String>> {
-    let mut process: Process<M> = Process::start(&PROGRAM, &Options::reproducible("self")).expect("starts");
+    let mut process: Process<M> =
+        Process::start(&PROGRAM, &Options::reproducible("self")).expect("starts");
     let mut answers = Vec::new();
     for (index, frame) in frames.iter().enumerate() {
         answers.push(
