@@ -1,6 +1,6 @@
 //! What is written first is computed first, where that can be told from the outside.
 
-use pasc_vm::native::Native;
+use pasc_vm::natives::Native;
 
 use super::checker::Checker;
 use super::pattern::lets;
