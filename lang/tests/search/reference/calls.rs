@@ -162,7 +162,7 @@ impl<'p> Evaluator<'p> {
         }
         if collections::CHANGING.contains(&name) {
             let arguments = self.all(arguments)?;
-            self.spend(arguments.iter().map(Value::len).sum())?;
+            self.spend(arguments.iter().map(Value::cost).sum())?;
             let place = self.place(base)?;
             return collections::change(self.changeable(&place)?, name, &arguments);
         }

@@ -18,7 +18,7 @@ impl<'p> Evaluator<'p> {
             expr.kind,
             ExprKind::Binary(..) | ExprKind::Interpolation(..)
         );
-        self.spend(1 + if is_new { value.len() } else { 0 })?;
+        self.spend(1 + if is_new { value.cost() } else { 0 })?;
         Ok(value)
     }
 

@@ -174,6 +174,16 @@ impl Value {
         }
     }
 
+    /// Roughly how many steps it takes to build the value, with all that it holds.
+    pub(super) fn cost(&self) -> usize {
+        let inner: usize = match self {
+            Value::List(parts) | Value::Compound(_, parts) => parts.iter().map(Value::cost).sum(),
+            Value::Map(map) => map.entries.iter().map(|it| it.0.cost() + it.1.cost()).sum(),
+            _ => 0,
+        };
+        self.len() + inner / 2
+    }
+
     /// The shape and the parts of a compound.
     pub(crate) fn parts(&self) -> (&Shape, &[Value]) {
         match self {

@@ -62,7 +62,7 @@ pub(super) const FURTHER: &[Action] = &[
 pub(super) fn statements(sequence: &[Action]) -> String {
     let (mut text, mut latest) = (String::new(), "x".to_string());
     for (number, action) in (1..).zip(sequence) {
-        let statement = action.replace("ADVANCE", "ADVANCE").replace('X', &latest);
+        let statement = action.replace('X', &latest);
         text += &format!(
             "    {}\n",
             statement
