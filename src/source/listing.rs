@@ -7,7 +7,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::whole_file;
 use pasc_console::report::{coloured, count, say};
-use pasc_run::programs;
+use pasc_run::folder::programs_among;
 use pasc_testing::listing::{self, Extension};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -80,7 +80,7 @@ fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
     let listed = found.listings.iter().filter(is_current);
     let listed = listed.map(|kept| kept.with_extension(""));
     let listed = listed.filter(|source| found.programs.binary_search(source).is_ok());
-    listed.chain(programs::among(&found.programs)).collect()
+    listed.chain(programs_among(&found.programs)).collect()
 }
 
 /// Compares or accepts the listing of a program.

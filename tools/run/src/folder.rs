@@ -1,6 +1,6 @@
-//! Which of the files in a folder have to be compiled, so that the others are covered as their modules.
+//! How the files of a folder use each other: which are programs, and which have to be compiled to cover the others.
 
-use crate::project::{is_named_as_main, is_test_file};
+use crate::project::{is_named_as_main, is_test_file, neighbours};
 use pasc_lang::ast::ItemKind;
 use pasc_lang::{MAX_SOURCE_BYTES, SourceFile, parse, used_files};
 use pasc_traces::bounded::read_text;
@@ -65,6 +65,33 @@ impl Imports {
         programs.map(PathBuf::as_path).collect()
     }
 
+    /// The files that are neither test files or their helpers, nor used by a program. Of files that use each other, one is
+    /// the program.
+    fn likely_programs(&self) -> BTreeSet<&Path> {
+        let tests = self.0.iter().filter(|(file, _)| is_test_file(file));
+        let (mut tested, mut helpers) = (BTreeSet::new(), BTreeSet::new());
+        for (program, others) in tests.filter_map(|(_, it)| it.uses.split_first()) {
+            tested.insert(program.as_path());
+            helpers.extend(others.iter().flat_map(|file| self.reached_from(file)));
+        }
+        let signs = |file: &Path| (is_named_as_main(file), tested.contains(file));
+        let candidates = self.0.keys().map(PathBuf::as_path).filter(|file| {
+            !is_test_file(file) && (signs(file) != (false, false) || !helpers.contains(file))
+        });
+        let mut candidates: Vec<_> = candidates.map(|it| (it, self.reached_from(it))).collect();
+        // A file comes before those that it uses. If they use it too, the most likely main file comes first.
+        candidates
+            .sort_by_key(|(file, all)| Reverse((all.len(), signs(file), self.0[*file].uses.len())));
+        let (mut programs, mut used) = (BTreeSet::new(), BTreeSet::new());
+        for (file, all) in candidates {
+            if !used.contains(file) {
+                programs.insert(file);
+                used.extend(all);
+            }
+        }
+        programs
+    }
+
     /// The files that `is_wanted`, and as few others as it takes to reach all. They keep their order.
     pub fn cover(&self, files: &[PathBuf], is_wanted: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
         let reach = files
@@ -83,6 +110,16 @@ impl Imports {
         let chosen = files.iter().filter(|file| chosen.contains(file));
         chosen.cloned().collect()
     }
+}
+
+/// Those of the files that are programs, and not modules of a program among them or nearby.
+pub fn programs_among(files: &[PathBuf]) -> Vec<PathBuf> {
+    let given: BTreeSet<PathBuf> = files.iter().map(|file| canonical(file)).collect();
+    let all: Vec<PathBuf> = neighbours(&given).chain(files.iter().cloned()).collect();
+    let imports = Imports::read(&all);
+    let programs = imports.likely_programs();
+    let is_program = |file: &&PathBuf| programs.contains(&*canonical(file));
+    files.iter().filter(is_program).cloned().collect()
 }
 
 /// The one path of a file, or the path as it is if there is no such file.

@@ -6,7 +6,6 @@
 pub mod folder;
 pub mod process;
 #[doc(hidden)]
-pub mod programs;
 pub mod project;
 pub mod run;
 pub mod test;

@@ -191,7 +191,7 @@ pub fn sources(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// The canonical paths of the files that a file uses directly.
-pub(crate) fn uses(file: &Path) -> Vec<PathBuf> {
+fn uses(file: &Path) -> Vec<PathBuf> {
     // Opening a pipe would wait for whoever writes to it.
     let text = file
         .is_file()
