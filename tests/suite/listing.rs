@@ -192,6 +192,18 @@ drop gone
 }
 
 #[test]
+fn two_files_that_only_use_each_other_both_get_a_listing() {
+    let folder = folder("listing_cycle");
+    std::fs::create_dir(folder.join(".git")).unwrap();
+    file(&folder, "auth.pasc", "use \"./server.pasc\"");
+    file(&folder, "server.pasc", "use \"./auth.pasc\"");
+    assert_eq!(listing(&folder, &["--accept"]).code, 0);
+    for name in ["auth", "server"] {
+        assert!(folder.join(format!("{name}.pasc.listing")).exists());
+    }
+}
+
+#[test]
 fn only_programs_get_a_listing() {
     let folder = folder("listing_programs");
     for inner in [".git", "lib", "tests"] {

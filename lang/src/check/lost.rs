@@ -35,6 +35,11 @@ struct Accesses<'g> {
     silent_calls: Vec<(usize, &'g Path)>,
 }
 
+/// The names and numbers in a piece of code.
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+}
+
 /// Whether two paths from one variable may share a part. Elements can move, so all keys count as the same.
 fn overlap(ours: &[Step], theirs: &[Step]) -> bool {
     let mut steps = ours.iter().zip(theirs);
@@ -128,7 +133,7 @@ impl Checker<'_> {
                 };
                 let mut lost = accesses.unread(&body.graph, variable.local);
                 lost.retain(|change| finishes.contains(&change.node));
-                self.report_lost(variable, accesses, &lost);
+                self.report_lost(&body.graph, variable, accesses, &lost);
             }
         }
     }
@@ -195,7 +200,13 @@ impl Checker<'_> {
     }
 
     /// Reports the first lost change of each name.
-    fn report_lost(&mut self, variable: &Variable, accesses: &Accesses<'_>, lost: &[&Change<'_>]) {
+    fn report_lost(
+        &mut self,
+        graph: &Graph,
+        variable: &Variable,
+        accesses: &Accesses<'_>,
+        lost: &[&Change<'_>],
+    ) {
         let mut reported = BTreeSet::new();
         for change in lost {
             let target = change.target;
@@ -215,13 +226,37 @@ impl Checker<'_> {
                 Origin::New => format!("a change to `{}` is lost", name.text),
                 _ => format!("`{}` is a copy, so a change to it is lost", name.text),
             };
-            let hint = self.working_form(name, target);
+            let hint = match name.origin.place() {
+                Some(place) if self.may_have_moved(graph, variable, change.node, place) => format!(
+                    "store `{}` after the change; by then, `{place}` may no longer be the original",
+                    name.text
+                ),
+                _ => self.working_form(name, target),
+            };
             self.report(
                 Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
                     .label(target.span, "nothing reads this change")
                     .hint(hint),
             );
         }
+    }
+
+    /// Whether something that `place` names may change between the variable's declaration and a node.
+    fn may_have_moved(&self, graph: &Graph, variable: &Variable, node: usize, place: &str) -> bool {
+        let is_named = |target: &Target| {
+            let changed = words(self.source.slice(target.span)).next();
+            words(place).any(|word| Some(word) == changed)
+        };
+        let before = graph.nodes[..node].iter().rev().map(|it| &it.event);
+        let mut between =
+            before.take_while(|it| !matches!(it, Event::Bind(it) if *it == variable.local));
+        between.any(|event| match event {
+            Event::Change(_, target) => is_named(target),
+            Event::Call(function, places, _) => {
+                self.functions.instances[function.0].acts || places.iter().any(|it| is_named(&it.1))
+            }
+            _ => false,
+        })
     }
 
     /// How to make the change last.

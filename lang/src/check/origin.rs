@@ -6,6 +6,7 @@ use pasc_vm::types::Type;
 
 use super::checker::Checker;
 use super::flow::{Builder, Initial};
+use super::order::has_effects;
 use crate::source::Span;
 use crate::typed::*;
 
@@ -46,6 +47,16 @@ pub(super) enum Origin {
 }
 
 impl Origin {
+    /// The place that it names.
+    pub(super) fn place(&self) -> Option<&str> {
+        match self {
+            Origin::New | Origin::Value => None,
+            Origin::Place(it) | Origin::Entry(it) | Origin::Lookup(it) | Origin::Inside(it) => {
+                Some(it)
+            }
+        }
+    }
+
     /// The origin of the part that is written with `step` after the whole.
     fn part(self, step: &str) -> Origin {
         match self {
@@ -117,6 +128,16 @@ struct Tracer<'t> {
 
 impl Tracer<'_> {
     fn origin(&self, value: &Expr, steps: usize) -> Origin {
+        let origin = self.written_origin(value, steps);
+        // A hint must not repeat a side effect.
+        let acts = |it: FunctionId| self.checker.functions.instances[it.0].acts;
+        match origin.place().is_some() && has_effects(value, acts) {
+            true => Origin::Value,
+            false => origin,
+        }
+    }
+
+    fn written_origin(&self, value: &Expr, steps: usize) -> Origin {
         if self.is_place(value) {
             return Origin::Place(self.text(value).to_string());
         }

@@ -14,7 +14,7 @@ use pasc_vm::process::{Lockstep, Plain, Sequential};
 use crate::machine::replay;
 use crate::reference::{Transcript, run_test};
 
-/// The evaluator's steps for one input. Within this budget, no correct program reaches a limit of the machine.
+/// The evaluator's steps for one input. Within this budget, only a program with large values can reach a limit.
 const BUDGET: usize = 50_000;
 /// The same for tests that people wrote. They may reach a limit, which ends their comparison.
 const LARGE_BUDGET: usize = 20_000_000;

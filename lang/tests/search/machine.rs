@@ -59,7 +59,8 @@ pub(crate) fn replay<M: Mode>(
             description: format!("after {}, {problem}", describe(&turn.input)),
         };
         let result = machine.handle(number, turn).map_err(difference)?;
-        if may_reach_limits && result.as_ref().is_err_and(|code| is_limit(*code)) {
+        let is_excused = may_reach_limits || turn.has_large_values;
+        if is_excused && result.as_ref().is_err_and(|code| is_limit(*code)) {
             tally.unspecified.push("a limit");
             break;
         }

@@ -65,8 +65,8 @@ impl Imports {
         programs.map(PathBuf::as_path).collect()
     }
 
-    /// The files that are neither test files or their helpers, nor used by a program. Of files that use each other, one is
-    /// the program.
+    /// The files that are neither test files or their helpers, nor used by a program. Of files that use each other, the most
+    /// likely one is the program, or several if nothing tells them apart.
     fn likely_programs(&self) -> BTreeSet<&Path> {
         let tests = self.0.iter().filter(|(file, _)| is_test_file(file));
         let (mut tested, mut helpers) = (BTreeSet::new(), BTreeSet::new());
@@ -80,14 +80,14 @@ impl Imports {
         });
         let mut candidates: Vec<_> = candidates.map(|it| (it, self.reached_from(it))).collect();
         // A file comes before those that it uses. If they use it too, the most likely main file comes first.
-        candidates
-            .sort_by_key(|(file, all)| Reverse((all.len(), signs(file), self.0[*file].uses.len())));
+        let rank =
+            |file: &Path, all: &BTreeSet<_>| (all.len(), signs(file), self.0[file].uses.len());
+        candidates.sort_by_key(|(file, all)| Reverse(rank(file, all)));
         let (mut programs, mut used) = (BTreeSet::new(), BTreeSet::new());
-        for (file, all) in candidates {
-            if !used.contains(file) {
-                programs.insert(file);
-                used.extend(all);
-            }
+        for equals in candidates.chunk_by(|a, b| rank(a.0, &a.1) == rank(b.0, &b.1)) {
+            let found: Vec<_> = equals.iter().filter(|it| !used.contains(it.0)).collect();
+            programs.extend(found.iter().map(|it| it.0));
+            used.extend(found.iter().flat_map(|it| it.1.iter().copied()));
         }
         programs
     }

@@ -162,7 +162,7 @@ impl<'p> Evaluator<'p> {
         }
         if collections::CHANGING.contains(&name) {
             let arguments = self.all(arguments)?;
-            self.spend(arguments.iter().map(Value::cost).sum())?;
+            arguments.iter().try_for_each(|it| self.spend_on(it))?;
             let place = self.place(base)?;
             return collections::change(self.changeable(&place)?, name, &arguments);
         }

@@ -18,7 +18,10 @@ impl<'p> Evaluator<'p> {
             expr.kind,
             ExprKind::Binary(..) | ExprKind::Interpolation(..)
         );
-        self.spend(1 + if is_new { value.cost() } else { 0 })?;
+        self.spend(1)?;
+        if is_new {
+            self.spend_on(&value)?;
+        }
         Ok(value)
     }
 

@@ -81,6 +81,8 @@ pub(super) struct Evaluator<'p> {
     /// The module whose code is running.
     pub(super) module: usize,
     pub(super) steps_left: usize,
+    /// The cost of the largest value that any input has built.
+    pub(super) largest: usize,
 }
 
 impl<'p> Evaluator<'p> {
@@ -103,6 +105,7 @@ impl<'p> Evaluator<'p> {
             depth: 0,
             module: 0,
             steps_left,
+            largest: 0,
         }
     }
 
@@ -150,6 +153,13 @@ impl<'p> Evaluator<'p> {
         let left = self.steps_left.checked_sub(steps);
         self.steps_left = left.ok_or(Stop::Unspecified("too much work"))?;
         Ok(())
+    }
+
+    /// Pays for building a value.
+    pub(super) fn spend_on(&mut self, value: &Value) -> Result<()> {
+        let cost = value.cost();
+        self.largest = self.largest.max(cost);
+        self.spend(cost)
     }
 
     /// Handles an input completely or not at all.

@@ -72,7 +72,7 @@ impl<'p> Evaluator<'p> {
                 let place = self.place(place)?;
                 if let Some(operator) = operator {
                     value = binary(*operator, self.read(&place)?, value)?;
-                    self.spend(value.cost())?;
+                    self.spend_on(&value)?;
                 }
                 self.write(&place, value)?;
             }

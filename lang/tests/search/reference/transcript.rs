@@ -12,6 +12,9 @@ use super::{Result, Stop};
 /// What firing a timer costs of the budget of one `advance`.
 const STEPS_PER_FIRING: usize = 500;
 
+/// The cost from which a value counts as large.
+const LARGE_VALUE: usize = 300;
+
 /// One input, and the process after it.
 pub(crate) struct Turn {
     /// The number of the test's step that caused it.
@@ -20,6 +23,8 @@ pub(crate) struct Turn {
     pub(crate) input: Input,
     pub(crate) error: Option<ErrorCode>,
     pub(crate) world: World,
+    /// Whether the process has built a value whose copies could reach a limit. Copies are free for the evaluator.
+    pub(crate) has_large_values: bool,
     /// The title of each invariant that has a specified result, and that result.
     pub(crate) invariants: Vec<(String, std::result::Result<bool, ErrorCode>)>,
 }
@@ -137,6 +142,7 @@ impl<'p> Runner<'p> {
             input,
             error,
             world: self.evaluator.world.clone(),
+            has_large_values: self.evaluator.largest > LARGE_VALUE,
             invariants: invariants.collect(),
         };
         let succeeds = error.is_none() && turn.invariants.iter().all(|it| it.1 == Ok(true));
