@@ -4,6 +4,7 @@
 //! seldom have those, so this part of the search leaves nothing to chance.
 
 mod actions;
+mod operands;
 mod settings;
 
 use pasc_lang::SourceFile;
