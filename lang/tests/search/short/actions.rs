@@ -26,6 +26,7 @@ pub(super) const FURTHER: &[Action] = &[
     "let some(x@) = C.get(k) else { return }",
     "let pair@ = (C[k], other); C[j] = pair@.1; let x@ = pair@.0",
     "x = if m.flag { C[k] } else { other }",
+    "let x@ = SHARED[j]; C[k]CHANGE",
     "reply Item { item: X }",
     // Writing.
     "C[j] = X",
@@ -42,6 +43,7 @@ pub(super) const FURTHER: &[Action] = &[
     "yCHANGE; C[k] = y",
     // Calls, which are inlined unless they are recursive.
     "change(C[k])",
+    "overwrite_if(yPART, otherPART, m.flag)",
     "replace(C, k, X, 0)",
     "x = fetched(C, k, 0)",
     "change_table(k, X, 0)",

@@ -24,6 +24,8 @@ struct Item {
     new: &'static str,
     /// Changes the place that stands before it.
     change: &'static str,
+    /// Leads to a part of it, if it has one.
+    part: &'static str,
     /// A value that is made from the old `C[k]`, by code that also changes `C[k]`.
     edit: &'static str,
 }
@@ -63,18 +65,21 @@ const LIST: &Item = &Item {
     ty: "list<int>",
     new: "[n, 1]",
     change: ".push(9)",
+    part: "",
     edit: "C[k] + [changed(C[k])]",
 };
 const JOB: &Item = &Item {
     ty: "Job",
     new: "Job { name: \"job {n}\", tries: n, steps: [n] }",
     change: ".steps.push(9)",
+    part: ".steps",
     edit: "Job { ..C[k], tries: changed(C[k]) }",
 };
 const BYTES: &Item = &Item {
     ty: "bytes",
     new: "n.to_be(8) + b\"abc\"",
     change: " += b\"z\"",
+    part: "",
     edit: "C[k][changed(C[k])..]",
 };
 
@@ -131,8 +136,10 @@ proc reset(depth: int) {
 }
 proc show(depth: int) {
     if depth > 0 { show(depth - 1) }
-    reply Table { table: SHARED, other }
+    reply Table { table: shared(), other }
 }
+proc shared() -> TABLE { SHARED }
+fn overwrite_if<T>(var part: T, new: T, flag: bool) { if flag { part = new } }
 proc change_table(k: KEY, item: ITEM, depth: int) {
     if depth > 0 { change_table(k, item, depth - 1) }
     SHARED[k]CHANGE
@@ -167,8 +174,11 @@ impl Setting {
     /// The message `Go{number}` with its handler.
     pub(super) fn handler(&self, number: usize, statements: &str, loops: bool) -> String {
         let (k, j) = (self.key("m.first"), self.key("m.second"));
-        let mut body = format!("    var k = {k}\n    let j = {j}\n    var x = other\n");
-        if statements.contains("y = ") || statements.contains("= y") {
+        let mut body = format!("    var k = {k}\n    let j = {j}\n    var x = made(6)\n");
+        if ["y = ", "= y", "(y"]
+            .iter()
+            .any(|it| statements.contains(it))
+        {
             body += "    var y = made(7)\n    yCHANGE\n";
         }
         body += &match loops {
@@ -207,6 +217,7 @@ impl Setting {
         let words = [
             ("ADD", &add[..]),
             ("EDIT", self.item.edit),
+            ("PART", self.item.part),
             ("CHANGE", self.item.change),
             ("ADVANCE", self.key.advance),
             ("MAKE", self.item.new),
