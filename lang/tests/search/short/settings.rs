@@ -22,6 +22,8 @@ struct Item {
     ty: &'static str,
     /// A value that is different for each `n`.
     new: &'static str,
+    /// A literal for a variable to start with.
+    blank: &'static str,
     /// Changes the place that stands before it.
     change: &'static str,
     /// Leads to a part of it, if it has one.
@@ -64,6 +66,7 @@ const TUPLE: &Key = &Key {
 const LIST: &Item = &Item {
     ty: "list<int>",
     new: "[n, 1]",
+    blank: "[]",
     change: ".push(9)",
     part: "",
     edit: "C[k] + [changed(C[k])]",
@@ -71,6 +74,7 @@ const LIST: &Item = &Item {
 const JOB: &Item = &Item {
     ty: "Job",
     new: "Job { name: \"job {n}\", tries: n, steps: [n] }",
+    blank: "Job { name: \"\", tries: 0, steps: [] }",
     change: ".steps.push(9)",
     part: ".steps",
     edit: "Job { ..C[k], tries: changed(C[k]) }",
@@ -78,6 +82,7 @@ const JOB: &Item = &Item {
 const BYTES: &Item = &Item {
     ty: "bytes",
     new: "n.to_be(8) + b\"abc\"",
+    blank: "b\"abc\"",
     change: " += b\"z\"",
     part: "",
     edit: "C[k][changed(C[k])..]",
@@ -174,7 +179,7 @@ impl Setting {
     /// The message `Go{number}` with its handler.
     pub(super) fn handler(&self, number: usize, statements: &str, loops: bool) -> String {
         let (k, j) = (self.key("m.first"), self.key("m.second"));
-        let mut body = format!("    var k = {k}\n    let j = {j}\n    var x = made(6)\n");
+        let mut body = format!("    var k = {k}\n    let j = {j}\n    var x: ITEM = BLANK\n");
         if ["y = ", "= y", "(y"]
             .iter()
             .any(|it| statements.contains(it))
@@ -218,6 +223,7 @@ impl Setting {
             ("ADD", &add[..]),
             ("EDIT", self.item.edit),
             ("PART", self.item.part),
+            ("BLANK", self.item.blank),
             ("CHANGE", self.item.change),
             ("ADVANCE", self.key.advance),
             ("MAKE", self.item.new),
