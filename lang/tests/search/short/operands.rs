@@ -30,7 +30,7 @@ const STATEMENTS: &[&str] = &[
     "seen.push($0 + add_deeply(a, $1, 1))",
     "add(numbers[$0], $1)",
     "add(a, $0); add_deeply(a, $1, 1)",
-    "if $0 < 2 { a = 1; a += $1 }; if a == 1 { seen = [a] }",
+    "var flag = false; if $0 < 2 { flag = true; flag = flag == ($1 < 1) }; if flag { a = 7 }",
     "for i in $0..$1 { a = 0; numbers[0] = 0; seen.push(i) }",
     "while seen.len() < 2 + $0 { seen.push($1); a = 0 }",
     "rows[b] = rows[$0]; rows[$1] = held",
