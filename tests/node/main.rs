@@ -11,6 +11,7 @@ mod backup;
 mod bad_day;
 mod clients;
 mod clusters;
+mod copy;
 mod recovery;
 mod serve;
 mod service;

@@ -65,14 +65,7 @@ pub struct Control {
 impl Control {
     /// Looks for the messages in a program. One with the right name but other fields is an ordinary message.
     pub fn of(program: &Program) -> Control {
-        let find = |name: &str, wanted: &[(&str, Option<&Type>)]| {
-            let types = &program.types;
-            let record = program.message_record(program.find_message(name)?)?;
-            let fields = types.fields(record).iter();
-            let fields = fields.map(|field| (field.name.as_str(), types.get(field.ty)));
-            let matches = fields.eq(wanted.iter().copied());
-            matches.then(|| types.fingerprint(record))
-        };
+        let find = |name, fields: &[_]| find_message(program, name, fields);
         Control {
             wall_clock: find("WallClock", &[("offset", Some(&Type::Duration))]),
             booted: find("Booted", &[]),
@@ -156,7 +149,21 @@ impl Control {
     }
 }
 
-fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>> {
+/// The fingerprint of a message, if the program declares it with exactly these fields.
+pub(crate) fn find_message(
+    program: &Program,
+    name: &str,
+    wanted: &[(&str, Option<&Type>)],
+) -> Option<u64> {
+    let types = &program.types;
+    let record = program.message_record(program.find_message(name)?)?;
+    let fields = types.fields(record).iter();
+    let fields = fields.map(|field| (field.name.as_str(), types.get(field.ty)));
+    let matches = fields.eq(wanted.iter().copied());
+    matches.then(|| types.fingerprint(record))
+}
+
+pub(crate) fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>> {
     let header = Header {
         fingerprint: fingerprint?,
         incarnation: 0,

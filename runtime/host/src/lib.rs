@@ -13,6 +13,7 @@
 //! | `verify.rs` | damage to the files is found before a restart needs them |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
+//! | `copy/` | a copy of another process's state is checked before it replaces anything |
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
@@ -25,6 +26,8 @@ pub mod commit;
 pub mod compact;
 pub mod config;
 pub mod control;
+#[doc(hidden)]
+pub mod copy;
 pub mod deferred;
 pub mod disk;
 pub mod guard;

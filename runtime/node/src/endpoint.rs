@@ -38,6 +38,18 @@ impl Endpoint {
         })
     }
 
+    /// A peer, as one node reaches another. With `tls`, there is no falling back.
+    pub(crate) fn of_peer(
+        address: SocketAddr,
+        tls: Option<(Arc<Credentials>, NodeName)>,
+    ) -> Endpoint {
+        Endpoint {
+            address,
+            allows_plain: tls.is_none(),
+            tls,
+        }
+    }
+
     /// Where the node listens.
     pub fn address(&self) -> SocketAddr {
         self.address

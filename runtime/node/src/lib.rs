@@ -9,6 +9,7 @@
 //! | --- | --- |
 //! | `node/` | the loop: each turn is one batch, and its outputs leave once its records are on disk |
 //! | `status/` | the operator sees what is wrong, even if the disk hangs |
+//! | `copy/` | a process gets the whole state of a peer or keeps its own, and the loop never waits for that |
 //! | `backup/` | a backup holds the files as they were after one batch, and the loop never waits for it |
 //! | `hardware/` | damage is found even where nobody reads, and the operator learns where it was |
 //! | `clients/` | a client gets the bytes that the process wrote for it, or its connection is closed |
@@ -22,6 +23,7 @@ pub mod backup;
 mod caller;
 mod clients;
 mod clock;
+mod copy;
 mod cores;
 mod endpoint;
 mod error;

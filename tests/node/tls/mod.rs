@@ -187,6 +187,17 @@ impl Cluster {
     }
 }
 
+/// A TLS client with one of the certificates that `pasc cert` has written to another test's folder.
+pub(crate) fn client(folder: &std::path::Path, address: &str, stem: &str) -> Client {
+    let (folder, file) = (folder.to_owned(), String::new());
+    Cluster {
+        folder,
+        file,
+        port: 0,
+    }
+    .client(address, Some(stem))
+}
+
 #[track_caller]
 fn succeeded(ran: Ran) -> String {
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);

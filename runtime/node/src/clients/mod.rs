@@ -185,6 +185,13 @@ impl Clients {
         connection.is_some_and(|connection| !connection.is_lingering)
     }
 
+    /// The open connections of a process.
+    pub(crate) fn served_by(&self, process: usize) -> Vec<usize> {
+        let mut own = Vec::from_iter(self.connections.iter().map(|(index, _)| index));
+        own.retain(|&it| self.is_open(it) && self.connections[it].client.process() == process);
+        own
+    }
+
     pub(crate) fn count_open(&self) -> usize {
         self.open().count()
     }

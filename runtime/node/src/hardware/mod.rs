@@ -81,6 +81,8 @@ impl Hardware {
             let (mut process, mut page) = self.next;
             while budget > 0 && process < processes.count() {
                 let pages = processes.machine(process).pages();
+                // A copy from a peer may be smaller than the state that it has replaced.
+                page = page.min(pages);
                 let end = pages.min(page + budget);
                 processes.scrub(process, page..end)?;
                 budget -= end.saturating_sub(page);

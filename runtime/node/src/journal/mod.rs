@@ -3,6 +3,7 @@
 //! Records gather in a batch while a thread writes and syncs the previous one. The journal holds each output back until
 //! the records before it are on disk. Methods that return bytes return the outputs that may leave now, in order.
 
+mod adopt;
 mod check;
 mod create;
 mod cut;
@@ -12,6 +13,7 @@ mod notes;
 mod open;
 mod writer;
 
+pub(crate) use adopt::Adopter;
 pub(crate) use check::FileChecker;
 pub(crate) use create::create_state;
 pub(crate) use cut::{Cut, CutReceiver};
@@ -20,7 +22,7 @@ pub(crate) use files::create_file;
 pub use files::{create_directory, replace_file};
 pub(crate) use notes::{IDENTITY, Notes, read as read_note};
 pub(crate) use open::Opener;
-pub(crate) use writer::Snapshots;
+pub(crate) use writer::{Snapshots, release_memory};
 
 use crate::clock::Clock;
 use crate::error::{Failed, Halt};

@@ -1,5 +1,6 @@
 //! A thread that writes the log, so that the node goes on while the disk is busy.
 
+use super::adopt::Adoptions;
 use super::cut::{Cut, CutReceiver};
 use super::directory::copy_aside;
 use super::files::Files;
@@ -66,6 +67,7 @@ pub(super) struct Needs {
 
 pub(super) struct Shared {
     needs: Needs,
+    pub(super) adoptions: Adoptions,
     is_damaged: AtomicBool,
     latency: Histogram,
 }
@@ -83,6 +85,7 @@ impl Writer {
             Histogram::with_opts(latency.buckets(BUCKETS.into())).map_err(io::Error::other)?;
         let shared = Arc::new(Shared {
             needs,
+            adoptions: Adoptions::default(),
             is_damaged: AtomicBool::new(false),
             latency,
         });
@@ -200,7 +203,8 @@ impl Worker {
             .latency
             .observe_closure_duration(|| self.store.commit(&mut job.batch))?;
         self.length += job.batch.length() as u64;
-        if let Some(snapshots) = &job.snapshots {
+        if let Some(snapshots) = &mut job.snapshots {
+            let _no_adoption = self.shared.adoptions.lock_for(snapshots);
             (self.oldest, self.length) = (self.store.rotate(self.store.connections())?, 0);
             rewrite(files, snapshots, self.oldest).map_err(io::Error::other)?;
             self.shared.is_damaged.store(false, Ordering::SeqCst);
@@ -234,6 +238,7 @@ impl Worker {
 
 impl Shared {
     fn compact(&self, before: u64) -> u64 {
+        let _no_adoption = self.adoptions.lock();
         let size = compact_with(&self.needs.files, &self.needs.origins, before, move_to_lane);
         release_memory();
         size.unwrap_or_else(|lost| {
@@ -265,7 +270,7 @@ impl Shared {
 
 /// Returns freed memory to the system. glibc would otherwise keep the buffers of a compaction for good.
 #[allow(unsafe_code, reason = "no safe interface exists")]
-fn release_memory() {
+pub(crate) fn release_memory() {
     // SAFETY: `malloc_trim` is thread-safe, and touches only memory that is free.
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     unsafe {

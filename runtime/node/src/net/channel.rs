@@ -1,7 +1,7 @@
 //! A blocking connection, with or without TLS, for tools and for the threads that answer HTTP.
 
 use super::Wire;
-use crate::tls::Session;
+use crate::tls::{Certificate, Session};
 use std::io::{self, IoSlice, Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::sync::Arc;
@@ -33,6 +33,10 @@ impl Channel {
     /// Whether it uses TLS.
     pub fn is_encrypted(&self) -> bool {
         self.session.is_some()
+    }
+
+    pub(crate) fn certificate(&self) -> Option<Certificate> {
+        self.session.as_ref()?.certificate()
     }
 
     /// Tells the other side that nothing more follows.

@@ -53,7 +53,10 @@ impl Node {
         for frame in &arrivals.frames {
             if self.peers.admit(guest, frame, &mut self.network)? {
                 match self.route(frame) {
-                    Some(Route::Process(process)) => _ = self.deliver(process, frame)?,
+                    Some(Route::Process(process)) => {
+                        self.copies.note_arrival(process, frame);
+                        self.deliver(process, frame)?;
+                    }
                     Some(route @ (Route::Client(_) | Route::Guest(_))) => self.send(route, frame),
                     Some(Route::Host | Route::Link(_)) | None => {}
                 }
@@ -148,6 +151,9 @@ impl Node {
         if let Some(line) = self.processes[process].control().peer(frame) {
             return Ok(self.add_peer(line)?);
         }
+        if let Some(request) = self.copies.messages(process).request(frame) {
+            return self.request_copy(process, request);
+        }
         let process = &self.processes[process];
         let Some((event, line)) = process.control().event(frame) else {
             return Ok(());
@@ -196,7 +202,7 @@ impl Node {
     }
 
     /// Ends a connection after the outputs that its process has produced so far.
-    fn hang_up(&mut self, client: usize) -> Result<(), Halt> {
+    pub(super) fn hang_up(&mut self, client: usize) -> Result<(), Halt> {
         let marker = self.clients.end_marker(client, &self.processes);
         self.stop_reading(client)?;
         self.journal.hold(&marker);

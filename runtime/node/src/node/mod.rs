@@ -8,6 +8,7 @@ mod arrivals;
 mod audit;
 mod backups;
 mod capacity;
+mod copies;
 mod dispatch;
 mod growth;
 mod handshakes;
@@ -16,6 +17,7 @@ mod start;
 
 use crate::clients::{BUFFER_BYTES, Clients, Closing};
 use crate::clock::Clock;
+use crate::copy::Copies;
 use crate::cores;
 use crate::error::{Failed, Halt};
 use crate::hardware::Hardware;
@@ -93,6 +95,7 @@ pub struct Node {
     clients: Clients,
     /// Dropped after `peers`, which shares its notes, so that the last note is saved before the directory is unlocked.
     journal: Journal,
+    copies: Copies,
     monitor: Monitor,
     clock: Clock,
     log: Logbook,
@@ -179,11 +182,13 @@ impl Node {
             self.read_sockets(buffer)?;
             self.fire_timers()?;
         }
+        self.finish_copies()?;
         self.deliver_queued()?;
         if self.monitor.wants_report() {
             self.publish_status()?;
         }
         self.answer_backup_requests()?;
+        self.answer_copy_inquiries()?;
         self.commit()?;
         self.write_sockets()?;
         self.hardware.step(&mut self.processes)

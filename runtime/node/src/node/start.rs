@@ -6,6 +6,7 @@ use super::handshakes::Handshakes;
 use super::listeners::{Listeners, cannot_listen};
 use super::{Node, Pulse, cannot_watch};
 use crate::clients::{Clients, connection_address};
+use crate::copy::Copies;
 use crate::error::Failed;
 use crate::hardware::Hardware;
 use crate::journal::{Journal, Opener};
@@ -77,6 +78,8 @@ impl Node {
         let hardware =
             hardware.map_err(|error| Failed::Setup(format!("cannot start a thread: {error}")))?;
 
+        let repairs = extras.scrubbing.repairs;
+        let copies = Copies::new(residents, journal.adopter(), repairs, poller.waker());
         let routes = fixed_routes(residents, &setup.peers);
         let mut voters: Vec<_> = setup.peers.iter().map(|peer| peer.name.clone()).collect();
         voters.retain(|name| !extras.diskless.contains(name));
@@ -106,6 +109,7 @@ impl Node {
             known_peers,
             clients: Clients::new(&opened.connections, &clock, &log),
             journal,
+            copies,
             monitor,
             clock,
             log,

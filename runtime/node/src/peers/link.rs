@@ -155,6 +155,16 @@ impl Link {
             && matches!(&self.state, State::Up(connection) if connection.is_sending)
     }
 
+    /// Where the link is connected to, and whether with TLS.
+    pub(super) fn destination(&self) -> Option<(SocketAddr, bool)> {
+        match &self.state {
+            State::Up(connection) if self.is_up() => {
+                Some((connection.wire.tcp().peer_addr().ok()?, self.is_encrypted()))
+            }
+            _ => None,
+        }
+    }
+
     pub(super) fn status(&self) -> LinkStatus {
         LinkStatus {
             node: self.peer.name.clone(),

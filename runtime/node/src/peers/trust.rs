@@ -3,7 +3,7 @@
 //! | who | may |
 //! | --- | --- |
 //! | an administrator | send frames from any address |
-//! | a node of the cluster | open a link in its own name, and send frames from its own processes |
+//! | a node of the cluster | open a link in its own name, send frames from its own processes, and ask for copies for them |
 //! | a node that this one does not know yet | open a link in its own name, and so learn the cluster's identity |
 //! | anybody without TLS, unless TLS is required | all of that |
 
@@ -11,6 +11,7 @@ use super::Peers;
 use super::guests::Standing;
 use super::link::Link;
 use super::signal::{LONGEST, Signal};
+use crate::endpoint::Endpoint;
 use crate::net::{Network, Route};
 use crate::tls::{Certificate, Credentials, Watched};
 use pasc_host::guard::Damaged;
@@ -129,6 +130,35 @@ impl Peers {
             self.log.refusal(&whom, &why);
         }
         Ok(is_own)
+    }
+
+    /// Checks that the holder of a certificate may act as `node`, for the process with this route. The error is a sentence.
+    pub(crate) fn check_spokesman(
+        &self,
+        certificate: Option<&Certificate>,
+        node: &str,
+        process: Option<Route>,
+    ) -> Result<(), String> {
+        match (certificate, process) {
+            (None, _) if self.requires_tls() => Err("it does not use TLS".to_owned()),
+            (None, _) => Ok(()),
+            (Some(certificate), Some(Route::Link(link))) if self.links[link].node() == node => {
+                let checked = certificate.check_node(&self.links[link].node_name());
+                checked.map_err(|flaw| format!("its certificate {flaw}"))
+            }
+            _ => Err(format!(
+                "this node's cluster file has no such process on {node}"
+            )),
+        }
+    }
+
+    /// The node at the end of a link that is up, and how to open a second connection that is as safe.
+    pub(crate) fn endpoint(&self, link: usize) -> Option<(String, Endpoint)> {
+        let link = &self.links[link];
+        let (address, is_encrypted) = link.destination()?;
+        let credentials = self.credentials().filter(|_| is_encrypted);
+        let tls = credentials.map(|own| (own, link.node_name()));
+        Some((link.node().to_owned(), Endpoint::of_peer(address, tls)))
     }
 
     /// Closes a guest whose certificate has failed a check, and returns whether it has passed.

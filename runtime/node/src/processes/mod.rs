@@ -220,6 +220,17 @@ impl Processes {
         self.all[process].hosted.machine()
     }
 
+    /// Lets another machine continue under the address of a process, and returns the old one.
+    pub(crate) fn replace(&mut self, process: usize, mut hosted: Hosted) -> Hosted {
+        let process = &mut self.all[process];
+        process.outputs = hosted.machine().sent();
+        std::mem::replace(&mut process.hosted, hosted)
+    }
+
+    pub(crate) fn is_recording(&self) -> bool {
+        self.recorder.is_some()
+    }
+
     /// The pages of all states.
     pub(crate) fn pages(&mut self) -> usize {
         (0..self.count())

@@ -71,6 +71,12 @@ impl Families {
             ),
             ("clients", "Open client connections.", status.clients),
             ("syncs_total", "Batches synced to disk.", status.syncs),
+            ("copies_total", "States copied from peers.", status.copies),
+            (
+                "failed_copies_total",
+                "Attempts to copy a state that failed.",
+                status.failed_copies,
+            ),
             ("alarms_total", "Alarms raised by programs.", status.alarms),
             (
                 "refused_links_total",

@@ -12,6 +12,7 @@ pub(crate) use report::ProcessStatus;
 use crate::backup::Desk;
 use crate::clients::Clients;
 use crate::clock::Clock;
+use crate::copy::CopyDesk;
 use crate::hardware::Hardware;
 use crate::journal::Journal;
 use crate::logbook::Logbook;
@@ -71,6 +72,16 @@ impl Monitor {
     /// The requests for a backup that have come over HTTP.
     pub(crate) fn backups(&self) -> &Desk {
         &self.web.backups
+    }
+
+    /// The requests for a copy that have come from other nodes.
+    pub(crate) fn copies(&self) -> &CopyDesk {
+        &self.web.copies
+    }
+
+    pub(crate) fn count_copy(&mut self, has_succeeded: bool) {
+        self.own.copies += u64::from(has_succeeded);
+        self.own.failed_copies += u64::from(!has_succeeded);
     }
 
     /// Remembers when the certificates in use expire.

@@ -30,6 +30,8 @@ pub(super) struct Status {
     pub(super) restarts: Restarts,
     pub(super) disk_repairs: u64,
     pub(super) divergences: u64,
+    pub(super) copies: u64,
+    pub(super) failed_copies: u64,
     pub(super) alarms: u64,
     pub(super) refused_connections: u64,
     pub(super) refused_links: u64,

@@ -8,6 +8,7 @@
 use super::metrics;
 use super::report::Status;
 use crate::backup::{self, Desk};
+use crate::copy::{self, CopyDesk};
 use crate::logbook::Logbook;
 use crate::net::{Channel, Wire};
 use mio::Waker;
@@ -29,6 +30,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 
 pub(super) struct Web {
     pub(super) backups: Desk,
+    pub(super) copies: CopyDesk,
     waker: Arc<Waker>,
     is_wanted: AtomicBool,
     latest: Mutex<Arc<Status>>,
@@ -62,6 +64,7 @@ impl Web {
     ) -> Arc<Web> {
         Arc::new(Web {
             backups: Desk::new(&first.node, waker.clone()),
+            copies: CopyDesk::new(waker.clone()),
             waker,
             is_wanted: AtomicBool::new(false),
             latest: Mutex::new(Arc::new(first)),
@@ -148,6 +151,13 @@ impl Web {
             "GET" | "HEAD" if access < needed_access(path) => self.forbid(path, &stream),
             "GET" if path == backup::TARGET => {
                 self.backups.respond(query, &mut stream)?;
+                return stream.finish();
+            }
+            // The loop checks the certificate. Only a port for metrics has the access `Status`.
+            "GET" if path == copy::TARGET && access != Access::Status => {
+                let own = Arc::downgrade(stream.socket());
+                let keep_open = || lock(&self.connections).retain(|other| !other.ptr_eq(&own));
+                self.copies.respond(&mut stream, keep_open)?;
                 return stream.finish();
             }
             "GET" | "HEAD" => self.get(path)?,

@@ -1,0 +1,175 @@
+//! Replaces the state of a process with a copy of another one's. Nodes and the simulator follow these rules.
+//!
+//! The source must agree to each copy. The copy is then loaded apart from the running process, and gets `Copied` there, so
+//! that it can check itself and forget what belonged to the source. Only then may the host adopt it.
+
+mod messages;
+mod records;
+
+pub use messages::{CopyFailure, CopyMessages, CopyRequest};
+pub use records::each_record;
+
+use crate::batch::word;
+use crate::compact::EPOCH_AT;
+use crate::config::ModeName;
+use crate::control::Control;
+use crate::machine::{End, Machine, Restoring};
+use pasc_vm::process::{Batch, Input, Options};
+use pasc_vm::verify::Verified;
+use std::hint::black_box;
+use std::ops::Range;
+
+/// Words of the state; see [`pasc_vm::record`].
+const EPOCH: usize = 1;
+const TIME: usize = 6;
+const RANDOM: Range<usize> = 8..12;
+
+/// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
+/// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.
+const EPOCH_GAP: u64 = 1 << 36;
+
+/// `Copied` may have to check the whole state, so its limits grow by this much for each word.
+const INSTRUCTIONS_PER_WORD: u64 = 1_000;
+const TEMPORARY_WORDS_PER_WORD: u64 = 16;
+const MOST_TEMPORARY_WORDS: u64 = 1 << 31;
+
+/// The pause before a failure is reported, in microseconds: at first, and at most.
+const PAUSE: [u64; 2] = [25_000, 5_000_000];
+
+/// How long to hold back `CopyFailed` after this many earlier failures in a row, so that a process may retry at once.
+pub fn pause_after(failures: u32) -> u64 {
+    (PAUSE[0].saturating_mul(2u64.saturating_pow(failures))).min(PAUSE[1])
+}
+
+/// The epoch of the state in a snapshot.
+pub fn epoch_of(snapshot: &[u8]) -> Option<u64> {
+    word(snapshot, EPOCH_AT)
+}
+
+/// The state of the source, as it was when it agreed.
+pub struct SourceState {
+    /// A snapshot of that state, or of an earlier one.
+    pub snapshot: Vec<u8>,
+    /// The redo records that follow.
+    pub records: Vec<Vec<u8>>,
+    /// The epoch that they lead to.
+    pub epoch: u64,
+    /// `Closed` for each of the source's connections.
+    pub closings: Vec<Vec<u8>>,
+}
+
+/// The process that has asked for a copy, as it was when it asked.
+pub struct Receiver<'r> {
+    /// Its mode.
+    pub mode: ModeName,
+    /// Its program, which may be newer than that of the source.
+    pub program: Verified<'r>,
+    /// Its options.
+    pub options: &'r Options,
+    /// What it has asked for.
+    pub request: &'r CopyRequest,
+    /// Its epoch.
+    pub epoch: u64,
+    /// The time of its node, which has nothing to do with that of the source.
+    pub now: u64,
+    /// How far wall time is ahead of that.
+    pub wall_offset: i64,
+    /// Fresh random numbers.
+    pub entropy: [u64; 4],
+}
+
+impl Receiver<'_> {
+    /// Turns the state of the source into a snapshot for this process. The error is a sentence.
+    pub fn prepare(&self, source: SourceState) -> Result<Vec<u8>, String> {
+        let options = self.roomy_options(&source);
+        let restoring = Restoring::of_verified(self.mode, self.program, &options, &source.snapshot);
+        drop(source.snapshot);
+        let mut restoring = restoring.map_err(unusable)?;
+        for record in source.records {
+            restoring.replay(&record).map_err(unusable)?;
+        }
+        // The conversion counts as a commit.
+        let epoch = source.epoch + u64::from(restoring.is_upgrade());
+        let mut machine = restoring.finish().map_err(unusable)?;
+        if machine.epoch() != epoch {
+            return Err(unusable("its last changes are missing"));
+        }
+        self.take_over(&mut machine);
+        self.announce(&mut machine, &source.closings)?;
+        // Without a second copy, damage gets a valid checksum. The program has checked its values, but cannot see the heap.
+        if let Machine::Plain(process) = &mut machine
+            && process.unowned_words().is_none_or(i64::is_negative)
+        {
+            return Err(unusable("its heap is damaged"));
+        }
+        machine.snapshot().map_err(unusable)
+    }
+
+    /// Loads what [`Receiver::prepare`] has returned. The error is a sentence.
+    pub fn load(&self, snapshot: &[u8]) -> Result<Machine, String> {
+        let restoring = Restoring::of_verified(self.mode, self.program, self.options, snapshot);
+        let mut machine = restoring.and_then(Restoring::finish).map_err(unusable)?;
+        let own = black_box(self);
+        match machine.epoch() > own.epoch + EPOCH_GAP && machine.last_input().1 == own.now {
+            true => Ok(machine),
+            false => Err(unusable("it was damaged in memory")),
+        }
+    }
+
+    fn roomy_options(&self, source: &SourceState) -> Options {
+        let bytes = source.snapshot.len() + source.records.iter().map(Vec::len).sum::<usize>();
+        let (mut options, words) = (self.options.clone(), bytes as u64 / 8);
+        let limits = &mut options.limits;
+        limits.instructions += INSTRUCTIONS_PER_WORD * words;
+        limits.temporary_words =
+            MOST_TEMPORARY_WORDS.min(limits.temporary_words + TEMPORARY_WORDS_PER_WORD * words);
+        options.sealed()
+    }
+
+    /// Gives the copy the epoch and the time of this process, and new random numbers if it wants them.
+    fn take_over(&self, machine: &mut Machine) {
+        let mut differences = vec![
+            (EPOCH, machine.epoch() ^ (self.epoch + EPOCH_GAP)),
+            (TIME, machine.last_input().1 ^ self.now),
+        ];
+        differences.extend(RANDOM.zip(self.entropy).filter(|_| self.request.reseeds));
+        for (word, difference) in differences {
+            for bit in (0..u64::BITS).filter(|bit| difference >> bit & 1 == 1) {
+                (0..2).for_each(|copy| machine.flip(copy, word, bit));
+            }
+        }
+    }
+
+    /// Closes the source's connections, and lets the copy judge itself. Its other outputs go nowhere.
+    fn announce(&self, machine: &mut Machine, closings: &[Vec<u8>]) -> Result<(), String> {
+        let (program, address) = (self.program.program(), &self.options.own_address);
+        let (messages, mut results) = (CopyMessages::of(program), Batch::default());
+        let mut handle = |frame: &[u8]| {
+            let input = Input::new(machine.last_input().0 + 1, self.now, frame);
+            machine.handle(input, &mut results)
+        };
+        let wall_clock = Control::of(program).wall_clock(address, self.wall_offset);
+        for frame in wall_clock.iter().chain(closings) {
+            // As in a running process, a handler that fails changes nothing.
+            if let End::Stopped(why) = handle(frame) {
+                return Err(unusable(why));
+            }
+        }
+        let copied = messages.copied(address, self.request);
+        match copied.map_or(End::Unhandled, |frame| handle(&frame)) {
+            End::Done | End::Unhandled => messages.verdict(&results.frames),
+            End::Refused(refusal) => Err(unusable(refusal)),
+            End::Stopped(why) => Err(unusable(why)),
+            End::Failed(mut error) => {
+                // Operands can hold stored data.
+                error.values.clear();
+                error.message = "Copied".to_owned();
+                Err(unusable(error))
+            }
+        }
+    }
+}
+
+fn unusable(why: impl std::fmt::Display) -> String {
+    format!("the copy cannot be used: {why}")
+}

@@ -1,0 +1,123 @@
+//! Puts a copy of another process's state into the data directory.
+//!
+//! The copy is written under a name of its own, and one rename makes it the snapshot. Its epoch is ahead of all records of
+//! the old state, so recovery skips those. After a crash, a process thus has either its old state or the whole copy.
+
+use super::Journal;
+use super::files::{Files, UNFINISHED};
+use super::writer::{Shared, Snapshots};
+use pasc_host::compact::snapshot_name;
+use pasc_host::copy::epoch_of;
+use pasc_host::disk::Disk;
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+/// A copy leaves this much of the disk to the log.
+const RESERVE_BYTES: u64 = 16 << 20;
+
+/// For each process that has adopted a copy, the epoch of that copy. Whoever replaces snapshots holds this lock.
+#[derive(Default)]
+pub(super) struct Adoptions(Mutex<BTreeMap<String, u64>>);
+
+type Guard<'a> = MutexGuard<'a, BTreeMap<String, u64>>;
+
+impl Adoptions {
+    /// Keeps copies from being adopted.
+    pub(super) fn lock(&self) -> Guard<'_> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The same, and drops snapshots from memory that a copy has overtaken on their way to the disk.
+    pub(super) fn lock_for(&self, snapshots: &mut Snapshots) -> Guard<'_> {
+        let epochs = self.lock();
+        snapshots.retain(|(address, bytes)| epoch_of(bytes) >= epochs.get(address).copied());
+        epochs
+    }
+}
+
+/// What the threads that send and receive copies need of the directory. It does not keep that of a stopped node.
+#[derive(Clone)]
+pub(crate) struct Adopter(Weak<Shared>);
+
+impl Journal {
+    pub(crate) fn adopter(&self) -> Option<Adopter> {
+        let disk = self.disk.as_ref()?;
+        Some(Adopter(disk.writer.shared()))
+    }
+
+    /// The numbers of the connections that a process believes to be open.
+    pub(crate) fn connections_of(&self, process: usize) -> impl Iterator<Item = u64> {
+        let own = self.connections.range((process, 0)..=(process, u64::MAX));
+        own.map(|(_, number)| *number)
+    }
+}
+
+impl Adopter {
+    fn shared(&self) -> io::Result<Arc<Shared>> {
+        let stopped = || io::Error::other("the node has stopped");
+        self.0.upgrade().ok_or_else(stopped)
+    }
+
+    fn files(&self) -> io::Result<Files> {
+        Ok(Files::new(self.shared()?.directory()))
+    }
+
+    /// Fails unless a copy of this size fits on the disk.
+    #[allow(clippy::useless_conversion, reason = "the types depend on the system")]
+    pub(crate) fn check_room(&self, bytes: u64) -> io::Result<()> {
+        let disk = nix::sys::statvfs::statvfs(self.files()?.path())?;
+        let free = u64::from(disk.blocks_available()) * u64::from(disk.fragment_size());
+        let needed = bytes.saturating_add(RESERVE_BYTES);
+        // Some file systems report no size at all.
+        if free >= needed || disk.blocks() == 0 {
+            return Ok(());
+        }
+        let [needed, free] = [needed, free].map(|bytes| bytes >> 20);
+        let text =
+            format!("the disk is full: the copy needs {needed} MiB, but {free} MiB are free");
+        Err(io::Error::new(ErrorKind::StorageFull, text))
+    }
+
+    /// Writes a copy beside the snapshot of a process, and returns what the file then holds.
+    pub(crate) fn stage(&self, address: &str, snapshot: Vec<u8>) -> io::Result<Vec<u8>> {
+        self.check_room(snapshot.len() as u64)?;
+        let (files, name) = (self.files()?, staged_name(address));
+        files.replace(&name, &snapshot)?;
+        drop(snapshot);
+        files.read(&name)
+    }
+
+    /// Removes whatever [`Adopter::stage`] has left, in this run or an earlier one.
+    pub(crate) fn discard(&self, address: &str) {
+        let (Ok(files), name) = (self.files(), staged_name(address)) else {
+            return;
+        };
+        for name in [format!("{name}{UNFINISHED}"), name] {
+            // Usually there is none.
+            let _ = std::fs::remove_file(files.path().join(name));
+        }
+    }
+
+    /// Makes the staged copy the snapshot, once no compaction is running. After an error, nobody knows which of the two a
+    /// restart would find.
+    pub(crate) fn adopt(&self, address: &str, epoch: u64) -> io::Result<()> {
+        let shared = self.shared()?;
+        let mut epochs = shared.adoptions.lock();
+        epochs.insert(address.to_owned(), epoch);
+        let files = Files::new(shared.directory());
+        files.rename(&staged_name(address), &snapshot_name(address))
+    }
+
+    /// Has files replaced that turned out to be damaged while they were sent.
+    pub(crate) fn report_damage(&self, problem: &str) {
+        if let Ok(shared) = self.shared() {
+            shared.found_damage(&format!("found damaged files: {problem}"));
+        }
+    }
+}
+
+/// Like other unconfirmed snapshots, it begins with `next-`. No address is escaped as `%copy`.
+fn staged_name(address: &str) -> String {
+    snapshot_name(address).replacen("snapshot", "next", 1) + "%copy"
+}
