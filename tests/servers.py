@@ -21,6 +21,7 @@ SHORT = {
     "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 2 --patience 120"],
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
+    "disks": ["tests/disks.py --rounds 5"],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or test_queue'"
     ],
@@ -38,6 +39,7 @@ SIDE_BY_SIDE = 4
 # What `all` adds, one script at a time.
 LONG = {
     "suites": [f"{ZOOKEEPER}/kazoo_suite.py --attempts 3", f"{SIMPLEKV}/redis_suite.py target/tools/redis"],
+    "damage": ["tests/disks.py --rounds 40 --seed 2"],
     "queues": [f"{SIMPLEKV}/queues.py"],
     "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
     "zookeeper": [

@@ -27,6 +27,9 @@ Examples:
   Restore one member while the others are running:
     pasc restore cluster.toml monday.backup --name n2 --rejoin
 
+  Keep what is left of a single node whose files are damaged:
+    pasc restore cluster.toml data/n1 --salvage --replace
+
   For `pasc serve`, add `--restore` to the usual options:
     pasc serve zookeeper --config zoo.cfg --restore monday.backup";
 
@@ -73,6 +76,9 @@ pub(crate) struct RestoreArgs {
     /// Return to the running cluster that the backup came from, instead of founding a new one
     #[arg(long)]
     pub(crate) rejoin: bool,
+    /// Keep everything before the damage in a directory or backup, and say what is lost
+    #[arg(long)]
+    pub(crate) salvage: bool,
     /// Move existing state aside, to NODE.replaced-N
     #[arg(long)]
     pub(crate) replace: bool,
@@ -160,7 +166,10 @@ fn warn_of_gaps(archive: &Archive) {
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Code, Failed> {
     let plan = &cluster::plan(&args.cluster, &args.set)?;
     let nodes = &chosen_nodes(plan, args)?;
-    let archive = &Archive::open(plan, &args.backup)?;
+    let archive = &match args.salvage {
+        true => Archive::salvage(plan, &args.backup)?,
+        false => Archive::open(plan, &args.backup)?,
+    };
     let restore = Restore {
         plan,
         archive,

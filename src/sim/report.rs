@@ -26,7 +26,7 @@ impl Verdict {
 }
 
 /// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: [(&str, &str); 36] = [
+const COUNTS: [(&str, &str); 40] = [
     ("crashes", "node crashes"),
     ("partitions", "network partitions"),
     ("lost", "messages lost by the network"),
@@ -37,6 +37,10 @@ const COUNTS: [(&str, &str); 36] = [
     ("hung_disks", "hung disks"),
     ("one_way", "lasting one-way partitions"),
     ("lost_disks", "lost disks"),
+    ("power_cuts", "power cuts"),
+    ("damaged_disks", "damaged disks"),
+    ("salvages", "- the node salvaged a part"),
+    ("total_losses", "- the node started empty"),
     ("stale_disks", "stale disks"),
     ("restores", "restores from a backup"),
     ("clock_steps", "clock steps"),

@@ -43,7 +43,7 @@ def fill_disk(servers):
         while count < MOST_NODES:
             assert create(client, count) == 0
             count += 1
-    wait_for("the error message", lambda: any("No space left on device" in server.log() for server in servers))
+    wait_for("the error message", lambda: any("the disk is full" in server.log() for server in servers))
     return count
 
 

@@ -1,15 +1,17 @@
 //! Opens a backup file, or the data directory of a stopped node, for reading.
 
-use crate::load::{kinds_on, load_part};
+use crate::load::{kinds_on, load_part, load_with_loss};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_host::disk::{Append, Disk};
-use pasc_host::log::MARK;
+use pasc_host::log::{MARK, Unusable};
+use pasc_host::verify::verify;
 use pasc_node::backup::format::{self, Item, Part};
 use pasc_node::backup::saved_node;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
+use std::io::{self, BufReader, ErrorKind, Read, Seek};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::UNIX_EPOCH;
@@ -28,14 +30,33 @@ pub struct Saved {
     /// What is known about it.
     pub part: Part,
     pub(crate) files: Files,
+    /// Whether loading stops at the first damage, instead of failing.
+    pub(crate) salvages: bool,
 }
 
 impl Archive {
     /// Reads a file once from end to end, or opens the files of a directory.
     pub fn open(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
+        Archive::open_as(plan, path, false)
+    }
+
+    /// Like [`Archive::open`], but keeps what comes before any damage. The gaps say what is lost.
+    pub fn salvage(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
+        let mut archive = Archive::open_as(plan, path, true)?;
+        for saved in &archive.parts {
+            let loss = load_with_loss(plan, saved)
+                .map_err(|error| archive.error(error))?
+                .1;
+            let gap = format!("{} was salvaged. {loss}", saved.part.node);
+            archive.gaps.push(gap);
+        }
+        Ok(archive)
+    }
+
+    fn open_as(plan: &Plan, path: &Path, salvages: bool) -> Result<Archive, Failed> {
         let opened = match path.is_dir() {
-            true => open_directory(plan, path),
-            false => open_file(path),
+            true => open_directory(plan, path, salvages),
+            false => open_file(path, salvages),
         };
         opened.map_err(|error| Failed::file(path.display(), pasc_traces::reason(&error)))
     }
@@ -45,7 +66,7 @@ impl Archive {
     }
 }
 
-fn open_file(path: &Path) -> io::Result<Archive> {
+fn open_file(path: &Path, salvages: bool) -> io::Result<Archive> {
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("a backup must be a regular file"));
     }
@@ -60,11 +81,19 @@ fn open_file(path: &Path) -> io::Result<Archive> {
         };
         let mut files = Files::default();
         for (name, length) in &part.files {
-            let extent = (file.clone(), input.stream_position()?, *length);
-            format::read_file(&mut input, *length, &mut io::sink())?;
-            files.0.insert(name.clone(), extent);
+            let start = input.stream_position()?;
+            let read = format::read_file(&mut input, *length, &mut io::sink());
+            // The node's own checksums tell where in the file the damage is.
+            if !salvages || input.stream_position()? - start <= *length {
+                read?;
+            }
+            files.0.insert(name.clone(), (file.clone(), start, *length));
         }
-        parts.push(Saved { part, files });
+        parts.push(Saved {
+            part,
+            files,
+            salvages,
+        });
     };
     if parts.is_empty() || end.parts != parts.len() || input.read(&mut [0])? > 0 {
         return Err(format::damaged());
@@ -76,15 +105,38 @@ fn open_file(path: &Path) -> io::Result<Archive> {
     })
 }
 
-fn open_directory(plan: &Plan, path: &Path) -> io::Result<Archive> {
-    let Ok(mark) = fs::metadata(path.join(MARK)) else {
+fn open_directory(plan: &Plan, path: &Path, salvages: bool) -> io::Result<Archive> {
+    let has_files = salvages && pasc_node::has_state(path)?;
+    let Ok(mark) = fs::metadata(if has_files {
+        path.into()
+    } else {
+        path.join(MARK)
+    }) else {
         return Err(io::Error::other(format!(
             "this is not the directory of a node, which has the files `{MARK}` and `snapshot-…`"
         )));
     };
     let files = Files::of_directory(path)?;
-    let by_name = || Some(path.file_name()?.to_str()?.to_owned());
-    let node = saved_node(&files)?.or_else(by_name).unwrap_or_default();
+    let by_name = || {
+        Some(
+            path.file_name()?
+                .to_str()?
+                .split(".damaged-")
+                .next()?
+                .to_owned(),
+        )
+    };
+    let only = || {
+        plan.members
+            .nodes
+            .first()
+            .filter(|_| plan.members.nodes.len() == 1)
+    };
+    let node = match saved_node(&files) {
+        Err(_) if salvages => only().cloned(),
+        node => node?,
+    };
+    let node = node.or_else(by_name).unwrap_or_default();
     let Some(index) = plan.members.nodes.iter().position(|name| *name == node) else {
         let text = format!("it belongs to the node `{node}`, which the cluster file does not have");
         return Err(io::Error::other(text));
@@ -96,7 +148,11 @@ fn open_directory(plan: &Plan, path: &Path) -> io::Result<Archive> {
         kinds: kinds_on(plan, index),
         ..Part::default()
     };
-    let mut saved = Saved { part, files };
+    let mut saved = Saved {
+        part,
+        files,
+        salvages,
+    };
     saved.part.verdict.is_replica = load_part(plan, &saved)?.is_replica()?;
     let gap = format!(
         "it is the directory of {}, which may have been behind the other nodes",
@@ -109,11 +165,15 @@ fn open_directory(plan: &Plan, path: &Path) -> io::Result<Archive> {
     })
 }
 
-/// A directory that can only be read, one file at a time. Each file is an open file, an offset and a length.
+/// A directory that can only be read. Each file is an open file, an offset and a length.
 #[derive(Clone, Default)]
 pub(crate) struct Files(BTreeMap<String, (Rc<File>, u64, u64)>);
 
 impl Files {
+    fn open_extent(&self, name: &str) -> Extent {
+        Extent(self.0.get(name).cloned())
+    }
+
     /// The files stay readable if a restore moves their directory aside.
     fn of_directory(path: &Path) -> io::Result<Files> {
         let directory = File::open(path)?;
@@ -131,6 +191,28 @@ impl Files {
     }
 }
 
+impl Saved {
+    /// Checks that a restart could read the files, without loading them.
+    pub(crate) fn verify(&self) -> Result<(), Unusable> {
+        let names = self.part.files.iter().map(|(name, _)| name);
+        let open = |name: &String| (name.clone(), self.files.open_extent(name));
+        verify(names.map(open))
+    }
+}
+
+/// A file among [`Files`], with its own position.
+struct Extent(Option<(Rc<File>, u64, u64)>);
+
+impl Read for Extent {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let (file, offset, length) = self.0.as_mut().ok_or(ErrorKind::NotFound)?;
+        let most = into.len().min(*length as usize);
+        let count = file.read_at(&mut into[..most], *offset)?;
+        (*offset, *length) = (*offset + count as u64, *length - count as u64);
+        Ok(count)
+    }
+}
+
 impl Disk for Files {
     type File = ReadOnly;
 
@@ -139,10 +221,8 @@ impl Disk for Files {
     }
 
     fn reader(&self, name: &str) -> io::Result<impl Read> {
-        let (file, offset, length) = self.0.get(name).ok_or(ErrorKind::NotFound)?;
-        let mut file: &File = file;
-        file.seek(SeekFrom::Start(*offset))?;
-        Ok(file.take(*length))
+        self.0.get(name).ok_or(ErrorKind::NotFound)?;
+        Ok(self.open_extent(name))
     }
 
     fn replace(&self, _: &str, _: &[u8]) -> io::Result<()> {

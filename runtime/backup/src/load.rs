@@ -67,6 +67,11 @@ pub fn check(plan: &Plan, archive: &Archive, saved: &Saved) -> Result<Vec<Figure
 }
 
 pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> io::Result<Offline> {
+    load_with_loss(plan, saved).map(|(offline, _)| offline)
+}
+
+/// Also returns what is lost, if the part is salvaged.
+pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> io::Result<(Offline, String)> {
     let mut heirs = Vec::new();
     for (address, kind) in &saved.part.kinds {
         let member = member_for(plan, address, kind)?;
@@ -79,7 +84,15 @@ pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> io::Result<Offline> {
         };
         heirs.push((address.as_str(), origin));
     }
-    Offline::load(&saved.files, &saved.part.node, &heirs)
+    load_heirs(saved, &heirs)
+}
+
+pub(crate) fn load_heirs(saved: &Saved, heirs: &[(&str, Origin)]) -> io::Result<(Offline, String)> {
+    let (files, node) = (&saved.files, &saved.part.node);
+    match saved.salvages {
+        true => Offline::salvage(files, node, heirs),
+        false => Ok((Offline::load(files, node, heirs)?, String::new())),
+    }
 }
 
 /// The process of this kind that has this address, or else any other.

@@ -1,7 +1,7 @@
 //! Writes the data directories of nodes from a backup. State that is already there is never deleted, only moved aside.
 
 use crate::archive::{Archive, Saved};
-use crate::load::{is_subset, kinds_on, load_part};
+use crate::load::{is_subset, kinds_on, load_heirs, load_part};
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
 use pasc_node::{Lineage, Offline, has_state, set_state_aside};
@@ -168,7 +168,8 @@ impl<'r> Restore<'r> {
         })
     }
 
-    fn take_over(&self, node: usize, Saved { part, files }: &Saved) -> io::Result<Offline> {
+    fn take_over(&self, node: usize, saved: &Saved) -> io::Result<Offline> {
+        let part = &saved.part;
         let (kinds, mut heirs) = (kinds_on(self.plan, node), Vec::new());
         for resident in self.plan.residents(node) {
             let own = resident.address();
@@ -176,7 +177,7 @@ impl<'r> Restore<'r> {
             let found = same.find(|(address, _)| part.verdict.is_replica || **address == own);
             heirs.extend(found.map(|(address, _)| (address.as_str(), resident.origin)));
         }
-        let mut offline = Offline::load(files, &part.node, &heirs)?;
+        let (mut offline, _) = load_heirs(saved, &heirs)?;
         offline.restore(!self.rejoins)?;
         Ok(offline)
     }

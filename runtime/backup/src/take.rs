@@ -56,6 +56,16 @@ impl Take<'_> {
         end.and_then(|()| output.file.sync_all()).map_err(failed)?;
 
         let archive = Archive::open(self.plan, &temporary)?;
+        for saved in &archive.parts {
+            saved.verify().map_err(|problem| {
+                let node = &saved.part.node;
+                let text = format!(
+                    "no backup was written, because the files of {node} are damaged: {problem}. \
+                     Check its disk; the node replaces them at its next check, or ask another with `--name`"
+                );
+                Failed::new(Code::Io, text)
+            })?;
+        }
         let loaded = archive.parts.iter().filter(|_| self.loads);
         let figures = loaded.map(|saved| check(self.plan, &archive, saved));
         let figures = figures.collect::<Result<_, _>>()?;

@@ -16,9 +16,8 @@ use std::hint::black_box;
 use std::io::{self, ErrorKind, Read};
 use std::ops::Range;
 
-/// What names of snapshots begin with, and those of snapshots that are not known to be intact yet.
+/// What names of snapshots begin with.
 const SNAPSHOT: &str = "snapshot-";
-const NEXT: &str = "next-";
 /// The CRC-32 of any bytes that end with their own CRC-32.
 pub(crate) const RESIDUE: u32 = 0x2144_df1c;
 
@@ -98,13 +97,7 @@ pub fn write_snapshot<D: Disk>(disk: &D, address: &str, machine: &mut Machine) -
 /// Replaces the old snapshot, but only after the new one has been read back intact.
 fn replace_snapshot<D: Disk>(disk: &D, address: &str, snapshot: &[u8]) -> Result<(), Lost> {
     let name = snapshot_name(address);
-    let next = name.replacen(SNAPSHOT, NEXT, 1);
-    let written = disk.replace(&next, snapshot).and_then(|()| {
-        let is_intact = crc_of(disk.reader(&next)?)? == RESIDUE;
-        let damaged = || io::Error::other("it was damaged before it was written");
-        is_intact.then_some(()).ok_or_else(damaged)?;
-        disk.rename(&next, &name)
-    });
+    let written = disk.replace_checked(&name, snapshot, &|file| Ok(crc_of(file)? == RESIDUE));
     written.map_err(|error| Unusable::Io(name, error).into())
 }
 

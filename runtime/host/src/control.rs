@@ -59,6 +59,8 @@ pub struct Control {
     backup_verdict: Option<u64>,
     restored: Option<u64>,
     founding: Option<u64>,
+    data_lost: Option<u64>,
+    disk_full: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -81,6 +83,8 @@ impl Control {
             ),
             restored: find("Restored", &[("is_new_cluster", Some(&Type::Bool))]),
             founding: find("Founding", &[]),
+            data_lost: find("DataLost", &[("is_certain", Some(&Type::Bool))]),
+            disk_full: find("DiskFull", &[("is_full", Some(&Type::Bool))]),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -137,6 +141,21 @@ impl Control {
     /// The input that allows a process to start a new cluster with a majority of its members.
     pub fn founding(&self, to: &str) -> Option<Vec<u8>> {
         input(self.founding, to, &[])
+    }
+
+    /// The input that tells a process that it has lost changes that it had saved, or may have.
+    pub fn data_lost(&self, to: &str, is_certain: bool) -> Option<Vec<u8>> {
+        input(self.data_lost, to, &[is_certain.into()])
+    }
+
+    /// Whether the program can get lost data back from other replicas, which it says by declaring `DataLost`.
+    pub fn heals(&self) -> bool {
+        self.data_lost.is_some()
+    }
+
+    /// The input that tells a process that the disk has become full, or has room again.
+    pub fn disk_full(&self, to: &str, is_full: bool) -> Option<Vec<u8>> {
+        input(self.disk_full, to, &[is_full.into()])
     }
 
     /// Reads an output that is addressed to the host.

@@ -7,6 +7,8 @@
 //! | `machine.rs` | the one place that knows how the machine is called |
 //! | `process.rs`, `timers.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
+//! | `mark.rs` | a host knows whether the end of its log is certain |
+//! | `salvage.rs` | damaged files give up everything before the damage |
 //! | `commit.rs` | an output waits for exactly the changes before it |
 //! | `deferred.rs` | volatile changes that nobody waits for are saved late, and only their last values |
 //! | `compact.rs` | the log stays bounded while processes go on |
@@ -33,9 +35,11 @@ pub mod disk;
 pub mod guard;
 pub mod log;
 pub mod machine;
+pub mod mark;
 pub mod members;
 pub mod memory;
 pub mod process;
+pub mod salvage;
 mod span;
 pub mod store;
 pub mod timers;

@@ -13,6 +13,7 @@
 
 use crate::batch::{Entry, Sealed};
 use crate::disk::Disk;
+use crate::guard::Damaged;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -34,7 +35,7 @@ pub fn name(file: u64) -> String {
     format!("{PREFIX}{file}")
 }
 
-/// The content of [`MARK`].
+/// The content of [`MARK`] after a host has stopped; see [`crate::mark`].
 pub fn mark(synced: u64) -> [u8; 12] {
     let mut bytes = [0; 12];
     bytes[..8].copy_from_slice(&synced.to_le_bytes());
@@ -68,6 +69,7 @@ pub enum Unusable {
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Unusable::Damaged { file, offset: 0 } => write!(f, "`{file}` is damaged"),
             Unusable::Damaged { file, offset } => {
                 write!(
                     f,
@@ -167,19 +169,31 @@ impl Stored {
         file: u64,
         is_right: impl Fn(&Stored) -> bool,
     ) -> io::Result<()> {
+        match Stored::begins(&mut disk.reader(&name(file))?, is_right)? {
+            true => Ok(()),
+            false => Err(Damaged("the header of the log").into()),
+        }
+    }
+
+    /// Whether a file begins with an intact header that is right.
+    pub(crate) fn begins(
+        mut file: &mut dyn Read,
+        is_right: impl Fn(&Stored) -> bool,
+    ) -> io::Result<bool> {
         let mut bytes = Vec::new();
-        read_item(&mut disk.reader(&name(file))?, &mut bytes)?;
-        match Stored::parse(&bytes) {
-            Some((stored, _)) if is_right(&stored) => Ok(()),
-            _ => {
-                let text = "it was damaged in memory before it was written";
-                Err(io::Error::new(ErrorKind::InvalidData, text))
-            }
+        read_item(&mut file, &mut bytes)?;
+        Ok(Stored::parse(&bytes).is_some_and(|(stored, _)| is_right(&stored)))
+    }
+
+    pub(crate) fn check_version(&self) -> Result<(), Unusable> {
+        match (1..=VERSION).contains(&self.header.version) {
+            true => Ok(()),
+            false => Err(Unusable::Version(name(self.header.file))),
         }
     }
 
     /// The header at the beginning of a file, and where the batches begin.
-    fn parse(bytes: &[u8]) -> Option<(Stored, usize)> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<(Stored, usize)> {
         let length = u32::from_le_bytes(*bytes.get(4..)?.first_chunk()?) as usize;
         let (content, crc) = bytes.get(..length)?.split_last_chunk::<4>()?;
         if !content.starts_with(&MAGIC) || crc32fast::hash(content) != u32::from_le_bytes(*crc) {
@@ -204,6 +218,36 @@ pub struct Segment {
 }
 
 impl Segment {
+    /// Takes the intact batches from `start` on, up to the batch `end`.
+    pub(crate) fn read(stored: Stored, start: usize, bytes: Vec<u8>, end: Option<u64>) -> Segment {
+        let (mut at, mut last) = (start, stored.header.after);
+        while end.is_none_or(|end| last < end)
+            && let Some(batch) = Sealed::parse(&bytes[at..])
+            && batch.number == last + 1
+        {
+            last = batch.number;
+            at += batch.bytes.len();
+        }
+        Segment {
+            header: stored.header,
+            epochs: stored.epochs,
+            bytes,
+            batches: start..at,
+            last,
+        }
+    }
+
+    pub(crate) fn last(&self) -> u64 {
+        self.last
+    }
+
+    /// Drops the batches after this one, which the next file repeats.
+    pub(crate) fn end_at(&mut self, last: u64) {
+        let kept = self.batches().take_while(|batch| batch.number <= last);
+        self.batches.end = self.batches.start + kept.map(|it| it.bytes.len()).sum::<usize>();
+        self.last = last;
+    }
+
     /// The batches that count.
     pub fn batches(&self) -> impl Iterator<Item = Sealed<'_>> {
         let mut rest = &self.bytes[self.batches.clone()];
@@ -352,10 +396,7 @@ impl Log {
             return Err(Unusable::Missing(name(1)));
         }
         // A mark that cannot be read is no mark.
-        let synced = mark.and_then(|bytes| {
-            let number = u64::from_le_bytes(*bytes.first_chunk()?);
-            (bytes == self::mark(number)).then_some(number)
-        });
+        let synced = mark.and_then(|bytes| crate::mark::synced(&bytes));
         let mut files = Vec::new();
         for number in numbers {
             let name = name(number);
@@ -363,9 +404,7 @@ impl Log {
                 .read(&name)
                 .map_err(|e| Unusable::Io(name.clone(), e))?;
             let (stored, start) = Stored::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
-            if !(1..=VERSION).contains(&stored.header.version) {
-                return Err(Unusable::Version(name));
-            }
+            stored.check_version()?;
             files.push((stored, start, bytes));
         }
         Log::of(files, synced.unwrap_or(0))
@@ -381,36 +420,23 @@ impl Log {
             segments: Vec::new(),
             synced,
         };
-        for (index, (Stored { header, epochs }, start, bytes)) in files.into_iter().enumerate() {
+        for (index, (stored, start, bytes)) in files.into_iter().enumerate() {
             let end = ends.get(index).copied();
-            let mut at = start;
-            let mut last = header.after;
-            log.synced = log.synced.max(last);
-            while end.is_none_or(|end| last < end)
-                && let Some(batch) = Sealed::parse(&bytes[at..])
-                && batch.number == last + 1
-            {
-                log.synced = log.synced.max(last);
-                last = batch.number;
-                at += batch.bytes.len();
-            }
-            let synced = end.unwrap_or(log.synced);
-            let later = || Sealed::find(&bytes[at..], last + 1).is_some();
-            if last < synced || end.is_none() && later() {
-                let file = name(header.file);
-                return Err(match at == bytes.len() {
+            let segment = Segment::read(stored, start, bytes, end);
+            let (last, offset) = (segment.last, segment.batches.end);
+            // Each batch shows that the one before it was synced.
+            let witnessed = segment.header.after.max(last.saturating_sub(1));
+            log.synced = log.synced.max(witnessed);
+            let rest = &segment.bytes[offset..];
+            let has_later = || Sealed::find(rest, last + 1).is_some();
+            if last < end.unwrap_or(log.synced) || end.is_none() && has_later() {
+                let file = name(segment.header.file);
+                return Err(match rest.is_empty() {
                     true => Unusable::Cut(file),
-                    false => Unusable::Damaged { file, offset: at },
+                    false => Unusable::Damaged { file, offset },
                 });
             }
-            let batches = start..at;
-            log.segments.push(Segment {
-                header,
-                epochs,
-                bytes,
-                batches,
-                last,
-            });
+            log.segments.push(segment);
         }
         Ok(log)
     }

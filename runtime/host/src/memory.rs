@@ -175,6 +175,13 @@ impl Append for Open {
         })
     }
 
+    fn holds(&mut self, offset: u64, bytes: &[u8]) -> io::Result<bool> {
+        let files = self.disk.files.borrow();
+        let rest = files.get(&self.name);
+        let rest = rest.and_then(|file| file.content.get(offset as usize..));
+        Ok(rest.is_some_and(|rest| rest.starts_with(bytes)))
+    }
+
     fn note(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.change(|file| file.write(0, bytes))
     }

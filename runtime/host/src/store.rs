@@ -4,6 +4,7 @@ use crate::batch::{Batch, Entry, Sealed};
 use crate::disk::{Append, Disk};
 use crate::guard::{Damaged, Guarded};
 use crate::log::{Header, Log, MARK, SPARE, Stored, Unusable, mark, name};
+use crate::mark::{self, Cache};
 use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::io::{self, ErrorKind};
@@ -20,6 +21,33 @@ fn seal(batch: &mut Batch, number: u64, same: u64) -> io::Result<&[u8]> {
     }
 }
 
+/// Creates a file of the log. It gets its name only if its header reads back right, because a bit may have flipped before
+/// the header got its CRC.
+fn create<D: Disk>(disk: &D, stored: &Stored, bytes: &[u8]) -> io::Result<()> {
+    let is_right = |file: &mut dyn io::Read| Stored::begins(file, |read| read == stored);
+    disk.replace_checked(&name(stored.header.file), bytes, &is_right)
+}
+
+fn mark_of(last: u64, same: u64, run: Option<Run>, is_cached: bool) -> Vec<u8> {
+    match run {
+        Some(run) => {
+            let cache = run.cache.filter(|_| is_cached && run.is_end_certain);
+            mark::running(last, same, cache)
+        }
+        None => [&mark(last)[..8], &mark(same)[8..]].concat(),
+    }
+}
+
+/// What a host that keeps a [running mark](crate::mark) knows at its start.
+#[derive(Clone, Copy)]
+#[doc(hidden)]
+pub struct Run {
+    /// That of the present system, if it is known.
+    pub cache: Option<Cache>,
+    /// If not, the mark keeps the doubt until the first batch, in which the processes can take note of it.
+    pub is_end_certain: bool,
+}
+
 /// The log of a host, open for writing.
 pub struct Store<D: Disk> {
     disk: D,
@@ -34,6 +62,7 @@ pub struct Store<D: Disk> {
     before: u64,
     /// How many bytes the current file has.
     length: u64,
+    run: Option<Run>,
 }
 
 impl<D: Disk> Store<D> {
@@ -44,6 +73,18 @@ impl<D: Disk> Store<D> {
         log: &Log,
         processes: Vec<String>,
         connections: Vec<(usize, u64)>,
+    ) -> Result<Store<D>, Unusable> {
+        Store::begin_run(disk, log, processes, connections, None)
+    }
+
+    /// Like [`Store::begin`]. With a `run`, the host must also call [`Store::sync_mark`] and [`Store::stop`].
+    #[doc(hidden)]
+    pub fn begin_run(
+        disk: D,
+        log: &Log,
+        processes: Vec<String>,
+        connections: Vec<(usize, u64)>,
+        run: Option<Run>,
     ) -> Result<Store<D>, Unusable> {
         let last = log.last();
         let synced = log.synced.min(last);
@@ -78,11 +119,11 @@ impl<D: Disk> Store<D> {
         if repeated != last {
             return Err(Unusable::Memory(name));
         }
-        disk.replace(&name, &bytes).map_err(failed)?;
-        Stored::check(&disk, header.file, |read| *read == stored).map_err(failed)?;
-        let noted = disk.replace(MARK, &mark(last));
-        noted.map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
-        Ok(Store {
+        create(&disk, &stored, &bytes).map_err(failed)?;
+        let mark_failed = |error| Unusable::Io(MARK.to_owned(), error);
+        let noted = disk.replace(MARK, &mark_of(last, black_box(log).last(), run, false));
+        noted.map_err(mark_failed)?;
+        let mut store = Store {
             file: disk.open(&name, bytes.len()).map_err(failed)?,
             mark: disk.open(MARK, 0).map_err(failed)?,
             disk,
@@ -92,22 +133,58 @@ impl<D: Disk> Store<D> {
             last,
             before: !last,
             length: bytes.len() as u64,
-        })
+            run,
+        };
+        if run.is_some() {
+            store.note_mark(true).map_err(mark_failed)?;
+        }
+        Ok(store)
     }
 
-    /// Returns once the batch is on the disk. After an error the log must be recovered before it is used again. An error
-    /// of the kind `InvalidData` means that memory was damaged.
+    fn mark_bytes(&self, is_cached: bool) -> Vec<u8> {
+        mark_of(self.last, !self.before, self.run, is_cached)
+    }
+
+    fn note_mark(&mut self, is_cached: bool) -> io::Result<()> {
+        self.mark.note(&self.mark_bytes(is_cached))
+    }
+
+    /// Gets the mark to the disk, so that after a power cut only later batches are in doubt.
+    #[doc(hidden)]
+    pub fn sync_mark(&mut self) -> io::Result<()> {
+        // A mark that a backup has linked must not change.
+        if self.mark.links()? == 1 {
+            self.note_mark(false)?;
+            self.mark.sync()?;
+            self.note_mark(true)?;
+        }
+        Ok(())
+    }
+
+    /// Notes on the disk that the log ends here, unless its end was in doubt and no batch has been added since.
+    #[doc(hidden)]
+    pub fn stop(mut self) -> io::Result<()> {
+        self.run.take_if(|run| run.is_end_certain);
+        self.disk.replace(MARK, &self.mark_bytes(false))
+    }
+
+    /// Returns once the batch is on the disk, and has been found in its place. After an error the log must be recovered before
+    /// it is used again. An error of the kind `InvalidData` means that memory was damaged.
     pub fn commit(&mut self, batch: &mut Batch) -> io::Result<()> {
         if self.mark.links()? != 1 {
             // Leave the files to the backup that has linked them. Its mark must not get ahead of its log.
             // A compaction may be running, and may replace the spare file at any moment.
             self.start_file(self.connections(), false)?;
-            self.disk.replace(MARK, &mark(self.last))?;
+            self.disk.replace(MARK, &self.mark_bytes(false))?;
             self.mark = self.disk.open(MARK, 0)?;
         }
         let bytes = seal(batch, self.last + 1, (!self.before).wrapping_add(1))?;
         self.file.append(bytes)?;
         self.file.sync()?;
+        if !self.file.holds(self.length, bytes)? {
+            let text = "a batch is not where it was written, or it has changed";
+            return Err(io::Error::new(ErrorKind::InvalidData, text));
+        }
         // What was written is what is still here. If that is damaged, recovery passes it over, so nobody must know of it.
         let Some(sealed) = Sealed::parse(bytes).filter(|_| self.last == !self.before) else {
             let text = "a record was damaged in memory before it was written";
@@ -117,7 +194,10 @@ impl<D: Disk> Store<D> {
         self.length += bytes.len() as u64;
         self.last += 1;
         self.before = !self.last;
-        self.mark.note(&mark(self.last))
+        if let Some(run) = &mut self.run {
+            run.is_end_certain = true;
+        }
+        self.note_mark(true)
     }
 
     fn track(&mut self, batch: Sealed) -> io::Result<()> {
@@ -138,7 +218,7 @@ impl<D: Disk> Store<D> {
         self.connections.iter().copied().collect()
     }
 
-    /// Whether somebody has deleted the current file, so that whatever is written to it is lost.
+    /// Whether somebody has deleted or moved the current file, so that whatever is written to it is lost.
     pub fn is_deleted(&self) -> io::Result<bool> {
         Ok(self.file.links()? == 0)
     }
@@ -186,9 +266,12 @@ impl<D: Disk> Store<D> {
             let mut spare = self.disk.open(SPARE, 0)?;
             spare.append(&bytes)?;
             spare.sync()?;
+            if !Stored::begins(&mut self.disk.reader(SPARE)?, |read| *read == stored)? {
+                return Err(Damaged("the header of the log").into());
+            }
             self.disk.rename(SPARE, &name)?;
         } else {
-            self.disk.replace(&name, &bytes)?;
+            create(&self.disk, &stored, &bytes)?;
         }
         Stored::check(&self.disk, file, |read| *read == stored)?;
         self.file = self.disk.open(&name, bytes.len())?;

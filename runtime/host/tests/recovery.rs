@@ -12,9 +12,11 @@ use pasc_host::config::ModeName;
 use pasc_host::disk::Disk;
 use pasc_host::log::{Log, MARK, SPARE, name};
 use pasc_host::machine::{End, Machine};
+use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::memory::Memory;
 use pasc_host::process::Hosted;
-use pasc_host::store::Store;
+use pasc_host::salvage::Salvage;
+use pasc_host::store::{Run, Store};
 use pasc_lang::SourceFile;
 use pasc_vm::Value;
 use pasc_vm::frame::{Header, build};
@@ -49,6 +51,11 @@ struct Host {
 impl Host {
     /// Begins, or goes on where the last one ended. The error is what a user is told.
     fn start(disk: &Memory, origin: &Origin) -> Result<Host, String> {
+        Host::start_in(disk, origin, None)
+    }
+
+    /// With a cache, it keeps the mark of a running host.
+    fn start_in(disk: &Memory, origin: &Origin, cache: Option<Cache>) -> Result<Host, String> {
         let mut log = Log::read(disk).map_err(|error| error.to_string())?;
         if log.segments.is_empty() {
             log = Log::new(u64::MAX);
@@ -62,7 +69,12 @@ impl Host {
             machine
         };
         let addresses = vec!["sum".to_owned()];
-        let store = Store::begin(disk.clone(), &log, addresses, Vec::new());
+        let is_end_certain = log.segments.is_empty() || is_end_certain(disk, &log, cache);
+        let run = cache.map(|_| Run {
+            cache,
+            is_end_certain,
+        });
+        let store = Store::begin_run(disk.clone(), &log, addresses, Vec::new(), run);
         Ok(Host {
             process: Hosted::new(machine).unwrap(),
             store: store.map_err(|error| error.to_string())?,
@@ -92,13 +104,17 @@ impl Host {
     }
 
     fn sum(&mut self) -> i64 {
-        match self.process.machine().state().unwrap() {
-            Value::Record(variables) => match variables[0] {
-                Value::Int(sum) => sum,
-                _ => panic!("no sum"),
-            },
-            _ => panic!("no state"),
-        }
+        sum_of(self.process.machine())
+    }
+}
+
+fn sum_of(machine: &mut Machine) -> i64 {
+    match machine.state().unwrap() {
+        Value::Record(variables) => match variables[0] {
+            Value::Int(sum) => sum,
+            _ => panic!("no sum"),
+        },
+        _ => panic!("no state"),
     }
 }
 
@@ -338,5 +354,76 @@ fn damage_in_a_reused_file_matters_only_in_the_new_part() {
         files.get_mut(&name(4)).unwrap()[at] ^= 1;
         let sum = Host::start(&Memory::of(files), &origin).map(|mut host| host.sum());
         assert_eq!(sum.ok(), (at >= new).then_some(answered), "byte {at}");
+    }
+}
+
+fn is_certain(disk: &Memory, cache: Option<Cache>) -> bool {
+    is_end_certain(disk, &Log::read(disk).unwrap(), cache)
+}
+
+#[test]
+fn the_end_of_a_log_is_in_doubt_exactly_if_the_cache_was_lost_while_its_host_ran() {
+    let (origin, disk) = (origin(), Memory::default());
+    let (cache, next_boot) = (Cache::new(1), Cache::new(2));
+    let mut host = Host::start_in(&disk, &origin, cache).unwrap();
+    host.add(&origin).unwrap();
+    host.store.sync_mark().unwrap();
+    assert!(is_certain(&disk, cache) && !is_certain(&disk, next_boot));
+    disk.lose_power();
+    assert!(!is_certain(&disk, cache));
+
+    // The doubt outlasts crashes and stops, until a batch can hold what the processes make of it.
+    Host::start_in(&disk, &origin, cache).unwrap();
+    let host = Host::start_in(&disk, &origin, cache).unwrap();
+    host.store.stop().unwrap();
+    assert!(!is_certain(&disk, cache));
+    let mut host = Host::start_in(&disk, &origin, cache).unwrap();
+    host.add(&origin).unwrap();
+    assert!(is_certain(&disk, cache));
+    host.store.stop().unwrap();
+    disk.lose_power();
+    assert!(is_certain(&disk, next_boot));
+}
+
+#[test]
+fn a_lost_end_is_refused_or_doubted_after_a_power_cut() {
+    let (origin, disk, cache) = (origin(), Memory::default(), Cache::new(1));
+    let mut host = Host::start_in(&disk, &origin, cache).unwrap();
+    (0..3).for_each(|_| host.add(&origin).unwrap());
+    host.store.sync_mark().unwrap();
+    let marked = host.store.length() as usize;
+    (0..3).for_each(|_| host.add(&origin).unwrap());
+    disk.lose_power();
+    for length in 0..host.store.length() as usize {
+        let mut files = disk.files();
+        files.get_mut(&name(1)).unwrap()[length..].fill(0);
+        let disk = Memory::of(files);
+        let is_certain = Log::read(&disk).map(|log| is_end_certain(&disk, &log, cache));
+        assert_eq!(is_certain.ok(), (length >= marked).then_some(false));
+    }
+}
+
+#[test]
+fn salvage_keeps_every_batch_before_the_damage() {
+    let (origin, disk, answered) = used();
+    let (files, log) = (disk.files(), Log::read(&disk).unwrap());
+    let mut before = 0;
+    for segment in &log.segments {
+        let name = name(segment.header.file);
+        let lengths: Vec<_> = segment.batches().map(|batch| batch.bytes.len()).collect();
+        let header = files[&name].len() - lengths.iter().sum::<usize>();
+        for at in 0..files[&name].len() {
+            let ends = (1..=lengths.len()).map(|count| lengths[..count].iter().sum::<usize>());
+            let expected = before + ends.filter(|end| header + end <= at).count() as i64;
+            let mut files = files.clone();
+            files.get_mut(&name).unwrap()[at] ^= 1 << (at % 8);
+            let disk = Memory::of(files);
+            let mut salvage = Salvage::read(&disk).unwrap();
+            let mut machines = salvage.load(&disk, &[("sum", origin.clone())]).unwrap();
+            assert_eq!(sum_of(&mut machines[0]), expected, "{name}, byte {at}");
+            let lost = salvage.lost_batches().unwrap_or(answered as u64);
+            assert_eq!(lost as i64, answered - expected, "{name}, byte {at}");
+        }
+        before += lengths.len() as i64;
     }
 }

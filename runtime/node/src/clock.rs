@@ -104,12 +104,17 @@ impl Clock {
 }
 
 fn reading() -> Reading {
-    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id");
     Reading {
-        boot: boot.ok().map(|id| id.trim().to_owned()),
+        boot: boot(),
         uptime: uptime(),
         wall: wall_time(),
     }
+}
+
+/// What tells this run of the operating system from all others. Only Linux has it.
+pub(crate) fn boot() -> Option<String> {
+    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id");
+    boot.ok().map(|id| id.trim().to_owned())
 }
 
 /// Includes the time in suspend, because leases run out on other machines meanwhile.

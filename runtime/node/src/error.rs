@@ -3,7 +3,7 @@
 use pasc_host::compact::Lost;
 use pasc_host::guard::Damaged;
 use pasc_host::log::{MARK, Unusable};
-use pasc_vm::recovery::RecoverError;
+use pasc_host::salvage::is_damage;
 use std::path::PathBuf;
 use std::{fmt, io};
 
@@ -39,8 +39,8 @@ impl fmt::Display for Failed {
             ),
             Failed::Lost(directory, lost) if is_damage(lost) => write!(
                 f,
-                "{}: {lost}. Nothing was changed. Put back what is missing, or restore a backup. \
-                 If the other nodes have the data, you can also move the directory aside and start again",
+                "{}: {lost}. Nothing was changed. Check the disk. Then put back what is missing, restore a backup, \
+                 or keep everything before the damage with `pasc restore --salvage`",
                 directory.display()
             ),
             Failed::Lost(directory, lost) => write!(f, "{}: {lost}", directory.display()),
@@ -48,20 +48,15 @@ impl fmt::Display for Failed {
     }
 }
 
-fn is_damage(lost: &Lost) -> bool {
-    use Unusable::{Cut, Damaged, Missing};
-    matches!(
-        lost,
-        Lost::Files(Damaged { .. } | Cut(_) | Missing(_)) | Lost::Process(_, RecoverError::Data(_))
-    )
-}
-
 impl Failed {
     /// Whether memory was damaged, so that only a restart helps.
     pub fn is_corruption(&self) -> bool {
         match self {
             Failed::Disk(error) => error.kind() == io::ErrorKind::InvalidData,
-            Failed::Lost(_, Lost::Files(unusable)) => matches!(unusable, Unusable::Memory(_)),
+            Failed::Lost(_, Lost::Files(unusable)) => match unusable {
+                Unusable::Io(_, error) => error.kind() == io::ErrorKind::InvalidData,
+                _ => matches!(unusable, Unusable::Memory(_)),
+            },
             _ => false,
         }
     }

@@ -53,6 +53,8 @@ pub struct Extras {
     pub bootstrap: bool,
     /// The residents, by index, whose volatile changes wait in memory for their next other change.
     pub deferring: Vec<usize>,
+    /// Whether other nodes have its data, so that it replaces damaged files at its start instead of refusing them.
+    pub heals: bool,
 }
 
 /// What a node does about damaged memory and files.

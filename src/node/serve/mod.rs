@@ -112,6 +112,7 @@ fn restore_nodes(
         backup: backup.to_owned(),
         name: layout.own_nodes.clone(),
         rejoin: args.rejoin,
+        salvage: args.salvage,
         replace: args.replace,
         set: args.optimise.settings(&args.set),
     })

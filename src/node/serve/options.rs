@@ -97,6 +97,9 @@ pub(crate) struct ServeArgs {
     /// With `--restore`: the other members are still running, and this one rejoins them
     #[arg(long, requires = "restore")]
     pub(super) rejoin: bool,
+    /// With `--restore`: keep everything before the damage in a directory or backup
+    #[arg(long, requires = "restore")]
+    pub(super) salvage: bool,
     /// With `--restore`: replace the state that the directory already has
     #[arg(long, requires = "restore")]
     pub(super) replace: bool,

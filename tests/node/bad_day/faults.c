@@ -1,6 +1,7 @@
 // Loaded into a node under test. Files in the directory $FAULTS switch faults on while it runs.
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -36,6 +37,22 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
 int fdatasync(int file) {
     while (fault("hung-disk")) usleep(10000);
     return syscall(SYS_fdatasync, file);
+}
+
+// A batch of the log finds no room, or goes astray once: nowhere, into the mark, with a flipped bit, or before a seek to the start.
+ssize_t write(int file, const void *bytes, size_t length) {
+    static int has_strayed;
+    int is_batch = length > 24 && !memcmp(bytes, "PSCB", 4);
+    if (is_batch && fault("full-disk")) return errno = ENOSPC, -1;
+    long stray = is_batch && !has_strayed ? fault("stray-write") : 0;
+    if (!stray) return syscall(SYS_write, file, bytes, length);
+    char path[4096];
+    snprintf(path, sizeof path, "%s/stray-write", getenv("FAULTS"));
+    has_strayed = !unlink(path);
+    syscall(SYS_write, stray == 1 ? -1 : stray == 2 ? open_fault("data/p1/synced", O_WRONLY | O_APPEND) : file, bytes, length);
+    if (stray == 3) pwrite(file, "\xff", 1, lseek(file, 0, SEEK_CUR) - length + 1);
+    if (stray == 4) lseek(file, 0, SEEK_SET);
+    return length;
 }
 
 // Lists the synced paths in the file `fsyncs`.

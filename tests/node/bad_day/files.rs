@@ -43,6 +43,7 @@ fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
         node.stop();
     }
     let (directory, mut recovered) = (cluster.data("p1"), 0);
+    fs::remove_file(directory.join("reserve")).unwrap();
     let all = contents(&directory);
     for subset in 1..1 << all.len() {
         fs::remove_dir_all(&directory).unwrap();

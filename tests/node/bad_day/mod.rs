@@ -1,5 +1,6 @@
 //! Nodes on a bad day. They run `probe.pasc`, and `faults.c` breaks their clock, disk, loop and name service.
 
+mod disks;
 mod files;
 mod hardware;
 mod links;

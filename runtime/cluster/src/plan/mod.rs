@@ -9,6 +9,7 @@ use pasc_console::exit::Failed;
 use pasc_host::cluster_file::{Additions, Config};
 use pasc_host::compact::Origin;
 use pasc_host::config::{Durability, Kind, check_socket};
+use pasc_host::control::Control;
 use pasc_host::members::{Member, Members, numbered};
 use pasc_node::{Extras, Level, Peer, Port, Resident, Setup};
 use pasc_traces::near::did_you_mean;
@@ -216,6 +217,16 @@ impl Plan {
         self.on(node).map(resident).collect()
     }
 
+    /// Whether a node has a process that can get lost data back, and another node has one of the same kind.
+    fn is_replica(&self, node: usize) -> bool {
+        self.on(node).any(|(own, kind)| {
+            let mut all = self.members.all.iter();
+            kind.durability != Durability::None
+                && Control::of(&self.programs[own.kind]).heals()
+                && all.any(|other| other.kind == own.kind && other.node != node)
+        })
+    }
+
     /// Everything that a node needs to start. `metrics` is an extra address for its metrics.
     pub fn setup(
         self,
@@ -232,6 +243,7 @@ impl Plan {
         extras.bootstrap = self.config.nodes.bootstrap;
         let defers = |(index, (_, kind)): (usize, (_, &Kind))| kind.defer_volatile.then_some(index);
         extras.deferring = self.on(node).enumerate().filter_map(defers).collect();
+        extras.heals = self.is_replica(node);
         let mut peers = Vec::new();
         for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
             let place = self.place(other)?;

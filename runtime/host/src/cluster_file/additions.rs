@@ -3,7 +3,8 @@
 //! Released programs build `Config` and its parts with struct literals, so these can never gain a field. Newer keys go
 //! into [`Additions`], which has the same shape as the file.
 
-use super::Config;
+use super::limits::MOST_FAULTS;
+use super::{Config, Range};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
@@ -18,11 +19,54 @@ const SHARED_TABLES: [&str; 13] = [
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct Additions {}
+pub struct Additions {
+    /// More keys of `[faults]`.
+    pub faults: DiskFaults,
+}
+
+/// How often in a simulated run the disks of nodes suffer.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DiskFaults {
+    /// One node loses power, or all do.
+    pub power_cuts: Range<u32>,
+    /// A block of one of a node's files is damaged.
+    pub damaged_disks: Range<u32>,
+}
+
+impl Default for DiskFaults {
+    fn default() -> DiskFaults {
+        DiskFaults {
+            power_cuts: Range::One(0),
+            damaged_disks: Range::One(0),
+        }
+    }
+}
+
+impl DiskFaults {
+    /// Whether any of them can happen.
+    pub fn has_any(&self) -> bool {
+        self.power_cuts.ends()[1] > 0 || self.damaged_disks.ends()[1] > 0
+    }
+}
 
 /// Reads the table of a cluster file, with all its keys. The error is a sentence.
 pub fn parse_all(table: Table) -> Result<(Config, Additions), String> {
-    split(table)
+    let (config, additions) = split::<Additions>(table)?;
+    let faults = &additions.faults;
+    for (name, count) in [
+        ("power_cuts", faults.power_cuts),
+        ("damaged_disks", faults.damaged_disks),
+    ] {
+        let [least, most] = count.ends();
+        if least > most || u64::from(most) > MOST_FAULTS {
+            return Err(format!(
+                "`faults.{name}` is a number up to {MOST_FAULTS}, or a list of two with the smaller one first"
+            ));
+        }
+    }
+    Ok((config, additions))
 }
 
 /// Reads `A` first, and removes the keys that it knows. `Config` then refuses any key that neither knows.

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 /// The most processes and clients of a cluster.
 pub const MAX_ENDPOINTS: usize = 1000;
 /// The most planned faults of a kind; each is kept from the start of a run.
-const MOST_FAULTS: u64 = 100_000;
+pub(super) const MOST_FAULTS: u64 = 100_000;
 /// The most operations of a run; the history keeps each until the end.
 pub const MOST_OPERATIONS: u64 = 1_000_000;
 /// The most keys; each is read at the end.

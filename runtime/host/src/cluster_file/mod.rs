@@ -9,7 +9,7 @@ pub mod merge;
 mod range;
 mod tls;
 
-pub use additions::{Additions, parse_all};
+pub use additions::{Additions, DiskFaults, parse_all};
 pub use clients::{Ask, Busy, Clients, Meaning, Operation, Redirect, Reply, Suspect};
 pub use limits::{MAX_ENDPOINTS, MOST_OPERATIONS};
 pub use range::Range;

@@ -2,8 +2,10 @@
 
 mod desk;
 pub mod format;
+mod heal;
 mod offline;
 
 pub(crate) use desk::Desk;
 pub use desk::TARGET;
+pub(crate) use heal::heal;
 pub use offline::{Lineage, Offline, saved_node};

@@ -14,11 +14,13 @@ use pasc_host::disk::Disk;
 use pasc_host::log::{Log, MARK};
 use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
+use pasc_host::salvage::{Salvage, is_damage};
 use pasc_vm::process::Batch;
 use pasc_vm::timer::start_input;
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
 
 /// Which cluster a new directory belongs to.
 #[derive(Clone, Copy)]
@@ -67,6 +69,12 @@ fn about(name: &str, problem: impl Display) -> io::Error {
     io::Error::other(format!("`{name}`: {problem}"))
 }
 
+/// Formats microseconds since 1970. The formatter ends with the year 9999.
+fn date(time: u64) -> String {
+    let time = UNIX_EPOCH + Duration::from_micros(time.min(253_402_300_799_000_000));
+    humantime::format_rfc3339_millis(time).to_string()
+}
+
 impl Offline {
     /// Starts the processes with empty state.
     pub fn start(residents: &[Resident]) -> io::Result<Offline> {
@@ -94,14 +102,63 @@ impl Offline {
         let log = Log::read(disk).map_err(io::Error::other)?;
         // Without the mark, nothing would show that the end of the log is missing.
         disk.read(MARK).map_err(|error| about(MARK, error))?;
+        let load = |(address, origin): &(&str, Origin)| load_from(disk, &log, address, origin);
+        let machines = heirs.iter().map(|heir| load(heir).map(|loaded| loaded.0));
+        let machines = machines.collect::<Result<_, _>>();
+        let mut offline = Offline::of(&log, node, heirs, machines.map_err(io::Error::other)?)?;
+        offline.identity = read_identity(disk)?;
+        Ok(offline)
+    }
+
+    /// Like [`Offline::load`], but stops at the first damage. Also returns sentences that say what is lost. If nothing is left,
+    /// the error has the kind `InvalidData`.
+    #[doc(hidden)]
+    pub fn salvage(
+        disk: &impl Disk,
+        node: &str,
+        heirs: &[(&str, Origin)],
+    ) -> io::Result<(Offline, String)> {
+        let mut salvage = Salvage::read(disk).map_err(io::Error::other)?;
+        let machines = salvage.load(disk, heirs).map_err(|lost| {
+            let text =
+                format!("{lost}. The log is of no use without it, so nothing can be salvaged");
+            match is_damage(&lost) {
+                true => io::Error::new(io::ErrorKind::InvalidData, text),
+                false => io::Error::other(lost),
+            }
+        })?;
+        let mut offline = Offline::of(&salvage.log, node, heirs, machines)?;
+        offline.identity = read_identity(disk).ok().flatten();
+        let times = offline.processes.iter().map(|it| it.hosted.last_input().1);
+        let end = match times.max().unwrap_or(0) {
+            0 => "the first start".to_owned(),
+            time => date(time),
+        };
+        let loss = match salvage.lost_batches() {
+            Some(0) => format!("The state is as of {end}, and no later write is known."),
+            Some(1) => {
+                format!("The state is as of {end}; at least 1 later batch of writes is lost.")
+            }
+            Some(count) => format!(
+                "The state is as of {end}; at least {count} later batches of writes are lost."
+            ),
+            None => format!("The state is as of {end}; all later writes are lost."),
+        };
+        Ok((offline, loss))
+    }
+
+    fn of(
+        log: &Log,
+        node: &str,
+        heirs: &[(&str, Origin)],
+        machines: Vec<Machine>,
+    ) -> io::Result<Offline> {
         let mut offline = Offline {
-            identity: read_identity(disk)?,
             last_batch: Some(log.last()),
             ..Offline::default()
         };
         let open = log.connections();
-        for (address, origin) in heirs {
-            let (machine, _) = load_from(disk, &log, address, origin).map_err(io::Error::other)?;
+        for ((address, origin), machine) in heirs.iter().zip(machines) {
             let own = open.iter().filter(|(owner, _)| owner == address);
             let connections = own.map(|(_, number)| connection_address(node, *number));
             offline.add(origin.clone(), machine, connections.collect())?;
@@ -185,6 +242,23 @@ impl Offline {
         Ok(())
     }
 
+    /// Sends `DataLost` to each process that declares it.
+    pub(crate) fn announce_loss(&mut self) -> io::Result<()> {
+        for (address, control) in self.controls() {
+            if let Some(input) = control.data_lost(&address, true) {
+                self.deliver(&address, &input)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Each machine with its address.
+    pub(crate) fn machines(&mut self) -> Vec<(String, &mut Machine)> {
+        let processes = self.processes.iter_mut();
+        let machines = processes.map(|process| (process.address(), process.hosted.machine()));
+        machines.collect()
+    }
+
     /// Checks that [`Lineage::Same`] is possible.
     pub fn check_rejoin(&self, cluster: &str, node: &str) -> io::Result<()> {
         self.identity_for(cluster, node, Lineage::Same).map(drop)
@@ -216,8 +290,6 @@ impl Offline {
         lineage: Lineage,
     ) -> io::Result<()> {
         let identity = self.identity_for(cluster, node, lineage)?;
-        let processes = self.processes.iter_mut();
-        let machines = processes.map(|process| (process.address(), process.hosted.machine()));
-        create_state(directory, &identity, machines.collect())
+        create_state(directory, &identity, self.machines())
     }
 }

@@ -2,13 +2,16 @@
 //!
 //! Only files with the names that a node gives them are ever touched. Anything else in the directory is the user's.
 
-use super::files::{UNFINISHED, create_directory, create_file, links, sync_directory};
+use super::files::{
+    Files, UNFINISHED, create_directory, create_file, links, parent, sync_directory,
+};
 use super::notes::{CLOCK, IDENTITY};
+use super::room::RESERVE;
+use pasc_host::disk::Disk;
 use pasc_host::log::{MARK, SPARE};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read};
-#[cfg(unix)]
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// The file that earlier releases lock.
@@ -80,10 +83,15 @@ pub fn own_files(directory: &Path) -> io::Result<Vec<String>> {
 }
 
 fn is_own(name: &str, path: &Path) -> bool {
+    let is_unfinished = name.ends_with(UNFINISHED);
     let name = name.strip_suffix(UNFINISHED).unwrap_or(name);
     path.is_file()
         && match name.split_once('-') {
             Some(("log", number)) => number.parse::<u64>().is_ok(),
+            // Its first bytes may not be written yet.
+            Some(("snapshot" | "next", address)) if is_unfinished => {
+                !address.contains(['.', ' ', '~'])
+            }
             Some(("snapshot" | "next", address)) => {
                 let mut magic = [0; 4];
                 let read = File::open(path).and_then(|mut file| file.read_exact(&mut magic));
@@ -91,7 +99,7 @@ fn is_own(name: &str, path: &Path) -> bool {
                     && read.is_ok()
                     && magic == pasc_vm::record::SNAPSHOT_MAGIC
             }
-            _ => [LOCK, MARK, SPARE, IDENTITY, CLOCK].contains(&name),
+            _ => [LOCK, MARK, SPARE, RESERVE, IDENTITY, CLOCK].contains(&name),
         }
 }
 
@@ -105,6 +113,13 @@ pub(super) fn blank(directory: &Path) -> io::Result<()> {
     let mut names = own_files(directory)?
         .into_iter()
         .filter(|name| name != LOCK);
+    names.try_for_each(|name| fs::remove_file(directory.join(name)))
+}
+
+/// Deletes what an interrupted write has left behind.
+pub(super) fn remove_unfinished(directory: &Path) -> io::Result<()> {
+    let is_unfinished = |name: &String| name.ends_with(UNFINISHED) || name.starts_with("next-");
+    let mut names = own_files(directory)?.into_iter().filter(is_unfinished);
     names.try_for_each(|name| fs::remove_file(directory.join(name)))
 }
 
@@ -157,14 +172,34 @@ pub(super) fn move_aside(directory: &Path) -> io::Result<PathBuf> {
 
 /// Keeps the present files in a second directory, and returns its path. Nothing may write to them meanwhile.
 pub(super) fn copy_aside(directory: &Path) -> io::Result<PathBuf> {
-    let aside = sibling(directory, "diverged", MOST_COPIES)?;
+    link_files(directory, sibling(directory, "diverged", MOST_COPIES)?)
+}
+
+/// The same for damaged files. If the directory is a disk of its own, or its parent is read-only, they stay inside it.
+pub(super) fn keep_damaged(directory: &Path) -> io::Result<PathBuf> {
+    let device = |path: &Path| Ok::<_, io::Error>(fs::metadata(path)?.dev());
+    let beside = sibling(directory, "damaged", u32::MAX)?;
+    let is_near = device(directory)? == device(parent(&beside))?;
+    match is_near && create_directory(&beside).is_ok() {
+        true => link_files(directory, beside),
+        false => link_files(
+            directory,
+            sibling(&directory.join("files"), "damaged", u32::MAX)?,
+        ),
+    }
+}
+
+fn link_files(directory: &Path, aside: PathBuf) -> io::Result<PathBuf> {
     create_directory(&aside)?;
-    for name in own_files(directory)? {
+    // A snapshot whose first bytes are damaged does not count as the node's own.
+    let mut names = Files::new(directory).list()?;
+    names.retain(|name| name.starts_with("snapshot-") || is_own(name, &directory.join(name)));
+    for name in names {
         let (from, to) = (directory.join(&name), aside.join(&name));
-        let is_needed = name != LOCK && name != SPARE && !name.ends_with(UNFINISHED);
+        let is_needed = ![LOCK, SPARE, RESERVE].contains(&&*name);
         if is_needed && fs::hard_link(&from, &to).is_err() {
-            fs::copy(&from, &to)?;
-            File::open(&to)?.sync_all()?;
+            let copied = fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all());
+            copied.inspect_err(|_| _ = fs::remove_dir_all(&aside))?;
         }
     }
     sync_directory(&aside)?;

@@ -1,11 +1,14 @@
-//! Files on a real disk. They are private to their owner, and replaced atomically and durably.
+//! Files on a real disk. They are private to their owner, and replaced atomically and durably, once they read back right.
 
-use pasc_host::disk::{Append, Disk};
+use super::open_file::OpenFile;
+use super::room::{Room, check_fits};
+use pasc_host::disk::{Check, Disk};
+use pasc_host::guard::Damaged;
 use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
-#[cfg(unix)]
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// What the names of files end with until they are complete.
 pub(super) const UNFINISHED: &str = ".new";
@@ -14,16 +17,42 @@ pub(super) const UNFINISHED: &str = ".new";
 const PIECE: usize = 1 << 20;
 /// The same for freeing space, which is faster.
 const FREED_PIECE: u64 = 8 << 20;
+/// So much is read back at once.
+const COMPARED_PIECE: usize = 64 << 10;
 
 #[derive(Clone, Debug)]
-pub(super) struct Files {
+pub(crate) struct Files {
     directory: PathBuf,
+    /// Without this, a write fails if the disk is full.
+    room: Option<Arc<Room>>,
 }
 
 impl Files {
     pub(super) fn new(directory: &Path) -> Files {
-        let directory = directory.to_owned();
-        Files { directory }
+        let (directory, room) = (directory.to_owned(), None);
+        Files { directory, room }
+    }
+
+    /// The same files, for writes that the node cannot do without.
+    pub(super) fn with_room(&self, room: &Arc<Room>) -> Files {
+        let (directory, room) = (self.directory.clone(), Some(room.clone()));
+        Files { directory, room }
+    }
+
+    /// Leaves no file behind if it fails.
+    fn try_replace(&self, name: &str, content: &[u8], is_right: Check) -> io::Result<()> {
+        check_fits(&self.directory, content.len() as u64)?;
+        let unfinished = format!("{name}{UNFINISHED}");
+        let path = self.directory.join(&unfinished);
+        let replaced = write_file(&path, content).and_then(|()| {
+            let mut file = File::open(&path)?;
+            let is_whole = file.metadata()?.len() == content.len() as u64;
+            match is_whole && holds(&file, 0, content)? && is_right(&mut file)? {
+                true => self.rename(&unfinished, name),
+                false => Err(Damaged("the new content").into()),
+            }
+        });
+        replaced.inspect_err(|_| _ = fs::remove_file(&path))
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -37,7 +66,7 @@ impl Files {
 }
 
 impl Disk for Files {
-    type File = Open;
+    type File = OpenFile;
 
     fn list(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
@@ -53,16 +82,15 @@ impl Disk for Files {
     }
 
     fn replace(&self, name: &str, content: &[u8]) -> io::Result<()> {
-        let unfinished = format!("{name}{UNFINISHED}");
-        let mut file = create_file(&self.directory.join(&unfinished))?;
-        for piece in content.chunks(PIECE) {
-            file.write_all(piece)?;
-            if piece.len() == PIECE {
-                file.sync_data()?;
-            }
+        self.replace_checked(name, content, &|_| Ok(true))
+    }
+
+    fn replace_checked(&self, name: &str, content: &[u8], is_right: Check) -> io::Result<()> {
+        let replace = || self.try_replace(name, content, is_right);
+        match &self.room {
+            Some(room) => room.insist(name, replace),
+            None => replace(),
         }
-        file.sync_all()?;
-        self.rename(&unfinished, name)
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
@@ -72,15 +100,42 @@ impl Disk for Files {
         replaced.map_or(Ok(()), free)
     }
 
-    fn open(&self, name: &str, offset: usize) -> io::Result<Open> {
-        let (file, end) = (self.writable(name)?, offset as u64);
-        Ok(Open { file, end })
+    fn open(&self, name: &str, offset: usize) -> io::Result<OpenFile> {
+        OpenFile::new(&self.directory, name, offset as u64, self.room.clone())
     }
 
     fn is_private(&self, name: &str) -> bool {
         self.writable(name)
             .is_ok_and(|file| matches!(links(&file), Ok(1)) && is_only_handle(&file))
     }
+}
+
+fn write_file(path: &Path, content: &[u8]) -> io::Result<()> {
+    let mut file = create_file(path)?;
+    for piece in content.chunks(PIECE) {
+        file.write_all(piece)?;
+        if piece.len() == PIECE {
+            file.sync_data()?;
+        }
+    }
+    file.sync_all()
+}
+
+/// Whether a file has these bytes at this offset.
+pub(super) fn holds(file: &File, mut offset: u64, bytes: &[u8]) -> io::Result<bool> {
+    let mut buffer = vec![0; bytes.len().min(COMPARED_PIECE)];
+    for piece in bytes.chunks(COMPARED_PIECE) {
+        let found = &mut buffer[..piece.len()];
+        match file.read_exact_at(found, offset) {
+            Err(error) if error.kind() == ErrorKind::UnexpectedEof => return Ok(false),
+            read => read?,
+        }
+        if found != piece {
+            return Ok(false);
+        }
+        offset += piece.len() as u64;
+    }
+    Ok(true)
 }
 
 /// Replaces a file of a directory, atomically and durably. Only its owner can read it.
@@ -97,7 +152,6 @@ pub fn create_directory(directory: &Path) -> io::Result<()> {
         create_directory(parent(directory))?;
     }
     let mut builder = DirBuilder::new();
-    #[cfg(unix)]
     builder.mode(0o700);
     // Being recursive, it succeeds if another node has just created the same directory.
     builder.recursive(true).create(directory)?;
@@ -111,7 +165,6 @@ pub(crate) fn create_file(path: &Path) -> io::Result<File> {
         _ => {}
     }
     let mut options = OpenOptions::new();
-    #[cfg(unix)]
     options.mode(0o600);
     options.write(true).create_new(true).open(path)
 }
@@ -120,7 +173,7 @@ pub(super) fn sync_directory(directory: &Path) -> io::Result<()> {
     File::open(directory)?.sync_all()
 }
 
-fn parent(path: &Path) -> &Path {
+pub(super) fn parent(path: &Path) -> &Path {
     path.parent()
         .filter(|parent| *parent != Path::new(""))
         .unwrap_or(Path::new("."))
@@ -128,10 +181,7 @@ fn parent(path: &Path) -> &Path {
 
 /// How many names a file has.
 pub(super) fn links(file: &File) -> io::Result<u64> {
-    #[cfg(unix)]
-    return Ok(std::os::unix::fs::MetadataExt::nlink(&file.metadata()?));
-    #[cfg(not(unix))]
-    file.metadata().map(|_| 1)
+    Ok(file.metadata()?.nlink())
 }
 
 /// Whether nobody else has the file open. Only then does Linux grant a write lease.
@@ -166,39 +216,11 @@ fn free(file: File) -> io::Result<()> {
     let pieces = file.metadata()?.len() / FREED_PIECE;
     for pieces in (0..pieces).rev() {
         file.set_len(pieces * FREED_PIECE)?;
+        // Otherwise a fault has made the call hit another file, perhaps the log.
+        if file.metadata()?.len() != pieces * FREED_PIECE {
+            return Err(Damaged("the descriptor of a file").into());
+        }
         file.sync_data()?;
     }
     Ok(())
-}
-
-/// A file that is written.
-pub(super) struct Open {
-    file: File,
-    end: u64,
-}
-
-impl Append for Open {
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.file.seek(SeekFrom::Start(self.end))?;
-        self.file.write_all(bytes)?;
-        self.end += bytes.len() as u64;
-        // A fault in a register can make the system write too much or too little.
-        match self.file.stream_position()? == self.end {
-            true => Ok(()),
-            false => Err(io::Error::other("not all of it was written")),
-        }
-    }
-
-    fn sync(&mut self) -> io::Result<()> {
-        self.file.sync_data()
-    }
-
-    fn note(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.file.seek(SeekFrom::Start(0))?;
-        self.file.write_all(bytes)
-    }
-
-    fn links(&self) -> io::Result<u64> {
-        links(&self.file)
-    }
 }

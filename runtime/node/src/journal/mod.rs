@@ -11,14 +11,16 @@ mod directory;
 mod files;
 mod notes;
 mod open;
+mod open_file;
+mod room;
 mod writer;
 
 pub(crate) use adopt::Adopter;
 pub(crate) use check::FileChecker;
-pub(crate) use create::create_state;
+pub(crate) use create::{create_state, replace_damaged_state};
 pub(crate) use cut::{Cut, CutReceiver};
 pub use directory::{delete_state, has_state, own_files, set_state_aside};
-pub(crate) use files::create_file;
+pub(crate) use files::{Files, create_file};
 pub use files::{create_directory, replace_file};
 pub(crate) use notes::{IDENTITY, Notes, read as read_note};
 pub(crate) use open::Opener;
@@ -32,6 +34,7 @@ use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
 use pasc_host::config::Durability;
 use pasc_host::deferred::Deferred;
+use pasc_vm::record::needs_sync;
 use prometheus::Histogram;
 use std::collections::BTreeSet;
 use std::mem::{replace, take};
@@ -41,6 +44,8 @@ use writer::{Job, Written};
 
 /// The node stops reading once this much waits for the disk.
 const MOST_PENDING_BYTES: usize = 64 << 20;
+/// While the disk is full, so many bytes of records that nobody waits for stay in memory.
+const MOST_LAZY_BYTES: usize = 32 << 20;
 /// A disk that takes longer for one batch counts as hung.
 const HUNG: Duration = Duration::from_secs(5);
 
@@ -57,6 +62,8 @@ pub(crate) struct Journal {
     deferring: BTreeSet<usize>,
     /// Whether to keep a copy of the files before the batch is written.
     sets_aside: bool,
+    /// How many records of the batch outputs must wait for. It confirms what `group` decides.
+    awaited: usize,
     /// The backups that wait for the current batch.
     cuts: Vec<CutReceiver>,
     /// The connections that processes believe to be open: process and number.
@@ -73,6 +80,7 @@ impl Journal {
         may_defer: &[usize],
     ) -> Journal {
         Journal {
+            repairs: disk.iter().filter(|disk| disk.is_healed).count() as u64,
             disk,
             group: GroupCommit::default(),
             batch: Batch::default(),
@@ -81,11 +89,11 @@ impl Journal {
             may_defer: may_defer.to_vec(),
             deferring: BTreeSet::new(),
             sets_aside: false,
+            awaited: 0,
             cuts: Vec::new(),
             connections: connections.iter().copied().collect(),
             sync_started: Instant::now(),
             syncs: 0,
-            repairs: 0,
         }
     }
 
@@ -107,7 +115,13 @@ impl Journal {
         } else {
             self.batch.push(process, Entry::Record(record));
         }
-        self.group.add_record(record, durability, now)
+        let earlier = self.group.add_record(record, durability, now);
+        if self.awaited > 0 && !earlier.is_empty() {
+            self.batch.spoil();
+            return Vec::new();
+        }
+        self.awaited += usize::from(durability == Durability::Synced && needs_sync(record));
+        earlier
     }
 
     /// Moves the deferred entries into the current batch.
@@ -192,6 +206,7 @@ impl Journal {
                     cuts: take(&mut self.cuts),
                 });
                 self.group.start_sync();
+                self.awaited = 0;
                 self.sync_started = Instant::now();
                 self.repairs += u64::from(is_damaged);
                 return Ok(Vec::new());
@@ -220,9 +235,17 @@ impl Journal {
         let Some(written) = written else {
             return Ok(Vec::new());
         };
-        self.spare = written.map_err(Failed::Disk)?;
+        let (spare, is_safe) = written.map_err(Failed::Disk)?;
+        self.spare = spare;
         self.syncs += 1;
-        Ok(self.group.finish_sync())
+        let mut outputs = self.group.finish_sync();
+        if !is_safe {
+            // They wait for the snapshots that come with the next batch.
+            outputs.append(&mut self.group.outputs);
+            self.group.outputs = take(&mut outputs);
+            self.group.force();
+        }
+        Ok(outputs)
     }
 
     pub(crate) fn is_syncing(&self) -> bool {
@@ -230,9 +253,26 @@ impl Journal {
     }
 
     fn is_due(&self, clock: &Clock) -> bool {
+        let bytes = match self.lacks_room() {
+            true => self.batch.length().saturating_sub(MOST_LAZY_BYTES),
+            false => self.batch.length(),
+        };
         self.sets_aside
+            || self.awaited > 0
             || !self.cuts.is_empty()
-            || self.group.is_due(self.batch.length(), clock.now())
+            || self.group.is_due(bytes, clock.now())
+    }
+
+    /// Notes on the disk that the log ends here. No sync may be running.
+    pub(crate) fn stop(&self) {
+        if let Some(disk) = &self.disk {
+            disk.writer.stop();
+        }
+    }
+
+    /// Whether the disk is so full that the log uses its reserve, or waits.
+    pub(crate) fn lacks_room(&self) -> bool {
+        (self.disk.as_ref()).is_some_and(|disk| disk.writer.lacks_room())
     }
 
     /// Whether a commit would start a sync or release outputs.
@@ -265,11 +305,14 @@ impl Journal {
         self.disk.as_ref().map(|disk| disk.notes.clone())
     }
 
-    /// Tells the operator if the disk hangs.
+    /// Tells the operator if the log waits for the disk.
     pub(crate) fn problem(&self) -> Option<String> {
         let is_hung = self.is_syncing() && self.sync_started.elapsed() > HUNG;
         let seconds = HUNG.as_secs();
-        is_hung.then(|| format!("a sync of the disk is taking more than {seconds} s"))
+        is_hung.then(|| match self.lacks_room() {
+            true => "the disk is full, and answers wait until it has room".to_owned(),
+            false => format!("a sync of the disk is taking more than {seconds} s"),
+        })
     }
 
     pub(crate) fn syncs(&self) -> u64 {

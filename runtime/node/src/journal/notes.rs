@@ -4,9 +4,11 @@ use super::files::Files;
 use crate::logbook::Logbook;
 use crate::setup::Level;
 use pasc_host::disk::Disk;
+use pasc_host::guard::Damaged;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::hint::black_box;
 use std::io::{self, ErrorKind};
 use std::sync::mpsc::{Sender, channel};
 use std::thread::{self, JoinHandle};
@@ -28,11 +30,12 @@ pub(crate) fn read<T: DeserializeOwned>(files: &impl Disk, name: &str) -> io::Re
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         bytes => bytes?,
     };
-    let text = String::from_utf8_lossy(&bytes);
-    let json = text.lines().next().unwrap_or_default();
-    if !text.trim_end().lines().eq(with_crc(json).lines()) {
-        return Err(io::Error::other("the file is damaged"));
-    }
+    let Some(json) = checked(&bytes) else {
+        return Err(io::Error::new(
+            ErrorKind::InvalidData,
+            "the file is damaged",
+        ));
+    };
     match serde_json::from_str(json) {
         Ok(Note {
             version: VERSION,
@@ -44,20 +47,53 @@ pub(crate) fn read<T: DeserializeOwned>(files: &impl Disk, name: &str) -> io::Re
     }
 }
 
-pub(super) fn write(files: &Files, name: &str, content: &impl Serialize) -> io::Result<()> {
-    files.replace(name, encode(content)?.as_bytes())
+/// The JSON of a note, if its CRC is right.
+fn checked(bytes: &[u8]) -> Option<&str> {
+    let text = str::from_utf8(bytes).ok()?;
+    let json = text.lines().next()?;
+    let is_intact = text.trim_end().lines().eq(with_crc(json).lines());
+    is_intact.then_some(json)
 }
 
+pub(super) fn write(files: &Files, name: &str, content: &impl Serialize) -> io::Result<()> {
+    replace(files, name, encode(content)?.as_bytes())
+}
+
+fn replace(files: &Files, name: &str, bytes: &[u8]) -> io::Result<()> {
+    files.replace_checked(name, bytes, &|file| {
+        let mut found = Vec::new();
+        file.read_to_end(&mut found)?;
+        Ok(checked(&found).is_some())
+    })
+}
+
+/// Runs twice, because a bit may flip before the text has its CRC.
 fn encode(content: &impl Serialize) -> io::Result<String> {
     let version = VERSION;
-    Ok(with_crc(&serde_json::to_string(&Note {
-        version,
-        content,
-    })?))
+    let once = || {
+        let content = black_box(content);
+        serde_json::to_string(&Note { version, content }).map(|json| with_crc(&json))
+    };
+    match (once()?, once()?) {
+        (first, second) if first == second => Ok(first),
+        _ => Err(Damaged("a note").into()),
+    }
 }
 
 fn with_crc(json: &str) -> String {
     format!("{json}\n{:08x}\n", crc32fast::hash(json.as_bytes()))
+}
+
+/// Compares a file with its copy in memory. If it is the copy that is damaged, the file replaces it.
+fn needs_saving(files: &impl Disk, name: &str, copy: &mut Vec<u8>) -> bool {
+    match files.read(name) {
+        Ok(found) if checked(copy).is_none() => {
+            *copy = found;
+            false
+        }
+        Ok(found) => found != *copy,
+        Err(error) => error.kind() == ErrorKind::NotFound,
+    }
 }
 
 enum Task {
@@ -78,7 +114,7 @@ impl Notes {
         let mut saved: BTreeMap<_, _> = [IDENTITY, CLOCK].into_iter().filter_map(read).collect();
         let work = move || {
             let save = |name: &str, bytes: io::Result<&[u8]>| {
-                if let Err(error) = bytes.and_then(|bytes| files.replace(name, bytes)) {
+                if let Err(error) = bytes.and_then(|bytes| replace(&files, name, bytes)) {
                     log.write(Level::Warning, &format!("cannot save `{name}`: {error}"));
                 }
             };
@@ -90,14 +126,13 @@ impl Notes {
                     }
                     Task::Save(name, Err(error)) => save(name, Err(error)),
                     Task::Check => {
-                        let is_lost = |name, bytes: &[u8]| match files.read(name) {
-                            Ok(found) => found != bytes,
-                            Err(error) => error.kind() == ErrorKind::NotFound,
-                        };
-                        for (name, bytes) in saved.iter().filter(|it| is_lost(*it.0, it.1)) {
-                            let text = format!("`{name}` was damaged or deleted; writing it again");
-                            log.write(Level::Error, &text);
-                            save(name, Ok(bytes));
+                        for (name, bytes) in &mut saved {
+                            if needs_saving(&files, name, bytes) {
+                                let text =
+                                    format!("`{name}` was damaged or deleted; writing it again");
+                                log.write(Level::Error, &text);
+                                save(name, Ok(bytes));
+                            }
                         }
                     }
                 }
@@ -116,7 +151,7 @@ impl Notes {
         self.queue(Task::Save(name, encode(content)));
     }
 
-    /// Writes the notes again whose files have changed.
+    /// Writes the notes again whose files have changed, unless it is the copy in memory that has.
     pub(crate) fn check(&self) {
         self.queue(Task::Check);
     }
@@ -133,5 +168,25 @@ impl Drop for Notes {
     fn drop(&mut self) {
         self.queue = None;
         let _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_host::memory::Memory;
+
+    #[test]
+    fn only_an_intact_copy_replaces_a_note() {
+        let good = with_crc("{}").into_bytes();
+        let disk = |bytes: &[u8]| Memory::of([(CLOCK.to_owned(), bytes.to_vec())].into());
+        // The line end after the CRC may change without harm.
+        for bit in 0..8 * (good.len() - 1) {
+            let mut bad = good.clone();
+            bad[bit / 8] ^= 1 << (bit % 8);
+            assert!(needs_saving(&disk(&bad), CLOCK, &mut good.clone()));
+            assert!(!needs_saving(&disk(&good), CLOCK, &mut bad), "bit {bit}");
+            assert_eq!(bad, good);
+        }
     }
 }

@@ -1,12 +1,14 @@
 //! Recovers the processes from the files of an earlier run, or starts new ones.
 //!
-//! Everything is read and checked before anything is written, so a directory that is refused stays as it was.
+//! Everything is read and checked before anything is written, so a directory that is refused stays as it was. A replica
+//! is not refused: it keeps what it can, and gets the rest from its peers.
 
 use super::directory::{self, Lock};
 use super::files::{Files, create_directory};
 use super::notes::{self, CLOCK, IDENTITY, Notes};
+use super::room::Room;
 use super::writer::{Needs, Writer};
-use crate::clock::Clock;
+use crate::clock::{Clock, boot};
 use crate::error::Failed;
 use crate::identity::{Holdings, Identity, random};
 use crate::logbook::Logbook;
@@ -15,10 +17,13 @@ use mio::Waker;
 use pasc_host::clock::{Anchor, follows_wall};
 use pasc_host::compact::{Lost, Origin, load, snapshot_name, write_snapshot};
 use pasc_host::config::Durability;
+use pasc_host::guard::checksum;
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
 use pasc_host::machine::Machine;
+use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::process::Hosted;
-use pasc_host::store::Store;
+use pasc_host::salvage::is_damage;
+use pasc_host::store::{Run, Store};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -33,14 +38,21 @@ pub(crate) struct Opened {
     pub(crate) connections: Vec<(usize, u64)>,
     pub(crate) identity: Identity,
     pub(crate) clock: Clock,
+    /// If not, the processes may have forgotten their last changes.
+    pub(crate) is_end_certain: bool,
 }
 
 /// The threads that write to a directory, and its lock.
 pub(crate) struct OpenDisk {
     pub(super) writer: Writer,
     pub(super) notes: Arc<Notes>,
+    /// Whether this start has replaced damaged files.
+    pub(super) is_healed: bool,
     _lock: Lock,
 }
+
+/// Replaces the damaged files of a replica, and returns what to tell the operator.
+pub(crate) type Healer = fn(&Opener, &Files) -> io::Result<String>;
 
 /// The node that is being opened.
 pub(crate) struct Opener<'o> {
@@ -50,6 +62,8 @@ pub(crate) struct Opener<'o> {
     pub(crate) residents: &'o mut [Resident],
     pub(crate) waker: Arc<Waker>,
     pub(crate) logbook: &'o Logbook,
+    /// Only a replica has one.
+    pub(crate) healer: Option<Healer>,
 }
 
 impl Opener<'_> {
@@ -65,9 +79,36 @@ impl Opener<'_> {
                 connections: Vec::new(),
                 identity: Identity::new(self.cluster, self.node, Holdings::NoDisk),
                 clock: self.clock(None, &[]),
+                is_end_certain: true,
             });
         }
-        match self.recover() {
+        let opened = match self.recover() {
+            // A bit may have flipped while the files were being read.
+            Err(Failed::Lost(_, lost)) if is_damage(&lost) => self.recover(),
+            opened => opened,
+        };
+        match opened {
+            Err(Failed::Lost(_, lost))
+                if is_damage(&lost)
+                    && let Some(heal) = self.healer =>
+            {
+                let outcome = heal(&self, &Files::new(self.directory));
+                let outcome = outcome.map_err(|error| {
+                    let text = format!("{lost}, and the files cannot be replaced: {error}");
+                    self.lost(Unusable::Io(
+                        ".".to_owned(),
+                        io::Error::new(error.kind(), text),
+                    ))
+                })?;
+                let text = format!("found damaged files: {lost}. {outcome}");
+                self.logbook.write(Level::Error, &text);
+                let mut opened = self.recover()?;
+                opened
+                    .disk
+                    .iter_mut()
+                    .for_each(|disk| disk.is_healed = true);
+                Ok(opened)
+            }
             Err(Failed::Lost(_, lost))
                 if lost.is_final() && self.residents.iter().all(Resident::may_forget) =>
             {
@@ -93,7 +134,8 @@ impl Opener<'_> {
         let failed = |error| self.lost(Unusable::Io(".".to_owned(), error));
         create_directory(self.directory).map_err(failed)?;
         let mut lock = Lock::new(self.directory).map_err(failed)?;
-        let files = Files::new(self.directory);
+        let room = Arc::new(Room::new(self.directory));
+        let files = Files::new(self.directory).with_room(&room);
         let names = directory::own_files(self.directory).map_err(failed)?;
         let is_new = names.is_empty() || directory::is_blank(self.directory);
         if is_new {
@@ -106,8 +148,11 @@ impl Opener<'_> {
             self.read_log(&files)?
         };
         let mut processes = self.load(&files, &log)?;
+        let cache = boot().and_then(|boot| Cache::new(checksum(&boot)));
+        let is_end_certain = is_new || is_end_certain(&files, &log, cache);
 
         lock.claim(self.directory).map_err(failed)?;
+        directory::remove_unfinished(self.directory).map_err(failed)?;
         for ((process, is_unsaved), resident) in processes.iter_mut().zip(&*self.residents) {
             if *is_unsaved {
                 write_snapshot(&files, &resident.address(), process.machine())
@@ -124,7 +169,11 @@ impl Opener<'_> {
             .anchor()
             .map_err(|damaged| Failed::Disk(damaged.into()))?;
         notes::write(&files, CLOCK, &anchor).map_err(failed)?;
-        let store = self.continue_log(&files, &log)?;
+        let run = Run {
+            cache,
+            is_end_certain,
+        };
+        let store = self.continue_log(&files, &log, run)?;
         match is_new {
             true => directory::finish(self.directory).map_err(failed)?,
             false => self.logbook.write(
@@ -134,7 +183,7 @@ impl Opener<'_> {
         }
         let connections = store.connections();
         let disk = Some(
-            self.start_threads(files, store, &log, lock)
+            self.start_threads(room, store, &log, lock)
                 .map_err(Failed::Disk)?,
         );
         Ok(Opened {
@@ -143,15 +192,17 @@ impl Opener<'_> {
             connections,
             identity,
             clock,
+            is_end_certain,
         })
     }
 
     fn read_identity(&self, files: &Files) -> Result<Option<Identity>, Failed> {
         let saved = notes::read::<Identity>(files, IDENTITY).map_err(|error| {
-            let text = format!(
-                "{error}. Restore it from a backup, or stop all nodes and rename this file on each"
-            );
-            self.lost(Unusable::Io(IDENTITY.to_owned(), io::Error::other(text)))
+            let file = IDENTITY.to_owned();
+            self.lost(match error.kind() {
+                io::ErrorKind::InvalidData => Unusable::Damaged { file, offset: 0 },
+                _ => Unusable::Io(file, error),
+            })
         })?;
         match &saved {
             Some(Identity { cluster, node, .. })
@@ -250,7 +301,7 @@ impl Opener<'_> {
         )
     }
 
-    fn continue_log(&self, files: &Files, log: &Log) -> Result<Store<Files>, Failed> {
+    fn continue_log(&self, files: &Files, log: &Log, run: Run) -> Result<Store<Files>, Failed> {
         let addresses = self.addresses();
         let known = log
             .connections()
@@ -259,20 +310,22 @@ impl Opener<'_> {
                 Some((addresses.iter().position(|own| own == address)?, connection))
             });
         let connections = known.collect();
-        Store::begin(files.clone(), log, addresses, connections)
+        Store::begin_run(files.clone(), log, addresses, connections, Some(run))
             .map_err(|unusable| self.lost(unusable))
     }
 
     fn start_threads(
         &self,
-        files: Files,
+        room: Arc<Room>,
         store: Store<Files>,
         log: &Log,
         lock: Lock,
     ) -> io::Result<OpenDisk> {
         let kept = self.residents.iter().filter(|resident| is_kept(resident));
+        let files = Files::new(self.directory);
         let needs = Needs {
             files: files.clone(),
+            room,
             origins: kept.map(|resident| resident.origin.clone()).collect(),
             waker: self.waker.clone(),
             logbook: self.logbook.clone(),
@@ -280,6 +333,7 @@ impl Opener<'_> {
         Ok(OpenDisk {
             writer: Writer::start(store, log, needs)?,
             notes: Arc::new(Notes::start(files, self.logbook.clone())?),
+            is_healed: false,
             _lock: lock,
         })
     }

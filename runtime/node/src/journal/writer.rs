@@ -4,6 +4,7 @@ use super::adopt::Adoptions;
 use super::cut::{Cut, CutReceiver};
 use super::directory::copy_aside;
 use super::files::Files;
+use super::room::{Room, is_full};
 use crate::cores::{move_to_lane, release_core};
 use crate::logbook::Logbook;
 use crate::setup::Level;
@@ -16,9 +17,10 @@ use prometheus::{Histogram, HistogramOpts};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
 
 /// The log is compacted once it exceeds both this size and a quarter of the snapshots. Compaction rewrites the snapshots,
 /// so large states would spend most of their time on it otherwise.
@@ -26,6 +28,11 @@ const LOG_BYTES: u64 = 64 << 20;
 
 /// Each start begins a file. If there are more, they are made one snapshot.
 const MOST_FILES: u64 = 16;
+
+/// The least time between two syncs of the mark, or two attempts to refill the reserve.
+const UPKEEP: Duration = Duration::from_secs(1);
+/// On a slow disk, the time between them is this many times what they take.
+const UPKEEP_RATIO: u32 = 100;
 
 /// The buckets of the sync latency, in seconds.
 const BUCKETS: [f64; 12] = [
@@ -46,12 +53,13 @@ pub(super) struct Job {
     pub(super) cuts: Vec<CutReceiver>,
 }
 
-/// A batch that is on the disk, empty again; or why it is not.
-pub(super) type Written = io::Result<Batch>;
+/// A batch, empty again, and whether a restart would find it; or why it was not written.
+pub(super) type Written = io::Result<(Batch, bool)>;
 
 /// The thread, as the node sees it.
 pub(super) struct Writer {
-    jobs: Sender<Job>,
+    /// `None` asks it to end.
+    jobs: Sender<Option<Job>>,
     written: Receiver<Written>,
     shared: Arc<Shared>,
 }
@@ -59,6 +67,7 @@ pub(super) struct Writer {
 /// What the thread needs besides the log.
 pub(super) struct Needs {
     pub(super) files: Files,
+    pub(super) room: Arc<Room>,
     /// The processes that keep anything.
     pub(super) origins: Vec<Origin>,
     pub(super) waker: Arc<Waker>,
@@ -83,6 +92,8 @@ impl Writer {
         );
         let latency =
             Histogram::with_opts(latency.buckets(BUCKETS.into())).map_err(io::Error::other)?;
+        needs.room.refill();
+        needs.room.set_patience(true);
         let shared = Arc::new(Shared {
             needs,
             adoptions: Adoptions::default(),
@@ -96,6 +107,8 @@ impl Writer {
             length: log.length(),
             longest: LOG_BYTES,
             compaction: None,
+            is_mark_behind: false,
+            next_upkeep: Instant::now(),
         };
         thread::Builder::new()
             .name("log".to_owned())
@@ -110,7 +123,7 @@ impl Writer {
     /// Hands a batch over. There must be none under way.
     pub(super) fn commit(&self, job: Job) {
         // If the thread is gone, `written` says so.
-        let _ = self.jobs.send(job);
+        let _ = self.jobs.send(Some(job));
     }
 
     /// The batch that was handed over, if it is written by now.
@@ -121,8 +134,20 @@ impl Writer {
         }
     }
 
-    /// Waits for the batch that was handed over.
+    /// Ends the thread, and notes on the disk that no batch follows. There must be none under way.
+    pub(super) fn stop(&self) {
+        self.shared.needs.room.set_patience(false);
+        // The channel closes when the thread has ended.
+        let _ = self.jobs.send(None).map(|()| self.written.recv());
+    }
+
+    pub(super) fn lacks_room(&self) -> bool {
+        self.shared.needs.room.is_lacking()
+    }
+
+    /// Waits for the batch that was handed over, but not for room on the disk.
     pub(super) fn wait(&self) -> Written {
+        self.shared.needs.room.set_patience(false);
         self.written.recv().unwrap_or_else(|_| Err(panicked()))
     }
 
@@ -148,6 +173,14 @@ fn panicked() -> io::Error {
     )
 }
 
+/// Keeps the kind of the error, which tells its cause.
+fn into_io(lost: Lost) -> io::Error {
+    match &lost {
+        Lost::Files(Unusable::Io(_, error)) => io::Error::new(error.kind(), lost),
+        _ => io::Error::other(lost),
+    }
+}
+
 struct Worker {
     store: Store<Files>,
     shared: Arc<Shared>,
@@ -158,29 +191,62 @@ struct Worker {
     longest: u64,
     /// Returns the size of the snapshots.
     compaction: Option<JoinHandle<u64>>,
+    /// Whether a batch was written since the mark was synced.
+    is_mark_behind: bool,
+    next_upkeep: Instant,
 }
 
 impl Worker {
-    fn run(mut self, jobs: &Receiver<Job>, done: &Sender<Written>) {
+    fn run(mut self, jobs: &Receiver<Option<Job>>, done: &Sender<Written>) {
         release_core();
         if self.is_long() {
             // If that fails, the log is only longer than it has to be.
             let _ = self.start_compaction();
         }
-        while let Ok(mut job) = jobs.recv() {
-            let written = self.write(&mut job);
-            for receive in job.cuts.drain(..).filter(|_| written.is_ok()) {
-                receive(Cut::open(self.shared.needs.files.path(), &self.store));
-            }
-            job.batch.clear();
+        loop {
+            let written = match self.keep_up_until_job(jobs) {
+                Ok(Some(job)) => self.complete(job),
+                Ok(None) => break,
+                Err(error) => Err(error),
+            };
             let failed = written.is_err();
-            if done.send(written.map(|()| job.batch)).is_err()
-                || self.shared.needs.waker.wake().is_err()
-                || failed
-            {
+            if done.send(written).is_err() || self.shared.needs.waker.wake().is_err() || failed {
                 return;
             }
         }
+        // If this fails, the next start only has doubts about the end of the log.
+        let _ = self.store.stop();
+    }
+
+    /// Syncs the mark and refills the reserve when that is due, and returns the next job.
+    fn keep_up_until_job(&mut self, jobs: &Receiver<Option<Job>>) -> io::Result<Option<Job>> {
+        let room = &self.shared.needs.room;
+        while self.is_mark_behind || room.is_lacking() {
+            let now = Instant::now();
+            if now < self.next_upkeep {
+                match jobs.recv_timeout(self.next_upkeep - now) {
+                    Err(RecvTimeoutError::Timeout) => continue,
+                    job => return Ok(job.ok().flatten()),
+                }
+            }
+            if std::mem::take(&mut self.is_mark_behind) {
+                self.store.sync_mark()?;
+            }
+            if room.is_lacking() {
+                room.refill();
+            }
+            self.next_upkeep = now + (now.elapsed() * UPKEEP_RATIO).clamp(UPKEEP, 30 * UPKEEP);
+        }
+        Ok(jobs.recv().ok().flatten())
+    }
+
+    fn complete(&mut self, mut job: Job) -> Written {
+        self.write(&mut job)?;
+        for receive in job.cuts {
+            receive(Cut::open(self.shared.needs.files.path(), &self.store));
+        }
+        job.batch.clear();
+        Ok((job.batch, !self.shared.is_damaged.load(Ordering::SeqCst)))
     }
 
     fn write(&mut self, job: &mut Job) -> io::Result<()> {
@@ -191,7 +257,12 @@ impl Worker {
         {
             self.longest = LOG_BYTES.max(compaction.join().map_err(|_| panicked())? / 4);
         }
-        let Needs { files, logbook, .. } = &self.shared.needs;
+        let Needs {
+            files,
+            room,
+            logbook,
+            ..
+        } = &self.shared.needs;
         if job.sets_aside {
             let text = match copy_aside(files.path()) {
                 Ok(aside) => format!("the old files are kept in {}", aside.display()),
@@ -203,10 +274,11 @@ impl Worker {
             .latency
             .observe_closure_duration(|| self.store.commit(&mut job.batch))?;
         self.length += job.batch.length() as u64;
+        self.is_mark_behind = true;
         if let Some(snapshots) = &mut job.snapshots {
             let _no_adoption = self.shared.adoptions.lock_for(snapshots);
             (self.oldest, self.length) = (self.store.rotate(self.store.connections())?, 0);
-            rewrite(files, snapshots, self.oldest).map_err(io::Error::other)?;
+            rewrite(&files.with_room(room), snapshots, self.oldest).map_err(into_io)?;
             self.shared.is_damaged.store(false, Ordering::SeqCst);
             logbook.write(
                 Level::Info,
@@ -214,7 +286,7 @@ impl Worker {
             );
         } else if self.store.is_deleted()? {
             self.shared
-                .found_damage("the current file of the log was deleted");
+                .found_damage("the current file of the log was deleted or moved");
         } else if self.compaction.is_none() && self.is_long() {
             self.store.rotate(self.store.connections())?;
             self.start_compaction()?;
@@ -244,7 +316,7 @@ impl Shared {
         size.unwrap_or_else(|lost| {
             let text = format!("the log cannot be shortened: {lost}");
             let lacks_room = matches!(lost, Lost::Files(Unusable::Io(_, error))
-                if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::OutOfMemory));
+                if is_full(&error) || error.kind() == ErrorKind::OutOfMemory);
             match lacks_room {
                 true => self.needs.logbook.write(Level::Warning, &text),
                 false => self.found_damage(&text),

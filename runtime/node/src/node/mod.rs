@@ -9,6 +9,7 @@ mod audit;
 mod backups;
 mod capacity;
 mod copies;
+mod disk;
 mod dispatch;
 mod growth;
 mod handshakes;
@@ -103,6 +104,8 @@ pub struct Node {
     audit: Audit,
     hardware: Hardware,
     last_tick: u64,
+    /// What the processes were last told.
+    is_disk_full: bool,
     /// The record and the outputs of the latest input.
     results: Batch,
     stops: Arc<AtomicBool>,
@@ -171,6 +174,7 @@ impl Node {
         }
         let synced = self.journal.poll_sync()?;
         self.release(&synced);
+        self.announce_room()?;
         self.clients
             .wake_rested(self.clock.now(), &mut self.network.poller);
         self.peers.reconnect(&self.network.poller);
@@ -419,6 +423,7 @@ impl Node {
                 break;
             }
         }
+        self.journal.stop();
         self.processes.flush_recording()?;
         let until = Instant::now() + DRAIN;
         self.write_sockets()?;

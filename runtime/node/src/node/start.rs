@@ -5,6 +5,7 @@ use super::capacity::Capacity;
 use super::handshakes::Handshakes;
 use super::listeners::{Listeners, cannot_listen};
 use super::{Node, Pulse, cannot_watch};
+use crate::backup::heal;
 use crate::clients::{Clients, connection_address};
 use crate::copy::Copies;
 use crate::error::Failed;
@@ -62,6 +63,7 @@ impl Node {
             residents: &mut setup.residents,
             waker: poller.waker(),
             logbook: &log,
+            healer: extras.heals.then_some(heal),
         };
         let opened = opener.open()?;
         let (residents, recording, clock) =
@@ -117,6 +119,7 @@ impl Node {
             audit: Audit::default(),
             hardware,
             last_tick: 0,
+            is_disk_full: false,
             results: Default::default(),
             stops: Arc::default(),
             pulse: Pulse::default(),
@@ -126,6 +129,9 @@ impl Node {
         node.warn_of_clock_offset();
         node.listeners
             .watch(&node.network.poller, &node.processes, &node.log)?;
+        if !opened.is_end_certain {
+            node.announce_doubt();
+        }
         node.close_earlier_connections(&opened.connections);
         Ok(node)
     }

@@ -38,7 +38,7 @@ struct Coming {
 #[derive(Default)]
 pub(crate) struct Disk {
     address: String,
-    files: Memory,
+    pub(super) files: Memory,
     log: Option<Store<Memory>>,
     batch: Batch,
     /// How many records stand after the snapshot.

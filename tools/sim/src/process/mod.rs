@@ -1,5 +1,6 @@
 //! One simulated process with its timers and disk. It runs on the shipped machine, except around an injected fault.
 
+mod damage;
 pub(crate) mod disk;
 pub(crate) mod fault;
 pub(crate) mod machine;
@@ -10,7 +11,7 @@ use disk::Disk;
 use fault::{Effect, Injected, Pair, frames, handle_after_fault, is_intact};
 use machine::{End, Probed, of_copies, recover};
 use pasc_compare::{Builds, Comparison, Skip, Step, Verdict};
-use pasc_host::compact::{Origin, reseed};
+use pasc_host::compact::reseed;
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
 use pasc_inject::catch_quietly;
@@ -221,11 +222,7 @@ impl<'c> Process<'c> {
         now: u64,
     ) -> Result<(), String> {
         let (mode, address) = (self.kind.mode, &self.options.own_address);
-        let origin = Origin {
-            program: self.kind.program.clone(),
-            mode,
-            options: self.options.clone(),
-        };
+        let origin = self.origin();
         let machine = recover(mode, self.program, &self.options, snapshot, &[]);
         let machine = machine.and_then(|machine| reseed(machine, &origin));
         let mut machine = machine.map_err(|error| error.to_string())?;

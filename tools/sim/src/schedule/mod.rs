@@ -227,6 +227,7 @@ impl Schedule {
         let config = &cluster.config;
         // The cluster file counts too, so that the answer stays the same while a schedule shrinks.
         config.disk.group_commit
+            || cluster.additions.faults.has_any()
             || config.network.split.max(self.split) > 0.0
             || config
                 .faults

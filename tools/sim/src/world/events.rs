@@ -62,6 +62,7 @@ impl World<'_> {
                 Ok(())
             }
             Event::Backup { index, age, down } => self.continue_restore(index, age, down),
+            Event::Healed { node } => self.end_healing(node.into()),
             Event::Heal { index } => self.heal(index),
         }
     }

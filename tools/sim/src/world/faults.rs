@@ -39,11 +39,13 @@ impl World<'_> {
             self.faults.next += 1;
             self.try_fault(self.faults.next - 1);
         }
+        self.start_due_incident();
         // A fault that finds no process without one ahead is none that anybody has to recover from.
         let planned = &self.schedule.planned;
         let is_asc = |index: &usize| matches!(planned[*index].what, Happening::Asc { .. });
         let settled = self.faults.next == planned.len()
             && self.faults.postponed.iter().all(is_asc)
+            && self.are_disks_well()
             && self.is_network_done();
         if settled && self.down == 0 && self.faults.active_cuts == 0 && self.outages.is_empty() {
             if self.well.is_none() {

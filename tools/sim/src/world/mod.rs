@@ -7,6 +7,7 @@ mod checks;
 mod clients;
 mod clock;
 mod compare;
+mod disks;
 mod events;
 mod faults;
 mod group;
@@ -121,6 +122,8 @@ struct World<'c> {
     outages: BTreeMap<usize, outage::Active>,
     /// Those among them that are restores, until the nodes stop.
     restores: BTreeMap<usize, restore::Restoring>,
+    /// The power cuts and damaged files to come.
+    incidents: Vec<disks::Incident>,
     /// When a crash, partition or outage last began or ended.
     changed: u64,
     liveness: liveness::Liveness,
@@ -196,6 +199,7 @@ impl<'c> World<'c> {
             has_whole_nodes: schedule.needs_whole_nodes(cluster),
             outages: BTreeMap::new(),
             restores: BTreeMap::new(),
+            incidents: disks::draw(cluster, seed, schedule.total().into()),
             changed: 0,
             liveness: liveness::Liveness::default(),
             unread: BTreeMap::new(),
@@ -250,6 +254,9 @@ impl<'c> World<'c> {
         self.start_clients();
         for planned in &self.schedule.planned {
             self.queue.push(planned.latest, Event::Planned);
+        }
+        for incident in &self.incidents {
+            self.queue.push(incident.latest, Event::Planned);
         }
         let within = self.cluster.config.faults.within.0;
         self.queue.push(within, Event::Planned);

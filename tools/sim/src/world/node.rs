@@ -29,6 +29,10 @@ pub(super) struct Node {
     pub(super) hung_until: u64,
     /// Whether its processes get `Founding`: it may start the cluster with a majority, and has had its disk ever since.
     pub(super) is_founder: bool,
+    /// Whether it has lost power, and not started since.
+    pub(super) has_doubts: bool,
+    /// Whether one of its files was damaged so recently that it may still be healing.
+    pub(super) is_damaged: bool,
 }
 
 impl Node {
@@ -42,6 +46,8 @@ impl Node {
             slow_by: 0,
             hung_until: 0,
             is_founder,
+            has_doubts: false,
+            is_damaged: false,
         }
     }
 }
@@ -67,9 +73,11 @@ impl<'c> World<'c> {
 
     /// Starts a node that was halted.
     pub(super) fn boot(&mut self, node: usize, life: u32) -> Result<(), String> {
-        if self.nodes[node].life != life
-            || !self.members_of(node).all(|member| self.recover(member))
-        {
+        if self.nodes[node].life != life {
+            return Ok(());
+        }
+        let loss = self.check_files(node)?;
+        if !self.members_of(node).all(|member| self.recover(member)) {
             return Ok(());
         }
         let saved = self
@@ -84,6 +92,9 @@ impl<'c> World<'c> {
             .resume(self.time, saved.unwrap_or(0), follows_wall);
         for member in self.members_of(node) {
             self.resume(member)?;
+            if let Some(is_certain) = loss {
+                self.announce_loss(member, is_certain)?;
+            }
             self.close_connections(member)?;
         }
         self.start_due_faults()

@@ -53,6 +53,8 @@ pub(super) enum Event {
     Backup { index: usize, age: u64, down: u64 },
     /// The outage with this index in the schedule ends.
     Heal { index: usize },
+    /// A node with damaged files has had its time to recover.
+    Healed { node: u16 },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

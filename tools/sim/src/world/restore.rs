@@ -87,7 +87,7 @@ impl World<'_> {
         }
     }
 
-    fn kept_on(&self, node: usize) -> Vec<usize> {
+    pub(super) fn kept_on(&self, node: usize) -> Vec<usize> {
         let is_kept = |member: &usize| self.cluster.kind_of(*member).durability != Durability::None;
         self.members_of(node).filter(is_kept).collect()
     }

@@ -1,0 +1,39 @@
+//! Lets a replica start although its files are damaged, as `pasc restore --salvage --rejoin` would.
+
+use super::offline::Offline;
+use crate::identity::{Holdings, Identity};
+use crate::journal::{Files, IDENTITY, Opener, read_note, replace_damaged_state};
+use pasc_host::compact::Origin;
+use pasc_host::config::Durability;
+use std::io::{self, ErrorKind};
+
+/// Keeps the state before the damage, or else starts empty, and tells the processes. Returns what to tell the operator.
+pub(crate) fn heal(opener: &Opener, files: &Files) -> io::Result<String> {
+    let residents = opener.residents.iter();
+    let kept = residents.filter(|it| it.durability != Durability::None);
+    let heirs: Vec<(&str, Origin)> = kept
+        .map(|it| (it.origin.options.own_address.as_str(), it.origin.clone()))
+        .collect();
+    let (mut offline, loss) = match Offline::salvage(files, opener.node, &heirs) {
+        Err(error) if error.kind() == ErrorKind::InvalidData => {
+            (Offline::start(opener.residents)?, None)
+        }
+        salvaged => {
+            let (mut offline, loss) = salvaged?;
+            offline.restore(false)?;
+            (offline, Some(loss))
+        }
+    };
+    offline.announce_loss()?;
+    let saved = read_note::<Identity>(files, IDENTITY).ok().flatten();
+    let identity = saved.and_then(|saved| saved.rejoining(opener.node));
+    let identity = identity
+        .unwrap_or_else(|| Identity::new(opener.cluster, opener.node, Holdings::EmptyDirectory));
+    let machines = offline.machines();
+    let aside = replace_damaged_state(opener.directory, &identity, machines, loss.is_some())?;
+    Ok(format!(
+        "They are now in {}. {} The node gets the rest from its peers; writes that no peer has are lost. Check the disk",
+        aside.display(),
+        loss.unwrap_or_else(|| "Nothing could be salvaged.".to_owned())
+    ))
+}
