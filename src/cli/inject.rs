@@ -21,6 +21,8 @@ pub(crate) enum Level {
     Message,
     /// Processor registers and memory of the running `pasc` executable (only Linux on x86-64)
     Native,
+    /// Registers and memory of real nodes, around the virtual machine; needs no program or trace (only Linux on x86-64)
+    Host,
 }
 
 /// How a fault happens.
@@ -53,6 +55,9 @@ Examples:
   Inject 2,000 faults into a running server, while a client checks the server's answers:
     pasc inject --attach 4711 --load redis=127.0.0.1:6379 --samples 2000
 
+  Inject 1,000 faults into real nodes, restart them, and check that they lost no write:
+    pasc inject --level host
+
   Inject every possible fault, which can take minutes:
     pasc inject bank.pasc --trace trace.jsonl";
 
@@ -64,15 +69,15 @@ Examples:
 #[command(after_help = EXAMPLES, verbatim_doc_comment)]
 pub(crate) struct InjectArgs {
     /// Program to run: a source file, or a file that `pasc build` wrote
-    #[arg(value_name = "PROGRAM", required_unless_present = "load")]
+    #[arg(value_name = "PROGRAM", required_unless_present_any = ["load", "level"])]
     pub(crate) file: Option<PathBuf>,
     /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
-    #[arg(long, value_name = "FILE", required_unless_present = "load")]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["load", "level"])]
     pub(crate) trace: Option<PathBuf>,
     /// Whether to detect corruption; repeat the option to compare modes
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     pub(crate) mode: Vec<ModeName>,
-    /// Inject this many random faults [default: every possible fault; with --level native or --load: 1000]
+    /// Inject this many random faults [default: every possible fault; with --level native, --level host or --load: 1000]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MOST_SAMPLES))]
     pub(crate) samples: Option<u64>,
     /// Write the report as a web page
@@ -105,6 +110,8 @@ pub(crate) struct InjectArgs {
     ///
     /// With `--level native`, PLACE must be one of registers, memory, jumps, bases, flags, direction, code,
     /// constants and functions.
+    ///
+    /// With `--level host`, it must be one of registers, hot-stack, hot-heap, stack, heap and statics.
     #[arg(long, verbatim_doc_comment, value_name = "PLACE", help_heading = CHOICE)]
     pub(crate) only: Option<String>,
     /// Inject only faults that are hard to detect, from a predefined set such as `outputs`
@@ -112,6 +119,8 @@ pub(crate) struct InjectArgs {
     /// The sets are skipped-lane, code, bases, outputs, checks, input, state, growth and recovery.
     ///
     /// With `--level native`, the available sets are `targeted`, `recovery` and `full`.
+    ///
+    /// With `--level host`, `single` tests a node that runs alone, and `member` one of three.
     #[arg(long, value_name = "NAME", help_heading = CHOICE)]
     pub(crate) campaign: Option<String>,
     /// Newer version of the program that the process continues with, for `--level native --campaign recovery`
@@ -130,15 +139,15 @@ pub(crate) struct InjectArgs {
     /// Inject only this fault, copied from an earlier report, such as `1:2:a.register[3]:flip:4`
     #[arg(long, value_name = "FAULT", help_heading = CHOICE)]
     pub(crate) replay: Option<String>,
+    /// Executable to inject faults into, with `--level native` or `--level host` [default: `pasc` itself]
+    #[arg(long, value_name = "FILE", help_heading = CHOICE)]
+    pub(crate) binary: Option<PathBuf>,
     /// Inject faults only during this phase or function, such as `apply_a`, `interpreter` or `map::insert`
     #[arg(long, value_name = "PHASE", help_heading = NATIVE)]
     pub(crate) within: Option<String>,
     /// Inject faults into the machine code of the executable; the same as `--only code`
     #[arg(long, conflicts_with = "only", help_heading = NATIVE)]
     pub(crate) code: bool,
-    /// Executable to inject faults into [default: `pasc` itself]
-    #[arg(long, value_name = "FILE", help_heading = NATIVE)]
-    pub(crate) binary: Option<PathBuf>,
     /// Inject faults into the running server with this process ID (Linux on x86-64)
     #[arg(long, value_name = "PID", requires = "load", help_heading = SERVER)]
     pub(crate) attach: Option<i32>,

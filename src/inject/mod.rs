@@ -3,6 +3,8 @@
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod attach;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod host;
 pub(crate) mod inputs;
 mod machine;
 mod mutation;
@@ -19,6 +21,13 @@ use pasc_vm::process::Options;
 
 /// Runs the campaign that the arguments ask for, in each mode.
 pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
+    if args.level == Level::Host {
+        refuse::refuse_for_host(args)?;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return host::inject(args);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        return Err(Failed::usage("`--level host` needs Linux on x86-64"));
+    }
     match &args.load {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         Some(load) => return attach::inject(args, load),

@@ -26,11 +26,7 @@ pub(super) fn inject(
     inputs: Vec<WorkloadInput>,
     repair: Option<&Workload>,
 ) -> Result<Code, Failed> {
-    let executable = match &args.binary {
-        // It is started in a folder of its own; what is not there is told of when it is started.
-        Some(binary) => std::path::absolute(binary).unwrap_or_else(|_| binary.clone()),
-        None => std::env::current_exe().map_err(|error| Failed::read("this executable", &error))?,
-    };
+    let executable = executable(args)?;
     let upgrade = args.upgrade.as_deref().map(load::program).transpose()?;
     let target = Target {
         program,
@@ -70,6 +66,15 @@ pub(super) fn inject(
     }
     let is_silent = reports.iter().any(|report| report.counts.sdc > 0);
     Ok(exit_code(is_silent))
+}
+
+/// The executable under test. The path is absolute, because it runs in another directory.
+pub(super) fn executable(args: &InjectArgs) -> Result<PathBuf, Failed> {
+    match &args.binary {
+        // A missing file is reported when it is started.
+        Some(binary) => Ok(std::path::absolute(binary).unwrap_or_else(|_| binary.clone())),
+        None => std::env::current_exe().map_err(|error| Failed::read("this executable", &error)),
+    }
 }
 
 /// Runs the campaign in one mode, and prints how long each part took.
@@ -176,7 +181,7 @@ fn only(name: &str) -> Result<Only, Failed> {
     })
 }
 
-fn failed(error: NativeError) -> Failed {
+pub(super) fn failed(error: NativeError) -> Failed {
     let code = match error {
         NativeError::NoFault(_)
         | NativeError::Start(_)

@@ -120,8 +120,63 @@ fn is_given(args: &InjectArgs, option: &str) -> bool {
         "--resume" => args.resume.is_some(),
         "--json" => args.json.is_some(),
         "--html" => args.html.is_some(),
+        "PROGRAM" => args.file.is_some(),
+        "--trace" => args.trace.is_some(),
+        "--param" => !args.param.is_empty(),
+        "--self" => args.own.is_some(),
+        "--limit" => !args.limit.is_empty(),
+        "--upgrade" => args.upgrade.is_some(),
+        "--repair" => args.repair.is_some(),
+        "--load" => args.load.is_some(),
         other => unreachable!("`{other}` is no option that is refused"),
     }
+}
+
+/// Refuses the options that the host campaign has no use for.
+pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
+    let own_program = "`--level host`, which runs its own program and clients";
+    let unused: [(&[&str], &str, bool); 3] = [
+        (
+            &[
+                "PROGRAM",
+                "--trace",
+                "--param",
+                "--self",
+                "--limit",
+                "--upgrade",
+                "--load",
+            ],
+            own_program,
+            true,
+        ),
+        (
+            &[
+                "--happening",
+                "--repair",
+                "--within",
+                "--code",
+                "--mutate",
+                "--without",
+                "--resume",
+                "--html",
+            ],
+            "`--level host`",
+            true,
+        ),
+        (
+            &["--only", "--json"],
+            Task::Fault.text(),
+            args.replay.is_some(),
+        ),
+    ];
+    for (options, cause, applies) in unused {
+        if applies && let Some(option) = options.iter().find(|option| is_given(args, option)) {
+            return Err(Failed::usage(format!(
+                "`{option}` has no effect with {cause}"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses options without effect.
@@ -137,7 +192,12 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
         )));
     }
     if !is_native && let Some(option) = first(&["--binary", "--within", "--code"]) {
-        let why = format!("`{option}` needs `--level native`");
+        let or_host = if option == "--binary" {
+            " or `--level host`"
+        } else {
+            ""
+        };
+        let why = format!("`{option}` needs `--level native`{or_host}");
         return Err(Failed::usage(why));
     }
     let task = Task::of(args);

@@ -24,6 +24,7 @@ mod hardening;
 mod host;
 mod inject;
 mod inject_expiry;
+mod inject_host;
 mod inject_native;
 mod listing;
 mod lsp;

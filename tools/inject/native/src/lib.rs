@@ -18,6 +18,7 @@
 //! | `tracer` | controls that process through ptrace |
 //! | `campaign` | draws faults, injects them and judges the outcomes |
 //! | `attach` | flips bits in a real server while a client checks its answers |
+//! | `host` | flips bits in real nodes outside the lanes, restarts them, and checks what they acknowledged |
 
 mod error;
 mod report;
@@ -29,6 +30,9 @@ pub mod attach;
 mod campaign;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod child;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[doc(hidden)]
+pub mod host;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tracer;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

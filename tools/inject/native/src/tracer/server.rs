@@ -322,7 +322,11 @@ fn fill(tracee: &Tracee, from: u64, length: u64) -> Result<(), NativeError> {
 
 /// The pieces of a process's memory.
 pub(crate) fn mappings(tracee: &Tracee) -> Result<Vec<Mapping>, NativeError> {
-    let path = format!("/proc/{}/maps", tracee.pid());
+    mappings_of(tracee.pid())
+}
+
+pub(crate) fn mappings_of(process: nix::unistd::Pid) -> Result<Vec<Mapping>, NativeError> {
+    let path = format!("/proc/{process}/maps");
     let text = std::fs::read_to_string(path).map_err(|why| lost(why.to_string()))?;
     let mapping = |line: &str| {
         let mut fields = line.split_whitespace();

@@ -45,7 +45,21 @@ const EVENT_STOP: i32 = 128;
 /// The debug registers within the kernel's record of a process.
 const DEBUG: usize = std::mem::offset_of!(libc::user, u_debugreg);
 /// The debug register that says which breakpoints there are; bit 0 is an instruction at the first.
-const CONTROL: usize = 7;
+pub(crate) const CONTROL: usize = 7;
+/// The debug register whose low bits say which breakpoints were hit.
+pub(crate) const STATUS: usize = 6;
+
+fn debug_offset(register: usize) -> *mut c_void {
+    (DEBUG + register * size_of::<u64>()) as *mut c_void
+}
+
+pub(crate) fn debug_register(thread: Pid, register: usize) -> Result<u64, Errno> {
+    ptrace::read_user(thread, debug_offset(register)).map(i64::cast_unsigned)
+}
+
+pub(crate) fn set_debug_register(thread: Pid, register: usize, value: u64) -> Result<(), Errno> {
+    ptrace::write_user(thread, debug_offset(register), value as i64)
+}
 
 /// Why a process cannot be led on.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -142,8 +156,8 @@ impl Tracee {
 
     /// Runs to the next time that the instruction at an address is about to be executed.
     pub(crate) fn run_to(&self, address: u64) -> Result<(), Astray> {
-        self.set_debug(0, address)?;
-        self.set_debug(CONTROL, 1)?;
+        set_debug_register(self.pid, 0, address)?;
+        set_debug_register(self.pid, CONTROL, 1)?;
         self.resume()?;
         self.trapped()
     }
@@ -156,12 +170,7 @@ impl Tracee {
     }
 
     pub(crate) fn clear_breakpoint(&self) -> Result<(), Errno> {
-        self.set_debug(CONTROL, 0)
-    }
-
-    fn set_debug(&self, register: usize, value: u64) -> Result<(), Errno> {
-        let offset = (DEBUG + register * size_of::<u64>()) as *mut c_void;
-        ptrace::write_user(self.pid, offset, value as i64)
+        set_debug_register(self.pid, CONTROL, 0)
     }
 
     pub(crate) fn word(&self, address: u64) -> Result<u64, Errno> {

@@ -1,0 +1,185 @@
+//! The client of a run. It gives every write a new key, remembers which writes were acknowledged, and checks every answer.
+
+use super::PATIENCE;
+use super::cluster::{CLIENT_PORT, NODE_PORT};
+use super::report::Outcome;
+use super::slots::Slot;
+use pasc_vm::seeded::mix;
+use std::collections::BTreeSet;
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::net::{Ipv4Addr, TcpStream};
+use std::time::{Duration, Instant};
+
+/// A run that has waited this long for an answer lets another one start.
+pub(super) const SHORT_WAIT: Duration = Duration::from_millis(300);
+/// After a fault, the client first gives up on a connection after this long. The time doubles with each silence.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
+const LONGEST_ANSWER: u64 = 1 << 20;
+/// How much of a wrong answer is reported.
+const QUOTED_BYTES: usize = 80;
+
+/// A request got no answer.
+#[derive(Debug)]
+pub(super) struct Interrupted;
+
+impl From<io::Error> for Interrupted {
+    fn from(_: io::Error) -> Interrupted {
+        Interrupted
+    }
+}
+
+pub(super) struct Client<'r> {
+    pub(super) slot: &'r Slot<'r>,
+    connections: Vec<Option<BufReader<TcpStream>>>,
+    timeout: Duration,
+    sent: u64,
+    acknowledged: BTreeSet<u64>,
+    /// The worst that has happened so far.
+    pub(super) outcome: Outcome,
+    pub(super) detail: String,
+}
+
+/// `KEY=VALUE`; values differ in length.
+fn entry(key: u64) -> String {
+    let word = mix(key);
+    format!(
+        "{key}={}",
+        format!("{word:016x}").repeat(1 + word as usize % 3)
+    )
+}
+
+fn connect(port: u16) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), FIRST_TIMEOUT)?;
+    stream.set_nodelay(true)?;
+    stream.set_read_timeout(Some(SHORT_WAIT))?;
+    Ok(stream)
+}
+
+fn quote(bytes: &[u8]) -> String {
+    format!(
+        "`{}`",
+        bytes[..bytes.len().min(QUOTED_BYTES)].escape_ascii()
+    )
+}
+
+impl<'r> Client<'r> {
+    pub(super) fn new(nodes: usize, slot: &'r Slot) -> Client<'r> {
+        Client {
+            slot,
+            connections: (0..nodes).map(|_| None).collect(),
+            timeout: FIRST_TIMEOUT,
+            sent: 0,
+            acknowledged: BTreeSet::new(),
+            outcome: Outcome::NoEffect,
+            detail: String::new(),
+        }
+    }
+
+    pub(super) fn note(&mut self, outcome: Outcome, detail: impl Into<String>) {
+        if outcome > self.outcome {
+            (self.outcome, self.detail) = (outcome, detail.into());
+        }
+    }
+
+    pub(super) fn disconnect(&mut self, node: usize) {
+        self.connections[node] = None;
+    }
+
+    /// Whether a node has closed the connection, or does so within a moment.
+    pub(super) fn is_closed(&self, node: usize) -> bool {
+        self.connections[node].as_ref().is_none_or(|connection| {
+            let peeked = connection.get_ref().peek(&mut [0]);
+            !peeked.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+        })
+    }
+
+    /// Sends a line, and returns the line that answers it. A connection that fails is closed.
+    fn ask(&mut self, node: usize, request: &str) -> Result<Vec<u8>, Interrupted> {
+        let mut connection = match self.connections[node].take() {
+            Some(connection) => connection,
+            None => BufReader::new(connect(CLIENT_PORT + node as u16)?),
+        };
+        connection
+            .get_mut()
+            .write_all(format!("{request}\n").as_bytes())?;
+        let (since, mut answer) = (Instant::now(), Vec::new());
+        while let Err(error) = (&mut connection)
+            .take(LONGEST_ANSWER)
+            .read_until(b'\n', &mut answer)
+        {
+            if error.kind() != ErrorKind::WouldBlock {
+                return Err(Interrupted);
+            }
+            self.slot.release();
+            if since.elapsed() > self.timeout {
+                self.timeout = (2 * self.timeout).min(PATIENCE / 3);
+                return Err(Interrupted);
+            }
+        }
+        answer.pop_if(|last| *last == b'\n').ok_or(Interrupted)?;
+        self.connections[node] = Some(connection);
+        Ok(answer)
+    }
+
+    fn note_garbled(&mut self, node: usize, request: &str, answer: &[u8]) {
+        self.disconnect(node);
+        self.note(
+            Outcome::Garbled,
+            format!("{request} was answered with {}", quote(answer)),
+        );
+    }
+
+    /// Writes a new key. In a cluster, the first node and one of its peers take turns.
+    pub(super) fn write(&mut self) -> Result<(), Interrupted> {
+        self.sent += 1;
+        let (key, writers) = (self.sent, self.connections.len().min(2));
+        let node = self.acknowledged.len() % writers;
+        let answer = self.ask(node, &entry(key))?;
+        if answer == format!("stored {key}").as_bytes() {
+            self.acknowledged.insert(key);
+        } else {
+            self.note_garbled(node, &format!("write {key}"), &answer);
+        }
+        Ok(())
+    }
+
+    /// Checks that a node has every acknowledged write, and nothing that was never written.
+    pub(super) fn check(&mut self, node: usize) -> Result<(), Interrupted> {
+        let answer = self.ask(node, "?")?;
+        let mut words = answer.split(|byte| *byte == b' ');
+        if words.next() != Some(b"entries") {
+            self.note_garbled(node, "a read", &answer);
+            return Ok(());
+        }
+        let mut missing = self.acknowledged.clone();
+        for word in words {
+            let key = String::from_utf8_lossy(word)
+                .split('=')
+                .next()
+                .and_then(|key| key.parse().ok());
+            match key.filter(|key| *key <= self.sent && entry(*key).as_bytes() == word) {
+                Some(key) => _ = missing.remove(&key),
+                None => {
+                    self.note(Outcome::Wrong, format!("a read returned {}", quote(word)));
+                    return Ok(());
+                }
+            }
+        }
+        if let Some(first) = missing.first() {
+            let (count, all) = (missing.len(), self.acknowledged.len());
+            let text =
+                format!("{count} of {all} acknowledged writes are missing, first write {first}");
+            self.note(Outcome::Lost, text);
+        }
+        Ok(())
+    }
+
+    /// Asks the first node for its metrics, and ignores them.
+    pub(super) fn fetch_metrics(&mut self) -> Result<(), Interrupted> {
+        let mut stream = connect(NODE_PORT)?;
+        stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: node\r\n\r\n")?;
+        // A slow answer does not matter.
+        let _ = io::copy(&mut stream.take(LONGEST_ANSWER), &mut io::sink());
+        Ok(())
+    }
+}
