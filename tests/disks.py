@@ -10,11 +10,12 @@ import struct
 import subprocess
 import zlib
 
-from harness import PASC, argument_parser, heading, isolate, new_directory, row, serving, simplekv, verdict, wait_for, zookeeper
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NodeExistsError, NoNodeError, QuotaExceededError
 from kazoo.handlers.threading import KazooTimeoutError
 from redis.exceptions import ResponseError
+
+from harness import PASC, argument_parser, heading, isolate, new_directory, row, serving, simplekv, verdict, wait_for, zookeeper
 
 BLOCK = 4096
 KEYS = 40
@@ -249,7 +250,7 @@ def main():
     for kind in (ZooKeeper, Redis):
         results += [fill_disk(kind), damage_one(kind, options.rounds, chance)]
         results += [damage_most(kind, size, chance) for _ in range(options.rounds // 4) for size in (3, 1)]
-    verdict(all(results), "acknowledged writes were lost")
+    verdict(all(results), f"{results.count(False)} of {len(results)} scenarios lost writes silently or did not heal")
 
 
 if __name__ == "__main__":

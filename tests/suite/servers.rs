@@ -28,6 +28,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/sim-clocks",
         "simplekv/sim-lost-disk",
         "simplekv/sim-stale-disk",
+        "simplekv/sim-disks",
     ] {
         let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "6"]);
         assert_eq!(ran.code, 0, "{name}: {}", ran.err);
@@ -37,6 +38,8 @@ fn clusters_keep_their_guarantees_under_faults() {
 #[test]
 fn clusters_keep_serving_while_faults_last() {
     for name in [
+        "paxos/disks",
+        "zookeeper/disks",
         "paxos/bad-day",
         "paxos/bad-day-slow",
         "zookeeper/bad-day",

@@ -10,7 +10,6 @@ use crate::files::{DataFiles, VERSION};
 use crate::import::import;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_host::log::MARK;
 use pasc_traces::bounded::read_text;
 use std::fs;
 use std::io::ErrorKind;
@@ -62,7 +61,8 @@ impl<'h> Handover<'h> {
     /// Gets our node ready to start, and imports ZooKeeper's data if that is the current one.
     pub fn take_over(&self, plan: &Plan, node: usize) -> Result<(), Failed> {
         let owner = self.note.map(|(owner, _)| owner);
-        let has_state = self.state.join(MARK).exists();
+        let has_state = pasc_node::has_state(&self.state);
+        let has_state = has_state.map_err(|error| Failed::read(self.state.display(), &error))?;
         if has_state && owner != Some(Owner::Zookeeper) {
             self.check_zookeeper_has_not_run()?;
             return self.keep_state();
