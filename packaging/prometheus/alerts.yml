@@ -31,8 +31,39 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has not checked all of its state for an hour."
+      - alert: PascHardwareFaulty
+        expr: pasc_hardware_faulty == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} keeps having hardware faults. Replace the machine."
+      - alert: PascOutOfMemory
+        expr: increase(pasc_memory_refusals_total[15m]) > 0 or increase(pasc_restarts_total{cause="memory"}[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has run out of memory. Raise its limit, or store less."
+      - alert: PascDiskFull
+        expr: pasc_disk_full == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has a full disk. Make room."
+      - alert: PascBusy
+        expr: rate(pasc_busy_seconds_total[15m]) > 0.02
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is often too busy to answer. Look for large requests, and for other load."
+      - alert: PascEnvironment
+        expr: increase(pasc_environment_errors_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot resolve a name or accept connections. Its log says which."
+      - alert: PascBug
+        expr: increase(pasc_restarts_total{cause="bug"}[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} was ended twice by the same input. Its log names the handler; please report it."
       - alert: PascRestarted
-        expr: increase(pasc_restarts_total{cause!="trap"}[1h]) > 0
+        expr: increase(pasc_restarts_total{cause=~"hang|crash"}[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has restarted after a {{ $labels.cause }}."

@@ -36,3 +36,14 @@ tests:
         exp_alerts:
           - exp_labels: { job: pasc, instance: zk1, place: memory, severity: critical }
             exp_annotations: { summary: "zk1 has found corruption (memory). Check its hardware." }
+  # A lack of memory does not blame the hardware.
+  - input_series:
+      - { series: 'pasc_restarts_total{job="pasc", instance="zk1", cause="memory"}', values: 0x4 1x5 }
+    interval: 1m
+    alert_rule_test:
+      - { eval_time: 6m, alertname: PascRestarted, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: PascOutOfMemory
+        exp_alerts:
+          - exp_labels: { job: pasc, instance: zk1, cause: memory, severity: critical }
+            exp_annotations: { summary: "zk1 has run out of memory. Raise its limit, or store less." }

@@ -85,11 +85,12 @@ fn node_after(
         log::info!("lane A runs on core {a}, and lane B on core {b}");
     }
     if args.until_stdin_closes {
-        std::thread::spawn(|| {
+        let started = std::thread::Builder::new().spawn(|| {
             // Whatever comes, and errors too, mean the same as the end.
             let _ = std::io::stdin().read(&mut [0]);
             restart::stop();
         });
+        started.map_err(|error| Failed::io(format!("cannot start a thread: {error}")))?;
     }
     Ok(run(plan, index, args).unwrap_or_else(|failed| {
         log::error!("{}", failed.text);

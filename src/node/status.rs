@@ -102,9 +102,21 @@ impl Nodes {
     fn json(&self) -> Json {
         let node = |(name, answer): &(String, Result<Json, String>)| match answer {
             Ok(status) => status.clone(),
-            Err(error) => json!({ "node": name, "error": error }),
+            Err(error) => {
+                let is_busy = self.witness_of_busy(name).is_some();
+                json!({ "node": name, "error": error, "busy": is_busy })
+            }
         };
         self.answers.iter().map(node).collect()
+    }
+
+    /// A node that has heard from this one that it is busy.
+    fn witness_of_busy(&self, node: &str) -> Option<&str> {
+        self.answers.iter().find_map(|(name, answer)| {
+            let mut links = answer.as_ref().ok()?["links"].as_array()?.iter();
+            let has_heard = links.any(|link| link["node"] == node && link["busy"] == true);
+            has_heard.then_some(name.as_str())
+        })
     }
 
     /// Every process: its node, address and program.
@@ -156,7 +168,10 @@ impl Nodes {
         for (name, answer) in &self.answers {
             let lines = match answer {
                 Ok(status) => health(status),
-                Err(error) => vec![format!("does not answer: {error}")],
+                Err(error) => vec![match self.witness_of_busy(name) {
+                    Some(peer) => format!("is too busy to answer, as it has told {peer}"),
+                    None => format!("does not answer: {error}"),
+                }],
             };
             for line in lines {
                 // Writing to a String cannot fail.

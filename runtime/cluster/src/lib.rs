@@ -6,9 +6,9 @@
 pub mod authority;
 pub mod local;
 mod names;
+mod obstacles;
 mod plan;
 pub mod remote;
-#[cfg_attr(not(unix), path = "restart/elsewhere.rs")]
 pub mod restart;
 mod supervise;
 

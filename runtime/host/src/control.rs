@@ -61,6 +61,8 @@ pub struct Control {
     founding: Option<u64>,
     data_lost: Option<u64>,
     disk_full: Option<u64>,
+    faulty: Option<u64>,
+    peer_busy: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -85,6 +87,14 @@ impl Control {
             founding: find("Founding", &[]),
             data_lost: find("DataLost", &[("is_certain", Some(&Type::Bool))]),
             disk_full: find("DiskFull", &[("is_full", Some(&Type::Bool))]),
+            faulty: find("HardwareFaulty", &[("is_faulty", Some(&Type::Bool))]),
+            peer_busy: find(
+                "PeerBusy",
+                &[
+                    ("peer", Some(&Type::Address)),
+                    ("is_busy", Some(&Type::Bool)),
+                ],
+            ),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -156,6 +166,18 @@ impl Control {
     /// The input that tells a process that the disk has become full, or has room again.
     pub fn disk_full(&self, to: &str, is_full: bool) -> Option<Vec<u8>> {
         input(self.disk_full, to, &[is_full.into()])
+    }
+
+    /// The input that says that hardware faults have reached their limit, or have stopped.
+    pub fn faulty(&self, to: &str, is_faulty: bool) -> Option<Vec<u8>> {
+        input(self.faulty, to, &[is_faulty.into()])
+    }
+
+    /// The input that says that the node of another process is busy, or no longer says so.
+    pub fn peer_busy(&self, to: &str, peer: &str, is_busy: bool) -> Option<Vec<u8>> {
+        let length = (peer.len() as u32).to_le_bytes();
+        let body = [&length, peer.as_bytes(), &[is_busy.into()]].concat();
+        input(self.peer_busy, to, &body)
     }
 
     /// Reads an output that is addressed to the host.

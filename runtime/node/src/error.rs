@@ -25,6 +25,11 @@ impl fmt::Display for Failed {
         match self {
             Failed::Setup(text) => f.write_str(text),
             Failed::Network(what, error) => write!(f, "{what}: {error}"),
+            Failed::Disk(error) if error.kind() == io::ErrorKind::OutOfMemory => error.fmt(f),
+            Failed::Disk(error) if lacks_descriptors(error) => write!(
+                f,
+                "a file cannot be opened: {error}. Everything that was acknowledged is on disk; raise `ulimit -n`"
+            ),
             Failed::Disk(error) if error.kind() == io::ErrorKind::NotFound => f.write_str(
                 "the data directory was deleted or moved while the node was running. Put it back, or restore a backup",
             ),
@@ -48,6 +53,13 @@ impl fmt::Display for Failed {
     }
 }
 
+/// Whether the process or the system may open no more files. An error that was given a context has lost its number.
+pub(crate) fn lacks_descriptors(error: &io::Error) -> bool {
+    let text = error.to_string();
+    let has = |number| text.contains(&io::Error::from_raw_os_error(number).to_string());
+    has(nix::libc::EMFILE) || has(nix::libc::ENFILE)
+}
+
 impl Failed {
     /// Whether memory was damaged, so that only a restart helps.
     pub fn is_corruption(&self) -> bool {
@@ -59,6 +71,11 @@ impl Failed {
             },
             _ => false,
         }
+    }
+
+    /// Whether the system has refused memory or a thread.
+    pub fn is_out_of_memory(&self) -> bool {
+        matches!(self, Failed::Disk(error) if error.kind() == io::ErrorKind::OutOfMemory)
     }
 }
 

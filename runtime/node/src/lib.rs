@@ -18,6 +18,7 @@
 //! | `journal/` | nothing that was synced is forgotten, or the node does not start |
 //! | `net/` | sockets are served in the order in which they became ready |
 //! | `tls/` | no byte passes before the other side's certificate has been checked, and bad new files change nothing |
+//! | `watchdog/` | a thread that hangs is found, and one that is only slow is left alone |
 
 pub mod backup;
 mod caller;
@@ -31,6 +32,8 @@ mod hardware;
 mod identity;
 mod journal;
 mod logbook;
+#[doc(hidden)]
+pub mod memory;
 mod net;
 mod node;
 mod peers;
@@ -38,6 +41,8 @@ mod processes;
 mod setup;
 mod status;
 mod tls;
+#[doc(hidden)]
+pub mod watchdog;
 
 pub use backup::{Lineage, Offline};
 pub use caller::Caller;

@@ -27,6 +27,7 @@ struct Recent {
     reminded: HashMap<String, Instant>,
     refused: HashMap<String, Instant>,
     refusals: u64,
+    obstacles: u64,
 }
 
 impl Logbook {
@@ -57,6 +58,16 @@ impl Logbook {
             self.write(level, text);
             reminded.insert(text.to_owned(), Instant::now());
         }
+    }
+
+    /// Counts a failure of the node's environment that may pass by itself, and logs it unless it was logged recently.
+    pub(crate) fn obstacle(&self, text: &str) {
+        self.recent().obstacles += 1;
+        self.remind(Level::Warning, text);
+    }
+
+    pub(crate) fn obstacles(&self) -> u64 {
+        self.recent().obstacles
     }
 
     /// Counts a connection that was refused because of TLS, and logs it unless the same was logged recently.

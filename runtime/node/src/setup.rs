@@ -130,10 +130,14 @@ pub struct PortTls {
 pub struct Restarts {
     /// After it detected corruption.
     pub trap: u64,
-    /// After its loop hung.
+    /// After one of its threads hung.
     pub hang: u64,
-    /// After a signal such as SIGSEGV.
+    /// After a panic, or a signal such as SIGSEGV.
     pub crash: u64,
+    /// After it ran out of memory.
+    pub memory: u64,
+    /// After an input that had already caused a trap or a crash did so again.
+    pub bug: u64,
     /// The hardware faults of the hour before the last restart, including its cause.
     #[serde(skip)]
     pub recent_faults: usize,

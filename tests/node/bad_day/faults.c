@@ -4,10 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
+#include <poll.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -28,7 +31,40 @@ static long fault(const char *name) {
     return length > 0 ? atol(text) : 0;
 }
 
+// Whether the file `KIND-THREAD` exists for the calling thread. Such a fault strikes once.
+static int strikes(const char *kind) {
+    char thread[16] = "", path[4096];
+    prctl(PR_GET_NAME, thread);
+    snprintf(path, sizeof path, "%s/%s-%s", getenv("FAULTS"), kind, thread);
+    return unlink(path) == 0;
+}
+
+static void derail_thread(void) {
+    if (!fault("derail")) return;
+    sem_t never;
+    sem_init(&never, 0, 0);
+    if (strikes("sleep")) for (;;) sem_wait(&never);
+    if (strikes("spin")) for (;;) {}
+}
+
+int clock_nanosleep(clockid_t clock, int flags, const struct timespec *time, struct timespec *rest) {
+    derail_thread();
+    typeof(&clock_nanosleep) real = dlsym(RTLD_NEXT, "clock_nanosleep");
+    return real(clock, flags, time, rest);
+}
+
+int nanosleep(const struct timespec *time, struct timespec *rest) {
+    derail_thread();
+    return syscall(SYS_nanosleep, time, rest);
+}
+
+int accept4(int socket, __SOCKADDR_ARG address, socklen_t *length, int flags) {
+    derail_thread();
+    return syscall(SYS_accept4, socket, address, length, flags);
+}
+
 int clock_gettime(clockid_t clock, struct timespec *time) {
+    derail_thread();
     int result = syscall(SYS_clock_gettime, clock, time);
     if (clock == CLOCK_REALTIME) time->tv_sec += fault("wall");
     return result;
@@ -78,9 +114,10 @@ int recvmmsg(int socket, struct mmsghdr *messages, unsigned count, int flags, st
     return result;
 }
 
-// Every name resolves to 127.0.0.N, or not at all.
+// Every name resolves to 127.0.0.N, or not at all. With a negative N, the answer never comes.
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **found) {
     char address[32];
+    while (fault(name) < 0) poll(NULL, 0, -1);
     long last = fault(name);
     snprintf(address, sizeof address, "127.0.0.%ld", last);
     typeof(&getaddrinfo) real = dlsym(RTLD_NEXT, "getaddrinfo");

@@ -3,7 +3,7 @@
 #![cfg(all(target_arch = "x86_64", feature = "inject"))]
 
 use super::{Cluster, Probe, until};
-use crate::common::{pasc, root, text};
+use crate::common::{file, pasc, root, text};
 use crate::{assert_closed, connect};
 use pasc_inject_native::attach::{find_word, flip_word, read_word};
 use std::io::Write;
@@ -36,6 +36,10 @@ fn metric(node: &Probe, name: &str) -> Option<f64> {
 #[test]
 fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
     let cluster = Cluster::new("repair", 1);
+    let listener = "message HardwareFaulty { is_faulty: bool }\n\
+                    on HardwareFaulty(m) { reply Notice { line: \"faulty: {m.is_faulty}\" } }\n";
+    let program = [include_str!("probe.pasc"), listener].concat();
+    file(&cluster.folder, "probe.pasc", program);
     let mut node = cluster.start(1, &["--set=nodes.scrub=0s", "--set=nodes.max_faults=4"]);
     let places = hide_secret(&node);
     for bit in [3, 61] {
@@ -60,6 +64,7 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
     node.await_metric("pasc_corruptions_total{place=\"memory\"} 4");
     node.await_metric("pasc_restarts_total{cause=\"trap\"} 0");
     assert!(node.get("/ready").contains("replace this machine"));
+    node.running.wait_for("p1: faulty: true");
     assert_eq!(node.ask("add"), 1);
 
     // A restart does not make the machine look healthy.
@@ -70,6 +75,7 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
     .unwrap();
     node.await_restart("crash");
     assert!(node.get("/ready").contains("replace this machine"));
+    node.running.wait_for("p1: faulty: true");
 }
 
 #[test]
@@ -119,6 +125,45 @@ fn a_node_whose_machine_code_changes_stops_for_good() {
     let start = u64::from_str_radix(first.split_once('-').unwrap().0, 16).unwrap();
     flip_word(pid(&node), start + 8, 20).unwrap();
     node.running.wait_for("/pasc has changed in memory");
+    assert_eq!(node.running.child.wait().unwrap().code(), Some(4));
+}
+
+#[test]
+fn breakpoints_that_come_and_go_are_no_damage_and_hide_none() {
+    let cluster = Cluster::new("probes", 1);
+    let mut node = cluster.start(1, &["--set=nodes.scrub=1s"]);
+    let await_pass = || {
+        let pass = || metric(&node, "pasc_last_scrub_timestamp_seconds{part=\"code\"}");
+        for _ in 0..2 {
+            let before = pass();
+            until("a pass over the code", || pass() > before);
+        }
+    };
+    let process = format!("/proc/{}", pid(&node));
+    let mut options = std::fs::File::options();
+    let memory = options.read(true).write(true);
+    let memory = memory.open(format!("{process}/mem")).unwrap();
+    let replace = |address, byte: u8| {
+        let mut old = [0];
+        memory.read_exact_at(&mut old, address).unwrap();
+        memory.write_all_at(&[byte], address).unwrap();
+        old[0]
+    };
+    // The last bytes of the code of the binary and of a library are never executed.
+    let maps = std::fs::read_to_string(format!("{process}/maps")).unwrap();
+    let places = ["/pasc", "/faults.so"].map(|file| {
+        let is_code = |line: &&str| line.contains("r-xp") && line.ends_with(file);
+        let end = maps.lines().find(is_code).unwrap().split(['-', ' ']).nth(1);
+        u64::from_str_radix(end.unwrap(), 16).unwrap() - 1
+    });
+    let originals = places.map(|place| replace(place, 0xcc));
+    await_pass();
+    replace(places[0], originals[0]);
+    replace(places[1], originals[1]);
+    replace(places[1] - 1, 0xcc);
+    await_pass();
+    replace(places[1], originals[1] ^ 1);
+    node.running.wait_for("/faults.so has changed in memory");
     assert_eq!(node.running.child.wait().unwrap().code(), Some(4));
 }
 

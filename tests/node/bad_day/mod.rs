@@ -1,5 +1,6 @@
 //! Nodes on a bad day. They run `probe.pasc`, and `faults.c` breaks their clock, disk, loop and name service.
 
+mod causes;
 mod disks;
 mod files;
 mod hardware;
@@ -7,6 +8,7 @@ mod links;
 mod restarts;
 mod status;
 mod time;
+mod watchdog;
 
 use crate::common::{file, folder, pasc, root};
 use crate::{PATIENCE, Running, connect, free_ports};
@@ -115,10 +117,13 @@ impl Probe {
         });
     }
 
-    fn await_restart(&mut self, cause: &str) {
-        self.running
+    /// Returns the rest of the line that gives the cause.
+    fn await_restart(&mut self, cause: &str) -> String {
+        let rest = self
+            .running
             .wait_for(&format!("restarting after a {cause}"));
         self.client = connect(&self.running.wait_for("` listens on "));
+        rest
     }
 
     fn stop(self) {

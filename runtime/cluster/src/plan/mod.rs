@@ -5,6 +5,7 @@ mod tls;
 
 pub use tls::{check_is_local, check_is_protected};
 
+use crate::obstacles::persist;
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::{Additions, Config};
 use pasc_host::compact::Origin;
@@ -20,10 +21,6 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
-
-/// How long a node waits for its own name to resolve. In Kubernetes, the name appears some time after the pod starts.
-const RESOLVE_SECONDS: u32 = 60;
 
 /// A cluster file with its programs and processes.
 pub struct Plan {
@@ -149,21 +146,10 @@ impl Plan {
         }
     }
 
-    /// Resolves an address to listen on.
+    /// Resolves an address to listen on. The name service may be down, or learn the name only after the node has started.
     fn resolve_own(&self, address: &str) -> Result<SocketAddr, Failed> {
         check_socket(address).map_err(Failed::usage)?;
-        let attempt = || resolve(address).map_err(|error| self.error(error));
-        for second in 0..RESOLVE_SECONDS {
-            match attempt() {
-                Ok(found) => return Ok(found),
-                Err(failed) if second == 0 => {
-                    log::warn!("{}; trying for {RESOLVE_SECONDS} s", failed.text)
-                }
-                Err(_) => {}
-            }
-            std::thread::sleep(Duration::from_secs(1));
-        }
-        attempt()
+        Ok(persist(|| resolve(address)))
     }
 
     /// The processes of a node, each with its kind.

@@ -1,7 +1,7 @@
 //! Restarting a node after a trap, a hang or a crash, and making sure that SIGTERM ends it.
 //!
 //! The process replaces itself with `exec`, so it keeps its id. It passes on one anonymous file, which holds the cluster
-//! and its compiled programs, followed by a byte for each event since the first start. Everything that a restart needs
+//! and its compiled programs, followed by a line for each earlier run. Everything that a restart needs
 //! is prepared in advance, because a signal handler may neither allocate nor lock.
 
 #![allow(
@@ -9,12 +9,18 @@
     reason = "signal handlers and inherited descriptors have no safe interface"
 )]
 
+mod history;
+
+pub(crate) use history::Cause;
+
 use crate::plan::Plan;
+use history::{Ending, History, Stage};
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, raise, sigaction};
 use pasc_console::exit::{Code, Failed};
-use pasc_node::{Node, Pulse, RECENT_FAULTS, Restarts, Stopper};
+use pasc_node::{Node, Pulse, RECENT_FAULTS, Restarts, Setup, Stopper, memory, watchdog};
 use std::ffi::{CString, OsString, c_char, c_int};
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::{AsRawFd, FromRawFd};
@@ -22,37 +28,24 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
-use std::time::Duration;
-use std::{env, thread};
+use std::{env, panic, thread};
 
-/// How often in a row a node may restart without having been of use in between.
-const MOST_RESTARTS: u32 = 10;
-/// The first restart happens at once; the pause before the next one is this long, then doubles.
-const PAUSE: Duration = Duration::from_millis(10);
 /// A node whose pulse has passed this has been of use. Each turn of its loop adds two.
 const USEFUL_PULSE: u64 = 200;
-/// The limits of handlers end any input much sooner.
-const HANG_SECONDS: u32 = 10;
 /// How long a node may take to stop. Container runtimes usually wait 10 seconds.
 const STOP_SECONDS: u32 = 8;
 /// Holds the process id, the descriptor of the file, and the length of the plan in it.
 const VARIABLE: &str = "PASC_RESTART";
-
-#[derive(Clone, Copy)]
-enum Event {
-    Trap,
-    Hang,
-    Crash,
-    Useful,
-    Stop,
-    /// Written before the cause of a restart, once for each recent hardware fault.
-    Fault,
-}
+/// The line that SIGTERM leaves, in case a restart is already under way.
+const STOP: &str = "stop";
+/// The line about a run is cut off after this many bytes.
+const LINE_BYTES: usize = 512;
+const SIGNAL_STACK_BYTES: usize = 128 << 10;
 
 struct Prepared {
     file: File,
-    /// The events before this start.
-    history: Vec<u8>,
+    /// The lines of the earlier runs.
+    history: String,
     binary: CString,
     arguments: Vec<AtomicPtr<c_char>>,
     environment: Vec<AtomicPtr<c_char>>,
@@ -61,6 +54,7 @@ struct Prepared {
 static PREPARED: OnceLock<Prepared> = OnceLock::new();
 static RUNNING: OnceLock<(Stopper, Pulse)> = OnceLock::new();
 static STOPPING: AtomicBool = AtomicBool::new(false);
+static RESTARTING: AtomicBool = AtomicBool::new(false);
 
 /// Installs the signal handlers, and returns the plan: from `read` at the first start, and the same one after a restart.
 pub fn prepare(read: impl FnOnce() -> Result<Plan, Failed>) -> Result<Plan, Failed> {
@@ -120,9 +114,9 @@ fn anonymous_file() -> io::Result<File> {
 fn load(file: File, length: usize) -> io::Result<Plan> {
     let mut bytes = vec![0; length.max(file.metadata()?.len() as usize)];
     file.read_exact_at(&mut bytes, 0)?;
-    let history = bytes.split_off(length);
-    if history.contains(&(Event::Stop as u8)) {
-        exit(Code::Trap);
+    let history = String::from_utf8_lossy(&bytes.split_off(length)).into_owned();
+    if history.lines().any(|line| line == STOP) {
+        exit(History::parse(&history).exit_code());
     }
     let plan = Plan::from_bytes(&bytes)
         .ok_or_else(|| io::Error::other("its programs were damaged in memory"))?;
@@ -148,6 +142,7 @@ fn load(file: File, length: usize) -> io::Result<Plan> {
         environment: c_array(others.chain([own.into()]))?,
     };
     PREPARED.get_or_init(|| prepared);
+    enlarge_signal_stack();
     use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGTRAP};
     handle(
         &[SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP],
@@ -156,67 +151,68 @@ fn load(file: File, length: usize) -> io::Result<Plan> {
     Ok(plan)
 }
 
+/// The usual stack for signal handlers has little room beyond the registers that the system saves there.
+fn enlarge_signal_stack() {
+    let memory = vec![0_u8; SIGNAL_STACK_BYTES].leak();
+    let stack = libc::stack_t {
+        ss_sp: memory.as_mut_ptr().cast(),
+        ss_flags: 0,
+        ss_size: memory.len(),
+    };
+    // SAFETY: the memory is never freed, and nothing else uses it. After a failure, the old stack stays.
+    unsafe { libc::sigaltstack(&stack, std::ptr::null_mut()) };
+}
+
 /// A null-terminated array of strings that are never freed.
 fn c_array(texts: impl Iterator<Item = OsString>) -> io::Result<Vec<AtomicPtr<c_char>>> {
     let pointers = texts.map(|text| Ok(CString::new(text.into_vec())?.into_raw().into()));
     pointers.chain([Ok(AtomicPtr::default())]).collect()
 }
 
+fn history() -> History<'static> {
+    History::parse(PREPARED.get().map_or("", |prepared| &prepared.history))
+}
+
+pub(crate) fn has_restarted() -> bool {
+    history().explain().is_some()
+}
+
 /// Logs why the node has restarted, and pauses or gives up if that keeps happening.
 pub fn back_off() -> Result<Restarts, Failed> {
-    let history = PREPARED.get().map_or(&[][..], |prepared| &prepared.history);
-    let mut restarts = Restarts::default();
-    for (event, count, cause) in [
-        (Event::Trap, &mut restarts.trap, "a trap"),
-        (Event::Hang, &mut restarts.hang, "a hang"),
-        (
-            Event::Crash,
-            &mut restarts.crash,
-            "a crash, such as a segmentation fault",
-        ),
-    ] {
-        *count = history.iter().filter(|byte| **byte == event as u8).count() as u64;
-        if history.last() == Some(&(event as u8)) {
-            log::warn!("restarting after {cause}");
-        }
-    }
-    let is_fault = |byte: &&u8| **byte == Event::Fault as u8;
-    restarts.recent_faults = history.iter().rev().skip(1).take_while(is_fault).count();
+    let history = history();
+    let restarts = history.count();
     // The node may restart again before it runs.
     RECENT_FAULTS.store(restarts.recent_faults, Ordering::Relaxed);
-    match history
-        .iter()
-        .rev()
-        .filter(|byte| !is_fault(byte))
-        .take_while(|byte| **byte != Event::Useful as u8)
-        .count() as u32
-    {
-        0 | 1 => {}
-        count @ ..=MOST_RESTARTS => thread::sleep(PAUSE * 2u32.pow(count - 2)),
-        _ => {
-            let text = format!(
-                "restarted {MOST_RESTARTS} times in a row, which does not help; is the hardware broken?"
-            );
-            return Err(Failed::new(Code::Trap, text));
-        }
+    if let Some(text) = history.explain() {
+        log::warn!("{text}");
     }
+    thread::sleep(history.pause()?);
     Ok(restarts)
 }
 
-/// Lets signals stop the node, and restarts it if its loop hangs.
-pub(crate) fn watch(node: &Node) {
-    let (_, pulse) = RUNNING.get_or_init(|| (node.stopper(), node.pulse()));
-    thread::spawn(|| {
-        // Counting sleeps, rather than time, ignores a pause of the whole process.
-        let (mut before, mut seconds) = (0, 0);
-        while seconds < HANG_SECONDS {
-            thread::sleep(Duration::from_secs(1));
-            let now = pulse.load(Ordering::Relaxed);
-            seconds = if now == before { seconds + 1 } else { 0 };
-            before = now;
+/// Restarts the node if a thread that it depends on hangs or panics. The calling thread must go on to run the node.
+pub(crate) fn watch_threads(setup: &Setup) -> Result<(), Failed> {
+    let report = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        if watchdog::is_panic_fatal() {
+            let place = panic.location().map(ToString::to_string);
+            crash(&format!("a panic at {}", place.unwrap_or_default()))
         }
-        restart(Event::Hang)
-    });
+    }));
+    let residents = setup.residents.iter();
+    let limits = residents.map(|resident| resident.origin.options.limits.instructions);
+    let settings = watchdog::Settings {
+        instructions: limits.max().unwrap_or(0),
+        earlier_hangs: history().hangs_in_a_row(),
+        on_hang: |how| restart(Cause::Hang, false, how),
+    };
+    watchdog::start(settings).map_err(Failed::io)
+}
+
+/// Lets signals stop the node.
+pub(crate) fn watch(node: &Node) {
+    RUNNING.get_or_init(|| (node.stopper(), node.pulse()));
 }
 
 /// Stops the node as SIGTERM does.
@@ -226,11 +222,8 @@ pub fn stop() {
 }
 
 /// Restarts the node; `was_useful` says whether it has served anybody.
-pub(crate) fn after_trap(was_useful: bool) -> ! {
-    if was_useful {
-        note(Event::Useful);
-    }
-    restart(Event::Trap)
+pub(crate) fn after(cause: Cause, was_useful: bool) -> ! {
+    restart(cause, was_useful, "")
 }
 
 fn handle(signals: &[Signal], handler: extern "C" fn(c_int)) -> io::Result<()> {
@@ -238,7 +231,7 @@ fn handle(signals: &[Signal], handler: extern "C" fn(c_int)) -> io::Result<()> {
     let flags = SaFlags::SA_NODEFER | SaFlags::SA_ONSTACK | SaFlags::SA_RESTART;
     let action = SigAction::new(SigHandler::Handler(handler), flags, SigSet::empty());
     for signal in signals {
-        // SAFETY: the handlers below use only atomics and the async-signal-safe `write`, `alarm`, `sched_setaffinity`, `execve` and `_exit`.
+        // SAFETY: the handlers below use only atomics and the async-signal-safe `write`, `alarm`, `mmap`, `munmap`, `sched_setaffinity`, `execve` and `_exit`.
         unsafe { sigaction(*signal, &action) }?;
     }
     Ok(())
@@ -249,7 +242,7 @@ extern "C" fn on_stop(_: c_int) {
     let Some((stopper, _)) = RUNNING.get() else {
         exit(Code::Done)
     };
-    note(Event::Stop);
+    note(STOP);
     if !STOPPING.swap(true, Ordering::SeqCst) {
         nix::unistd::alarm::set(STOP_SECONDS);
     }
@@ -260,30 +253,51 @@ extern "C" fn on_deadline(_: c_int) {
     exit(Code::Io)
 }
 
-extern "C" fn on_crash(_: c_int) {
-    restart(Event::Crash)
+extern "C" fn on_crash(signal: c_int) {
+    crash(Signal::try_from(signal).map_or("a signal", Signal::as_str))
 }
 
-fn note(event: Event) {
-    if let Some(prepared) = PREPARED.get() {
-        // Restarting matters more than counting.
-        let _ = nix::unistd::write(&prepared.file, &[event as u8]);
+/// A failed allocation aborts, and a stack that cannot grow is a segmentation fault.
+fn crash(how: &str) -> ! {
+    match memory::is_exhausted() {
+        true => restart(Cause::Memory, false, how),
+        false => restart(Cause::Crash, false, how),
     }
 }
 
-fn restart(cause: Event) -> ! {
+/// Adds a line to the history.
+fn note(event: impl Display) {
+    let mut line = [0; LINE_BYTES];
+    let mut rest = &mut line[..LINE_BYTES - 1];
+    let _ = write!(rest, "{event}");
+    let length = LINE_BYTES - rest.len();
+    line[length - 1] = b'\n';
+    if let Some(prepared) = PREPARED.get() {
+        // Restarting matters more than counting.
+        let _ = nix::unistd::write(&prepared.file, &line[..length]);
+    }
+}
+
+fn restart(cause: Cause, was_useful: bool, detail: &str) -> ! {
     if let (Some(prepared), false) = (PREPARED.get(), STOPPING.load(Ordering::SeqCst)) {
-        if RUNNING
+        let stage = match RUNNING
             .get()
-            .is_some_and(|(_, pulse)| pulse.load(Ordering::Relaxed) > USEFUL_PULSE)
+            .map(|(_, pulse)| pulse.load(Ordering::Relaxed))
         {
-            note(Event::Useful);
+            None => Stage::Starting,
+            Some(pulse) if was_useful || pulse > USEFUL_PULSE => Stage::Useful,
+            Some(_) => Stage::Running,
+        };
+        // Another thread may be restarting too, or noting may itself have crashed.
+        if !RESTARTING.swap(true, Ordering::SeqCst) {
+            note(Ending {
+                cause,
+                stage,
+                faults: RECENT_FAULTS.load(Ordering::Relaxed),
+                handler: watchdog::current_handler(),
+                detail,
+            });
         }
-        let is_fault = !matches!(cause, Event::Hang);
-        for _ in 0..RECENT_FAULTS.load(Ordering::Relaxed) + usize::from(is_fault) {
-            note(Event::Fault);
-        }
-        note(cause);
         pasc_node::release_core();
         let (arguments, environment) = (prepared.arguments.as_ptr(), prepared.environment.as_ptr());
         // SAFETY: both arrays come from `c_array`, and `AtomicPtr` has the layout of a pointer.
@@ -295,7 +309,7 @@ fn restart(cause: Event) -> ! {
             )
         };
     }
-    exit(Code::Trap)
+    exit(cause.exit_code())
 }
 
 fn exit(code: Code) -> ! {

@@ -76,8 +76,7 @@ impl Fetch {
         };
         let source = self.receive(address)?;
         // Hardly anything is known about the state of a `plain` source before it has been checked.
-        let prepared =
-            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| receiver.prepare(source)));
+        let prepared = crate::watchdog::catch_panic(|| receiver.prepare(source));
         let snapshot = prepared.map_err(|_| "the copy is damaged")??;
         let snapshot = self.adopter.stage(address, snapshot)?;
         let mut machine = receiver.load(&snapshot)?;

@@ -11,10 +11,10 @@ pub(crate) use send::{CopyDesk, Inquiry};
 pub(crate) use wire::{Offer, TARGET};
 
 use crate::clock::Clock;
-use crate::cores::release_core;
 use crate::journal::{Adopter, release_memory};
 use crate::net::header;
 use crate::setup::Resident;
+use crate::watchdog;
 use fetch::Fetch;
 use mio::Waker;
 use pasc_host::compact::Origin;
@@ -28,7 +28,6 @@ use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
-use std::thread;
 use std::time::{Duration, Instant};
 
 /// How many other versions of programs a process that adopts a copy still understands.
@@ -136,13 +135,13 @@ impl Copies {
         let started = spawn(move || {
             let outcome = fetch.map_or_else(Outcome::Failed, |fetch| fetch.run());
             if let Outcome::Failed(_) = outcome {
-                thread::sleep(pause);
+                watchdog::sleep(pause);
             }
             // The node may have stopped. If not, it also wakes up by itself every second.
             let _ = (sender.send(outcome), waker.wake());
         });
         if let Err(error) = started {
-            let failure = format!("cannot start a thread: {error}").into();
+            let failure = error.to_string().into();
             let _ = unstarted.send(Outcome::Failed(failure));
         }
         slot.attempt = Some(Attempt {
@@ -199,10 +198,7 @@ pub(crate) fn dispose(old: Hosted) {
 }
 
 fn spawn(work: impl FnOnce() + Send + 'static) -> io::Result<()> {
-    // Handlers run here, and need as much stack as on the main thread.
-    let thread = thread::Builder::new().stack_size(64 << 20);
-    let spawned = thread.name("copy".to_owned()).spawn(move || {
-        release_core();
+    let spawned = watchdog::spawn_for_handlers("copy", move || {
         work();
         release_memory();
     });

@@ -1,15 +1,14 @@
 //! The threads that check the machine code and the files.
 
 use super::code::Code;
-use crate::cores::release_core;
 use crate::journal::{Cut, FileChecker, Journal};
 use crate::logbook::Logbook;
 use crate::setup::{Level, Scrubbing};
+use crate::watchdog;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
 /// A check of the code takes several milliseconds, so it is not worth doing more often.
@@ -50,7 +49,7 @@ impl Background {
         if cfg!(target_os = "linux") && !scrubbing.memory.is_zero() {
             let period = scrubbing.memory.max(SHORTEST_CODE_PERIOD);
             let (findings, log) = (findings.clone(), log.clone());
-            spawn("code", move || {
+            watchdog::spawn("scrub-code", move || {
                 if let Err(error) = check_code(period, &findings, &stopped) {
                     log.write(
                         Level::Warning,
@@ -65,7 +64,9 @@ impl Background {
             .filter(|_| !scrubbing.files.is_zero())
         {
             let ((sender, receiver), findings) = (channel(), findings.clone());
-            spawn("files", move || check_files(&checker, &findings, receiver))?;
+            watchdog::spawn("scrub-files", move || {
+                check_files(&checker, &findings, receiver)
+            })?;
             cuts = Some(sender);
         }
         Ok(Background {
@@ -100,15 +101,6 @@ impl Background {
     }
 }
 
-fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
-    let thread = thread::Builder::new().name(format!("scrub-{name}"));
-    let spawned = thread.spawn(|| {
-        release_core();
-        work();
-    });
-    spawned.map(drop)
-}
-
 fn check_code(period: Duration, findings: &Findings, stopped: &Receiver<()>) -> io::Result<()> {
     let mut code = Code::open()?;
     loop {
@@ -117,14 +109,18 @@ fn check_code(period: Duration, findings: &Findings, stopped: &Receiver<()>) -> 
             return Ok(());
         }
         findings.note_pass(0);
-        if stopped.recv_timeout(period) != Err(RecvTimeoutError::Timeout) {
-            return Ok(());
+        let passed = Instant::now();
+        while passed.elapsed() < period {
+            let waited = watchdog::rest(|| stopped.recv_timeout(watchdog::LONGEST_REST));
+            if waited != Err(RecvTimeoutError::Timeout) {
+                return Ok(());
+            }
         }
     }
 }
 
 fn check_files(checker: &FileChecker, findings: &Findings, cuts: Receiver<io::Result<Cut>>) {
-    for cut in cuts {
+    while let Ok(cut) = watchdog::receive(&cuts) {
         if checker.check(cut) {
             findings.note_pass(1);
         }

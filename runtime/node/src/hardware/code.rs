@@ -1,23 +1,35 @@
 //! Checks that the machine code and the constants of this process and its libraries do not change. Needs Linux's `/proc`.
 //!
 //! It remembers the CRC of each page when it first finds that page in memory. Reading the other pages would load them.
+//! The probes of tracers and debuggers come and go, so they are left out of the CRC.
 
+use super::probes::differs_only_by_probes;
 use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 
-/// The bit of an entry of `/proc/self/pagemap` that says that the page is in memory.
+/// The bits of an entry of `/proc/self/pagemap` that say that the page is in memory, and that it is no private copy.
 const PRESENT: u64 = 1 << 63;
+const SHARED: u64 = 1 << 61;
 
 pub(super) struct Code {
     memory: File,
     page_map: File,
     page_bytes: u64,
-    /// The read-only parts of the files that had code at the start: path, offset in the file, and addresses.
-    mappings: Vec<(String, u64, Range<u64>)>,
+    /// The read-only parts of the files that had code at the start.
+    mappings: Vec<Mapping>,
     checksums: HashMap<u64, u32>,
+}
+
+struct Mapping {
+    path: String,
+    /// The file that had this path at the start.
+    inode: Option<u64>,
+    offset: u64,
+    addresses: Range<u64>,
+    is_executable: bool,
 }
 
 impl Code {
@@ -28,13 +40,18 @@ impl Code {
         let fixed = all
             .iter()
             .filter(|(mode, path, ..)| matches!(*mode, "r-xp" | "r--p") && has_code(*path));
+        let mappings = fixed.map(|(mode, path, offset, addresses)| Mapping {
+            path: (*path).to_owned(),
+            inode: fs::metadata(path).ok().map(|file| file.ino()),
+            offset: *offset,
+            addresses: addresses.clone(),
+            is_executable: *mode == "r-xp",
+        });
         Ok(Code {
             memory: File::open("/proc/self/mem")?,
             page_map: File::open("/proc/self/pagemap")?,
             page_bytes: page_bytes()?,
-            mappings: fixed
-                .map(|(_, path, offset, range)| ((*path).to_owned(), *offset, range.clone()))
-                .collect(),
+            mappings: mappings.collect(),
             checksums: HashMap::new(),
         })
     }
@@ -42,24 +59,20 @@ impl Code {
     /// Describes the first page that has changed, if one has.
     pub(super) fn check(&mut self) -> io::Result<Option<String>> {
         let mut page = vec![0; self.page_bytes as usize];
-        for (path, offset, range) in &self.mappings {
-            let (first, end) = (range.start / self.page_bytes, range.end / self.page_bytes);
-            let mut entries = vec![0; 8 * (end - first) as usize];
-            self.page_map.read_exact_at(&mut entries, 8 * first)?;
-            let entries = entries
-                .as_chunks()
-                .0
-                .iter()
-                .map(|entry| u64::from_ne_bytes(*entry));
-            for (number, _) in (first..)
-                .zip(entries)
-                .filter(|(_, entry)| entry & PRESENT != 0)
-            {
-                self.memory
-                    .read_exact_at(&mut page, number * self.page_bytes)?;
-                let crc = crc32fast::hash(&page);
-                if *self.checksums.entry(number).or_insert(crc) != crc {
-                    let offset = offset + (number - first) * self.page_bytes;
+        for mapping in &self.mappings {
+            let Range { start, end } = mapping.addresses;
+            let addresses = (start..end).step_by(page.len());
+            for (address, entry) in addresses.zip(self.entries(start..end)?) {
+                if entry & PRESENT == 0 {
+                    continue;
+                }
+                crate::watchdog::beat();
+                self.memory.read_exact_at(&mut page, address)?;
+                if self.checksums.get(&address) != Some(&crc32fast::hash(&page))
+                    && let Some(crc) = self.checksum_without_probes(mapping, address, &page)?
+                    && *self.checksums.entry(address).or_insert(crc) != crc
+                {
+                    let (path, offset) = (&mapping.path, mapping.offset + address - start);
                     return Ok(Some(format!(
                         "the machine code of {path} has changed in memory, in the page at offset {offset:#x}"
                     )));
@@ -67,6 +80,48 @@ impl Code {
             }
         }
         Ok(None)
+    }
+
+    /// Returns `None` if somebody may have put probes there, and the file cannot tell.
+    fn checksum_without_probes(
+        &self,
+        mapping: &Mapping,
+        address: u64,
+        page: &[u8],
+    ) -> io::Result<Option<u32>> {
+        if !mapping.is_executable {
+            return Ok(Some(crc32fast::hash(page)));
+        }
+        let mut original = vec![0; page.len()];
+        let offset = mapping.offset + address - mapping.addresses.start;
+        // The last page of a file ends in zeros.
+        let read = (mapping.open()).and_then(|file| file.read_at(&mut original, offset).ok());
+        let is_usable = match read {
+            Some(_) if differs_only_by_probes(page, &original) => {
+                return Ok(Some(crc32fast::hash(&original)));
+            }
+            Some(_) => true,
+            None => self.entries(address..address + self.page_bytes)?[0] & SHARED != 0,
+        };
+        Ok(is_usable.then(|| crc32fast::hash(page)))
+    }
+
+    /// The entries of the page map for these addresses.
+    fn entries(&self, addresses: Range<u64>) -> io::Result<Vec<u64>> {
+        let [first, end] = [addresses.start, addresses.end].map(|at| at / self.page_bytes);
+        let mut bytes = vec![0; 8 * (end - first) as usize];
+        self.page_map.read_exact_at(&mut bytes, 8 * first)?;
+        let entries = bytes.as_chunks().0.iter();
+        Ok(entries.map(|entry| u64::from_ne_bytes(*entry)).collect())
+    }
+}
+
+impl Mapping {
+    /// Opens its file, unless an upgrade has replaced that. The running binary can always be opened.
+    fn open(&self) -> Option<File> {
+        let is_same = |file: &File| file.metadata().ok().map(|file| file.ino()) == self.inode;
+        let paths = [self.path.as_str(), "/proc/self/exe"].into_iter();
+        paths.flat_map(File::open).find(is_same)
     }
 }
 

@@ -37,6 +37,7 @@ pub(super) struct Faults {
     limit: usize,
     /// When the latest faults happened; no more than `limit`.
     recent: VecDeque<Instant>,
+    was_faulty: bool,
     count: u64,
     /// The count and the last bit, by process, variable and copy.
     repairs: BTreeMap<(String, String, char), (u64, u32)>,
@@ -52,6 +53,7 @@ impl Faults {
         Faults {
             limit,
             recent: vec![Instant::now(); earlier].into(),
+            was_faulty: false,
             count: 0,
             repairs: BTreeMap::new(),
             next_search: Instant::now(),
@@ -124,6 +126,12 @@ impl Faults {
         let text = "a client's request was damaged in memory; its connection is closed";
         self.log.frequent(Level::Error, text);
         self.note();
+    }
+
+    /// Whether faults keep happening, if that has changed since the last call.
+    pub(super) fn take_verdict(&mut self) -> Option<bool> {
+        let is_faulty = self.problem().is_some();
+        (std::mem::replace(&mut self.was_faulty, is_faulty) != is_faulty).then_some(is_faulty)
     }
 
     pub(super) fn problem(&self) -> Option<String> {

@@ -6,6 +6,7 @@ mod background;
 mod code;
 mod faults;
 mod pace;
+mod probes;
 
 use crate::cores;
 use crate::error::Halt;
@@ -41,6 +42,8 @@ pub(crate) struct HardwareStatus {
     pub(crate) repairs: Vec<Repaired>,
     /// The faults in memory that the node has survived without a restart.
     pub(crate) faults: u64,
+    /// Whether faults have reached their limit.
+    pub(crate) faulty: bool,
     /// The processors of lane A and lane B.
     pub(crate) cores: Option<[usize; 2]>,
 }
@@ -134,6 +137,11 @@ impl Hardware {
         self.faults.report_request();
     }
 
+    /// Whether the machine counts as faulty, if that has changed since the last call.
+    pub(crate) fn take_verdict(&mut self) -> Option<bool> {
+        self.faults.take_verdict()
+    }
+
     /// Why the node is not ready.
     pub(crate) fn problem(&self) -> Option<String> {
         self.faults.problem().or_else(|| self.lost_core.clone())
@@ -149,6 +157,7 @@ impl Hardware {
             scrubbed: passes.into_iter().filter_map(seconds).collect(),
             repairs: self.faults.repairs(),
             faults: self.faults.count(),
+            faulty: self.faults.problem().is_some(),
             cores: cores::lane_cores(),
         }
     }

@@ -28,9 +28,7 @@ impl FileChecker {
             return true;
         };
         let lacks_descriptors = matches!(&problem, Unusable::Io(_, error)
-            if matches!(error.raw_os_error(), Some(nix::libc::EMFILE | nix::libc::ENFILE))
-                || error.to_string().contains("Too many open files")
-                || error.kind() == ErrorKind::OutOfMemory);
+            if crate::error::lacks_descriptors(error) || error.kind() == ErrorKind::OutOfMemory);
         if !lacks_descriptors {
             self.with_node(|shared| {
                 shared.found_damage(&format!("found damaged files: {problem}"))
@@ -59,7 +57,7 @@ struct Slow<R>(R);
 impl<R: Read> Read for Slow<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let count = self.0.read(into)?;
-        std::thread::sleep(TIME_PER_BYTE * count as u32);
+        crate::watchdog::sleep(TIME_PER_BYTE * count as u32);
         Ok(count)
     }
 }

@@ -3,6 +3,7 @@
 use super::files::Files;
 use crate::logbook::Logbook;
 use crate::setup::Level;
+use crate::watchdog;
 use pasc_host::disk::Disk;
 use pasc_host::guard::Damaged;
 use serde::de::DeserializeOwned;
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::io::{self, ErrorKind};
 use std::sync::mpsc::{Sender, channel};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 
 pub(crate) const IDENTITY: &str = "identity";
 pub(super) const CLOCK: &str = "clock";
@@ -118,7 +119,7 @@ impl Notes {
                     log.write(Level::Warning, &format!("cannot save `{name}`: {error}"));
                 }
             };
-            for task in tasks {
+            while let Ok(task) = watchdog::receive(&tasks) {
                 match task {
                     Task::Save(name, Ok(text)) => {
                         save(name, Ok(text.as_bytes()));
@@ -138,9 +139,7 @@ impl Notes {
                 }
             }
         };
-        let thread = thread::Builder::new()
-            .name("notes".to_owned())
-            .spawn(work)?;
+        let thread = watchdog::spawn("notes", work)?;
         Ok(Notes {
             queue: Some(queue),
             thread: Some(thread),

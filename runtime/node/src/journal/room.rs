@@ -99,7 +99,7 @@ impl Room {
         }
         let is_patient = self.is_patient.load(SeqCst);
         if is_patient {
-            std::thread::sleep(RETRY);
+            crate::watchdog::sleep(RETRY);
         }
         is_patient
     }

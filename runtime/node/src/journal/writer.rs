@@ -5,9 +5,11 @@ use super::cut::{Cut, CutReceiver};
 use super::directory::copy_aside;
 use super::files::Files;
 use super::room::{Room, is_full};
-use crate::cores::{move_to_lane, release_core};
+use crate::cores::move_to_lane;
+use crate::error::lacks_descriptors;
 use crate::logbook::Logbook;
 use crate::setup::Level;
+use crate::{memory, watchdog};
 use mio::Waker;
 use pasc_host::batch::Batch;
 use pasc_host::compact::{Lost, Origin, compact_with, rewrite};
@@ -19,7 +21,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::sync::{Arc, Weak};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 /// The log is compacted once it exceeds both this size and a quarter of the snapshots. Compaction rewrites the snapshots,
@@ -110,9 +112,7 @@ impl Writer {
             is_mark_behind: false,
             next_upkeep: Instant::now(),
         };
-        thread::Builder::new()
-            .name("log".to_owned())
-            .spawn(move || worker.run(&to_do, &done))?;
+        watchdog::spawn("log", move || worker.run(&to_do, &done))?;
         Ok(Writer {
             jobs,
             written,
@@ -173,6 +173,14 @@ fn panicked() -> io::Error {
     )
 }
 
+/// Whether a new file of the log could be opened. Failing halfway through that would end the node.
+fn has_spare_descriptors() -> bool {
+    let opened = [(); 4].map(|()| std::fs::File::open("/dev/null"));
+    !opened
+        .iter()
+        .any(|file| file.as_ref().is_err_and(lacks_descriptors))
+}
+
 /// Keeps the kind of the error, which tells its cause.
 fn into_io(lost: Lost) -> io::Error {
     match &lost {
@@ -198,10 +206,8 @@ struct Worker {
 
 impl Worker {
     fn run(mut self, jobs: &Receiver<Option<Job>>, done: &Sender<Written>) {
-        release_core();
         if self.is_long() {
-            // If that fails, the log is only longer than it has to be.
-            let _ = self.start_compaction();
+            self.start_compaction();
         }
         loop {
             let written = match self.keep_up_until_job(jobs) {
@@ -224,7 +230,7 @@ impl Worker {
         while self.is_mark_behind || room.is_lacking() {
             let now = Instant::now();
             if now < self.next_upkeep {
-                match jobs.recv_timeout(self.next_upkeep - now) {
+                match watchdog::receive_within(jobs, self.next_upkeep - now) {
                     Err(RecvTimeoutError::Timeout) => continue,
                     job => return Ok(job.ok().flatten()),
                 }
@@ -237,7 +243,7 @@ impl Worker {
             }
             self.next_upkeep = now + (now.elapsed() * UPKEEP_RATIO).clamp(UPKEEP, 30 * UPKEEP);
         }
-        Ok(jobs.recv().ok().flatten())
+        Ok(watchdog::receive(jobs).ok().flatten())
     }
 
     fn complete(&mut self, mut job: Job) -> Written {
@@ -287,9 +293,9 @@ impl Worker {
         } else if self.store.is_deleted()? {
             self.shared
                 .found_damage("the current file of the log was deleted or moved");
-        } else if self.compaction.is_none() && self.is_long() {
+        } else if self.compaction.is_none() && self.is_long() && has_spare_descriptors() {
             self.store.rotate(self.store.connections())?;
-            self.start_compaction()?;
+            self.start_compaction();
         }
         Ok(())
     }
@@ -298,25 +304,36 @@ impl Worker {
         self.length > self.longest || self.store.file().abs_diff(self.oldest) > MOST_FILES
     }
 
-    /// Starts a thread that compacts the files before the current one.
-    fn start_compaction(&mut self) -> io::Result<()> {
+    /// Starts a thread that compacts the files before the current one. If it cannot start, the log only stays longer.
+    fn start_compaction(&mut self) {
         (self.oldest, self.length) = (self.store.file(), 0);
         let (shared, before) = (self.shared.clone(), self.oldest);
-        let thread = thread::Builder::new().name("snapshots".to_owned());
-        self.compaction = Some(thread.spawn(move || shared.compact(before))?);
-        Ok(())
+        match watchdog::spawn("snapshots", move || shared.compact(before)) {
+            Ok(thread) => self.compaction = Some(thread),
+            Err(error) => {
+                let text = format!("the log cannot be shortened: {error}");
+                self.shared.needs.logbook.write(Level::Warning, &text);
+            }
+        }
     }
 }
 
 impl Shared {
     fn compact(&self, before: u64) -> u64 {
         let _no_adoption = self.adoptions.lock();
+        let refusals = memory::refusals();
         let size = compact_with(&self.needs.files, &self.needs.origins, before, move_to_lane);
         release_memory();
         size.unwrap_or_else(|lost| {
+            // The machine takes a record for damaged if it gets no memory to apply it.
+            if memory::refusals() != refusals {
+                let text = format!("the log cannot be shortened: out of memory; {}", memory::ADVICE);
+                self.needs.logbook.write(Level::Warning, &text);
+                return 0;
+            }
             let text = format!("the log cannot be shortened: {lost}");
             let lacks_room = matches!(lost, Lost::Files(Unusable::Io(_, error))
-                if is_full(&error) || error.kind() == ErrorKind::OutOfMemory);
+                if is_full(&error) || lacks_descriptors(&error) || error.kind() == ErrorKind::OutOfMemory);
             match lacks_room {
                 true => self.needs.logbook.write(Level::Warning, &text),
                 false => self.found_damage(&text),

@@ -1,7 +1,7 @@
 //! The ports on which a node accepts connections: the node port first, then those for clients.
 
 use crate::clients::Protocol;
-use crate::error::Failed;
+use crate::error::{Failed, lacks_descriptors};
 use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{Poller, Source};
@@ -124,8 +124,11 @@ impl Listeners {
             None => {}
             Some(Ok((stream, _))) => return Some(stream),
             Some(Err(error)) => {
-                let text = format!("a connection was not accepted: {error}");
-                log.frequent(Level::Warning, &text);
+                let advice = match lacks_descriptors(&error) {
+                    true => "; raise `ulimit -n`",
+                    false => "",
+                };
+                log.obstacle(&format!("a connection was not accepted: {error}{advice}"));
                 self.retry_at = Some(Instant::now() + RETRY);
             }
         }

@@ -13,6 +13,7 @@ mod disk;
 mod dispatch;
 mod growth;
 mod handshakes;
+mod health;
 mod listeners;
 mod start;
 
@@ -29,6 +30,7 @@ use crate::peers::Peers;
 use crate::processes::Processes;
 use crate::setup::Level;
 use crate::status::{Monitor, ProcessStatus};
+use crate::watchdog::{self, Observer};
 use audit::Audit;
 use capacity::Capacity;
 use handshakes::Handshakes;
@@ -103,6 +105,7 @@ pub struct Node {
     capacity: Capacity,
     audit: Audit,
     hardware: Hardware,
+    observer: Observer,
     last_tick: u64,
     /// What the processes were last told.
     is_disk_full: bool,
@@ -141,6 +144,8 @@ impl Node {
     /// Serves until the node is stopped, or cannot go on.
     pub fn run(&mut self) -> Result<Ended, Failed> {
         self.pulse.fetch_or(1, Ordering::Relaxed);
+        let herald = self.peers.herald();
+        watchdog::begin_loop(move || herald.announce());
         let served = self.serve();
         self.hardware.report_damage(&mut self.processes);
         match served {
@@ -187,6 +192,7 @@ impl Node {
             self.fire_timers()?;
         }
         self.finish_copies()?;
+        self.announce_busy_peers()?;
         self.deliver_queued()?;
         if self.monitor.wants_report() {
             self.publish_status()?;
@@ -202,7 +208,7 @@ impl Node {
     fn wait(&mut self, events: &mut Events) -> Result<(), Failed> {
         let timeout = self.idle_time();
         self.pulse.fetch_add(1, Ordering::Relaxed);
-        let waited = self.network.poller.wait(events, timeout);
+        let waited = watchdog::rest(|| self.network.poller.wait(events, timeout));
         self.pulse.fetch_add(1, Ordering::Relaxed);
         match waited {
             Err(error) if error.kind() != ErrorKind::Interrupted => Err(cannot_watch(error)),
@@ -358,6 +364,7 @@ impl Node {
         self.clock.slew()?;
         self.log.tick();
         self.hardware.tick(&mut self.journal)?;
+        self.check_health()?;
         let settings = self.settings_checksum();
         self.audit
             .tick(settings, &self.network.routes, &self.processes)?;

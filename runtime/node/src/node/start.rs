@@ -77,8 +77,7 @@ impl Node {
             &journal,
             &log,
         );
-        let hardware =
-            hardware.map_err(|error| Failed::Setup(format!("cannot start a thread: {error}")))?;
+        let hardware = hardware.map_err(Failed::Disk)?;
 
         let repairs = extras.scrubbing.repairs;
         let copies = Copies::new(residents, journal.adopter(), repairs, poller.waker());
@@ -118,6 +117,7 @@ impl Node {
             capacity,
             audit: Audit::default(),
             hardware,
+            observer: Default::default(),
             last_tick: 0,
             is_disk_full: false,
             results: Default::default(),

@@ -6,9 +6,11 @@
 //! With TLS, the handshake comes before `Hello`. If TLS is not required and the peer knows none, one attempt goes without.
 
 use super::backlog::Backlog;
+use super::lookup::Lookup;
 use super::membership::Membership;
 use super::signal::{LONGEST, Progress, Signal, denial};
 use super::trust::Trust;
+use crate::endpoint::Endpoint;
 use crate::identity::Identity;
 use crate::logbook::Logbook;
 use crate::net::framing::{Flow, FrameReader, Outgoing};
@@ -16,17 +18,15 @@ use crate::net::stream::{give_up_after, keep_alive, try_io};
 use crate::net::{Poller, Source, Wire};
 use crate::processes::Processes;
 use crate::setup::{Level, Peer};
-use crate::tls::{HANDSHAKE_TIME, NodeName, UNANSWERED, is_refusal, is_unanswered};
-use mio::Waker;
+use crate::tls::{Credentials, HANDSHAKE_TIME, NodeName, UNANSWERED, is_refusal, is_unanswered};
 use mio::net::TcpStream;
 use pasc_host::guard::Damaged;
 use pasc_vm::peers::introduction;
 use serde::Serialize;
 use std::hash::{Hash, Hasher};
 use std::io::{self, Read};
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::{Duration, Instant};
 
 /// How long to wait before the next attempt to connect, at first and at most.
@@ -37,11 +37,13 @@ const PATIENCE: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(
 const SILENCE: Duration = Duration::from_secs(1);
 /// The same for a peer that has never answered. It may only be pausing, and a reconnect would lose frames.
 const LONG_SILENCE: Duration = Duration::from_secs(15);
+/// A peer counts as busy for this long after it has said so.
+const BUSY: Duration = Duration::from_secs(2);
 
 enum State {
     /// The next attempt is due then.
     Down(Instant),
-    Resolving(Receiver<io::Result<Vec<SocketAddr>>>),
+    Resolving,
     /// Since then.
     Connecting(Wire, Instant),
     Up(Connection),
@@ -57,10 +59,24 @@ struct Connection {
     is_welcome: bool,
 }
 
+impl Connection {
+    /// A busy peer reads nothing, so the system would give up on it once its buffer is full.
+    fn limit_silence(&self, is_busy: bool) {
+        let limit = match (is_busy, self.is_welcome) {
+            (true, _) => Duration::ZERO,
+            (false, true) => SILENCE,
+            (false, false) => LONG_SILENCE,
+        };
+        // If the socket is broken, the next write says so.
+        let _ = give_up_after(self.wire.tcp(), limit);
+    }
+}
+
 pub(crate) struct Link {
     peer: Peer,
     /// The peer's host name and port, unless it has a fixed address.
     host: Option<String>,
+    lookup: Lookup,
     /// Where the peer was last found.
     addresses: Vec<SocketAddr>,
     /// Frames that tell the peer's processes which messages the processes here know.
@@ -77,6 +93,10 @@ pub(crate) struct Link {
     falls_back: bool,
     /// Whether the log says that the connection is lost.
     is_missed: bool,
+    /// When the peer last said that it is busy, if it still counts as that.
+    said_busy: Option<Instant>,
+    /// What the processes have been told.
+    was_busy: bool,
     log: Logbook,
 }
 
@@ -86,6 +106,7 @@ pub(crate) struct LinkStatus {
     pub(crate) node: String,
     pub(crate) connected: bool,
     pub(crate) encrypted: bool,
+    pub(crate) busy: bool,
     pub(crate) waiting_bytes: u64,
     pub(crate) lost: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -119,6 +140,7 @@ impl Link {
             introductions: introductions(processes, &peer),
             peer,
             host,
+            lookup: Lookup::new(),
             addresses: Vec::new(),
             state: State::Down(Instant::now()),
             patience: PATIENCE[0],
@@ -128,6 +150,8 @@ impl Link {
             tls_problem: None,
             falls_back: false,
             is_missed: false,
+            said_busy: None,
+            was_busy: false,
             log: log.clone(),
         }
     }
@@ -170,11 +194,41 @@ impl Link {
             node: self.peer.name.clone(),
             connected: self.is_up(),
             encrypted: self.is_up() && self.is_encrypted(),
+            busy: self.said_busy.is_some(),
             waiting_bytes: self.backlog.unsent_bytes() as u64,
             lost: self.backlog.lost(),
             refused: self.refusal.clone(),
             tls_problem: self.tls_problem.clone(),
         }
+    }
+
+    /// How another connection can reach the peer, if this one does.
+    pub(super) fn endpoint(&self, credentials: Option<Arc<Credentials>>) -> Option<Endpoint> {
+        let (address, is_encrypted) = self.destination()?;
+        let tls = credentials.filter(|_| is_encrypted);
+        let tls = tls.map(|own| (own, self.node_name()));
+        Some(Endpoint::of_peer(address, tls))
+    }
+
+    pub(super) fn note_busy(&mut self) {
+        if self.said_busy.is_none() {
+            let text = format!("{} is busy; keeping the link to it", self.node());
+            self.log.remind(Level::Info, &text);
+        }
+        self.set_busy(Some(Instant::now()));
+    }
+
+    fn set_busy(&mut self, said_busy: Option<Instant>) {
+        self.said_busy = said_busy;
+        if let State::Up(connection) = &self.state {
+            connection.limit_silence(said_busy.is_some());
+        }
+    }
+
+    pub(super) fn take_busy_change(&mut self) -> Option<(Vec<String>, bool)> {
+        let is_busy = self.said_busy.is_some();
+        let has_changed = std::mem::replace(&mut self.was_busy, is_busy) != is_busy;
+        has_changed.then(|| (self.peer.processes.clone(), is_busy))
     }
 
     /// When to try to connect, if there is no connection.
@@ -198,12 +252,13 @@ impl Link {
             (State::Down(when), _) if *when > Instant::now() => return,
             (State::Down(_), None) => Ok(vec![self.peer.listen]),
             (State::Down(_), Some(host)) => {
-                self.state = State::Resolving(resolve(host.clone(), poller.waker()));
+                self.lookup.ask(host, poller.waker());
+                self.state = State::Resolving;
                 return;
             }
-            (State::Resolving(answer), _) => match answer.try_recv() {
-                Err(TryRecvError::Empty) => return,
-                answer => answer.map_err(io::Error::other).flatten(),
+            (State::Resolving, _) => match self.lookup.answer() {
+                Some(answer) => answer,
+                None => return,
             },
             _ => return,
         };
@@ -214,7 +269,7 @@ impl Link {
                 let (name, place) = (self.node(), self.place());
                 let text =
                     format!("cannot resolve {place}, the address of {name}; still trying: {error}");
-                self.log.remind(Level::Warning, &text);
+                self.log.obstacle(&text);
             }
         }
         match self.connect(trust, poller, source) {
@@ -243,6 +298,7 @@ impl Link {
     /// Continues at another address.
     pub(super) fn redirect(&mut self, place: &str) {
         self.host = Some(place.to_owned());
+        self.lookup = Lookup::new();
         self.addresses.clear();
         self.fail();
     }
@@ -320,7 +376,9 @@ impl Link {
             Signal::Welcome { identity, progress } => (identity, Some(progress)),
             Signal::Refused { identity } => (identity, None),
             Signal::Received(below) => return self.backlog.acknowledge(below).map(|_| None),
-            Signal::Hello(_) | Signal::Resume(_) | Signal::Denied(_) => return Ok(None),
+            Signal::Hello(_) | Signal::Resume(_) | Signal::Denied(_) | Signal::Busy(_) => {
+                return Ok(None);
+            }
         };
         let checked = membership.identity()?.check(&other);
         self.refusal = checked.and(other.check_name(self.node())).err();
@@ -394,11 +452,7 @@ impl Link {
         };
         connection.is_welcome = is_welcome;
         self.tls_problem = None;
-        // If the socket is broken, the next write says so.
-        let _ = give_up_after(
-            connection.wire.tcp(),
-            if is_welcome { SILENCE } else { LONG_SILENCE },
-        );
+        connection.limit_silence(self.said_busy.is_some());
         if !std::mem::replace(&mut connection.is_sending, true) {
             let resume = Signal::Resume(self.backlog.resume(progress)?);
             connection.preamble.push(&self.introductions);
@@ -453,6 +507,9 @@ impl Link {
     pub(super) fn tick(&mut self) -> Result<(), Damaged> {
         // A flipped bit must not postpone the next attempt for ever.
         self.hurry(Instant::now() + PATIENCE[1]);
+        if self.said_busy.is_some_and(|when| when.elapsed() > BUSY) {
+            self.set_busy(None);
+        }
         if matches!(&self.state, State::Connecting(_, since) if since.elapsed() > HANDSHAKE_TIME) {
             self.fail();
         }
@@ -483,15 +540,4 @@ fn introductions(processes: &Processes, peer: &Peer) -> Vec<u8> {
         }
     }
     frames
-}
-
-/// Looks a name up on a thread of its own, because that can take seconds.
-fn resolve(host: String, waker: Arc<Waker>) -> Receiver<io::Result<Vec<SocketAddr>>> {
-    let (sender, answer) = channel();
-    // If the thread cannot start, the channel closes, and the attempt fails.
-    let _ = std::thread::Builder::new().spawn(move || {
-        let _ = sender.send(host.to_socket_addrs().map(Iterator::collect));
-        let _ = waker.wake();
-    });
-    answer
 }

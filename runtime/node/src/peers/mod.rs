@@ -4,9 +4,12 @@
 //! its [`Guests`], which gets an [`Inflow`] once its `Hello` has shown that it belongs to this cluster.
 
 mod backlog;
+mod busy;
 mod guests;
+mod herald;
 mod inflow;
 mod link;
+mod lookup;
 mod membership;
 mod signal;
 mod trust;
@@ -22,6 +25,7 @@ use crate::logbook::Logbook;
 use crate::net::{Network, Poller, Route, Source, header};
 use crate::setup::Resident;
 use guests::Standing;
+use herald::Herald;
 use inflow::Inflow;
 use pasc_host::control::HOST;
 use pasc_host::guard::{Damaged, Guarded};
@@ -41,6 +45,7 @@ pub(crate) struct Peers {
     /// The longest frame that a guest may send.
     longest: usize,
     trust: Option<Trust>,
+    herald: Herald,
     log: Logbook,
 }
 
@@ -71,6 +76,7 @@ impl Peers {
                 .map(limit)
                 .fold(signal::LONGEST, usize::max),
             trust,
+            herald: Herald::default(),
             log: log.clone(),
         }
     }
@@ -95,6 +101,7 @@ impl Peers {
         }
         let poller = &mut network.poller;
         self.links.iter_mut().try_for_each(Link::tick)?;
+        self.brief_herald()?;
         self.acknowledge_all(poller)?;
         self.update_identity(None, poller)
     }
@@ -177,6 +184,7 @@ impl Peers {
         for answer in answers {
             if let Some(other) = self.links[link].handle_answer(answer, &mut self.membership)? {
                 self.update_identity(Some(&other), poller)?;
+                self.brief_herald()?;
             }
         }
         match received {
@@ -273,6 +281,9 @@ impl Peers {
             }
             (Some(Signal::Resume(next)), Some(Standing::Peer(inflow))) => {
                 self.inflows[inflow].update(|inflow| inflow.resume(next))?;
+            }
+            (Some(Signal::Busy(other)), Some(Standing::Anonymous)) => {
+                self.handle_busy(guest, &other, network)?;
             }
             _ => self.guests.remove(guest, network),
         }

@@ -34,6 +34,8 @@ pub(super) enum Signal {
     Resume(u64),
     /// Acknowledges all frames below this number.
     Received(u64),
+    /// Repeated on a connection of its own for as long as the sender's loop is busy.
+    Busy(Identity),
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -8,8 +8,10 @@ use crate::clock::Clock;
 use crate::error::{Failed, Halt};
 use crate::journal::Snapshots;
 use crate::logbook::Logbook;
+use crate::memory::{self, Policy};
 use crate::net::header;
 use crate::setup::{Level, Resident};
+use crate::watchdog;
 use pasc_host::config::Durability;
 use pasc_host::control::Control;
 use pasc_host::guard::{Damaged, Guarded};
@@ -19,9 +21,11 @@ use pasc_host::timers::Timers;
 use pasc_vm::Program;
 use pasc_vm::process::{Batch, Statistics};
 use pasc_vm::timer::start_input;
+use pasc_vm::trap::Trap;
 use recorder::Recorder;
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
+use std::io;
 use std::ops::{Index, Range};
 use std::path::Path;
 
@@ -115,6 +119,7 @@ impl Processes {
             let offset = clock.offset().map_err(|error| Failed::Disk(error.into()))?;
             processes.add(hosted, resident, offset);
         }
+        watchdog::name_handlers(processes.iter().map(|it| (it.address(), it.program())));
         Ok(processes)
     }
 
@@ -172,7 +177,23 @@ impl Processes {
         let Process {
             hosted, address, ..
         } = &mut self.all[process];
-        let end = hosted.handle(input, clock.now(), results);
+        let refusals = memory::refusals();
+        // A client that repeats a request has another address by then.
+        let length = input.len() - header::sender(input).map_or(0, <[u8]>::len);
+        watchdog::enter_handler(
+            process,
+            header::fingerprint(input),
+            length,
+            hosted.machine(),
+        );
+        let end = Policy::Spare.apply(|| hosted.handle(input, clock.now(), results));
+        match &end {
+            // Copies that differed before the input came say nothing about it.
+            End::Stopped(why) if *why != Trap::State.to_string() => {
+                watchdog::suspect_input(input, why);
+            }
+            _ => watchdog::leave_handler(),
+        }
         if let Some(recorder) = &mut self.recorder {
             let added = recorder.add(process, hosted.last_input(), input);
             added.map_err(Failed::Disk)?;
@@ -190,6 +211,10 @@ impl Processes {
                 let name = error.message.split([' ', '(']).next();
                 error.message = name.unwrap_or_default().to_owned();
                 format!("{address}: {error}")
+            }
+            End::Stopped(why) if is_out_of_memory(&why, refusals) => {
+                let text = format!("out of memory in `{address}`");
+                return Err(Failed::Disk(io::Error::new(io::ErrorKind::OutOfMemory, text)).into());
             }
             End::Stopped(why) => return Err(Halt::Corrupted(format!("{address}: {why}"))),
         };
@@ -283,4 +308,12 @@ impl Processes {
         let flushed = self.recorder.as_mut().map_or(Ok(()), Recorder::flush);
         flushed.map_err(Failed::Disk)
     }
+}
+
+/// Whether the lanes differ because only one of them got the memory that both asked for.
+fn is_out_of_memory(trap: &str, refusals_before: u64) -> bool {
+    /// Extensions map such amounts for themselves.
+    const EXTENSION_BYTES: usize = 128 << 20;
+    memory::refusals() != refusals_before
+        || trap == Trap::Error.to_string() && !memory::has_room(EXTENSION_BYTES)
 }

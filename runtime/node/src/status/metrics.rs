@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 pub(super) fn render(status: &Status) -> prometheus::Result<String> {
     let mut out = Families::default();
     out.add_node(status);
+    out.add_causes(status);
     out.add_hardware(&status.hardware);
     for link in &status.links {
         for (name, help, value) in [
@@ -23,6 +24,11 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
                 "link_encrypted",
                 "Whether the link to a node is up and uses TLS.",
                 link.encrypted.into(),
+            ),
+            (
+                "link_busy",
+                "Whether a node says that it is busy.",
+                link.busy.into(),
             ),
             (
                 "link_waiting_bytes",
@@ -106,6 +112,8 @@ impl Families {
             ("trap", restarts.trap),
             ("hang", restarts.hang),
             ("crash", restarts.crash),
+            ("memory", restarts.memory),
+            ("bug", restarts.bug),
         ] {
             self.add(
                 "restarts_total",
@@ -125,6 +133,44 @@ impl Families {
                 &[("place", place)],
                 count as f64,
             );
+        }
+    }
+
+    /// Each cause of trouble has a metric of its own.
+    fn add_causes(&mut self, status: &Status) {
+        for (name, help, value) in [
+            (
+                "hardware_faulty",
+                "Whether hardware faults have reached their limit.",
+                status.hardware.faulty.into(),
+            ),
+            (
+                "disk_stalled",
+                "Whether writes are waiting for the disk.",
+                status.disk_stalled.into(),
+            ),
+            (
+                "disk_full",
+                "Whether the disk is so full that the log uses its reserve.",
+                status.disk_full.into(),
+            ),
+            (
+                "memory_refusals_total",
+                "Allocations and threads that were refused.",
+                status.memory_refusals as f64,
+            ),
+            (
+                "busy_seconds_total",
+                "Time in which the node was too busy to answer.",
+                status.busy_seconds,
+            ),
+            (
+                "environment_errors_total",
+                "Names that did not resolve, and connections that could not be accepted.",
+                status.environment_errors as f64,
+            ),
+        ] {
+            self.add(name, help, &[], value);
         }
     }
 

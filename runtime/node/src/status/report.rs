@@ -23,6 +23,13 @@ pub(super) struct Status {
     pub(super) ready: bool,
     /// Why the node is not ready.
     pub(super) problems: Vec<String>,
+    /// Whether the loop is working, but too busy to answer.
+    pub(super) busy: bool,
+    pub(super) busy_seconds: f64,
+    pub(super) memory_refusals: u64,
+    pub(super) environment_errors: u64,
+    pub(super) disk_stalled: bool,
+    pub(super) disk_full: bool,
     pub(super) uptime_seconds: u64,
     pub(super) clock_offset_seconds: f64,
     pub(super) clients: u64,

@@ -11,6 +11,7 @@ use crate::backup::{self, Desk};
 use crate::copy::{self, CopyDesk};
 use crate::logbook::Logbook;
 use crate::net::{Channel, Wire};
+use crate::{memory, watchdog};
 use mio::Waker;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -91,19 +92,19 @@ impl Web {
     pub(super) fn listen(self: &Arc<Web>, address: SocketAddr) -> io::Result<SocketAddr> {
         let (listener, web) = (TcpListener::bind(address)?, Arc::downgrade(self));
         let address = *lock(&self.port).insert(listener.local_addr()?);
-        thread::Builder::new()
-            .name("http".to_owned())
-            .spawn(move || {
-                for stream in listener.incoming() {
-                    match (stream, web.upgrade()) {
-                        (_, None) => return,
-                        (Ok(stream), Some(web)) => {
-                            web.serve_anybody(Channel::new(stream, None), Access::Status)
-                        }
-                        (Err(_), _) => thread::sleep(ACCEPT_AGAIN),
+        socket2::SockRef::from(&listener).set_read_timeout(Some(watchdog::LONGEST_REST))?;
+        watchdog::spawn("http", move || {
+            loop {
+                match (watchdog::rest(|| listener.accept()), web.upgrade()) {
+                    (_, None) => return,
+                    (Ok((stream, _)), Some(web)) => {
+                        web.serve_anybody(Channel::new(stream, None), Access::Status)
                     }
+                    (Err(error), _) if error.kind() == io::ErrorKind::WouldBlock => {}
+                    (Err(_), _) => watchdog::sleep(ACCEPT_AGAIN),
                 }
-            })?;
+            }
+        })?;
         Ok(address)
     }
 
@@ -229,9 +230,15 @@ impl Web {
         let mut status = Status::clone(&latest);
         if Arc::ptr_eq(&latest, &before) {
             status.ready = false;
-            status.problems =
-                vec!["the node is still recovering, or stuck in a handler".to_owned()];
+            status.busy = watchdog::is_busy();
+            status.problems = vec![match (status.busy, watchdog::current_handler()) {
+                (true, Some((handler, _))) => format!("the node is busy with {handler}"),
+                (true, None) => "the node is busy".to_owned(),
+                (false, _) => "the node is still recovering, or stuck in a handler".to_owned(),
+            }];
         }
+        status.busy_seconds = watchdog::busy_time().as_secs_f64();
+        status.memory_refusals = memory::refusals();
         status
     }
 }

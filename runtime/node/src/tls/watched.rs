@@ -7,8 +7,8 @@ use super::credentials::{Credentials, Usage};
 use super::pem::Pems;
 use crate::logbook::Logbook;
 use crate::setup::{Level, TlsFiles};
+use crate::watchdog;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::thread;
 use std::time::{Duration, SystemTime};
 
 const POLL: Duration = Duration::from_millis(500);
@@ -40,8 +40,7 @@ impl Watched {
         });
         watched.report_flaws();
         let weak = Arc::downgrade(&watched);
-        let thread = thread::Builder::new().name("tls".to_owned());
-        let started = thread.spawn(move || watch(&weak));
+        let started = watchdog::spawn("tls", move || watch(&weak));
         started.map_err(|error| format!("certificates cannot be watched: {error}"))?;
         Ok(watched)
     }
@@ -90,7 +89,7 @@ impl Watched {
 fn watch(watched: &Weak<Watched>) {
     let mut before = None;
     for poll in 1_u64.. {
-        thread::sleep(POLL);
+        watchdog::sleep(POLL);
         let Some(watched) = watched.upgrade() else {
             return;
         };

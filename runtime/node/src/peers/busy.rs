@@ -1,0 +1,42 @@
+//! Which peers have said that they are busy. Their links stay up, although they read nothing for a while.
+
+use super::herald::Herald;
+use super::{Link, Peers};
+use crate::identity::Identity;
+use crate::net::Network;
+use pasc_host::guard::Damaged;
+
+impl Peers {
+    pub(crate) fn herald(&self) -> Herald {
+        self.herald.clone()
+    }
+
+    /// Gives the herald the peers that are connected now.
+    pub(super) fn brief_herald(&self) -> Result<(), Damaged> {
+        let endpoint = |link: &Link| link.endpoint(self.credentials());
+        let peers = self.links.iter().filter_map(endpoint);
+        self.herald.address(self.membership.identity()?, peers);
+        Ok(())
+    }
+
+    /// A guest says that it is this node, and busy.
+    pub(super) fn handle_busy(
+        &mut self,
+        guest: usize,
+        other: &Identity,
+        network: &mut Network,
+    ) -> Result<(), Damaged> {
+        if self.may_link(guest, &other.node, network)
+            && self.membership.identity()?.check(other).is_ok()
+            && let Some(link) = self.find_link(other.node.as_bytes())
+        {
+            self.links[link].note_busy();
+        }
+        Ok(())
+    }
+
+    /// The processes of a peer that has become busy, or is no longer, since the last call.
+    pub(crate) fn take_busy_change(&mut self) -> Option<(Vec<String>, bool)> {
+        self.links.iter_mut().find_map(Link::take_busy_change)
+    }
+}

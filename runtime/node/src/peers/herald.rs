@@ -1,0 +1,72 @@
+//! Tells the other nodes that this one is busy, so that they do not take it for dead.
+//!
+//! A busy loop serves no socket, so threads do this over connections of their own. They speak only while the watchdog
+//! sees the loop work: a node that is stopped, or asleep in a hang, says nothing.
+
+use super::signal::Signal;
+use crate::endpoint::Endpoint;
+use crate::identity::Identity;
+use crate::watchdog;
+use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+const REPETITION: Duration = Duration::from_millis(250);
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// All clones share the audience.
+#[derive(Clone, Default)]
+pub(crate) struct Herald(Arc<Mutex<Vec<Arc<Listener>>>>);
+
+struct Listener {
+    endpoint: Endpoint,
+    identity: Identity,
+    has_thread: AtomicBool,
+}
+
+impl Herald {
+    /// Sets who this node is, and whom to tell.
+    pub(super) fn address(&self, identity: &Identity, peers: impl Iterator<Item = Endpoint>) {
+        let listener = |endpoint| {
+            Arc::new(Listener {
+                endpoint,
+                identity: identity.clone(),
+                has_thread: AtomicBool::new(false),
+            })
+        };
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = peers.map(listener).collect();
+    }
+
+    /// Starts to tell each peer that is not being told yet. It never blocks.
+    pub(crate) fn announce(&self) {
+        let Ok(listeners) = self.0.try_lock() else {
+            return;
+        };
+        for listener in listeners.iter() {
+            if !listener.has_thread.swap(true, Ordering::SeqCst) {
+                let own = listener.clone();
+                let started = watchdog::spawn("herald", move || {
+                    // Earlier releases close the connection. The next announcement tries again in any case.
+                    let _ = own.tell();
+                    own.has_thread.store(false, Ordering::SeqCst);
+                });
+                if started.is_err() {
+                    listener.has_thread.store(false, Ordering::SeqCst);
+                }
+            }
+        }
+    }
+}
+
+impl Listener {
+    fn tell(&self) -> io::Result<()> {
+        let frame = Signal::Busy(self.identity.clone()).to_frame();
+        let mut channel = self.endpoint.connect(PATIENCE)?;
+        while watchdog::is_busy() {
+            channel.write_all(&frame)?;
+            watchdog::sleep(REPETITION);
+        }
+        channel.finish()
+    }
+}

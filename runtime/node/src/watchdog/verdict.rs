@@ -1,0 +1,131 @@
+//! Decides whether a thread hangs, from one look at it after another.
+//!
+//! Elapsed time proves nothing on a loaded machine. A thread that makes no progress hangs once it has been found asleep
+//! often enough, or has used more processor time than its work can take.
+
+use super::system::{Activity, Sample};
+use std::time::Duration;
+
+/// The time between two looks.
+pub(super) const PERIOD: Duration = Duration::from_millis(250);
+/// For how long a thread with work may sleep, and how many looks that takes.
+pub(super) const MOST_SECONDS: u32 = 10;
+const MOST_SLEEPS: u32 = MOST_SECONDS * 1000 / PERIOD.as_millis() as u32;
+/// A thread that has used this much between two looks was not asleep all the time.
+const AWAKE_TIME: Duration = Duration::from_millis(100);
+/// A virtual machine may charge the time for which it was suspended to the thread that was running.
+const MOST_TIME_PER_LOOK: Duration = Duration::from_secs(1);
+/// A thread that has read or written this much has made progress.
+const PROGRESS_BYTES: u64 = 16 << 20;
+
+/// What a thread that gives no sign of life is doing.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum State {
+    Computing,
+    /// For something that is allowed to take any time.
+    Waiting,
+    /// It may be waiting for a thread that is judged by itself.
+    Excused,
+    Asleep,
+}
+
+impl State {
+    /// `may_block` says whether the thread's work includes calls that wait.
+    pub(super) fn of(activity: Activity, may_block: bool) -> State {
+        match activity {
+            Activity::Running => State::Computing,
+            Activity::Disk => State::Waiting,
+            Activity::Call if may_block => State::Waiting,
+            Activity::Call | Activity::Lock | Activity::Parked => State::Asleep,
+        }
+    }
+}
+
+/// What a thread has done since it last made progress.
+#[derive(Default)]
+pub(super) struct Stall {
+    first: Option<Sample>,
+    last: Option<Sample>,
+    computed: Duration,
+    sleeps: u32,
+}
+
+impl Stall {
+    /// Says how the thread hangs, if it does. Its work may take `allowance` of processor time.
+    pub(super) fn judge(
+        &mut self,
+        state: State,
+        sample: Sample,
+        allowance: Duration,
+    ) -> Option<String> {
+        let is_same = |first: Sample| sample.bytes.abs_diff(first.bytes) < PROGRESS_BYTES;
+        if !self.first.is_some_and(is_same) {
+            *self = Stall {
+                first: Some(sample),
+                ..Stall::default()
+            };
+        }
+        let last = self.last.replace(sample).unwrap_or(sample);
+        let mut used = sample.processor_time.saturating_sub(last.processor_time);
+        if sample.activity == Activity::Lock {
+            used += sample.helper_time.saturating_sub(last.helper_time);
+        }
+        if matches!(state, State::Computing | State::Asleep) {
+            self.computed += used.min(MOST_TIME_PER_LOOK);
+        }
+        match state {
+            State::Excused => {}
+            State::Asleep if used < AWAKE_TIME => self.sleeps += 1,
+            State::Computing if used < AWAKE_TIME => {}
+            _ => self.sleeps = 0,
+        }
+        if self.sleeps >= MOST_SLEEPS {
+            return Some(format!("slept for {MOST_SECONDS} s although it had work"));
+        }
+        let seconds = self.computed.as_secs();
+        (self.computed > allowance).then(|| format!("computed for {seconds} s without progress"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// After how many looks a thread hangs that repeats these states, each with its milliseconds on a processor.
+    fn looks_until_hang(pattern: &[(State, u64)], bytes_per_look: u64) -> Option<usize> {
+        let mut stall = Stall::default();
+        let mut sample = Sample {
+            id: 0,
+            activity: Activity::Running,
+            processor_time: Duration::ZERO,
+            helper_time: Duration::ZERO,
+            bytes: 0,
+        };
+        pattern
+            .iter()
+            .cycle()
+            .take(100_000)
+            .position(|(state, ms)| {
+                sample.processor_time += Duration::from_millis(*ms);
+                sample.bytes += bytes_per_look;
+                let allowance = Duration::from_secs(5);
+                stall.judge(*state, sample, allowance).is_some()
+            })
+    }
+
+    #[test]
+    fn only_sleep_and_wasted_processor_time_count() {
+        use State::{Asleep, Computing, Waiting};
+        assert_eq!(looks_until_hang(&[(Asleep, 0)], 0), Some(39));
+        assert_eq!(
+            looks_until_hang(&[(Computing, 0), (Asleep, 0)], 0),
+            Some(79)
+        );
+        assert_eq!(looks_until_hang(&[(Computing, 250)], 0), Some(21));
+        // A tenth of a processor makes the same spin last ten times as long.
+        assert_eq!(looks_until_hang(&[(Computing, 25)], 0), Some(201));
+        assert_eq!(looks_until_hang(&[(Computing, 0)], 0), None);
+        assert_eq!(looks_until_hang(&[(Waiting, 1), (Asleep, 0)], 0), None);
+        assert_eq!(looks_until_hang(&[(Computing, 250)], 1 << 20), None);
+    }
+}
