@@ -13,11 +13,12 @@ use pasc_host::store::Store;
 use std::collections::VecDeque;
 use std::io;
 
-/// A record that was written.
+/// A batch that was written.
 #[derive(Clone, Copy, Default)]
 struct Written {
-    /// The number of its batch.
+    /// Its number.
     batch: u64,
+    records: usize,
     /// Where it ends in the log's current file.
     end: u64,
     /// When it is synced.
@@ -76,6 +77,7 @@ impl Disk {
         let store = Store::begin(self.files.clone(), log, addresses, Vec::new())?;
         self.safe = Written {
             batch: log.last(),
+            records: 0,
             end: store.length(),
             synced: 0,
         };
@@ -86,20 +88,33 @@ impl Disk {
     /// Writes a record; when it is synced.
     #[inline]
     pub(crate) fn write(&mut self, record: &[u8], now: u64, takes: u64) -> io::Result<u64> {
+        self.write_batch(&[record], now, takes)
+    }
+
+    /// Writes records that reach the disk together or not at all.
+    pub(crate) fn write_batch(
+        &mut self,
+        records: &[&[u8]],
+        now: u64,
+        takes: u64,
+    ) -> io::Result<u64> {
         self.settle(now)?;
         self.busy = self.busy.max(now + takes);
         let log = self.log.as_mut().ok_or(io::ErrorKind::NotFound)?;
-        self.batch.push(0, Entry::Record(record));
+        for record in records {
+            self.batch.push(0, Entry::Record(record));
+        }
         let written = log.commit(&mut self.batch);
         self.batch.clear();
         written?;
         let before = self.unsynced.back().unwrap_or(&self.safe);
         self.unsynced.push_back(Written {
             batch: before.batch + 1,
+            records: records.len(),
             end: log.length(),
             synced: self.busy,
         });
-        self.records += 1;
+        self.records += records.len();
         Ok(self.busy)
     }
 
@@ -202,14 +217,15 @@ impl Disk {
             }
             let _ = self.files.replace(MARK, &mark(self.safe.batch));
         }
-        self.unsynced.clear();
-        self.records -= unsynced - kept;
+        let lost: usize = self.unsynced.drain(kept..).map(|it| it.records).sum();
+        let kept: usize = self.unsynced.drain(..).map(|it| it.records).sum();
+        self.records -= lost;
         // What it would cover may be gone.
         self.coming = None;
         self.busy = now;
         Lost {
-            unsynced,
-            lost: unsynced - kept,
+            unsynced: kept + lost,
+            lost,
         }
     }
 

@@ -14,6 +14,7 @@ use pasc_host::batch::Entry;
 use pasc_host::commit::GroupCommit;
 use pasc_host::deferred::Deferred;
 use pasc_host::timers::Timers;
+use std::collections::BTreeMap;
 use std::mem::take;
 
 struct Output {
@@ -96,26 +97,31 @@ impl World<'_> {
             deferred,
         } = &mut self.nodes[usize::from(node)].group;
         let record = &self.given.records;
-        let (mut written, mut writers) = (Ok(()), Vec::new());
-        let mut write = |of: usize, entry: Entry| {
-            if let (Entry::Record(record), Ok(())) = (entry, &written) {
-                let takes = 1 + u64::from(commit.is_syncing());
-                written = self.hosts[of].disk.write(record, *synced, takes).map(drop);
-                *bytes += record.len();
-                writers.push(of);
-            }
-        };
+        let mut drained = Vec::new();
+        let mut batches = BTreeMap::<usize, Vec<&[u8]>>::new();
         if may_defer && deferred.takes(record, durability) {
             deferred.push(member, Entry::Record(record));
             if deferred.is_due() {
-                deferred.drain(write).map_err(|error| error.to_string())?;
+                let keep = |of, entry: Entry| {
+                    if let Entry::Record(record) = entry {
+                        drained.push((of, record.to_vec()));
+                    }
+                };
+                deferred.drain(keep).map_err(|error| error.to_string())?;
             }
         } else {
-            write(member, Entry::Record(record));
+            batches.insert(member, vec![record]);
         }
-        written.map_err(|error| error.to_string())?;
-        for writer in writers {
-            self.hosts[writer].snapshot(*synced)?;
+        // Trimmed records are right only together.
+        for (of, record) in &drained {
+            batches.entry(*of).or_default().push(record);
+        }
+        let takes = 1 + u64::from(commit.is_syncing());
+        for (of, records) in batches {
+            *bytes += records.iter().map(|record| record.len()).sum::<usize>();
+            let written = self.hosts[of].disk.write_batch(&records, *synced, takes);
+            written.map_err(|error| error.to_string())?;
+            self.hosts[of].snapshot(*synced)?;
         }
         let before = commit.deadline();
         let earlier = commit.add_record(record, durability, self.time);
