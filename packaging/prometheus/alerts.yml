@@ -98,4 +98,4 @@ groups:
         expr: pasc_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.file }} on {{ $labels.instance }} expires within 30 days."
+          summary: "A certificate in {{ $labels.file }} on {{ $labels.instance }} expires within 30 days."

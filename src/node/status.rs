@@ -201,10 +201,13 @@ fn health(status: &Json) -> Vec<String> {
         let (node, problem) = (link["node"].as_str()?, link["tls_problem"].as_str()?);
         Some(format!("has no link to {node}: {problem}"))
     });
+    let certificates =
+        list("certificate_warnings").filter_map(|text| Some(format!("warns: {}", text.as_str()?)));
     readiness
         .into_iter()
         .chain(refusals)
         .chain(tls_problems)
+        .chain(certificates)
         .collect()
 }
 

@@ -135,6 +135,9 @@ impl Layout {
         if args.client_certificates {
             table.extend(toml! { client_certificates = "required" });
         }
+        if let Some(file) = &args.client_authority {
+            table.extend(toml! { authority = (absolute(file)?) });
+        }
         self.add(toml! { port = [table] });
         Ok(())
     }

@@ -82,9 +82,12 @@ pub(crate) struct ServeArgs {
     /// Use TLS on the port for clients too
     #[arg(long, requires = "tls")]
     pub(super) client_tls: bool,
-    /// Accept only clients with a certificate from the same authority
+    /// Accept only clients with a trusted certificate
     #[arg(long, requires = "client_tls")]
     pub(super) client_certificates: bool,
+    /// File with the trusted authorities and self-signed certificates of clients [default: the nodes' authority]
+    #[arg(long, value_name = "FILE", requires = "client_certificates")]
+    pub(super) client_authority: Option<PathBuf>,
     /// File with the password for Redis clients
     #[arg(long, value_name = "FILE")]
     pub(super) password_file: Option<PathBuf>,

@@ -1,9 +1,14 @@
 //! TLS and secrets. The nodes run `relay.pasc`, with certificates from `pasc cert`, rcgen and OpenSSL.
 
 mod cert;
+mod expiry;
 mod files;
 mod links;
+#[cfg(target_os = "linux")]
+mod memory;
 mod ports;
+mod self_signed;
+mod unsupported;
 
 use crate::common::{Ran, command, file, folder, pasc, text};
 use crate::{PATIENCE, Running, connect, free_ports};
@@ -16,6 +21,9 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
+
+/// The options of `openssl req` for a key that is quick to make.
+const EC: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
 
 /// The nodes `n1`, `n2` and so on, with the processes `p1`, `p2` and so on, and their certificates in `tls`.
 struct Cluster {
@@ -173,6 +181,29 @@ impl Cluster {
                 .status
                 .success()
         );
+    }
+
+    /// Replaces a file atomically with the certificates of these stems.
+    fn join(&self, name: &str, stems: &[&str]) {
+        let parts = stems.iter().map(|stem| self.read(&format!("{stem}.pem")));
+        let joined = file(&self.folder, "joined", parts.collect::<String>());
+        fs::rename(joined, self.path(name)).unwrap();
+    }
+
+    /// Writes `STEM.pem` and `STEM.key` with `openssl req -x509`.
+    fn request(&self, stem: &str, options: &str) {
+        let args = format!(
+            "req -x509 -nodes -subj /CN={stem} -keyout {stem}.key -out {stem}.pem {options}"
+        );
+        assert!(self.openssl(&args).is_some(), "{args}");
+    }
+
+    /// Whether a port serves an OpenSSL client with this certificate and this option for the version of TLS.
+    fn serves(&self, address: &str, stem: &str, version: &str) -> bool {
+        let answer = self.openssl(&format!(
+            "s_client -quiet {version} -cipher DEFAULT@SECLEVEL=0 -connect {address} -cert {stem}.pem -key {stem}.key"
+        ));
+        answer.is_some_and(|answer| answer == "true\n.")
     }
 
     /// Runs OpenSSL with a full stop as its input, and returns its output if it succeeds.

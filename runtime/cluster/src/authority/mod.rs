@@ -192,8 +192,11 @@ impl Authority {
         let path = self.directory.join(key_file(AUTHORITY));
         let text = pasc_traces::bounded::read_text(&path, MOST_KEY_BYTES, "a key");
         let text = text.map_err(|error| Failed::read(path.display(), &error))?;
-        let unusable =
-            |_| Failed::file(path.display(), "not an unencrypted PKCS#8 key in PEM form");
+        let unusable = |_| {
+            let problem = "not an unencrypted PKCS#8 key in PEM form, or not of a supported type; \
+                           convert it with `openssl pkey`, or start over with `pasc cert init` in a new directory";
+            Failed::file(path.display(), problem)
+        };
         let key = KeyPair::from_pem(&text).map_err(unusable)?;
         let mut authorities = read(&self.certificate_path(AUTHORITY))?.into_iter();
         let own = authorities.find(|it| it.public_key == key.subject_public_key_info());

@@ -216,15 +216,18 @@ impl Client {
                 }
                 return Flow::Done;
             }
-            // A fault after the first check would reach the client, so check again right before writing.
+            let write = |wire: &mut Wire| match next.pieces.iter().all(|piece| piece.is_empty()) {
+                true => Ok([0; 2]),
+                false => wire.write_counted(&next.pieces[..next.count]),
+            };
+            // A fault after the first check would reach the client, so check again right before the bytes leave. With
+            // TLS, that is after they have been encrypted.
+            let encrypted = wire.session().is_some().then(|| write(wire));
             let again = black_box(&*self).next_pieces();
             let Some(again) = again.as_ref().filter(|again| again.is_same(&next)) else {
                 return Flow::Damaged;
             };
-            let written = match next.pieces.iter().all(|piece| piece.is_empty()) {
-                true => Ok([0; 2]),
-                false => wire.write_counted(&next.pieces[..next.count]),
-            };
+            let written = encrypted.unwrap_or_else(|| write(wire));
             match written {
                 Ok([first, second]) => {
                     let (first, second) = (next.after(first), again.after(second));

@@ -50,7 +50,7 @@ pub(crate) enum Received<'b> {
     Request(Request<'b>),
     /// The client will send nothing more.
     End,
-    /// The two reads of the client's bytes differ.
+    /// The client's bytes have changed in memory.
     Damaged,
 }
 
@@ -259,6 +259,9 @@ impl Clients {
         let [count, witnessed] =
             match try_io(|| socket.wire_mut().read_twice(space, &mut witness[..chunk])) {
                 None => return Ok(Received::Nothing),
+                Some(Err(error)) if error.get_ref().is_some_and(|it| it.is::<Damaged>()) => {
+                    return Ok(Received::Damaged);
+                }
                 Some(Ok([0, _]) | Err(_)) => return Ok(Received::End),
                 Some(Ok(counts)) => counts,
             };

@@ -65,22 +65,25 @@ impl Wire {
 
     pub(crate) fn peek(&mut self, into: &mut [u8]) -> io::Result<usize> {
         match &mut self.session {
-            Some(session) => session.peek(&mut self.tcp)?.read(into),
+            Some(session) => session.peek(&mut self.tcp, into),
             None => self.tcp.peek(into),
         }
     }
 
-    /// Reads the same bytes into two buffers of equal size, each from the kernel, and returns both counts. TLS decrypts them
-    /// only once.
+    /// Reads the same bytes into two buffers of equal size, and returns both counts. Each copy comes from the kernel, or
+    /// with TLS from the checked plaintext.
     pub(crate) fn read_twice(
         &mut self,
         into: &mut [u8],
         witness: &mut [u8],
     ) -> io::Result<[usize; 2]> {
-        if self.session.is_some() {
-            let count = self.read(into)?;
-            witness[..count].copy_from_slice(&into[..count]);
-            return Ok(twice(count));
+        if let Some(session) = &mut self.session {
+            let mut witnessed = 0;
+            let count = gather(into, &mut self.has_ended, |into| {
+                witnessed += session.peek(&mut self.tcp, &mut witness[witnessed..])?;
+                session.read(&mut self.tcp, into)
+            })?;
+            return Ok([count, witnessed]);
         }
         match peek(&mut self.tcp, witness)? {
             0 => Ok([0; 2]),
@@ -110,16 +113,27 @@ impl Read for Wire {
         let Some(session) = &mut self.session else {
             return receive(&mut self.tcp, into);
         };
-        let mut count = session.read(&mut self.tcp, into)?;
-        while count < into.len() && !self.has_ended {
-            match session.read(&mut self.tcp, &mut into[count..]) {
-                Ok(more @ 1..) => count += more,
-                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                _ => self.has_ended = true,
-            }
-        }
-        Ok(count)
+        gather(into, &mut self.has_ended, |into| {
+            session.read(&mut self.tcp, into)
+        })
     }
+}
+
+/// Reads until the buffer is full or nothing more has arrived. If that ends with an error, only the next call returns it.
+fn gather(
+    into: &mut [u8],
+    has_ended: &mut bool,
+    mut read: impl FnMut(&mut [u8]) -> io::Result<usize>,
+) -> io::Result<usize> {
+    let mut count = read(into)?;
+    while count < into.len() && !*has_ended {
+        match read(&mut into[count..]) {
+            Ok(more @ 1..) => count += more,
+            Err(error) if error.kind() == ErrorKind::WouldBlock => break,
+            _ => *has_ended = true,
+        }
+    }
+    Ok(count)
 }
 
 impl Write for Wire {

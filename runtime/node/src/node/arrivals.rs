@@ -98,6 +98,14 @@ impl Node {
         process: usize,
         protocol: Protocol,
     ) -> Result<(), Halt> {
+        if let Some(session) = wire.session()
+            && let Some(text) = self
+                .peers
+                .credentials()
+                .and_then(|it| it.warn_of_issuer(session))
+        {
+            self.log.remind(Level::Warning, &text);
+        }
         let arrival = Arrival {
             client: wire.tcp().peer_addr().ok(),
             local: wire.tcp().local_addr().ok(),

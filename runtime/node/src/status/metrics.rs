@@ -47,7 +47,7 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
     for (file, expires) in &status.certificates_expire {
         let (name, help) = (
             "certificate_expiry_timestamp_seconds",
-            "When a certificate in use expires.",
+            "When the first certificate in use from a file expires.",
         );
         out.add(name, help, &[("file", file)], *expires as f64);
     }

@@ -23,6 +23,7 @@ use crate::tls::Credentials;
 use mio::Waker;
 use pasc_host::guard::Damaged;
 use report::Status;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -86,12 +87,18 @@ impl Monitor {
 
     /// Remembers when the certificates in use expire.
     pub(crate) fn note_certificates(&mut self, all: impl Iterator<Item = Arc<Credentials>>) {
-        let expiry = |credentials: Arc<Credentials>| {
-            let expires = credentials.certificate().expires.duration_since(UNIX_EPOCH);
-            let file = credentials.file().display().to_string();
-            (file, expires.unwrap_or_default().as_secs())
-        };
-        self.own.certificates_expire = all.map(expiry).collect();
+        let (mut expire, mut warnings) = (BTreeMap::new(), BTreeSet::new());
+        for credentials in all {
+            for expiry in credentials.expiries() {
+                let since_epoch = expiry.certificate.expires.duration_since(UNIX_EPOCH);
+                let earliest = expire
+                    .entry(expiry.file.display().to_string())
+                    .or_insert(u64::MAX);
+                *earliest = since_epoch.unwrap_or_default().as_secs().min(*earliest);
+            }
+            warnings.extend(credentials.expiry_warnings());
+        }
+        (self.own.certificates_expire, self.own.certificate_warnings) = (expire, warnings);
     }
 
     /// The monitor already answers during recovery, but that does not count as uptime.

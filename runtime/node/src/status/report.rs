@@ -14,7 +14,7 @@ use pasc_vm::{Program, Value, wire};
 use prometheus::Histogram;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Default, Serialize)]
 pub(super) struct Status {
@@ -43,8 +43,9 @@ pub(super) struct Status {
     pub(super) refused_connections: u64,
     pub(super) refused_links: u64,
     pub(super) tls_refusals: u64,
-    /// When the certificate from each file expires, in seconds since 1970.
+    /// When the first certificate in use from each file expires, in seconds since 1970.
     pub(super) certificates_expire: BTreeMap<String, u64>,
+    pub(super) certificate_warnings: BTreeSet<String>,
     pub(super) hardware: HardwareStatus,
     pub(super) processes: Vec<ProcessStatus>,
     pub(super) links: Vec<LinkStatus>,

@@ -3,13 +3,17 @@
 //! A certificate stands for a node if it is valid for the node's host. Nodes can share a host, so a certificate can also
 //! have [`Role`]s, and then stands only for those.
 
+use super::algorithms::{KEYS, broken_digest, signature_flaw, unsupported_key};
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
 use std::fmt;
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use x509_parser::prelude::{ASN1Time, FromDer, GeneralName, X509Certificate};
+use x509_parser::prelude::{ASN1Time, FromDer, GeneralName, X509Certificate, X509Version};
+
+/// Anybody can put a name into the log, so longer ones are cut off.
+const MOST_NAME_CHARS: usize = 100;
 
 /// What the holder of a certificate is. It is written as a URI among the alternative names.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,7 +49,7 @@ impl fmt::Display for Role {
 }
 
 /// A node as the cluster file describes it.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct NodeName {
     name: String,
     host: String,
@@ -92,6 +96,8 @@ pub struct Certificate {
     pub begins: SystemTime,
     /// When it expires.
     pub expires: SystemTime,
+    /// Whether it can vouch for other certificates if it is trusted.
+    pub(super) may_issue: bool,
 }
 
 impl Certificate {
@@ -122,7 +128,76 @@ impl Certificate {
             public_key: parsed.public_key().raw.to_vec(),
             begins: time(parsed.validity().not_before),
             expires: time(parsed.validity().not_after),
+            may_issue: may_issue(&parsed),
         })
+    }
+
+    pub(super) fn parsed(&self) -> Option<X509Certificate<'_>> {
+        let (_, parsed) = X509Certificate::from_der(&self.der).ok()?;
+        Some(parsed)
+    }
+
+    /// What messages call it.
+    pub(super) fn name(&self) -> String {
+        let name = match self.common_name.as_str() {
+            "" => &self.subject,
+            name => name,
+        };
+        name.chars().take(MOST_NAME_CHARS).collect()
+    }
+
+    pub(super) fn is_self_signed(&self) -> bool {
+        self.subject == self.issuer
+    }
+
+    pub(super) fn is_version1(&self) -> bool {
+        self.parsed()
+            .is_some_and(|it| it.version() == X509Version::V1)
+    }
+
+    pub(super) fn allows_client_authentication(&self) -> bool {
+        self.parsed()
+            .is_some_and(|it| match it.extended_key_usage() {
+                Ok(Some(usage)) => usage.value.client_auth || usage.value.any,
+                absent => absent.is_ok(),
+            })
+    }
+
+    /// Whether its key has signed another certificate with a supported algorithm.
+    pub(super) fn has_signed(&self, other: &Certificate) -> bool {
+        let (Some(signer), Some(other)) = (self.parsed(), other.parsed()) else {
+            return false;
+        };
+        let key = &signer.public_key().subject_public_key.data;
+        let (content, signature) = (other.tbs_certificate.as_ref(), &other.signature_value.data);
+        let algorithms = super::credentials::provider().signature_verification_algorithms;
+        let mut algorithms = algorithms.all.iter();
+        algorithms.any(|it| it.verify_signature(key, content, signature).is_ok())
+    }
+
+    /// Describes its key, as in "an Ed448 key", unless that is supported.
+    pub(super) fn unsupported_key(&self, most_rsa_bits: usize) -> Option<String> {
+        unsupported_key(&self.parsed()?, most_rsa_bits)
+    }
+
+    /// The same as a flaw, which continues "the certificate".
+    pub(super) fn key_flaw(&self, most_rsa_bits: usize) -> Option<String> {
+        let key = self.unsupported_key(most_rsa_bits)?;
+        Some(format!(
+            "has {key}, which is not supported; issue a new one that uses {KEYS}"
+        ))
+    }
+
+    /// Whether current clients take its signature for forgeable.
+    pub(super) fn is_weakly_signed(&self) -> bool {
+        let id = self
+            .parsed()
+            .map(|it| it.signature_algorithm.algorithm.to_id_string());
+        id.is_some_and(|id| broken_digest(&id).is_some())
+    }
+
+    pub(super) fn signature_flaw(&self) -> Option<String> {
+        signature_flaw(&self.parsed()?)
     }
 
     pub(crate) fn is_admin(&self) -> bool {
@@ -174,6 +249,17 @@ impl fmt::Display for Certificate {
             Some(Role::Client) => write!(f, "that of the client `{}`", self.common_name),
             None => write!(f, "that of `{}`", self.subject),
         }
+    }
+}
+
+/// Version 1 has no way to mark an authority.
+fn may_issue(certificate: &X509Certificate) -> bool {
+    let signs_certificates =
+        || matches!(certificate.key_usage(), Ok(Some(usage)) if usage.value.key_cert_sign());
+    match certificate.basic_constraints() {
+        Ok(Some(constraints)) => constraints.value.ca,
+        Ok(None) => certificate.version() == X509Version::V1 || signs_certificates(),
+        Err(_) => false,
     }
 }
 

@@ -2,26 +2,32 @@
 //!
 //! No session is ever resumed, so each connection is checked against the current authorities and the current time.
 
+use super::algorithms::MOST_VERIFIED_RSA_BITS;
+use super::authorities::Authorities;
 use super::certificate::{Certificate, NodeName};
-use super::pem::{Pem, Pems};
-use super::refusal::{flaw, refusal, to_io};
+use super::chain::Chain;
+use super::expiry::{Expiry, Position};
+use super::flaw::{self, Purpose};
+use super::key::certify;
+use super::pem::Pems;
+use super::refusal::{refusal, to_io};
 use super::session::Session;
-use super::version1::WithVersion1;
+use super::verifier::Verifier;
 use crate::setup::{ClientCertificates, TlsFiles};
-use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
+use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::pki_types::UnixTime;
+use rustls::server::NoServerSessionStorage;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, ServerConfig, ServerConnection};
+use rustls::sign::SingleCertAndKey;
+use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 /// What credentials are for.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) enum Usage {
     /// Both ends of the links of a node. It has no name to check if it listens on all addresses.
     Node(Option<NodeName>),
@@ -31,14 +37,19 @@ pub(crate) enum Usage {
 
 pub(crate) struct Credentials {
     pems: Pems,
-    usage: Usage,
-    /// The own certificate comes first.
+    /// The own certificate, and those of its file that lead to its authority.
     chain: Vec<Certificate>,
-    provider: Arc<CryptoProvider>,
-    roots: Arc<RootCertStore>,
-    verifier: Arc<dyn ClientCertVerifier>,
+    verifier: Arc<Verifier>,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
+}
+
+#[allow(
+    deprecated,
+    reason = "it has no post-quantum key exchange; SECURITY.md says so"
+)]
+pub(super) fn provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
 }
 
 /// Errors are sentences that name a file.
@@ -48,18 +59,26 @@ impl Credentials {
     }
 
     pub(super) fn new(pems: Pems, usage: Usage) -> Result<Credentials, String> {
-        #[allow(
-            deprecated,
-            reason = "it has no post-quantum key exchange; SECURITY.md says so"
-        )]
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let (chain, certified) = certify(&pems, &provider)?;
+        let provider = Arc::new(provider());
+        let (own, certified) = certify(&pems, &provider)?;
         let certified = Arc::new(SingleCertAndKey::from(certified));
-        let (roots, authorities) = pems.authority.as_ref().map_or_else(
-            || Ok((Arc::new(RootCertStore::empty()), Vec::new())),
-            read_authorities,
-        )?;
-        let verifier = client_verifier(&usage, &roots, authorities, &provider)?;
+        let authorities = match (&pems.authority, &usage) {
+            (Some(pem), _) => Authorities::read(pem, &own)?,
+            (None, Usage::Port(ClientCertificates::None)) => Authorities::default(),
+            (None, _) => return Err("checking certificates needs an authority".to_owned()),
+        };
+        let trusted = authorities.certificates();
+        let chain = Chain::follow(&own[0], &own[1..], trusted, Certificate::has_signed);
+        if let Some(index) = chain.authority {
+            authorities.note_used(index);
+        }
+        let chain = chain.presented.into_iter().cloned().collect();
+        let verifier = Arc::new(Verifier {
+            authorities,
+            usage,
+            algorithms: provider.signature_verification_algorithms,
+            own,
+        });
         let mut server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?
@@ -67,18 +86,16 @@ impl Credentials {
             .with_cert_resolver(certified.clone());
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
-        let mut client = ClientConfig::builder_with_provider(provider.clone())
+        let mut client = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(|error| error.to_string())?
-            .with_root_certificates(roots.clone())
+            .dangerous()
+            .with_custom_certificate_verifier(verifier.clone())
             .with_client_cert_resolver(certified);
         client.resumption = Resumption::disabled();
         Ok(Credentials {
             pems,
-            usage,
             chain,
-            provider,
-            roots,
             verifier,
             server: Arc::new(server),
             client: Arc::new(client),
@@ -89,37 +106,95 @@ impl Credentials {
         &self.pems
     }
 
-    pub(crate) fn file(&self) -> &Path {
+    pub(super) fn file(&self) -> &Path {
         self.pems.certificate.path()
-    }
-
-    pub(crate) fn certificate(&self) -> &Certificate {
-        &self.chain[0]
     }
 
     /// Checks that the other side has no reason to refuse the own certificate now.
     pub(super) fn check_own(&self) -> Result<(), String> {
-        let (own, now) = (self.certificate(), SystemTime::now());
-        let checked = match &self.usage {
-            _ if now > own.expires => Err("has expired".to_owned()),
-            _ if now < own.begins => Err("is not valid yet".to_owned()),
-            Usage::Node(name) => self
-                .check_own_chain()
-                .map_err(|error| flaw(&error))
-                .and_then(|()| name.iter().try_for_each(|name| own.check_node(name))),
+        let (own, verifier) = (&self.chain[0], &self.verifier);
+        // The other side has its own copy of a root.
+        let issuers = self.chain[1..].iter().filter(|it| !it.is_self_signed());
+        let dated: Vec<_> = [own].into_iter().chain(issuers).collect();
+        let dates = flaw::check_dates(&dated).map_err(|error| flaw::describe(&error));
+        let checked = dates.and_then(|()| match &verifier.usage {
+            // A node is both a client and a server of the others.
+            Usage::Node(name) => {
+                verifier.check_own(Purpose::Client)?;
+                verifier.check_own(Purpose::Server)?;
+                name.iter().try_for_each(|name| own.check_node(name))
+            }
             Usage::Admin | Usage::Port(_) => Ok(()),
-        };
+        });
         checked.map_err(|flaw| format!("the certificate in {} {flaw}", self.file().display()))
     }
 
-    /// A node is both a client and a server of the others.
-    fn check_own_chain(&self) -> Result<(), rustls::Error> {
-        let (own, now) = (&self.certificate().der, UnixTime::now());
-        let others = encoded(&self.chain[1..]);
-        self.verifier.verify_client_cert(own, &others, now)?;
-        let algorithms = self.provider.signature_verification_algorithms.all;
-        let own = ParsedCertificate::try_from(own)?;
-        verify_server_cert_signed_by_trust_anchor(&own, &self.roots, &others, now, algorithms)
+    /// The certificates that connections depend on.
+    pub(crate) fn expiries(&self) -> impl Iterator<Item = Expiry<'_>> {
+        let own = self.chain.iter().enumerate();
+        let own = own.map(|(index, certificate)| Expiry {
+            file: self.file(),
+            certificate,
+            position: if index == 0 {
+                Position::Own
+            } else {
+                Position::Issuer
+            },
+        });
+        let Verifier {
+            authorities, usage, ..
+        } = &*self.verifier;
+        let trusted = self.pems.authority.iter().flat_map(move |pem| {
+            let in_use = authorities.in_use(matches!(usage, Usage::Port(_)));
+            in_use.map(|certificate| Expiry {
+                file: pem.path(),
+                certificate,
+                position: Position::Trusted,
+            })
+        });
+        own.chain(trusted)
+    }
+
+    /// Names the own certificate and the trusted one that expire next, if that is soon or has happened.
+    pub(crate) fn expiry_warnings(&self) -> impl Iterator<Item = String> {
+        [false, true].into_iter().filter_map(|is_trusted| {
+            let all = self.expiries();
+            let due = all.filter(|it| {
+                (it.position == Position::Trusted) == is_trusted && it.is_due(&self.chain[0])
+            });
+            Some(due.min_by_key(|it| it.certificate.expires)?.warning())
+        })
+    }
+
+    /// Names the trusted certificates that cannot work. A client that has one may not even present it.
+    pub(super) fn unusable_authorities(&self) -> impl Iterator<Item = String> {
+        let trusted = self.verifier.authorities.certificates().iter();
+        trusted.filter_map(|it| {
+            let flaw = it.key_flaw(MOST_VERIFIED_RSA_BITS)?;
+            let (name, file) = (it.name(), self.pems.authority.as_ref()?.path().display());
+            let text = format!("the trusted certificate `{name}` in {file} {flaw}");
+            (it.expires > SystemTime::now()).then_some(text)
+        })
+    }
+
+    /// Warns of a signature in the own chain that most clients of a port refuse. For nodes, that is a flaw.
+    pub(super) fn warn_of_weak_signature(&self) -> Option<String> {
+        let mut signed = self.chain.iter().filter(|it| !it.is_self_signed());
+        let weak = signed.find(|it| it.is_weakly_signed())?;
+        let (name, file, flaw) = (weak.name(), self.file().display(), weak.signature_flaw()?);
+        let is_port = matches!(self.verifier.usage, Usage::Port(_));
+        is_port.then(|| format!("the certificate `{name}` in {file} {flaw}"))
+    }
+
+    /// Warns if the client of another port has a certificate with which it can issue certificates for this one.
+    pub(crate) fn warn_of_issuer(&self, client: &Session) -> Option<String> {
+        let authorities = &self.verifier.authorities;
+        let index = authorities.find(client.peer_chain().first()?)?;
+        let file = self.pems.authority.as_ref()?.path().display();
+        authorities.certificates()[index].may_issue.then(|| format!(
+            "a client can issue certificates for nodes and administrators, because its own is an authority in {file}; \
+             give the port for clients an authority file of its own"
+        ))
     }
 
     /// Checks the client of a session that earlier credentials have accepted.
@@ -134,72 +209,13 @@ impl Credentials {
 
     pub(crate) fn accept(&self) -> io::Result<Session> {
         let tls = ServerConnection::new(self.server.clone()).map_err(io::Error::other)?;
-        Ok(Session::new(tls.into(), None))
+        Ok(Session::accepted(tls))
     }
 
     /// Starts a session that fails unless it reaches this node.
     pub(crate) fn connect(&self, node: &NodeName) -> io::Result<Session> {
         let tls = ClientConnection::new(self.client.clone(), node.host().map_err(refusal)?);
         let tls = tls.map_err(io::Error::other)?;
-        Ok(Session::new(tls.into(), Some(node.clone())))
+        Ok(Session::connected(tls, node.clone(), self.verifier.clone()))
     }
-}
-
-/// Returns the chain with the certificate of the key first, wherever the file has it.
-fn certify(
-    pems: &Pems,
-    provider: &CryptoProvider,
-) -> Result<(Vec<Certificate>, CertifiedKey), String> {
-    let mut chain = pems.certificate.certificates()?;
-    let key = provider.key_provider.load_private_key(pems.key.key()?);
-    let key = key.map_err(|_| {
-        let problem =
-            "has no usable key; use ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits";
-        pems.key.error(problem)
-    })?;
-    let is_own = |it: &Certificate| key.public_key().is_some_and(|key| *key == it.public_key);
-    let own = chain.iter().position(is_own).ok_or_else(|| {
-        let file = pems.certificate.path().display();
-        pems.key.error(&format!("is not the key of {file}"))
-    })?;
-    chain[..=own].rotate_right(1);
-    let certified = CertifiedKey::new(encoded(&chain), key);
-    Ok((chain, certified))
-}
-
-fn read_authorities(pem: &Pem) -> Result<(Arc<RootCertStore>, Vec<Certificate>), String> {
-    let (mut roots, authorities) = (RootCertStore::empty(), pem.certificates()?);
-    for authority in &authorities {
-        let unusable = |_| pem.error(&format!("has an unusable certificate, {authority}"));
-        roots.add(authority.der.clone()).map_err(unusable)?;
-    }
-    Ok((Arc::new(roots), authorities))
-}
-
-fn client_verifier(
-    usage: &Usage,
-    roots: &Arc<RootCertStore>,
-    authorities: Vec<Certificate>,
-    provider: &Arc<CryptoProvider>,
-) -> Result<Arc<dyn ClientCertVerifier>, String> {
-    let builder = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone());
-    let builder = match usage {
-        Usage::Port(ClientCertificates::None) => return Ok(WebPkiClientVerifier::no_client_auth()),
-        Usage::Port(ClientCertificates::Optional) => builder.allow_unauthenticated(),
-        _ => builder,
-    };
-    let missing = |_| "checking certificates needs an authority".to_owned();
-    let others = builder.build().map_err(missing)?;
-    Ok(match usage {
-        Usage::Port(_) => Arc::new(WithVersion1 {
-            others,
-            authorities,
-            algorithms: provider.signature_verification_algorithms,
-        }),
-        Usage::Node(_) | Usage::Admin => others,
-    })
-}
-
-fn encoded(chain: &[Certificate]) -> Vec<CertificateDer<'static>> {
-    chain.iter().map(|it| it.der.clone()).collect()
 }

@@ -3,12 +3,20 @@
 //! The handshake shows only that a trusted authority has signed a certificate. Whether the holder is a certain node or
 //! an administrator is decided afterwards, by the names in the [`Certificate`].
 
+mod algorithms;
+mod authorities;
 mod certificate;
+mod chain;
 mod credentials;
+mod expiry;
+mod flaw;
+mod formats;
+mod key;
 mod pem;
+mod plaintext;
 mod refusal;
 mod session;
-mod version1;
+mod verifier;
 mod watched;
 
 pub use certificate::{Certificate, Role};

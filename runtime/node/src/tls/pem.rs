@@ -1,11 +1,12 @@
 //! Reads certificates and keys from PEM files. Errors name the file, and never quote it.
 
 use super::certificate::Certificate;
+use super::formats;
 use crate::setup::TlsFiles;
-use pasc_traces::{bounded, reason};
+use pasc_traces::bounded::Bounded;
+use pasc_traces::{reason, text};
 use rustls::pki_types::pem::{Error, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// A bundle of all public authorities has about 200 KiB.
@@ -44,15 +45,21 @@ pub fn read_certificates(path: &Path) -> Result<Vec<Certificate>, String> {
 impl Pem {
     fn read(path: &Path) -> Result<Pem, String> {
         let name = path.display();
-        let text = bounded::read_text(path, MOST_BYTES, "a PEM file");
-        let text = text.map_err(|error| match error.kind() {
-            ErrorKind::InvalidData => {
-                format!("{name} is not a PEM file; convert DER, PKCS#12 and Java key stores first")
-            }
-            _ => format!("{name} cannot be read: {}", reason(&error)),
-        })?;
-        // Text that was pasted from YAML is indented, and `cat` joins two lines if a file lacks its last line break.
-        let lines: Vec<&str> = text.split(['\r', '\n']).map(str::trim).collect();
+        let bytes = Bounded::open(path).and_then(|file| file.read(MOST_BYTES, "a PEM file"));
+        let bytes = bytes.map_err(|error| format!("{name} cannot be read: {}", reason(&error)))?;
+        // The comments around the sections may have any encoding.
+        let lossy = |_| String::from_utf8_lossy(&bytes).into_owned();
+        let text = text::decode(&bytes).map_or_else(lossy, |(text, _)| text);
+        if !text.contains("-----BEGIN") && !text.trim().is_empty() {
+            let problem = formats::explain_other(&bytes, &name.to_string());
+            return Err(format!("{name} {problem}"));
+        }
+        // Text that was pasted from YAML is indented, that from JSON has escaped line breaks, and `cat` joins two lines if
+        // a file lacks its last line break.
+        let text = text.replace("\\r", "\n").replace("\\n", "\n");
+        let lines = text.split(['\r', '\n']);
+        let is_margin = |it: char| it.is_whitespace() || it == '\u{feff}';
+        let lines: Vec<&str> = lines.map(|line| line.trim_matches(is_margin)).collect();
         let text = lines.join("\n").replace("----------", "-----\n-----");
         let path = path.to_owned();
         Ok(Pem { path, text })
@@ -68,8 +75,10 @@ impl Pem {
 
     fn explain(&self, error: &Error) -> String {
         self.error(match error {
-            Error::MissingSectionEnd { .. } => "is incomplete",
-            _ => "is not a valid PEM file",
+            Error::MissingSectionEnd { .. } => {
+                "is incomplete; copy it again, including its `-----END` line"
+            }
+            _ => "is not a valid PEM file; copy it again",
         })
     }
 
@@ -78,10 +87,13 @@ impl Pem {
         let mut all = Vec::new();
         for der in CertificateDer::pem_slice_iter(self.text.as_bytes()) {
             let parsed = Certificate::parse(&der.map_err(|error| self.explain(&error))?);
-            all.push(parsed.ok_or_else(|| self.error("has a damaged certificate"))?);
+            all.push(parsed.ok_or_else(|| self.error("has a damaged certificate; copy it again"))?);
         }
         match all.is_empty() {
-            true => Err(self.error("has no certificate")),
+            true => Err(self.error(&formats::explain_no_certificate(
+                &self.text,
+                &self.path.to_string_lossy(),
+            ))),
             false => Ok(all),
         }
     }
@@ -89,10 +101,11 @@ impl Pem {
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, String> {
         let markers = ["BEGIN ENCRYPTED PRIVATE KEY", "Proc-Type: 4,ENCRYPTED"];
         if markers.iter().any(|marker| self.text.contains(marker)) {
-            return Err(self.error("has a key with a passphrase; remove it with `openssl pkey`"));
+            let file = self.path.display();
+            return Err(self.error(&format!("has a key with a passphrase; remove that with `openssl pkey -in {file} -out new.key`")));
         }
         PrivateKeyDer::from_pem_slice(self.text.as_bytes()).map_err(|error| match error {
-            Error::NoItemsFound => self.error("has no private key"),
+            Error::NoItemsFound => self.error(&formats::explain_no_key(&self.text)),
             error => self.explain(&error),
         })
     }

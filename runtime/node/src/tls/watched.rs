@@ -9,13 +9,13 @@ use crate::logbook::Logbook;
 use crate::setup::{Level, TlsFiles};
 use crate::watchdog;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 const POLL: Duration = Duration::from_millis(500);
 /// The certificate in use is checked after this many polls.
 const POLLS_PER_CHECK: u64 = 120;
-/// The log warns during the last of this many parts of a certificate's life.
-const PARTS_OF_LIFE: u32 = 10;
+/// The log names this many trusted certificates that cannot work.
+const MOST_UNUSABLE_LINES: usize = 10;
 
 pub(crate) struct Watched {
     files: TlsFiles,
@@ -38,7 +38,7 @@ impl Watched {
             usage,
             log: log.clone(),
         });
-        watched.report_flaws();
+        watched.report_new_files();
         let weak = Arc::downgrade(&watched);
         let started = watchdog::spawn("tls", move || watch(&weak));
         started.map_err(|error| format!("certificates cannot be watched: {error}"))?;
@@ -66,21 +66,28 @@ impl Watched {
         let text = format!("reloaded {} and its TLS files", new.file().display());
         *self.lock() = Arc::new(new);
         self.log.write(Level::Info, &text);
-        self.report_flaws();
+        self.report_new_files();
         Ok(())
+    }
+
+    fn report_new_files(&self) {
+        let current = self.current();
+        let unusable = current.unusable_authorities().take(MOST_UNUSABLE_LINES);
+        for text in unusable.chain(current.warn_of_weak_signature()) {
+            self.log.remind(Level::Warning, &text);
+        }
+        self.report_flaws();
     }
 
     fn report_flaws(&self) {
         let current = self.current();
-        let own = current.certificate();
-        let since = |time| own.expires.duration_since(time).unwrap_or_default();
-        let left = since(SystemTime::now());
-        if let Err(flaw) = current.check_own() {
-            self.log.remind(Level::Error, &flaw);
-        } else if left < since(own.begins) / PARTS_OF_LIFE {
-            let (file, hours) = (current.file().display(), left.as_secs() / 3600);
-            let text = format!("the certificate in {file} expires in {hours} h; renew it");
-            self.log.remind(Level::Warning, &text);
+        match current.check_own() {
+            Err(flaw) => self.log.remind(Level::Error, &flaw),
+            Ok(()) => {
+                for text in current.expiry_warnings() {
+                    self.log.remind(Level::Warning, &text);
+                }
+            }
         }
     }
 }
