@@ -50,6 +50,42 @@ fn clients_speak_their_own_protocol_with_a_process() {
 }
 
 #[test]
+fn processes_on_any_node_and_of_any_durability_write_to_a_client() {
+    let folder = folder("node_writers");
+    let program = r#"
+        message Received { data: bytes }
+        message Write { data: bytes }
+        message Greet { client: address }
+        state { requests: int = 0 }
+        on Received(m) {
+            requests += 1
+            reply Write { data: b"front\n" }
+            send "near", Greet { client: sender }
+            send "far", Greet { client: sender }
+        }
+        on Greet(m) { send m.client, Write { data: "{self}\n".to_bytes() } }"#;
+    file(&folder, "p.pasc", program);
+    let cluster = format!(
+        "name = 'writers'\nnodes.port = {}\nport = [{{ listen = '127.0.0.1:0', process = 'front' }}]\nprocess = [\
+         {{ name = 'front', node = 'a', program = 'p.pasc' }},\
+         {{ name = 'near', node = 'a', program = 'p.pasc', durability = 'none' }},\
+         {{ name = 'far', node = 'b', program = 'p.pasc' }}]",
+        super::free_ports(2)
+    );
+    let cluster = file(&folder, "cluster.toml", cluster);
+    let nodes = ["a", "b"].map(|name| Running::start(&["node", &cluster, "--name", name]));
+    let mut client = connect(&nodes[0].wait_for("`front` listens on "));
+    for _ in 0..20 {
+        let mut answers = [0; 15];
+        client.write_all(b"?").unwrap();
+        client.read_exact(&mut answers).unwrap();
+        let mut writers: Vec<_> = str::from_utf8(&answers).unwrap().lines().collect();
+        writers.sort_unstable();
+        assert_eq!(writers, ["far", "front", "near"]);
+    }
+}
+
+#[test]
 fn a_client_that_floods_or_never_reads_does_not_stop_the_others() {
     let folder = folder("node_flood");
     let (_node, address) = redis(&folder);

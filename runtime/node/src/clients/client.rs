@@ -25,6 +25,8 @@ pub(super) struct Client {
     protocol: Protocol,
     /// The numbers of the outputs that still have to leave, so that none gets lost on the way.
     expected: VecDeque<u64>,
+    /// How many of the last of them still wait for the disk.
+    held: usize,
     /// The frames that may leave. The first may have been written in part.
     frames: Vec<u8>,
     /// Where the first of them begins.
@@ -105,6 +107,7 @@ impl Client {
             address,
             protocol,
             expected: VecDeque::new(),
+            held: 0,
             frames: Vec::new(),
             at: 0,
             within: 0,
@@ -162,8 +165,23 @@ impl Client {
         Ok(frame)
     }
 
-    pub(super) fn expect_output(&mut self, number: u64) {
-        self.expected.push_back(number);
+    /// An output that need not wait for the disk overtakes those of other processes that do.
+    pub(super) fn expect_output(&mut self, number: u64, is_held: bool) {
+        let overtaken = if is_held { 0 } else { self.held };
+        let position = self.expected.len().saturating_sub(overtaken);
+        self.expected.insert(position, number);
+        self.held += usize::from(is_held);
+    }
+
+    pub(super) fn note_released(&mut self, frame: &[u8]) {
+        if !is_end_marker(frame) {
+            self.held = self.held.saturating_sub(1);
+        }
+    }
+
+    /// Whether a frame from another node or from a tool is intact, and a message for this connection.
+    pub(super) fn accepts(&self, frame: &[u8]) -> bool {
+        self.protocol.command(frame, &self.address).is_some()
     }
 
     /// Adds an output that may leave.
@@ -309,7 +327,7 @@ mod tests {
                 destination: b"ann",
             };
             let body = [&(data.len() as u32).to_le_bytes(), data].concat();
-            client.expect_output(number);
+            client.expect_output(number, false);
             client.push(&frame::build(&header, &body).unwrap());
         }
         client

@@ -15,7 +15,9 @@ use crate::clock::{Clock, processor_time};
 use crate::error::Halt;
 use crate::logbook::Logbook;
 use crate::net::stream::try_io;
-use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire};
+use crate::net::{
+    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, header, is_damaged,
+};
 use crate::processes::{Input, Processes};
 use crate::setup::Level;
 use client::{Client, Flow};
@@ -259,7 +261,7 @@ impl Clients {
         let [count, witnessed] =
             match try_io(|| socket.wire_mut().read_twice(space, &mut witness[..chunk])) {
                 None => return Ok(Received::Nothing),
-                Some(Err(error)) if error.get_ref().is_some_and(|it| it.is::<Damaged>()) => {
+                Some(Err(error)) if is_damaged(&error) => {
                     return Ok(Received::Damaged);
                 }
                 Some(Ok([0, _]) | Err(_)) => return Ok(Received::End),
@@ -327,13 +329,31 @@ impl Clients {
         index: usize,
         number: u64,
         frame: &[u8],
+        is_held: bool,
         poller: &mut Poller,
     ) {
         let connection = &mut self.connections[index];
-        connection.client.expect_output(number);
+        connection.client.expect_output(number, is_held);
         if let Some(pauses) = connection.client.protocol().pauses(frame) {
             connection.is_paused = pauses;
             connection.socket.queue_read(poller);
+        }
+    }
+
+    /// Must precede [`Clients::send`] for an output that has waited for the disk.
+    pub(crate) fn note_released(&mut self, index: usize, frame: &[u8]) {
+        if let Some(connection) = open_mut(&mut self.connections, index) {
+            connection.client.note_released(frame);
+        }
+    }
+
+    /// Queues a frame from another node or from a tool. A damaged one is dropped, as a process would drop it.
+    pub(crate) fn relay(&mut self, index: usize, frame: &[u8], poller: &mut Poller) {
+        if open_mut(&mut self.connections, index).is_some_and(|it| it.client.accepts(frame))
+            && let Some(number) = header::number(frame)
+        {
+            self.expect_output(index, number, frame, false, poller);
+            self.send(index, frame, poller);
         }
     }
 

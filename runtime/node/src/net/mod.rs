@@ -11,7 +11,7 @@ mod wire;
 pub use channel::Channel;
 pub(crate) use poller::{Poller, Socket, Source};
 pub(crate) use routes::{Route, Routes};
-pub(crate) use wire::Wire;
+pub(crate) use wire::{Wire, is_damaged};
 
 /// The most that is read from a socket at once.
 pub(crate) const READ_BYTES: usize = 64 << 10;

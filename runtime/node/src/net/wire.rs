@@ -6,6 +6,7 @@
 use super::stream::{peek, receive, send, twice};
 use crate::tls::{Certificate, Session};
 use mio::net::TcpStream;
+use pasc_host::guard::Damaged;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
 use std::net::{IpAddr, Shutdown};
 
@@ -117,6 +118,11 @@ impl Read for Wire {
             session.read(&mut self.tcp, into)
         })
     }
+}
+
+/// Whether a read has failed because decrypted bytes have changed in memory.
+pub(crate) fn is_damaged(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<Damaged>())
 }
 
 /// Reads until the buffer is full or nothing more has arrived. If that ends with an error, only the next call returns it.

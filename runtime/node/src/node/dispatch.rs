@@ -57,7 +57,10 @@ impl Node {
                         self.copies.note_arrival(process, frame);
                         self.deliver(process, frame)?;
                     }
-                    Some(route @ (Route::Client(_) | Route::Guest(_))) => self.send(route, frame),
+                    Some(Route::Client(client)) => {
+                        self.clients.relay(client, frame, &mut self.network.poller)
+                    }
+                    Some(route @ Route::Guest(_)) => self.send(route, frame),
                     Some(Route::Host | Route::Link(_)) | None => {}
                 }
             }
@@ -108,8 +111,10 @@ impl Node {
             let route = self.route(frame);
             match route {
                 Some(Route::Client(client)) if self.clients.is_open(client) => {
+                    let (is_held, poller) =
+                        (durability == Durability::Synced, &mut self.network.poller);
                     self.clients
-                        .expect_output(client, number, frame, &mut self.network.poller);
+                        .expect_output(client, number, frame, is_held, poller);
                 }
                 _ => self.confirm_route(frame, route)?,
             }
@@ -178,6 +183,9 @@ impl Node {
     pub(super) fn release(&mut self, outputs: &[u8]) {
         for frame in Outputs::new(outputs) {
             if let Some(route) = self.route(frame) {
+                if let Route::Client(client) = route {
+                    self.clients.note_released(client, frame);
+                }
                 self.send(route, frame);
             }
         }

@@ -4,7 +4,9 @@
 use crate::logbook::Logbook;
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
-use crate::net::{MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire};
+use crate::net::{
+    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, is_damaged,
+};
 use crate::setup::Level;
 use crate::tls::{self, Certificate, Credentials};
 use mio::event::Event;
@@ -190,6 +192,10 @@ impl Guests {
         }
         let read = try_io(|| guest.socket.wire_mut().read(&mut buffer[..READ_BYTES]))?;
         let Ok(count @ 1..) = read else {
+            if read.as_ref().is_err_and(is_damaged) {
+                let text = "a message to this node was damaged in memory; its connection is closed";
+                self.log.frequent(Level::Error, text);
+            }
             self.remove(index, network);
             return None;
         };
