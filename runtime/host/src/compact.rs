@@ -10,7 +10,7 @@ use crate::machine::{Machine, Restoring};
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use pasc_vm::record::Merge;
-use pasc_vm::recovery::RecoverError;
+use pasc_vm::recovery::{RecoverError, RecoveryError};
 use std::fmt;
 use std::hint::black_box;
 use std::io::{self, ErrorKind, Read};
@@ -156,8 +156,12 @@ pub fn load_from<D: Disk>(
     let lost = |error| Lost::Process(address.to_owned(), error);
     let snapshot = read_snapshot(disk, address, Vec::new())?;
     let restoring = Restoring::new(origin.mode, &origin.program, &origin.options, &snapshot);
+    // Damage can look like another version, or like a state beyond the limits.
+    let mut restoring = restoring.map_err(|error| match crc32fast::hash(&snapshot) {
+        RESIDUE => lost(error),
+        _ => lost(RecoverError::Data(RecoveryError::Damaged)),
+    })?;
     drop(snapshot);
-    let mut restoring = restoring.map_err(lost)?;
     log.each_record(address, |record| restoring.replay(record).map_err(lost))?;
     let is_upgrade = restoring.is_upgrade();
     let machine = restoring.finish().map_err(lost)?;

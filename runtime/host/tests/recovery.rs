@@ -7,7 +7,7 @@
 )]
 
 use pasc_host::batch::{Batch, Entry};
-use pasc_host::compact::{Origin, compact, restore, write_snapshot};
+use pasc_host::compact::{Origin, compact, load, restore, write_snapshot};
 use pasc_host::config::ModeName;
 use pasc_host::disk::Disk;
 use pasc_host::log::{Log, MARK, SPARE, name};
@@ -15,7 +15,7 @@ use pasc_host::machine::{End, Machine};
 use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::memory::Memory;
 use pasc_host::process::Hosted;
-use pasc_host::salvage::Salvage;
+use pasc_host::salvage::{Salvage, is_damage};
 use pasc_host::store::{Run, Store};
 use pasc_lang::SourceFile;
 use pasc_vm::Value;
@@ -425,5 +425,17 @@ fn salvage_keeps_every_batch_before_the_damage() {
             assert_eq!(lost as i64, answered - expected, "{name}, byte {at}");
         }
         before += lengths.len() as i64;
+    }
+}
+
+#[test]
+fn any_flipped_bit_of_a_snapshot_counts_as_damage() {
+    let (origin, disk, _) = used();
+    let (files, log) = (disk.files(), Log::read(&disk).unwrap());
+    for bit in 0..8 * files["snapshot-sum"].len() {
+        let mut files = files.clone();
+        files.get_mut("snapshot-sum").unwrap()[bit / 8] ^= 1 << (bit % 8);
+        let lost = load(&Memory::of(files), &log, &origin).err().unwrap();
+        assert!(is_damage(&lost), "bit {bit}: {lost}");
     }
 }

@@ -2,6 +2,7 @@
 
 use super::layout::Layout;
 use pasc_console::exit::Failed;
+use pasc_console::report::say;
 use pasc_host::log::MARK;
 use std::fs::{self, File, TryLockError};
 use std::path::Path;
@@ -41,6 +42,17 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
             data.display()
         )))
     };
+    let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
+    let has_own_nodes =
+        stored.len() == own_nodes.len() && own_nodes.iter().all(|node| stored.contains(node));
+    if has_own_nodes && fs::read(cluster).is_ok_and(|found| is_damaged(&found, &text)) {
+        let aside = cluster.with_added_extension("damaged");
+        fs::rename(cluster, &aside).map_err(|error| Failed::write(aside.display(), &error))?;
+        say(format!(
+            "warning: {FILE} was damaged, and is now {}; check the disk",
+            aside.display()
+        ));
+    }
     let before = match fs::exists(cluster) {
         Ok(false) => String::new(),
         _ => crate::load::cluster::read_text(cluster)?,
@@ -48,7 +60,6 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
     if before == text {
         return Ok(());
     }
-    let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
     match (role(&before), &layout.role) {
         (None, _) if !before.is_empty() => {
             return refuse("it has a cluster.toml that `pasc serve` did not write".to_owned());
@@ -69,6 +80,16 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
         None => pasc_node::replace_file(data, FILE, text.as_bytes())
             .map_err(|error| Failed::write(cluster.display(), &error)),
     }
+}
+
+/// Whether a file can be nobody's cluster file, or is the expected one with another first line.
+fn is_damaged(found: &[u8], expected: &str) -> bool {
+    let Ok(found) = str::from_utf8(found) else {
+        return true;
+    };
+    let has_keys = found.parse::<toml::Table>().is_ok_and(|it| !it.is_empty());
+    let body = expected.split_once('\n').map_or(expected, |(_, body)| body);
+    !has_keys || found != expected && found.ends_with(body)
 }
 
 fn role(cluster_file: &str) -> Option<&str> {
@@ -92,4 +113,26 @@ fn stored_nodes(data: &Path) -> std::io::Result<Vec<String>> {
         }
     }
     Ok(nodes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_damage_makes_the_cluster_file_look_like_another_server() {
+        let text = format!("{HEADING}member 2 of 3 of zookeeper\nname = \"zookeeper\"\n");
+        let is_harmless = |found: &[u8]| {
+            is_damaged(found, &text) || role(&String::from_utf8_lossy(found)) == role(&text)
+        };
+        for bit in 0..8 * text.len() {
+            let mut found = text.clone().into_bytes();
+            found[bit / 8] ^= 1 << (bit % 8);
+            assert!(
+                is_harmless(&found) && is_harmless(&found[..bit / 8]),
+                "bit {bit}"
+            );
+        }
+        assert!(!is_damaged(text.as_bytes(), &text) && !is_damaged(b"name = 'mine'", &text));
+    }
 }

@@ -65,7 +65,7 @@ impl Imports {
         programs.map(PathBuf::as_path).collect()
     }
 
-    /// The files that are neither test files or their helpers, nor used by a program. Of files that use each other, the most
+    /// The files that no program uses, except tests and their helpers. Of files that use each other, the most
     /// likely one is the program, or several if nothing tells them apart.
     fn likely_programs(&self) -> BTreeSet<&Path> {
         let tests = self.0.iter().filter(|(file, _)| is_test_file(file));

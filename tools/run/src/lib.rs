@@ -5,7 +5,6 @@
 #[doc(hidden)]
 pub mod folder;
 pub mod process;
-#[doc(hidden)]
 pub mod project;
 pub mod run;
 pub mod test;

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 /// The folder for test files that do not lie beside their program.
 #[doc(hidden)]
+#[doc(hidden)]
 pub const TEST_FOLDER: &str = "tests";
 /// The files that mark the folder of a project.
 const MARKS: [&str; 2] = ["Cargo.toml", ".git"];
