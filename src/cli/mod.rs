@@ -57,6 +57,8 @@ pub(crate) fn left_out(command: &str, feature: &str) -> Failed {
 
 /// Acts on `--two-cores`. Call it before any program is compiled.
 pub(crate) fn use_two_cores() -> Result<[usize; 2], Failed> {
-    pasc_node::use_two_cores()
-        .map_err(|why| Failed::usage(format!("`--two-cores` is not possible here: {why}")))
+    pasc_node::use_two_cores().map_err(|why| match pasc_node::memory::refusals() {
+        0 => Failed::usage(format!("`--two-cores` is not possible here: {why}")),
+        _ => Failed::io(why),
+    })
 }

@@ -2,6 +2,7 @@
 //!
 //! A waiting thread spins briefly, because waking a sleeping one takes longer than many messages, and then sleeps.
 
+use crate::memory::thread_refused;
 use pasc_vm::cores::{SecondCore, has_second_core, on_each, set_second_core};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
@@ -34,7 +35,7 @@ pub fn use_two_cores() -> Result<[usize; 2], String> {
             job.serve(&caller);
         }
     });
-    let worker = worker.map_err(|error| format!("cannot start a thread: {error}"))?;
+    let worker = worker.map_err(|error| thread_refused("lane-b", &error).to_string())?;
     told.recv().map_err(|error| error.to_string())??;
     system::pin(first)?;
     let worker = worker.thread().clone();

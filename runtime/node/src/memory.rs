@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 /// What to do about it.
 pub const ADVICE: &str = "raise the limit on the node's memory, add memory, or store less";
 
-/// A state may grow only if there is room for this much, and for a third copy, which snapshots and recovery need.
+/// A state may grow only if there is room for this much, and for a third copy, which recovery needs.
 const SPARE_BYTES: usize = 32 << 20;
 /// Smaller states fit in the spare room of any machine.
 const LARGE_BYTES: usize = 8 << 20;
@@ -28,6 +28,8 @@ static RECENCY: AtomicU8 = AtomicU8::new(0);
 
 thread_local! {
     static POLICY: Cell<Policy> = const { Cell::new(Policy::Normal) };
+    /// The size to which one copy of a state has been allowed to grow, until the other follows.
+    static GRANTED: Cell<usize> = const { Cell::new(0) };
 }
 
 /// How a thread allocates.
@@ -120,11 +122,17 @@ unsafe impl GlobalAlloc for Allocator {
     }
 }
 
-/// Only a state is an array of words that grows by less than doubling, and it can do without.
+/// Only a state is an array of words that grows by less than doubling, and it can do without. Both of its copies get the
+/// same answer.
 #[cold]
 fn takes_spare_room(old: Layout, size: usize) -> bool {
     let is_state = old.align() == align_of::<u64>() && (old.size()..2 * old.size()).contains(&size);
-    is_state && POLICY.get() == Policy::Spare && !has_room(size - old.size() + size + SPARE_BYTES)
+    if !is_state || POLICY.get() != Policy::Spare || GRANTED.take() == size {
+        return false;
+    }
+    let fits = has_room(2 * (size - old.size()) + size + SPARE_BYTES);
+    GRANTED.set(if fits { size } else { 0 });
+    !fits
 }
 
 #[inline(always)]

@@ -198,6 +198,9 @@ impl Processes {
             let added = recorder.add(process, hosted.last_input(), input);
             added.map_err(Failed::Disk)?;
         }
+        if memory::refusals() != refusals && is_lopsided(hosted.machine()) {
+            return Err(out_of_memory(address));
+        }
         let text = match end {
             End::Done => {
                 clock.confirm(hosted.machine().last_input().1)?;
@@ -213,8 +216,7 @@ impl Processes {
                 format!("{address}: {error}")
             }
             End::Stopped(why) if is_out_of_memory(&why, refusals) => {
-                let text = format!("out of memory in `{address}`");
-                return Err(Failed::Disk(io::Error::new(io::ErrorKind::OutOfMemory, text)).into());
+                return Err(out_of_memory(address));
             }
             End::Stopped(why) => return Err(Halt::Corrupted(format!("{address}: {why}"))),
         };
@@ -308,6 +310,21 @@ impl Processes {
         let flushed = self.recorder.as_mut().map_or(Ok(()), Recorder::flush);
         flushed.map_err(Failed::Disk)
     }
+}
+
+fn out_of_memory(address: &str) -> Halt {
+    let text = format!("out of memory in `{address}`");
+    Failed::Disk(io::Error::new(io::ErrorKind::OutOfMemory, text)).into()
+}
+
+/// Whether only one copy of the state has got room to grow. The next input would trap.
+fn is_lopsided(machine: &mut Machine) -> bool {
+    let copies = match machine {
+        Machine::Plain(process) => process.copies(),
+        Machine::Lockstep(process) => process.copies(),
+        Machine::Sequential(process) => process.copies(),
+    };
+    copies.iter().any(|copy| copy.len() != copies[0].len())
 }
 
 /// Whether the lanes differ because only one of them got the memory that both asked for.
