@@ -53,6 +53,7 @@ LONG = {
         f"{ZOOKEEPER}/operations.py",
         f"{ZOOKEEPER}/full.py",
         f"{ZOOKEEPER}/replace.py --nodes 20000",
+        f"{ZOOKEEPER}/replace.py --nodes 5000 --last 2 --released 1 2",
         f"{ZOOKEEPER}/slow_disk.py --delays 1 200 --seconds 5 --kills 3",
         f"{ZOOKEEPER}/slow_disk.py --delays 1 --seconds 2 --kills 3 --cut-off --size 5",
         f"{ZOOKEEPER}/hostile.py --rounds 1",

@@ -26,7 +26,7 @@ impl Verdict {
 }
 
 /// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: [(&str, &str); 40] = [
+const COUNTS: [(&str, &str); 42] = [
     ("crashes", "node crashes"),
     ("partitions", "network partitions"),
     ("lost", "messages lost by the network"),
@@ -64,6 +64,8 @@ const COUNTS: [(&str, &str); 40] = [
     ("errors", "runtime errors in handlers"),
     ("alarms", "alarms raised by processes"),
     ("diverged", "divergences reported by processes"),
+    ("copies", "states copied from another process"),
+    ("failed_copies", "attempts to copy a state that failed"),
     ("leader_changes", "leader changes"),
     (
         "lost_operations",

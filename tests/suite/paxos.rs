@@ -104,6 +104,17 @@ fn an_application_that_errs_is_outvoted_named_and_healed() {
 }
 
 #[test]
+fn stores_copy_each_other_despite_faults_during_the_copies() {
+    let (code, report) = sim("copies.toml --seed 1 --seeds 6");
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    assert!(report["faults"]["copies"].as_u64() > Some(10), "{report}");
+    assert!(
+        report["faults"]["failed_copies"].as_u64() > Some(0),
+        "{report}"
+    );
+}
+
+#[test]
 fn what_is_wrong_on_purpose_is_noticed() {
     // In plain mode some seeds set a timer that waits for hours of virtual time. With one thread, none of
     // them runs beside the first seed, which fails.

@@ -20,6 +20,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "zookeeper/sim",
         "zookeeper/sim-external",
         "zookeeper/tests/sim-reconfig",
+        "zookeeper/tests/sim-copies",
         "simplekv/sim",
         "simplekv/sim-ring",
         "simplekv/sim-two",

@@ -68,13 +68,13 @@ def memory(options):
         verdict(plain <= 1.1 and debian < 1, f"external needs {plain:.2f} times as much as plain, and {debian:.2f} times ZooKeeper's live heap")
 
 
-def fill(server, nodes, separator="/"):
+def fill(server, nodes, separator="/", value_bytes=100):
     """Creates nodes in groups of 1,000, each with one request. With another separator, all are children of the root."""
     connection = Connection(server.port)
     header, end = number(KINDS["create"]) + b"\0" + number(-1), number(-1) + b"\1" + number(-1)
     for group in range(nodes // 1000):
         paths = [f"/group-{group}"] + [f"/group-{group}{separator}node-{n}" for n in range(999)]
-        operations = (header + text(path) + buffer(path.encode().ljust(100)) + OPEN + number(0) for path in paths)
+        operations = (header + text(path) + buffer(path.encode().ljust(value_bytes)) + OPEN + number(0) for path in paths)
         error, body = connection.call("multi", b"".join(operations) + end)
         assert error == 0 and body.startswith(number(KINDS["create"]))
     # ZooKeeper keeps its last 500 transactions in memory, so end with small ones.

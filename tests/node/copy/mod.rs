@@ -113,7 +113,7 @@ fn assert_has(text: &str, part: &str) {
 }
 
 #[test]
-fn a_copy_has_unsaved_changes_and_survives_crashes_and_compactions() {
+fn a_copy_has_unsaved_changes_and_survives_restarts_and_compactions() {
     let cluster = Cluster::new("durable");
     let settings = "durability = 'early'\ndefer_volatile = true";
     let [source, mut receiver] = cluster.start_both(settings);
@@ -137,6 +137,27 @@ fn a_copy_has_unsaved_changes_and_survives_crashes_and_compactions() {
     }
     let receiver = cluster.start(2, KEEPER, "");
     assert_eq!(receiver.ask("show"), "p2 has 318 blocks and 1 clients");
+}
+
+#[test]
+fn a_running_compaction_does_not_bring_the_old_state_back() {
+    let cluster = Cluster::new("compaction");
+    let [source, mut receiver] = cluster.start_both("mode = 'plain'");
+    source.ask("add 3");
+    // The last of these makes the log long enough.
+    for _ in 0..9 {
+        receiver.ask("add 1000");
+    }
+    receiver.copy("-");
+    receiver.ask("add 1");
+    let start = Instant::now();
+    while cluster.data("n2/log-1").exists() {
+        assert!(start.elapsed() < PATIENCE, "the log is not compacted");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    assert_eq!(receiver.running.stop(), Some(0));
+    let receiver = cluster.start(2, KEEPER, "mode = 'plain'");
+    assert_eq!(receiver.ask("show"), "p2 has 4 blocks and 1 clients");
 }
 
 #[test]
@@ -186,6 +207,11 @@ fn a_copy_that_fails_says_why_and_changes_nothing() {
     ] {
         assert_has(&receiver.fail_to_copy(from, note), why);
     }
+
+    let obstacle = cluster.data("n2/next-p2%copy.new");
+    fs::create_dir(&obstacle).unwrap();
+    assert_has(&receiver.fail_to_copy("p1", "-"), "false");
+    fs::remove_dir(obstacle).unwrap();
 
     let snapshot = cluster.data("n1/snapshot-p1");
     let mut bytes = fs::read(&snapshot).unwrap();

@@ -5,7 +5,9 @@ use crate::clients::Protocol;
 use crate::endpoint::Endpoint;
 use crate::identity::{Identity, random};
 use crate::journal::Adopter;
+use crate::memory;
 use pasc_host::compact::Origin;
+use pasc_host::config::ModeName;
 use pasc_host::copy::{CopyFailure, CopyRequest, Receiver, SourceState};
 use pasc_host::process::Hosted;
 use pasc_vm::verify::Verified;
@@ -101,9 +103,12 @@ impl Fetch {
             return Err("its state exceeds the limit `state_words` of this process".into());
         }
         self.adopter.check_room(length)?;
-        let (mut snapshot, length) = (Vec::new(), length as usize);
-        let reserved = snapshot.try_reserve_exact(length);
-        reserved.map_err(|_| "this node has too little memory for the copy")?;
+        // At the peak, each copy of the state exists as words and as a snapshot.
+        let (length, is_plain) = (length as usize, self.origin.mode == ModeName::Plain);
+        if !memory::has_room(if is_plain { 2 * length } else { 4 * length }) {
+            return Err("this node has too little memory for the copy".into());
+        }
+        let mut snapshot = Vec::with_capacity(length);
         while snapshot.len() < length {
             if wire::read_piece(&mut input, PIECE_BYTES, &mut snapshot)? == 0 {
                 return Err("the snapshot ends early".into());

@@ -77,9 +77,6 @@ impl Copies {
         let slot = |resident: &Resident| {
             let messages = CopyMessages::of(&resident.origin.program);
             let receives = messages.can_request() && resident.durability != Durability::None;
-            if let Some(adopter) = adopter.as_ref().filter(|_| receives) {
-                adopter.discard(&resident.address());
-            }
             Slot {
                 messages,
                 origin: receives.then(|| Arc::new(resident.origin.clone())),

@@ -4,17 +4,18 @@
 //! the old state, so recovery skips those. After a crash, a process thus has either its old state or the whole copy.
 
 use super::Journal;
-use super::files::{Files, UNFINISHED};
+use super::files::Files;
+use super::room::check_fits;
 use super::writer::{Shared, Snapshots};
 use pasc_host::compact::snapshot_name;
 use pasc_host::copy::epoch_of;
 use pasc_host::disk::Disk;
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 /// A copy leaves this much of the disk to the log.
-const RESERVE_BYTES: u64 = 16 << 20;
+const LOG_ROOM_BYTES: u64 = 16 << 20;
 
 /// For each process that has adopted a copy, the epoch of that copy. Whoever replaces snapshots holds this lock.
 #[derive(Default)]
@@ -64,19 +65,8 @@ impl Adopter {
     }
 
     /// Fails unless a copy of this size fits on the disk.
-    #[allow(clippy::useless_conversion, reason = "the types depend on the system")]
     pub(crate) fn check_room(&self, bytes: u64) -> io::Result<()> {
-        let disk = nix::sys::statvfs::statvfs(self.files()?.path())?;
-        let free = u64::from(disk.blocks_available()) * u64::from(disk.fragment_size());
-        let needed = bytes.saturating_add(RESERVE_BYTES);
-        // Some file systems report no size at all.
-        if free >= needed || disk.blocks() == 0 {
-            return Ok(());
-        }
-        let [needed, free] = [needed, free].map(|bytes| bytes >> 20);
-        let text =
-            format!("the disk is full: the copy needs {needed} MiB, but {free} MiB are free");
-        Err(io::Error::new(ErrorKind::StorageFull, text))
+        check_fits(self.files()?.path(), bytes + LOG_ROOM_BYTES)
     }
 
     /// Writes a copy beside the snapshot of a process, and returns what the file then holds.
@@ -88,14 +78,10 @@ impl Adopter {
         files.read(&name)
     }
 
-    /// Removes whatever [`Adopter::stage`] has left, in this run or an earlier one.
+    /// Removes the staged copy, if there is one.
     pub(crate) fn discard(&self, address: &str) {
-        let (Ok(files), name) = (self.files(), staged_name(address)) else {
-            return;
-        };
-        for name in [format!("{name}{UNFINISHED}"), name] {
-            // Usually there is none.
-            let _ = std::fs::remove_file(files.path().join(name));
+        if let Ok(files) = self.files() {
+            let _ = std::fs::remove_file(files.path().join(staged_name(address)));
         }
     }
 
@@ -117,7 +103,7 @@ impl Adopter {
     }
 }
 
-/// Like other unconfirmed snapshots, it begins with `next-`. No address is escaped as `%copy`.
+/// Like other unconfirmed snapshots, it begins with `next-`, so a start removes it. No address is escaped as `%copy`.
 fn staged_name(address: &str) -> String {
     snapshot_name(address).replacen("snapshot", "next", 1) + "%copy"
 }

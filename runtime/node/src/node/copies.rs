@@ -86,7 +86,8 @@ impl Node {
         }
         dispose(self.processes.replace(process, copy));
         let new = &self.processes[process];
-        let boot = new.control().boot(new.address(), self.clock.offset()?);
+        let mut boot = new.control().boot(new.address(), self.clock.offset()?);
+        boot.extend((new.control().disk_full(new.address(), true)).filter(|_| self.is_disk_full));
         for input in boot.into_iter().chain(self.copies.introductions(process)) {
             self.deliver(process, &input)?;
         }

@@ -46,6 +46,9 @@ use std::time::{Duration, Instant};
 
 const EVENTS_PER_TURN: usize = 1024;
 const QUEUED_INPUTS_PER_TURN: usize = 10_000;
+/// After this many microseconds, inputs that queued inputs have caused wait for the next turn. Otherwise a process that
+/// replays a long log would keep the node from its sockets.
+const QUEUE_TIME: u64 = 20_000;
 /// How many timers of one process fire before clients are served again.
 const TIMERS_PER_TURN: usize = 500;
 /// Reading ends after this many microseconds, so that answers can leave. Unread sockets come first in the next turn.
@@ -162,7 +165,7 @@ impl Node {
         let mut events = Events::with_capacity(EVENTS_PER_TURN);
         let mut buffer = vec![0; BUFFER_BYTES];
         // The inputs of the start come before all others.
-        self.deliver_queued()?;
+        self.deliver_queued(u64::MAX)?;
         while !self.stops.load(Ordering::Relaxed) {
             self.wait(&mut events)?;
             self.turn(&events, &mut buffer)?;
@@ -193,7 +196,7 @@ impl Node {
         }
         self.finish_copies()?;
         self.announce_busy_peers()?;
-        self.deliver_queued()?;
+        self.deliver_queued(self.clock.now() + QUEUE_TIME)?;
         if self.monitor.wants_report() {
             self.publish_status()?;
         }
@@ -294,12 +297,16 @@ impl Node {
     }
 
     /// Delivers the inputs of the start, and what the processes of this node have sent to each other.
-    fn deliver_queued(&mut self) -> Result<(), Halt> {
-        for _ in 0..QUEUED_INPUTS_PER_TURN {
+    fn deliver_queued(&mut self, until: u64) -> Result<(), Halt> {
+        let waiting = self.processes.count_queued();
+        for delivered in 1..=QUEUED_INPUTS_PER_TURN {
             let Some(input) = self.processes.dequeue() else {
                 break;
             };
             self.deliver_input(&input)?;
+            if delivered >= waiting && self.clock.now() > until {
+                break;
+            }
         }
         Ok(())
     }
@@ -419,7 +426,7 @@ impl Node {
 
     /// Gets all records to the disk, and then all outputs to the sockets.
     fn shut_down(&mut self, events: &mut Events) -> Result<(), Halt> {
-        self.deliver_queued()?;
+        self.deliver_queued(u64::MAX)?;
         self.journal.force_sync();
         self.peers.acknowledge_all(&mut self.network.poller)?;
         loop {

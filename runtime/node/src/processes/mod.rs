@@ -162,6 +162,10 @@ impl Processes {
         self.queue.pop_front()
     }
 
+    pub(crate) fn count_queued(&self) -> usize {
+        self.queue.len()
+    }
+
     pub(crate) fn has_queued(&self) -> bool {
         !self.queue.is_empty()
     }

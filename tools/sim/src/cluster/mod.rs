@@ -13,6 +13,7 @@ pub use pasc_host::members::Member;
 use crate::config::{Clients, Config, Durability, Meaning, ModeName, Operation, When};
 use pasc_compare::Builds;
 use pasc_host::control::Control;
+use pasc_host::copy::CopyMessages;
 use pasc_vm::frame::Frame;
 use pasc_vm::program::HandlerId;
 use pasc_vm::types::{Type, TypeId};
@@ -54,6 +55,7 @@ pub struct KindOf {
     pub invariants: Vec<(HandlerId, String)>,
     /// Its messages to and from the host.
     pub(crate) control: Control,
+    pub(crate) copies: CopyMessages,
     /// Whether it may use `now` as the date.
     pub(crate) follows_wall: bool,
     /// Its messages from connections.

@@ -8,6 +8,7 @@ use super::{
 use crate::config::{Config, Kind, Sessions, Suspect};
 use pasc_host::cluster_file::Additions;
 use pasc_host::control::Control;
+use pasc_host::copy::CopyMessages;
 use pasc_host::members::{self, Members, check_address, numbered};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
@@ -87,6 +88,7 @@ impl Cluster {
             starts: pasc_traces::jsonl::starts(&program),
             invariants: invariants.collect(),
             control: Control::of(&program),
+            copies: CopyMessages::of(&program),
             follows_wall: pasc_host::clock::follows_wall(&program),
             stream: Stream::of(&program),
             program,

@@ -1,5 +1,6 @@
 //! One simulated process with its timers and disk. It runs on the shipped machine, except around an injected fault.
 
+mod copy;
 mod damage;
 pub(crate) mod disk;
 pub(crate) mod fault;

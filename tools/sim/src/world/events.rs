@@ -63,6 +63,7 @@ impl World<'_> {
             }
             Event::Backup { index, age, down } => self.continue_restore(index, age, down),
             Event::Healed { node } => self.end_healing(node.into()),
+            Event::Copy { member, life } => self.continue_copy(member.into(), life),
             Event::Heal { index } => self.heal(index),
         }
     }

@@ -67,6 +67,12 @@ impl World<'_> {
         self.net.is_calm() || is_answered || self.time >= self.cluster.config.faults.within.0
     }
 
+    /// Whether the schedule still has such a fault.
+    pub(super) fn has_fault_ahead(&self, is_wanted: impl Fn(&Happening) -> bool) -> bool {
+        let ahead = &self.schedule.planned[self.faults.next..];
+        ahead.iter().any(|planned| is_wanted(&planned.what))
+    }
+
     fn try_fault(&mut self, index: usize) {
         let done = match &self.schedule.planned[index].what {
             Happening::Crash { aim, down } => self.crash(*aim, *down),
@@ -126,7 +132,7 @@ impl World<'_> {
         out.count() < most && !self.is_out(node)
     }
 
-    fn crash(&mut self, aim: Aim, down: u64) -> bool {
+    pub(super) fn crash(&mut self, aim: Aim, down: u64) -> bool {
         let node = self.node_of(aim);
         if !self.can_spare(node) {
             return false;

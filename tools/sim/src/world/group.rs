@@ -132,6 +132,19 @@ impl World<'_> {
         Ok(())
     }
 
+    /// Syncs what the node of a process has written so far, and returns the number of that batch.
+    pub(super) fn force_sync(&mut self, member: usize) -> u64 {
+        if !self.has_whole_nodes {
+            return 0;
+        }
+        let node = self.homes[member];
+        let Group { synced, commit, .. } = &mut self.nodes[usize::from(node)].group;
+        let batch = *synced + 1 + u64::from(commit.is_syncing());
+        commit.force();
+        self.flush(node);
+        batch
+    }
+
     /// Starts a sync if the disk is idle and one is due.
     pub(super) fn flush(&mut self, node: u16) {
         let state = &mut self.nodes[usize::from(node)];

@@ -7,6 +7,7 @@ mod checks;
 mod clients;
 mod clock;
 mod compare;
+mod copies;
 mod disks;
 mod events;
 mod faults;
@@ -124,6 +125,7 @@ struct World<'c> {
     restores: BTreeMap<usize, restore::Restoring>,
     /// The power cuts and damaged files to come.
     incidents: Vec<disks::Incident>,
+    copies: copies::Copies,
     /// When a crash, partition or outage last began or ended.
     changed: u64,
     liveness: liveness::Liveness,
@@ -200,6 +202,7 @@ impl<'c> World<'c> {
             outages: BTreeMap::new(),
             restores: BTreeMap::new(),
             incidents: disks::draw(cluster, seed, schedule.total().into()),
+            copies: copies::Copies::new(seed),
             changed: 0,
             liveness: liveness::Liveness::default(),
             unread: BTreeMap::new(),

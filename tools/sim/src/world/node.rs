@@ -6,6 +6,7 @@ use super::group::Group;
 use super::queue::Event;
 use super::sending::is_for_host;
 use crate::check::history::Wrong;
+use crate::cluster::KindOf;
 use crate::config::{Draw, When};
 use crate::log::Sort;
 use crate::process::fault::frames;
@@ -237,7 +238,15 @@ impl<'c> World<'c> {
 
     /// Logs and counts what the last handler told its host. Returns false if its changes must not be saved.
     pub(super) fn take_events(&mut self, member: usize) -> bool {
-        let control = &self.cluster.kind_of(member).control;
+        let KindOf {
+            control, copies, ..
+        } = self.cluster.kind_of(member);
+        let request = frames(&self.given.frames)
+            .filter(|bytes| is_for_host(bytes))
+            .find_map(|bytes| copies.request(bytes));
+        if let Some(request) = request {
+            self.request_copy(member, request);
+        }
         let events: Vec<(HostEvent, String)> = frames(&self.given.frames)
             .filter(|bytes| is_for_host(bytes))
             .filter_map(|bytes| control.event(bytes))

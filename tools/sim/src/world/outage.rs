@@ -179,9 +179,9 @@ impl World<'_> {
                 }
                 to
             }
-            Event::Timer { member, .. } | Event::Piece { to: member, .. } => {
-                self.homes[usize::from(member)]
-            }
+            Event::Timer { member, .. }
+            | Event::Copy { member, .. }
+            | Event::Piece { to: member, .. } => self.homes[usize::from(member)],
             Event::Flush { node } | Event::Synced { node, .. } | Event::WallClock { node } => node,
             _ => return false,
         };

@@ -51,6 +51,8 @@ pub(super) enum Event {
     Restore { index: usize, down: u64 },
     /// The restore with this index in the schedule takes its next step.
     Backup { index: usize, age: u64, down: u64 },
+    /// The copy that a process has asked for takes its next step.
+    Copy { member: u16, life: u32 },
     /// The outage with this index in the schedule ends.
     Heal { index: usize },
     /// A node with damaged files has had its time to recover.
