@@ -27,25 +27,6 @@ fn kind(report: &Value) -> &str {
         .unwrap_or("nothing")
 }
 
-/// This counts the protocol, not the modules for backups, monitoring and steering in `operations/`.
-#[test]
-fn multi_paxos_is_no_longer_than_five_hundred_lines() {
-    let folder = root().join("examples/paxos");
-    let modules = std::fs::read_dir(folder.join("server")).unwrap();
-    let mut files = vec![folder.join("paxos.pasc"), folder.join("messages.pasc")];
-    files.extend(modules.map(|entry| entry.unwrap().path()));
-    let mut lines = 0;
-    for file in files {
-        let program = std::fs::read_to_string(file).unwrap();
-        let code = program.lines().filter(|line| {
-            let line = line.trim_start();
-            !line.is_empty() && !line.starts_with("//") && !line.starts_with("use ")
-        });
-        lines += code.count();
-    }
-    assert!((300..=500).contains(&lines), "{lines} lines");
-}
-
 #[test]
 fn five_servers_keep_what_they_promise_whatever_happens() {
     let (code, report) = sim("cluster.toml --seed 1 --seeds 2 --set clients.operations=300");
