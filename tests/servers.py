@@ -114,7 +114,7 @@ def passes(command: str, interrupted: threading.Event) -> bool:
     start = time.monotonic()
     if interrupted.is_set():
         return False
-    if "/upgrade.py" in command:
+    if "/upgrade.py" in command or "--released" in command:
         if not released.is_in_history(released.LAST_RELEASE):
             print(f"skipped, because this checkout lacks the commit {released.LAST_RELEASE}: {command}", flush=True)
             return True

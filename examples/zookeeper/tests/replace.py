@@ -67,11 +67,11 @@ def replace(victim, peers, usual_bytes, options):
         victim.start()
         while not has_caught_up(victim, options.nodes, zxid):
             assert time.monotonic() < start + PATIENCE_SECONDS * max(1, options.nodes / 200_000), "the server does not catch up"
-            peaks = [max(peak, peer.memory_bytes()) for peak, peer in zip(peaks, peers)]
+            peaks = [max(peak, peer.memory_bytes()) for peak, peer in zip(peaks, peers, strict=True)]
             time.sleep(POLL_SECONDS)
         took = time.monotonic() - start
     copied = re.findall(r"copied the state of \S+, (\S+ MB) in (\S+ s)", victim.log()) or [("", "in parts")]
-    extras = victim.memory_bytes("VmHWM") - held[0], max(peak - before for peak, before in zip(peaks, held[1:]))
+    extras = victim.memory_bytes("VmHWM") - held[0], max(peak - before for peak, before in zip(peaks, held[1:], strict=True))
     longest = (f"{1000 * max(times):.0f} ms" for times in (waits, waits_before))
     row(victim.number, *copied[-1], f"{took:.1f} s", len(waits), *longest, *(f"{extra / 1e6:.0f} MB" for extra in extras))
 

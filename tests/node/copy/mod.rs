@@ -26,7 +26,7 @@ impl Cluster {
     fn write(&self, node: u16, program: &str, settings: &str) -> String {
         file(&self.folder, &format!("keeper{node}.pasc"), program);
         let text = format!(
-            "name = 'keeper'\nnodes = {{ port = {}, directory = 'data' }}\n\
+            "name = 'keeper'\nnodes = {{ port = {}, directory = 'data', scrub = '100ms' }}\n\
              port = [{{ listen = '127.0.0.1:0', process = 'p' }}]\n\
              [[process]]\nname = 'p'\naddress = 'p{{n}}'\nnode = 'n{{n}}'\ncount = 2\n\
              program = 'keeper{node}.pasc'\n{settings}",
@@ -158,6 +158,18 @@ fn a_running_compaction_does_not_bring_the_old_state_back() {
     assert_eq!(receiver.running.stop(), Some(0));
     let receiver = cluster.start(2, KEEPER, "mode = 'plain'");
     assert_eq!(receiver.ask("show"), "p2 has 4 blocks and 1 clients");
+}
+
+#[test]
+fn scrubbing_finds_no_damage_in_a_copy() {
+    let cluster = Cluster::new("scrubbing");
+    let [_source, mut receiver] = cluster.start_both("");
+    receiver.copy("-");
+    for _ in 0..40 {
+        receiver.ask("add 1");
+        std::thread::sleep(Duration::from_millis(25));
+    }
+    receiver.await_metric(|line| line == "pasc_copies_total 1");
 }
 
 #[test]

@@ -177,13 +177,14 @@ impl StateCopy {
 
     /// Advances the epoch by one.
     pub(crate) fn advance_epoch(&mut self) {
-        if let Some(epoch) = self.words.get_mut(EPOCH as usize) {
-            touch(epoch);
-            *epoch = epoch.wrapping_add(1);
-        }
+        let Some(epoch) = self.words.get_mut(EPOCH as usize) else {
+            return;
+        };
+        touch(epoch);
+        let old = std::mem::replace(epoch, epoch.wrapping_add(1));
         if let Some(sum) = self.sums.first_mut() {
             touch(sum);
-            *sum = sum.wrapping_add(checksum::change(EPOCH as usize, 0, 1));
+            *sum = sum.wrapping_add(checksum::change(EPOCH as usize, old, *epoch));
         }
     }
 
@@ -225,6 +226,20 @@ impl StateCopy {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_checksum_follows_epochs_of_any_size() {
+        for epoch in [0, (1 << 32) - 2, 1 << 36, u64::MAX] {
+            let mut copy = StateCopy::new(10, [1, 2], 0);
+            copy.set_epoch(epoch);
+            copy.add_checksums();
+            for _ in 0..40 {
+                copy.advance_epoch();
+                let is_sound = |(words, sum)| checksum::of(words) == sum;
+                assert!(copy.page(0).is_some_and(is_sound), "{epoch}");
+            }
+        }
+    }
 
     #[test]
     fn what_is_filled_with_poison_is_no_state() {
