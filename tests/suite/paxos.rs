@@ -1,7 +1,7 @@
 //! Multi-Paxos and PBFT as whole clusters: what must hold does, and what is wrong on purpose is noticed.
 //! The long form stands in `examples/paxos/README.md`.
 
-use crate::common::{MODES, content, folder, pasc, root, text};
+use crate::common::{MODES, content, folder, pasc, text};
 use serde_json::Value;
 
 /// Runs all these clusters; the exit code, and the report.
