@@ -4,7 +4,8 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::common::{Ran, content, file, folder, is_full, pasc};
+use crate::common::{Ran, content, file, folder, is_full, pasc, text};
+use serde_json::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
@@ -36,6 +37,39 @@ fn replay_after(folder: &Path, line: &str) -> Option<Ran> {
 fn assert_reports(ran: Option<Ran>, code: i32, says: &str) {
     if let Some(ran) = ran {
         assert!(ran.code == code && ran.err.contains(says), "{ran:?}");
+    }
+}
+
+/// The JSON report of a campaign in which no fault did harm.
+fn sample(campaign: &str, samples: u64) -> Option<Value> {
+    let json = text(&folder(campaign).join("report.json"));
+    let count = samples.to_string();
+    let ran = inject(&["--campaign", campaign, "--samples", &count, "--json", &json])?;
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let report: Value = serde_json::from_str(&content(&json)).unwrap();
+    assert_eq!(report["injected"], samples);
+    Some(report)
+}
+
+#[test]
+fn a_single_node_keeps_what_it_acknowledged() {
+    let Some(report) = sample("single", if is_full() { 1_000 } else { 80 }) else {
+        return;
+    };
+    for (group, names) in [
+        ("threads", ["main", "log", "snapshots"]),
+        ("activities", ["write", "compact", "start"]),
+    ] {
+        let is_hit = |name: &&str| report[group][name].as_u64() > Some(0);
+        assert!(names.iter().all(is_hit), "{}", report[group]);
+    }
+    assert_ne!(report["with_effect"], serde_json::json!([]));
+}
+
+#[test]
+fn a_member_keeps_what_it_acknowledged() {
+    if let Some(report) = sample("member", if is_full() { 500 } else { 15 }) {
+        assert_eq!(report["nodes"], 3);
     }
 }
 

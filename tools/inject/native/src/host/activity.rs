@@ -36,7 +36,7 @@ pub(super) fn pause(client: &Client, since: Instant) {
     if since.elapsed() > SHORT_WAIT {
         client.slot.release();
     }
-    sleep(POLL + since.elapsed() / 16);
+    sleep((POLL + since.elapsed() / 16).min(LONGEST_WAIT));
 }
 
 /// Brings a node to the point at which an activity can begin.

@@ -22,7 +22,7 @@ pub(super) const CALLS: &[Call] = calls! {
     2: SYS_access SYS_arch_prctl SYS_chmod SYS_clock_gettime SYS_dup2 SYS_eventfd2 SYS_fchmod SYS_flock SYS_fstat
         SYS_fstatfs SYS_ftruncate SYS_getcwd SYS_getrusage SYS_kill SYS_link SYS_listen SYS_memfd_create SYS_mkdir
         SYS_munmap SYS_nanosleep SYS_pipe2 SYS_prctl SYS_rename SYS_set_robust_list SYS_shutdown SYS_sigaltstack
-        SYS_stat SYS_statfs;
+        SYS_stat SYS_statfs SYS_truncate;
     3: SYS_bind SYS_connect SYS_dup3 SYS_execve SYS_fcntl SYS_getcpu SYS_getdents64 SYS_getpeername SYS_getrandom
         SYS_getsockname SYS_ioctl SYS_lseek SYS_madvise SYS_mprotect SYS_poll SYS_read SYS_readlink SYS_readv
         SYS_recvmsg SYS_sched_getaffinity SYS_sched_setaffinity SYS_sendmsg SYS_socket SYS_tgkill SYS_unlinkat

@@ -3,6 +3,7 @@
 use super::sandbox;
 use super::{Settings, system};
 use crate::error::NativeError;
+use crate::tracer::watchdog::ticks;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
@@ -11,6 +12,7 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 const SOURCE: &str = include_str!("store.pasc");
 const PROGRAM: &str = "store.pascb";
@@ -132,6 +134,17 @@ impl Process {
     pub(super) fn end(&mut self) -> Option<WaitStatus> {
         self.wait(Some(WaitPidFlag::WNOHANG));
         self.end
+    }
+
+    /// Whether a thread wants a processor, and the process has not yet had one for this long. A watchdog that counts
+    /// processor time takes longer on a busy machine.
+    pub(super) fn needs_more_time(&self, most: Duration) -> bool {
+        let threads = fs::read_dir(format!("/proc/{}/task", self.id));
+        let is_runnable = |thread: fs::DirEntry| {
+            fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") R "))
+        };
+        ticks(self.id) < 100 * most.as_secs()
+            && threads.into_iter().flatten().flatten().any(is_runnable)
     }
 
     pub(super) fn signal(&self, signal: Signal) {

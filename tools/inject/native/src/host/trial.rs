@@ -310,7 +310,7 @@ impl<'r> Trial<'r> {
                 self.client.note(Outcome::Exited, describe(end));
                 self.cluster.restart(node)?;
             }
-            if since.elapsed() > PATIENCE {
+            if since.elapsed() > PATIENCE && !self.cluster.nodes[0].needs_more_time(PATIENCE) {
                 let text = format!("no answer for {} s", PATIENCE.as_secs());
                 self.client.note(Outcome::Hung, text);
                 return Err(Abort::Down);
