@@ -11,7 +11,7 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::time::{Duration, Instant};
 
 /// A run that has waited this long for an answer lets another one start.
-pub(super) const SHORT_WAIT: Duration = Duration::from_millis(300);
+pub(super) const SHORT_WAIT: Duration = Duration::from_secs(1);
 /// After a fault, the client first gives up on a connection after this long. The time doubles with each silence.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
 const LONGEST_ANSWER: u64 = 1 << 20;
