@@ -103,6 +103,11 @@ impl Batch {
         self.bytes.len() - HEADER_BYTES
     }
 
+    /// The CRC of its entries, which tells it from other batches.
+    pub fn checksum(&self) -> u32 {
+        self.hasher.clone().finalize()
+    }
+
     /// Makes it ready to be written.
     pub fn seal(&mut self, number: u64) -> &[u8] {
         let length = (self.bytes.len() + CRC_BYTES) as u32;

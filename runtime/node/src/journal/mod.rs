@@ -34,6 +34,7 @@ use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
 use pasc_host::config::Durability;
 use pasc_host::deferred::Deferred;
+use pasc_host::guard::Damaged;
 use pasc_vm::record::needs_sync;
 use prometheus::Histogram;
 use std::collections::BTreeSet;
@@ -64,6 +65,8 @@ pub(crate) struct Journal {
     sets_aside: bool,
     /// How many records of the batch outputs must wait for. It confirms what `group` decides.
     awaited: usize,
+    /// The checksum of the batch that is being synced. Its outputs leave only on a receipt for that very batch.
+    syncing: u32,
     /// The backups that wait for the current batch.
     cuts: Vec<CutReceiver>,
     /// The connections that processes believe to be open: process and number.
@@ -90,6 +93,7 @@ impl Journal {
             deferring: BTreeSet::new(),
             sets_aside: false,
             awaited: 0,
+            syncing: 0,
             cuts: Vec::new(),
             connections: connections.iter().copied().collect(),
             sync_started: Instant::now(),
@@ -199,6 +203,7 @@ impl Journal {
         if let Some(disk) = &self.disk {
             let snapshots = is_damaged.then(take_snapshots).transpose()?;
             if self.is_due(clock) || is_damaged {
+                self.syncing = self.batch.checksum();
                 disk.writer.commit(Job {
                     batch: replace(&mut self.batch, take(&mut self.spare)),
                     sets_aside: take(&mut self.sets_aside),
@@ -235,11 +240,14 @@ impl Journal {
         let Some(written) = written else {
             return Ok(Vec::new());
         };
-        let (spare, is_safe) = written.map_err(Failed::Disk)?;
-        self.spare = spare;
+        let receipt = written.map_err(Failed::Disk)?;
+        if receipt.checksum != self.syncing {
+            return Err(Failed::Disk(Damaged("the queue of batches").into()));
+        }
+        self.spare = receipt.spare;
         self.syncs += 1;
         let mut outputs = self.group.finish_sync();
-        if !is_safe {
+        if !receipt.is_safe {
             // They wait for the snapshots that come with the next batch.
             outputs.append(&mut self.group.outputs);
             self.group.outputs = take(&mut outputs);
@@ -331,7 +339,31 @@ impl Journal {
 
 #[cfg(test)]
 mod tests {
-    use super::Journal;
+    use super::writer::Receipt;
+    use super::{Batch, Entry, Journal};
+
+    #[test]
+    fn outputs_leave_only_on_a_receipt_for_their_batch() {
+        let finish = |written: u64| {
+            let mut journal = Journal::new(None, &[], &[]);
+            let [own, written] = [1, written].map(|connection| {
+                let mut batch = Batch::default();
+                batch.push(0, Entry::Opened(connection));
+                batch.checksum()
+            });
+            journal.hold(b"answer");
+            journal.group.start_sync();
+            journal.syncing = own;
+            let released = journal.finish_sync(Some(Ok(Receipt {
+                checksum: written,
+                is_safe: true,
+                spare: Batch::default(),
+            })));
+            released.map_err(|failed| failed.is_corruption())
+        };
+        assert_eq!(finish(1), Ok(b"answer".to_vec()));
+        assert_eq!(finish(2), Err(true));
+    }
 
     #[test]
     fn connections_do_not_pile_up_without_a_disk() {

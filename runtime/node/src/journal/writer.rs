@@ -55,8 +55,17 @@ pub(super) struct Job {
     pub(super) cuts: Vec<CutReceiver>,
 }
 
-/// A batch, empty again, and whether a restart would find it; or why it was not written.
-pub(super) type Written = io::Result<(Batch, bool)>;
+/// The answer to a job that was done.
+pub(super) struct Receipt {
+    /// The checksum of the batch that was written.
+    pub(super) checksum: u32,
+    /// Whether a restart would find it.
+    pub(super) is_safe: bool,
+    /// The batch, empty again.
+    pub(super) spare: Batch,
+}
+
+pub(super) type Written = io::Result<Receipt>;
 
 /// The thread, as the node sees it.
 pub(super) struct Writer {
@@ -251,8 +260,13 @@ impl Worker {
         for receive in job.cuts {
             receive(Cut::open(self.shared.needs.files.path(), &self.store));
         }
+        let checksum = job.batch.checksum();
         job.batch.clear();
-        Ok((job.batch, !self.shared.is_damaged.load(Ordering::SeqCst)))
+        Ok(Receipt {
+            checksum,
+            is_safe: !self.shared.is_damaged.load(Ordering::SeqCst),
+            spare: job.batch,
+        })
     }
 
     fn write(&mut self, job: &mut Job) -> io::Result<()> {
