@@ -16,7 +16,8 @@ use crate::error::Halt;
 use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{
-    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, header, is_damaged,
+    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
+    header, is_damaged,
 };
 use crate::processes::{Input, Processes};
 use crate::setup::Level;
@@ -180,6 +181,11 @@ impl Clients {
             connection.is_blocked &= !event.is_writable();
             connection.socket.handle_event(event, poller);
         }
+    }
+
+    pub(crate) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
+        due_for_refresh(self.connections.iter_mut(), second)
+            .try_for_each(|(_, it)| it.socket.refresh(poller))
     }
 
     pub(crate) fn is_open(&self, index: usize) -> bool {

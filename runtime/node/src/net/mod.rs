@@ -9,7 +9,7 @@ pub(crate) mod stream;
 mod wire;
 
 pub use channel::Channel;
-pub(crate) use poller::{Poller, Socket, Source};
+pub(crate) use poller::{Poller, Socket, Source, due_for_refresh};
 pub(crate) use routes::{Route, Routes};
 pub(crate) use wire::{Wire, is_damaged};
 

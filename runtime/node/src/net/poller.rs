@@ -2,6 +2,9 @@
 //!
 //! Events are edge-triggered, so a socket that may have more to read must be queued again. Clients and guests share the
 //! queues, so that neither can starve the other.
+//!
+//! A flipped bit can lose an event, or an entry of a queue, and the socket would then wait for ever. So each second, the
+//! system reports the state of some sockets afresh.
 
 use super::Wire;
 use super::stream::keep_alive;
@@ -9,6 +12,8 @@ use crate::logbook::Logbook;
 use crate::setup::Level;
 use mio::event::{self, Event};
 use mio::{Events, Interest, Poll, Token, Waker};
+use nix::libc::{EBADF, ENOENT, EPERM};
+use pasc_host::guard::Damaged;
 use std::collections::VecDeque;
 use std::io;
 use std::mem::{replace, take};
@@ -18,6 +23,19 @@ use std::time::Duration;
 const WAKER: Token = Token(usize::MAX);
 /// The time between two keepalive probes. A client that has vanished is closed after four times as long.
 const KEEPALIVE: Duration = Duration::from_secs(15);
+
+/// How many sockets of one kind are watched afresh each second.
+const REFRESHED: usize = 256;
+
+/// The sockets whose turn it is in this second.
+pub(crate) fn due_for_refresh<T>(
+    all: impl ExactSizeIterator<Item = T>,
+    second: u64,
+) -> impl Iterator<Item = T> {
+    let rounds = all.len().div_ceil(REFRESHED).max(1) as u64;
+    all.skip((second % rounds) as usize * REFRESHED)
+        .take(REFRESHED)
+}
 
 /// Which part owns a socket, and the socket's index there.
 #[derive(Clone, Copy)]
@@ -45,6 +63,13 @@ impl Source {
             _ => Source::Handshake,
         };
         (event.token() != WAKER).then(|| kind(token / Source::KINDS))
+    }
+
+    fn interest(self) -> Interest {
+        match self {
+            Source::Listener(_) => Interest::READABLE,
+            _ => Interest::READABLE | Interest::WRITABLE,
+        }
     }
 
     fn token(self) -> Token {
@@ -83,12 +108,26 @@ impl Poller {
     }
 
     pub(crate) fn watch(&self, socket: &mut impl event::Source, source: Source) -> io::Result<()> {
-        let interest = match source {
-            Source::Listener(_) => Interest::READABLE,
-            _ => Interest::READABLE | Interest::WRITABLE,
-        };
         let registry = self.poll.registry();
-        registry.register(socket, source.token(), interest)
+        registry.register(socket, source.token(), source.interest())
+    }
+
+    /// Makes the next wait report whether a watched socket is ready, even if an earlier one has.
+    pub(crate) fn refresh(
+        &self,
+        socket: &mut impl event::Source,
+        source: Source,
+    ) -> Result<(), Damaged> {
+        let registry = self.poll.registry();
+        let refreshed = registry.reregister(socket, source.token(), source.interest());
+        match refreshed.map_err(|error| error.raw_os_error()) {
+            Err(Some(EBADF | ENOENT | EPERM)) => Err(Damaged("the descriptor of a socket")),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn refresh_wire(&self, wire: &mut Wire, source: Source) -> Result<(), Damaged> {
+        self.refresh(wire.tcp_mut(), source)
     }
 
     pub(crate) fn watch_wire(&self, wire: &mut Wire, source: Source) -> io::Result<()> {
@@ -122,7 +161,7 @@ impl Poller {
     }
 }
 
-/// A connection that the node has accepted. It is in each queue of the poller at most once.
+/// A connection that the node has accepted. It is in each queue of the poller at most once for each refresh.
 pub(crate) struct Socket {
     wire: Wire,
     source: Source,
@@ -214,8 +253,55 @@ impl Socket {
         self.is_write_queued = false;
     }
 
+    /// Forgets what is queued, and has the system report what there is to do.
+    pub(crate) fn refresh(&mut self, poller: &Poller) -> Result<(), Damaged> {
+        (self.is_read_queued, self.is_write_queued) = (false, false);
+        poller.refresh_wire(&mut self.wire, self.source)
+    }
+
     /// See [`Poller::unwatch`].
     pub(crate) fn unwatch(self, poller: &Poller) -> Option<Wire> {
         poller.unwatch(self.wire)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Write;
+    use std::net::{TcpListener, TcpStream};
+
+    #[test]
+    fn a_refresh_brings_back_a_read_that_was_lost() -> io::Result<()> {
+        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let mut client = TcpStream::connect(listener.local_addr()?)?;
+        client.write_all(b"request")?;
+        let (accepted, _) = listener.accept()?;
+        accepted.peek(&mut [0])?;
+        let wire = Wire::new(mio::net::TcpStream::from_std(accepted), None);
+        let (mut poller, log) = (Poller::new()?, Logbook::new(Box::new(|_, _| ())));
+        let mut socket =
+            Socket::new(wire, Source::Client(0), &poller, &log).expect("it is watched");
+        let mut events = Events::with_capacity(8);
+        let mut reads_after_turn = |socket: &mut Socket, poller: &mut Poller| {
+            poller.wait(&mut events, Duration::ZERO)?;
+            events
+                .iter()
+                .for_each(|event| socket.handle_event(event, poller));
+            io::Result::Ok(take(&mut poller.reads).len())
+        };
+        assert_eq!(reads_after_turn(&mut socket, &mut poller)?, 1);
+        assert_eq!(reads_after_turn(&mut socket, &mut poller)?, 0);
+        socket.refresh(&poller)?;
+        assert_eq!(reads_after_turn(&mut socket, &mut poller)?, 1);
+        Ok(())
+    }
+
+    #[test]
+    fn every_socket_gets_its_refresh() {
+        let refreshed = (7..11).flat_map(|second| due_for_refresh(0..1000, second));
+        let mut refreshed = Vec::from_iter(refreshed);
+        refreshed.sort_unstable();
+        assert!(refreshed.into_iter().eq(0..1000));
     }
 }

@@ -30,6 +30,7 @@ pub(super) enum Purpose {
 
 struct Listener {
     socket: TcpListener,
+    address: SocketAddr,
     purpose: Guarded<Purpose>,
     name: Guarded<String>,
     /// Set on a port for clients that speaks TLS.
@@ -92,6 +93,24 @@ impl Listeners {
         Ok(())
     }
 
+    /// Also checks that each descriptor still leads to its port.
+    pub(super) fn refresh(&mut self, poller: &Poller) -> Result<(), Damaged> {
+        for (
+            index,
+            Listener {
+                socket, address, ..
+            },
+        ) in self.all.iter_mut().enumerate()
+        {
+            let is_connection = socket2::SockRef::from(&*socket).peer_addr().is_ok();
+            if is_connection || socket.local_addr().ok() != Some(*address) {
+                return Err(Damaged("the descriptor of a port"));
+            }
+            poller.refresh(socket, Source::Listener(index))?;
+        }
+        Ok(())
+    }
+
     /// The protocol of a process, if it has a port.
     pub(super) fn protocol_of(&self, wanted: usize) -> Option<Protocol> {
         let mut purposes = self.all.iter().map(|port| *port.purpose.unchecked());
@@ -149,8 +168,11 @@ impl Listeners {
 }
 
 fn bind(address: SocketAddr, purpose: Purpose, name: &str) -> Result<Listener, Failed> {
+    let failed = |error| cannot_listen(address, error);
+    let socket = TcpListener::bind(address).map_err(failed)?;
     Ok(Listener {
-        socket: TcpListener::bind(address).map_err(|error| cannot_listen(address, error))?,
+        address: socket.local_addr().map_err(failed)?,
+        socket,
         purpose: Guarded::new("the setting of a port", purpose),
         name: Guarded::new("the name of a port", name.to_owned()),
         tls: None,

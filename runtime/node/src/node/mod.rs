@@ -377,6 +377,10 @@ impl Node {
             .tick(settings, &self.network.routes, &self.processes)?;
         self.handshakes.tick();
         self.peers.tick(&mut self.network)?;
+        let (second, poller) = (now / TICK, &self.network.poller);
+        self.listeners.refresh(poller)?;
+        self.peers.refresh(second, poller)?;
+        self.clients.refresh(second, poller)?;
         self.announce_founding()?;
         if let Some(problem) = self.journal.problem() {
             self.log.remind(Level::Error, &problem);

@@ -5,12 +5,14 @@ use crate::logbook::Logbook;
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
 use crate::net::{
-    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, is_damaged,
+    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
+    is_damaged,
 };
 use crate::setup::Level;
 use crate::tls::{self, Certificate, Credentials};
 use mio::event::Event;
 use mio::net::TcpStream;
+use pasc_host::guard::Damaged;
 use pasc_vm::frame::MAGIC;
 use slab::Slab;
 use std::io::Read;
@@ -87,6 +89,11 @@ impl Guests {
 
     pub(crate) fn count(&self) -> usize {
         self.all.len()
+    }
+
+    pub(super) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
+        due_for_refresh(self.all.iter_mut(), second)
+            .try_for_each(|(_, guest)| guest.socket.refresh(poller))
     }
 
     /// Returns the connection if it turns out to speak no frames.

@@ -503,6 +503,13 @@ impl Link {
         }
     }
 
+    pub(super) fn refresh(&mut self, poller: &Poller, source: Source) -> Result<(), Damaged> {
+        match &mut self.state {
+            State::Up(connection) => poller.refresh_wire(&mut connection.wire, source),
+            _ => Ok(()),
+        }
+    }
+
     /// Does the work of each second.
     pub(super) fn tick(&mut self) -> Result<(), Damaged> {
         // A flipped bit must not postpone the next attempt for ever.

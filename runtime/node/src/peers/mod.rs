@@ -106,6 +106,13 @@ impl Peers {
         self.update_identity(None, poller)
     }
 
+    pub(crate) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
+        for (index, link) in self.links.iter_mut().enumerate() {
+            link.refresh(poller, Source::Link(index))?;
+        }
+        self.guests.refresh(second, poller)
+    }
+
     /// Learns from another node, and announces any change of the identity.
     fn update_identity(
         &mut self,
