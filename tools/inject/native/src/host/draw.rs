@@ -59,7 +59,7 @@ pub(super) fn schedule(survey: &Survey, target: Target, random: &mut Random) -> 
     let (kill, compact, scrub) = (Ending::Kill, Ending::Compact, Ending::Scrub);
     let ending = match target {
         Target::Heap | Target::Statics => random.pick(&[kill, compact, scrub, scrub, scrub]),
-        _ => random.pick(&[kill, kill, kill, compact, scrub]),
+        _ => random.pick(&[Ending::Crash, kill, kill, kill, compact, scrub]),
     };
     // Each kind of call of each thread is equally likely, however often it is made.
     let (kinds, counts) = (random.word(), random.word());

@@ -39,19 +39,23 @@ impl Activity {
     }
 }
 
-/// What follows the writes after a fault. Compacting and scrubbing can spread damage, but also repair it, so many runs
+/// What comes between the activity and the restart. Writing, compacting and scrubbing can spread damage, but also repair it, so many runs
 /// leave them out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Ending {
+    /// SIGKILL at once.
+    Crash,
+    /// More writes, and SIGKILL.
     Kill,
-    /// A compaction, more writes, and SIGKILL.
+    /// Writes, a compaction, more writes, and SIGKILL.
     Compact,
-    /// A check of the files, more writes, and SIGTERM.
+    /// Writes, a check of the files, more writes, and SIGTERM.
     Scrub,
 }
 
 impl Ending {
-    const ALL: [(Ending, &str); 3] = [
+    const ALL: [(Ending, &str); 4] = [
+        (Ending::Crash, "crash"),
         (Ending::Kill, "kill"),
         (Ending::Compact, "compact"),
         (Ending::Scrub, "scrub"),

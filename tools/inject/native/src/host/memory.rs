@@ -30,14 +30,23 @@ pub(super) struct Layout {
     stack: Range<u64>,
 }
 
+fn start_of_stack(process: Pid) -> Option<u64> {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    // This is field 28, and the name in parentheses is field 2.
+    stat.rsplit(") ").next()?.split(' ').nth(25)?.parse().ok()
+}
+
 impl Layout {
     pub(super) fn read(process: Pid, registers: &Registers) -> Option<Layout> {
         let mappings = mappings_of(process).ok()?;
         let holds = |mapping: &&Mapping| (mapping.start..mapping.end).contains(&registers.rsp);
         let end = mappings.iter().find(holds)?.end;
-        // Above the stack of any thread but the main one lies the C library's record of it.
-        let is_above = (registers.rsp..end).contains(&registers.fs_base);
-        let stack = registers.rsp..if is_above { registers.fs_base } else { end };
+        // Above the stack lie the C library's record of the thread or, in the main thread, the program's arguments.
+        let top = match (registers.rsp..end).contains(&registers.fs_base) {
+            true => registers.fs_base,
+            false => start_of_stack(process).filter(|top| (registers.rsp..end).contains(top))?,
+        };
+        let stack = registers.rsp..top;
         Some(Layout {
             process,
             mappings,

@@ -244,10 +244,12 @@ impl<'r> Trial<'r> {
             self.await_stop()?;
             self.restart()?;
         }
-        self.write(LATER_WRITES)?;
-        self.retry(|client| client.check(0))?;
+        if ending != Ending::Crash {
+            self.write(LATER_WRITES)?;
+            self.retry(|client| client.check(0))?;
+        }
         match ending {
-            Ending::Kill => return Ok(()),
+            Ending::Crash | Ending::Kill => return Ok(()),
             Ending::Compact => self.retry(activity::compact)?,
             Ending::Scrub => self.retry(activity::scrub)?,
         }
