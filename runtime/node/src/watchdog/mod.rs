@@ -155,7 +155,7 @@ impl Observer {
         for (thread, mut history) in wanted {
             let is_quiet = history.quiet_looks >= QUIET_LOOKS[usize::from(thread.is_resting())];
             let found = is_quiet.then(|| match samples.as_deref() {
-                Some(samples) => inspect(thread, &all, &occupied, samples),
+                Some(samples) => Some(inspect(thread, &all, &occupied, samples)),
                 None => guess(thread, history.quiet_looks),
             });
             let state = found.flatten().map(|(state, sample)| {
@@ -213,9 +213,10 @@ fn inspect(
     all: &[Arc<Watched>],
     occupied: &[&Watched],
     samples: &[Sample],
-) -> Option<(State, Sample)> {
+) -> (State, Sample) {
     let find = |thread: &Watched| samples.iter().find(|sample| sample.id == thread.id);
-    let mut sample = *find(thread)?;
+    // A thread that ends properly is no longer watched. One that a fault has ended sleeps for good.
+    let mut sample = find(thread).copied().unwrap_or(Sample::idle(thread.id));
     let is_unwatched = |sample: &&Sample| all.iter().all(|watched| watched.id != sample.id);
     let helpers = || samples.iter().filter(is_unwatched);
     sample.helper_time = helpers().map(|helper| helper.processor_time).sum();
@@ -230,22 +231,20 @@ fn inspect(
         let states = helpers().map(|helper| State::of(helper.activity, false));
         states.min().unwrap_or(State::Asleep)
     };
-    Some((state, sample))
+    (state, sample)
 }
 
 /// Without the system's help, only the loop is judged, by elapsed time, and only between handlers.
 fn guess(thread: &Watched, quiet_looks: u32) -> Option<(State, Sample)> {
     let sample = Sample {
-        id: thread.id,
         activity: Activity::Running,
         processor_time: PERIOD * quiet_looks / 2,
-        helper_time: Duration::ZERO,
-        bytes: 0,
+        ..Sample::idle(thread.id)
     };
     (thread.is_loop.load(Relaxed) && !handler::is_running()).then_some((State::Computing, sample))
 }
 
-fn judge(thread: &Watched, history: &mut History, state: State, sample: Sample) {
+fn judge(thread: &Watched, history: &mut History, mut state: State, sample: Sample) {
     let Some(settings) = SETTINGS.get() else {
         return;
     };
@@ -253,6 +252,8 @@ fn judge(thread: &Watched, history: &mut History, state: State, sample: Sample) 
     // Recovery runs `on upgrade`.
     if thread.runs_handlers && (handler::is_running() || !thread.is_loop.load(Relaxed)) {
         nanoseconds += settings.instructions * NANOSECONDS_PER_INSTRUCTION;
+    } else if state == State::Computing && history.stall.only_yields(sample) {
+        state = State::Asleep;
     }
     if thread.is_main && handler::is_running() && history.position.is_none() {
         // Its progress cannot be seen.
@@ -270,5 +271,16 @@ fn note_busy(is_busy: bool) {
     if is_busy {
         BUSY_PERIODS.fetch_add(if was_busy { 1 } else { BUSY_LOOKS.into() }, Relaxed);
         WHEN_BUSY.get().inspect(|notify| notify());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_thread_that_has_vanished_counts_as_asleep() {
+        let (state, _) = inspect(&Watched::default(), &[], &[], &[]);
+        assert_eq!(state, State::Asleep);
     }
 }

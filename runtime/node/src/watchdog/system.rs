@@ -29,6 +29,22 @@ pub(super) struct Sample {
     pub(super) helper_time: Duration,
     /// How much it has read and written.
     pub(super) bytes: u64,
+    /// How often it has left the processor to sleep, and how often while it could have gone on.
+    pub(super) switches: [u64; 2],
+}
+
+impl Sample {
+    /// That of a thread that has done nothing, and never will.
+    pub(super) fn idle(id: ThreadId) -> Sample {
+        Sample {
+            id,
+            activity: Activity::Parked,
+            processor_time: Duration::ZERO,
+            helper_time: Duration::ZERO,
+            bytes: 0,
+            switches: [0; 2],
+        }
+    }
 }
 
 /// The most memory that this process has had in use.
@@ -88,6 +104,13 @@ mod linux {
         let ticks = |index: usize| fields.get(index)?.parse::<u64>().ok();
         let transfers = read("io").unwrap_or_default();
         let bytes = |line: &str| line.split_once("char: ")?.1.parse::<u64>().ok();
+        let status = read("status").unwrap_or_default();
+        let count = |name| {
+            status
+                .lines()
+                .find_map(|line| line.strip_prefix(name)?.trim().parse().ok())
+        };
+        let switches = ["voluntary_ctxt_switches:", "nonvoluntary_ctxt_switches:"];
         Some(Sample {
             id,
             activity: match fields[0] {
@@ -98,6 +121,7 @@ mod linux {
             processor_time: CLOCK_TICK.mul_f64((ticks(11)? + ticks(12)?) as f64),
             helper_time: Duration::ZERO,
             bytes: transfers.lines().filter_map(bytes).sum(),
+            switches: switches.map(|name| count(name).unwrap_or(0)),
         })
     }
 

@@ -17,6 +17,9 @@ const AWAKE_TIME: Duration = Duration::from_millis(100);
 const MOST_TIME_PER_LOOK: Duration = Duration::from_secs(1);
 /// A thread that has read or written this much has made progress.
 const PROGRESS_BYTES: u64 = 16 << 20;
+/// The scheduler leaves a thread that computes on its processor for longer than this, on average over this many turns.
+const SHORTEST_TURN: Duration = Duration::from_micros(100);
+const LEAST_TURNS: u32 = 1000;
 
 /// What a thread that gives no sign of life is doing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -51,6 +54,18 @@ pub(super) struct Stall {
 }
 
 impl Stall {
+    /// Whether the thread gives up the processor as soon as it has it, as one does that polls a damaged queue. On a loaded
+    /// machine, it would take many minutes to use up its allowance.
+    pub(super) fn only_yields(&self, sample: Sample) -> bool {
+        self.first.is_some_and(|first| {
+            let [sleeps, turns] =
+                [0, 1].map(|it| sample.switches[it].saturating_sub(first.switches[it]));
+            let turns = u32::try_from(turns).unwrap_or(u32::MAX);
+            let used = sample.processor_time.saturating_sub(first.processor_time);
+            sleeps == 0 && turns >= LEAST_TURNS && used < SHORTEST_TURN * turns
+        })
+    }
+
     /// Says how the thread hangs, if it does. Its work may take `allowance` of processor time.
     pub(super) fn judge(
         &mut self,
@@ -100,6 +115,7 @@ mod tests {
             processor_time: Duration::ZERO,
             helper_time: Duration::ZERO,
             bytes: 0,
+            switches: [0; 2],
         };
         pattern
             .iter()
@@ -111,6 +127,24 @@ mod tests {
                 let allowance = Duration::from_secs(5);
                 stall.judge(*state, sample, allowance).is_some()
             })
+    }
+
+    #[test]
+    fn yielding_differs_from_computing_and_from_short_calls() {
+        let sample = |ms, switches| Sample {
+            id: 0,
+            activity: Activity::Running,
+            processor_time: Duration::from_millis(ms),
+            helper_time: Duration::ZERO,
+            bytes: 0,
+            switches,
+        };
+        let mut stall = Stall::default();
+        stall.judge(State::Computing, sample(500, [70, 9000]), Duration::MAX);
+        assert!(stall.only_yields(sample(530, [70, 11_000])));
+        assert!(!stall.only_yields(sample(2500, [70, 11_000])));
+        assert!(!stall.only_yields(sample(530, [5000, 11_000])));
+        assert!(!stall.only_yields(sample(500, [70, 9010])));
     }
 
     #[test]
