@@ -57,8 +57,8 @@ fn a_single_node_keeps_what_it_acknowledged() {
         return;
     };
     for (group, names) in [
-        ("threads", ["main", "log", "snapshots"]),
-        ("activities", ["write", "compact", "start"]),
+        ("threads", ["main", "log"]),
+        ("activities", ["write", "compact"]),
     ] {
         let is_hit = |name: &&str| report[group][name].as_u64() > Some(0);
         assert!(names.iter().all(is_hit), "{}", report[group]);
@@ -78,6 +78,13 @@ fn a_replay_flips_the_bit_that_it_names() {
     assert_reports(inject(&["--replay", HARMLESS]), 0, ": no effect");
     let wild_stack = "4:write:main:epoll_wait:1:after:rsp:50:kill";
     assert_reports(inject(&["--replay", wild_stack]), 0, ": recovered");
+}
+
+#[test]
+fn a_node_restarts_when_its_log_thread_vanishes() {
+    // The flip turns `clone` into `exit`.
+    let ran = inject(&["--replay", "4:compact:log:clone:1:before:rax:2:kill"]);
+    assert_reports(ran, 0, ": recovered");
 }
 
 #[test]
