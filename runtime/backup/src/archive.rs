@@ -50,6 +50,16 @@ impl Archive {
             let gap = format!("{} was salvaged. {loss}", saved.part.node);
             archive.gaps.push(gap);
         }
+        let name = path.file_name().map(|name| path.with_file_name(name));
+        let earlier = name.map(|path| path.with_added_extension("damaged-1"));
+        let mut earlier = earlier.into_iter().chain([path.join("files.damaged-1")]);
+        if let Some(earlier) = earlier.find(|path| path.is_dir()) {
+            archive.gaps.push(format!(
+                "this node has replaced damaged files before. Unless it has caught up since, it lacks more; \
+                 its log, or a salvage of {}, says what",
+                earlier.display()
+            ));
+        }
         Ok(archive)
     }
 

@@ -48,9 +48,19 @@ impl fmt::Display for Failed {
                  or keep everything before the damage with `pasc restore --salvage`",
                 directory.display()
             ),
+            Failed::Lost(directory, Lost::Files(Unusable::Io(_, error))) if is_full(error) => write!(
+                f,
+                "{}: the disk is full, and the node's reserve is used up: {error}. Free some space, and start the node again",
+                directory.display()
+            ),
             Failed::Lost(directory, lost) => write!(f, "{}: {lost}", directory.display()),
         }
     }
+}
+
+pub(crate) fn is_full(error: &io::Error) -> bool {
+    use io::ErrorKind::{QuotaExceeded, StorageFull};
+    matches!(error.kind(), StorageFull | QuotaExceeded)
 }
 
 /// Whether the process or the system may open no more files. An error that was given a context has lost its number.

@@ -124,3 +124,18 @@ fn a_backup_of_damaged_files_fails_even_if_it_is_not_loaded() {
         assert!(!backup.exists());
     }
 }
+
+#[test]
+fn a_restore_keeps_a_linked_directory_on_its_disk() {
+    let cluster = Cluster::new("linked_restore", 1);
+    let node = cluster.start(1, &[]);
+    node.ask("add");
+    node.stop();
+    let (link, disk) = (cluster.data("p1"), cluster.folder.join("disk"));
+    fs::rename(&link, &disk).unwrap();
+    std::os::unix::fs::symlink(&disk, &link).unwrap();
+    let ran = pasc(&["restore", &cluster.file, &text(&link), "--replace"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert!(link.is_symlink() && disk.join("files.replaced-1/log-1").exists());
+    assert_eq!(cluster.start(1, &[]).ask("count"), 1);
+}

@@ -27,8 +27,9 @@ pub(crate) fn heal(opener: &Opener, files: &Files) -> io::Result<String> {
     offline.announce_loss()?;
     let saved = read_note::<Identity>(files, IDENTITY).ok().flatten();
     let identity = saved.and_then(|saved| saved.rejoining(opener.node));
-    let identity = identity
-        .unwrap_or_else(|| Identity::new(opener.cluster, opener.node, Holdings::EmptyDirectory));
+    // Without a token, it helps to found no new identity, and waits for that of its peers.
+    let identity =
+        identity.unwrap_or_else(|| Identity::new(opener.cluster, opener.node, Holdings::NoDisk));
     let machines = offline.machines();
     let aside = replace_damaged_state(opener.directory, &identity, machines, loss.is_some())?;
     Ok(format!(

@@ -155,12 +155,20 @@ pub fn has_state(directory: &Path) -> io::Result<bool> {
     Ok(is_used && own_files(directory)?.iter().any(|name| name != LOCK))
 }
 
-/// Moves the saved state into a directory beside this one, and returns its path. Fails if a node is running.
+/// Moves the saved state into a directory beside this one, or inside it if it is a mount point or a link. Returns its path, and
+/// fails if a node is running.
 pub fn set_state_aside(directory: &Path) -> io::Result<PathBuf> {
     let _lock = Lock::new(directory)?;
     let aside = sibling(directory, "replaced", u32::MAX)?;
-    fs::rename(directory, &aside)?;
-    Ok(aside)
+    if !directory.is_symlink() {
+        match fs::rename(directory, &aside) {
+            Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {}
+            renamed => return renamed.map(|()| aside),
+        }
+    }
+    let inside = sibling(&directory.join("files"), "replaced", u32::MAX)?;
+    let inside = link_files(directory, inside)?;
+    blank(directory).map(|()| inside)
 }
 
 /// Moves a damaged directory out of the way, and returns its new path.

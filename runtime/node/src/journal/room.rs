@@ -4,6 +4,7 @@
 //! which can then refuse writes and still answer reads. When the reserve is used up, the log waits until there is room.
 
 use super::files::create_file;
+use crate::error::is_full;
 use pasc_host::log::SPARE;
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -25,13 +26,6 @@ pub(super) struct Room {
     is_lacking: AtomicBool,
     /// Whether a write waits for room, instead of failing. It does not while the node starts or stops.
     is_patient: AtomicBool,
-}
-
-pub(super) fn is_full(error: &io::Error) -> bool {
-    matches!(
-        error.kind(),
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded
-    )
 }
 
 /// Fails if a large file would leave too little for the log.
