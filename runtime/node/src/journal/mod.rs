@@ -216,6 +216,9 @@ impl Journal {
                 self.repairs += u64::from(is_damaged);
                 return Ok(Vec::new());
             }
+        } else if !self.batch.is_empty() {
+            // Only a node with a disk has records, and one flipped bit can make `disk` look empty.
+            return Err(Damaged("the handle of the log").into());
         }
         Ok(take(&mut self.group.outputs))
     }
@@ -340,7 +343,7 @@ impl Journal {
 #[cfg(test)]
 mod tests {
     use super::writer::Receipt;
-    use super::{Batch, Entry, Journal};
+    use super::{Batch, Clock, Durability, Entry, Halt, Journal};
 
     #[test]
     fn outputs_leave_only_on_a_receipt_for_their_batch() {
@@ -363,6 +366,19 @@ mod tests {
         };
         assert_eq!(finish(1), Ok(b"answer".to_vec()));
         assert_eq!(finish(2), Err(true));
+    }
+
+    #[test]
+    fn outputs_do_not_leave_if_their_records_have_no_disk() {
+        let mut journal = Journal::new(None, &[], &[]);
+        assert!(
+            journal
+                .append(0, &[0; 64], Durability::Synced, 0)
+                .is_empty()
+        );
+        journal.hold(b"answer");
+        let released = journal.commit(&Clock::new(None, 0, false), || Ok(Vec::new()));
+        assert!(matches!(released, Err(Halt::Corrupted(_))));
     }
 
     #[test]
