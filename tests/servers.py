@@ -23,7 +23,7 @@ SHORT = {
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
     "disks": ["tests/disks.py --rounds 5"],
     "kazoo": [
-        f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or test_queue'"
+        f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
     "migration": [f"{ZOOKEEPER}/migration.py --rounds 1"],
     "compare": [
