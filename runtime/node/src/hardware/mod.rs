@@ -63,7 +63,8 @@ impl Hardware {
         Ok(Hardware {
             pace: period.map(Pace::new),
             next: (0, 0),
-            last_pass: None,
+            // Recovery has just compared the copies.
+            last_pass: Some(SystemTime::now()),
             background: Background::start(scrubbing, journal, log)?,
             faults: Faults::new(scrubbing.max_faults, restarts, log),
             lost_core: None,
