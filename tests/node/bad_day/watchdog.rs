@@ -15,7 +15,7 @@ fn derail(kind: &str, thread: &str) -> Probe {
     node
 }
 
-/// A spin is measured in processor time, of which a loaded machine gives little.
+/// Spinning is measured in processor time, so a loaded machine does not look like a hang.
 fn wait_while_spinning(node: &Probe, thread: &str) {
     const MOST_TICKS: u64 = 6000;
     let ticks = || {

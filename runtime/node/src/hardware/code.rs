@@ -10,7 +10,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 
-/// The bits of an entry of `/proc/self/pagemap` that say that the page is in memory, and that it is no private copy.
+/// The bits of an entry of `/proc/self/pagemap` that say that the page is in memory, and that it is not a private copy.
 const PRESENT: u64 = 1 << 63;
 const SHARED: u64 = 1 << 61;
 

@@ -77,7 +77,7 @@ pub(crate) fn begin_loop(when_busy: impl Fn() + Send + Sync + 'static) {
     });
 }
 
-/// Whether the loop is working, but has not come round to its sockets for a while.
+/// Whether the loop is working, but has not polled its sockets for a while.
 pub(crate) fn is_busy() -> bool {
     IS_BUSY.load(Relaxed)
 }

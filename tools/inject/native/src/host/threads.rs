@@ -84,7 +84,7 @@ impl<'p> Tracer<'p> {
 
     fn stop(&mut self, id: Pid) {
         if self.threads.get(&id).is_some_and(|it| !it.is_stopped) {
-            // If the thread is ending, waiting reports that.
+            // If the thread is exiting, the next wait reports it.
             let _ = ptrace::interrupt(id);
             if self.wait(id).is_err() {
                 self.threads.remove(&id);
@@ -144,7 +144,7 @@ impl<'p> Tracer<'p> {
     fn resume_until_calls(&mut self) {
         for (id, thread) in self.threads.iter_mut().filter(|it| it.1.is_stopped) {
             thread.is_stopped = false;
-            // If the thread is ending, waiting reports that.
+            // If the thread is exiting, the next wait reports it.
             let _ = ptrace::syscall(*id, thread.signal.take());
         }
     }
