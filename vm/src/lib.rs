@@ -60,6 +60,8 @@ pub mod record {
     pub use crate::gate::record::{RECORD_MAGIC, needs_sync};
     pub use crate::storage::RecoveryError;
     pub use crate::storage::merge::Merge;
+    #[doc(hidden)]
+    pub use crate::storage::snapshot::bytes_variable;
     pub use crate::storage::snapshot::{SNAPSHOT_MAGIC, SNAPSHOT_VERSION, snapshot_of};
 }
 

@@ -7,6 +7,7 @@ use crate::config::ModeName;
 use crate::disk::Disk;
 use crate::log::{Log, SPARE, Stored, Unusable, header, name, present, scan};
 use crate::machine::{Machine, Restoring};
+use crate::replica;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use pasc_vm::record::Merge;
@@ -181,6 +182,10 @@ pub fn reseed(mut machine: Machine, origin: &Origin) -> Result<Machine, RecoverE
         mode,
         options,
     } = origin;
+    // The members of a replicated service must all draw the same numbers.
+    if replica::is_replicated(program) {
+        return Ok(machine);
+    }
     let mut fresh = Machine::start(*mode, program, options).map_err(RecoverError::Start)?;
     let fresh = fresh.snapshot().map_err(RecoverError::Failure)?;
     let mut snapshot = machine.snapshot().map_err(RecoverError::Failure)?;
@@ -277,10 +282,10 @@ fn merge<D: Disk>(
     let lost = |address: &str, error| Lost::Process(address.to_owned(), RecoverError::Data(error));
     let mut buffers = buffers.into_iter();
     let mut merges = Vec::new();
-    for Origin { options, .. } in processes {
-        let address = options.own_address.as_str();
+    for origin in processes {
+        let address = origin.options.own_address.as_str();
         let snapshot = read_snapshot(disk, address, buffers.next().unwrap_or_default())?;
-        let merge = Merge::new(snapshot, options.limits.state_words);
+        let merge = Merge::new(snapshot, replica::most_state_words(origin));
         merges.push((address, merge.map_err(|error| lost(address, error))?));
     }
     let files = scan(disk, before, |address, record| {

@@ -63,6 +63,8 @@ pub struct Control {
     disk_full: Option<u64>,
     faulty: Option<u64>,
     peer_busy: Option<u64>,
+    stopping: Option<u64>,
+    can_stop: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -95,6 +97,8 @@ impl Control {
                     ("is_busy", Some(&Type::Bool)),
                 ],
             ),
+            stopping: find("Stopping", &[]),
+            can_stop: find("CanStop", &[]),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -178,6 +182,35 @@ impl Control {
         let length = (peer.len() as u32).to_le_bytes();
         let body = [&length, peer.as_bytes(), &[is_busy.into()]].concat();
         input(self.peer_busy, to, &body)
+    }
+
+    /// The input that asks a process whether its node may stop now. Only a program that can say so gets it.
+    pub fn stopping(&self, to: &str) -> Option<Vec<u8>> {
+        input(self.can_stop.and(self.stopping), to, &[])
+    }
+
+    /// Whether the outputs for [`Control::stopping`] say that the node may stop.
+    pub fn can_stop(&self, outputs: &[u8]) -> bool {
+        let mut frames = Outputs::new(outputs).filter_map(|output| Frame::parse(output).ok());
+        frames.any(|frame| Some(frame.fingerprint) == self.can_stop)
+    }
+
+    /// The fingerprints of the inputs that differ from node to node.
+    pub(crate) fn local_inputs(&self) -> impl Iterator<Item = u64> {
+        let disk = [
+            self.backup_wanted,
+            self.restored,
+            self.data_lost,
+            self.disk_full,
+        ];
+        let node = [self.booted, self.founding, self.faulty, self.peer_busy];
+        let stopping = self.can_stop.and(self.stopping);
+        disk.into_iter().chain(node).chain([stopping]).flatten()
+    }
+
+    /// The fingerprints of `WallClock` and `Observe`, which are harmless in a replicated program.
+    pub(crate) fn harmless_inputs(&self) -> [Option<u64>; 2] {
+        [self.wall_clock, self.observe]
     }
 
     /// Reads an output that is addressed to the host.

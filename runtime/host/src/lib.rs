@@ -16,6 +16,7 @@
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
 //! | `copy/` | a copy of another process's state is checked before it replaces anything |
+//! | `replica/` | members that execute the same log have the same state, word for word |
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
@@ -39,6 +40,8 @@ pub mod mark;
 pub mod members;
 pub mod memory;
 pub mod process;
+#[doc(hidden)]
+pub mod replica;
 pub mod salvage;
 mod span;
 pub mod store;

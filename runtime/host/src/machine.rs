@@ -2,6 +2,7 @@
 
 use crate::config::ModeName;
 use pasc_vm::error::{Refusal, RuntimeError};
+use pasc_vm::limits::Limits;
 use pasc_vm::process::{
     self, Batch, Damage, Failure, Input, Location, Lockstep, Options, Owner, Plain, Process,
     Sequential, StartError, Statistics,
@@ -79,19 +80,46 @@ impl Machine {
     pub fn handle(&mut self, input: Input, given: &mut Batch) -> End {
         given.clear();
         let handled = each!(Machine, self, process => process.handle_batch([input], given));
-        match (handled, given.ends.pop()) {
-            (Ok(()), Some(process::End::Handled(_))) => End::Done,
-            (Ok(()), Some(process::End::Unhandled(_))) => End::Unhandled,
-            (Ok(()), Some(process::End::Refused(refusal))) => End::Refused(refusal),
-            (Ok(()), Some(process::End::Failed(error))) => End::Failed(error),
-            (Ok(()), None) => End::Stopped("the end of an input is missing".to_owned()),
-            (Err(Failure::Trap(_)), _)
+        self.end_of(handled.map(|()| given.ends.pop()))
+    }
+
+    fn end_of(&self, end: Result<Option<process::End>, Failure>) -> End {
+        match end {
+            Ok(Some(process::End::Handled(_))) => End::Done,
+            Ok(Some(process::End::Unhandled(_))) => End::Unhandled,
+            Ok(Some(process::End::Refused(refusal))) => End::Refused(refusal),
+            Ok(Some(process::End::Failed(error))) => End::Failed(error),
+            Ok(None) => End::Stopped("the end of an input is missing".to_owned()),
+            Err(Failure::Trap(_))
                 if let Some(kind) = each!(Machine, self, process => process.trap()) =>
             {
                 End::Stopped(kind.to_string())
             }
-            (Err(failure), _) => End::Stopped(failure.to_string()),
+            Err(failure) => End::Stopped(failure.to_string()),
         }
+    }
+
+    /// Like [`Machine::handle`], but commits nothing. Returns `None` if the handler would change the state.
+    pub(crate) fn query(&mut self, input: Input, given: &mut Batch) -> Option<End> {
+        given.clear();
+        let end = each!(Machine, self, process => process.query(&input, given)).transpose()?;
+        Some(self.end_of(end.map(Some)))
+    }
+
+    pub(crate) fn digest(&mut self) -> Result<u64, Failure> {
+        each!(Machine, self, process => process.digest())
+    }
+
+    pub(crate) fn set_limits(&mut self, limits: &Limits) {
+        each!(Machine, self, process => process.set_limits(limits));
+    }
+
+    pub(crate) fn program(&self) -> &Program {
+        each!(Machine, self, process => process.program())
+    }
+
+    pub(crate) fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
+        each!(Machine, self, process => process.variable(name))
     }
 
     /// The whole state as bytes; an error if its copies differ.
@@ -212,6 +240,19 @@ impl Restoring {
 
     /// Like [`Restoring::new`], for a program that is already verified.
     pub fn of_verified(
+        mode: ModeName,
+        program: Verified,
+        options: &Options,
+        snapshot: &[u8],
+    ) -> Result<Restoring, RecoverError> {
+        match crate::replica::is_replicated(program.program()) {
+            true => crate::replica::restore(mode, program, options, snapshot),
+            false => Restoring::exactly(mode, program, options, snapshot),
+        }
+    }
+
+    /// Uses this program even if the snapshot holds the active one of a replicated service.
+    pub(crate) fn exactly(
         mode: ModeName,
         program: Verified,
         options: &Options,

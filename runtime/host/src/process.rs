@@ -2,8 +2,10 @@
 //!
 //! In: frames and the time. Out: frames and redo records.
 
+use crate::compact::Origin;
 use crate::guard::Guarded;
 use crate::machine::{End, Machine};
+use crate::replica::{Replica, is_replicated};
 use crate::timers::Timers;
 use pasc_vm::process::{Batch, Failure, Input, Outputs};
 
@@ -17,6 +19,8 @@ pub struct Hosted {
     /// Ordinal and time of the last input.
     last: Guarded<(u64, u64)>,
     refused: u32,
+    /// Present if the process is a member of a replicated service, whose time and timers come from the log.
+    replica: Option<Box<Replica>>,
 }
 
 impl Hosted {
@@ -29,7 +33,29 @@ impl Hosted {
             timers,
             last,
             refused: 0,
+            replica: None,
         })
+    }
+
+    /// Like [`Hosted::new`], but also for a member of a replicated service. The error is a sentence.
+    #[doc(hidden)]
+    pub fn of(mut machine: Machine, origin: &Origin) -> Result<Hosted, String> {
+        if !is_replicated(&origin.program) {
+            return Hosted::new(machine).map_err(|failure| failure.to_string());
+        }
+        Ok(Hosted {
+            replica: Some(Box::new(Replica::new(&mut machine, origin)?)),
+            machine,
+            timers: Timers::default(),
+            last: Guarded::new("the time or number of the last input", (0, 0)),
+            refused: 0,
+        })
+    }
+
+    /// Whether it is a member of a replicated service. One input can then give any number of records.
+    #[doc(hidden)]
+    pub fn is_replica(&self) -> bool {
+        self.replica.is_some()
     }
 
     /// Handles an input at a time in microseconds since the epoch. Orders about timers stay here; they are still
@@ -43,6 +69,9 @@ impl Hosted {
             Ok(input) => input,
             Err(damaged) => return End::Stopped(damaged.to_string()),
         };
+        if let Some(replica) = &mut self.replica {
+            return replica.handle(&mut self.machine, bytes, given);
+        }
         let end = self.machine.handle(input, given);
         if end == End::Done {
             self.refused = 0;

@@ -8,7 +8,7 @@ use pasc_vm::timer::{self, Order, Setting};
 use std::collections::BTreeMap;
 
 /// The pause before a failed timer fires again. It doubles with each failure, up to the second value.
-const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
+pub(crate) const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
 /// A timer counts as stuck after this many failures in a row.
 const STUCK_AFTER: u32 = 3;
 
@@ -90,6 +90,25 @@ impl Timers {
         self.retries.insert(generation, Retry { setting, failures });
         self.insert(setting, bytes);
         Some(setting)
+    }
+
+    /// Moves the order that is due first to a later time.
+    pub(crate) fn postpone_first(&mut self, deadline: u64) {
+        if let Some(first) = self.first().map(|(setting, _)| setting)
+            && let Some(order) = self.fire(first)
+        {
+            let setting = Setting { deadline, ..first };
+            let failures = 1;
+            self.retries
+                .insert(first.generation, Retry { setting, failures });
+            self.insert(setting, &order);
+        }
+    }
+
+    /// The order that is due first, with the key under which it waits.
+    pub(crate) fn first(&self) -> Option<(Setting, &[u8])> {
+        let (setting, order) = self.orders.first_key_value()?;
+        Some((*setting, order))
     }
 
     /// Forgets the earlier failures of an order whose handler has now succeeded.

@@ -54,6 +54,8 @@ pub use journal::{
     create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,
 };
 pub use net::Channel;
+#[doc(hidden)]
+pub use node::Inlet;
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
 pub use processes::trace_file;

@@ -27,7 +27,7 @@ use crate::base::fill::drop_bytes;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
 use crate::lane::{Lane, LaneParts};
-use crate::memory::state::StateCopy;
+use crate::memory::state::{PAGE_WORDS, StateCopy};
 use crate::program::host_value::Value;
 use crate::program::instructions::StateOffset;
 use crate::program::types::TypeId;
@@ -120,6 +120,10 @@ pub(crate) trait Gate: Sized + Send + Sync {
     /// Handles a message; what it gives is appended to `out`.
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop>;
 
+    /// Handles a message without committing anything, and appends its frames to `out`. Returns `None` instead if the handler
+    /// would change the state.
+    fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop>;
+
     /// Runs a probe or invariant on the state without committing anything. Gives its result, if it
     /// has one; frames that it sent are appended to `out`.
     fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop>;
@@ -168,6 +172,15 @@ fn append_with_crc(bytes: &[u8], crc: u32, out: &mut Vec<u8>) {
     touch(out);
     out.extend_from_slice(bytes);
     out.extend_from_slice(&crc.to_le_bytes());
+}
+
+/// Whether applying a lane's log would change its copy of the state.
+fn would_change(lane: &Lane, copy: &StateCopy) -> bool {
+    lane.work.delta.pages().any(|page| {
+        let (start, mut differs) = (page.number as usize * PAGE_WORDS as usize, false);
+        page.each_word(|place, word| differs |= copy.words().get(start + place) != Some(&word));
+        differs
+    })
 }
 
 /// How many words a state copy needs to take what a lane logged. A log that reaches beyond the limit

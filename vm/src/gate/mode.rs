@@ -114,6 +114,10 @@ mod machines {
                     self.0.handle(input, out)
                 }
 
+                fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {
+                    self.0.query(input, out)
+                }
+
                 fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop> {
                     self.0.probe(handler, out)
                 }

@@ -176,6 +176,21 @@ impl<D: Dispatcher> Gate for PlainGate<D> {
         self.run_phases(input, out)
     }
 
+    fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {
+        self.lane.enter(input, &self.copy);
+        self.lane.receive::<Single>(&self.copy, &self.copy)?;
+        self.lane.chosen = self.choose()?;
+        let Some(handler) = self.lane.choice() else {
+            return Ok(Some(Outcome::Unhandled(self.lane.kind)));
+        };
+        self.run_body(handler)?;
+        if super::would_change(&self.lane, &self.copy) {
+            return Ok(None);
+        }
+        self.emit(out)?;
+        Ok(Some(Outcome::Handled(Some(handler))))
+    }
+
     fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop> {
         self.lane.enter(&Input::new(0, 0, &[]), &self.copy);
         self.lane.chosen = Some(handler);

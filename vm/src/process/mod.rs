@@ -9,6 +9,7 @@
 mod batch;
 mod describe;
 mod extents;
+mod query;
 pub mod recovery;
 mod repair;
 #[doc(hidden)]

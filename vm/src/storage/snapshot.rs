@@ -26,7 +26,7 @@ use crate::lane::Lane;
 use crate::memory::state::{HASH_KEY, PAGE_WORDS, StateCopy};
 use crate::program::Program;
 use crate::program::abi::ROOT;
-use crate::program::types::{Type, TypeId, TypeTable};
+use crate::program::types::{Field, Type, TypeId, TypeTable};
 use crate::seam::rest;
 use serde::{Deserialize, Serialize};
 
@@ -116,6 +116,24 @@ pub(crate) fn split_snapshot(bytes: &[u8]) -> Result<(&[u8], &[u8]), RecoveryErr
     let length = count.checked_mul(8).ok_or(damaged)?;
     let data = &content[SNAPSHOT_HEADER..];
     data.split_at_checked(length).ok_or(damaged)
+}
+
+/// The value of a variable of the type `bytes`, if the state in a snapshot has one with this name. Does not check the CRC.
+#[doc(hidden)]
+pub fn bytes_variable<'s>(snapshot: &'s [u8], name: &str) -> Option<&'s [u8]> {
+    let count = usize::try_from(word_at(snapshot, 16)?).ok()?;
+    let data = snapshot.get(SNAPSHOT_HEADER..snapshot.len().checked_sub(CRC_BYTES)?)?;
+    let (words, types) = data.split_at_checked(count.checked_mul(8)?)?;
+    let Schema { types, state } = Schema::from_bytes(types)?;
+    let is_wanted = |field: &Field| field.name == name && types.get(field.ty) == Some(&Type::Bytes);
+    let index = types.fields(state).iter().position(is_wanted)?;
+    let block = word_at(
+        words,
+        8 * (ROOT + types.field_offset(state, index)) as usize,
+    )?;
+    // The empty value refers to word 0, which reads as the header of an empty block.
+    let block = words.get(usize::try_from(block).ok()?.checked_mul(8)?..)?;
+    block.get(8..8 + word_at(block, 0)? as u32 as usize)
 }
 
 /// The identity of the types in a snapshot. Does not check its CRC.

@@ -14,6 +14,7 @@ use crate::compact::EPOCH_AT;
 use crate::config::ModeName;
 use crate::control::Control;
 use crate::machine::{End, Machine, Restoring};
+use crate::replica;
 use pasc_vm::process::{Batch, Input, Options};
 use pasc_vm::verify::Verified;
 use std::hint::black_box;
@@ -94,8 +95,13 @@ impl Receiver<'_> {
         if machine.epoch() != epoch {
             return Err(unusable("its last changes are missing"));
         }
+        if self.is_replica() {
+            machine = replica::switch(machine, self.mode)?;
+        }
         self.take_over(&mut machine);
-        self.announce(&mut machine, &source.closings)?;
+        if !self.is_replica() {
+            self.announce(&mut machine, &source.closings)?;
+        }
         // Without a second copy, damage gets a valid checksum. The program has checked its values, but cannot see the heap.
         if let Machine::Plain(process) = &mut machine
             && process.unowned_words().is_none_or(i64::is_negative)
@@ -110,10 +116,16 @@ impl Receiver<'_> {
         let restoring = Restoring::of_verified(self.mode, self.program, self.options, snapshot);
         let mut machine = restoring.and_then(Restoring::finish).map_err(unusable)?;
         let own = black_box(self);
-        match machine.epoch() > own.epoch + EPOCH_GAP && machine.last_input().1 == own.now {
+        let has_own_time = own.is_replica() || machine.last_input().1 == own.now;
+        match machine.epoch() >= own.epoch + EPOCH_GAP && has_own_time {
             true => Ok(machine),
             false => Err(unusable("it was damaged in memory")),
         }
+    }
+
+    /// A member of a replicated service has the time of its log, and nothing of its own to reset.
+    fn is_replica(&self) -> bool {
+        replica::is_replicated(self.program.program())
     }
 
     fn roomy_options(&self, source: &SourceState) -> Options {
@@ -128,10 +140,10 @@ impl Receiver<'_> {
 
     /// Gives the copy the epoch and the time of this process, and new random numbers if it wants them.
     fn take_over(&self, machine: &mut Machine) {
-        let mut differences = vec![
-            (EPOCH, machine.epoch() ^ (self.epoch + EPOCH_GAP)),
-            (TIME, machine.last_input().1 ^ self.now),
-        ];
+        let mut differences = vec![(EPOCH, machine.epoch() ^ (self.epoch + EPOCH_GAP))];
+        if !self.is_replica() {
+            differences.push((TIME, machine.last_input().1 ^ self.now));
+        }
         differences.extend(RANDOM.zip(self.entropy).filter(|_| self.request.reseeds));
         for (word, difference) in differences {
             for bit in (0..u64::BITS).filter(|bit| difference >> bit & 1 == 1) {

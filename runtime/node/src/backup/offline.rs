@@ -172,7 +172,7 @@ impl Offline {
         machine: Machine,
         connections: Vec<String>,
     ) -> io::Result<()> {
-        let hosted = Hosted::new(machine);
+        let hosted = Hosted::of(machine, &origin);
         self.processes.push(Process {
             hosted: hosted.map_err(|error| about(&origin.options.own_address, error))?,
             origin,

@@ -10,6 +10,7 @@ use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_host::copy::{CopyFailure, CopyRequest, Receiver, SourceState};
 use pasc_host::process::Hosted;
+use pasc_host::replica::most_state_words;
 use pasc_vm::verify::Verified;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::sync::Arc;
@@ -25,9 +26,15 @@ pub(crate) struct Path {
     pub(crate) own_identity: Identity,
 }
 
+/// Where a state comes from.
+pub(crate) enum Source {
+    Peer(Path),
+    /// A snapshot of the process itself, which a replicated service converts when it switches to another program.
+    Own(Vec<u8>),
+}
+
 /// One attempt, with the facts about the receiver at its start.
 pub(super) struct Fetch {
-    pub(super) path: Path,
     pub(super) origin: Arc<Origin>,
     pub(super) request: CopyRequest,
     pub(super) adopter: Adopter,
@@ -48,9 +55,9 @@ pub(crate) enum Outcome {
 }
 
 impl Fetch {
-    pub(super) fn run(&self) -> Outcome {
+    pub(super) fn run(&self, source: Source) -> Outcome {
         let address = &self.origin.options.own_address;
-        match self.stage(address) {
+        match self.stage(address, source) {
             Ok((mut hosted, bytes)) => {
                 match self.adopter.adopt(address, hosted.machine().epoch()) {
                     Ok(()) => Outcome::Adopted { hosted, bytes },
@@ -65,7 +72,7 @@ impl Fetch {
     }
 
     /// Returns the process as it was loaded from its new file, and the size of that.
-    fn stage(&self, address: &str) -> Result<(Box<Hosted>, usize), CopyFailure> {
+    fn stage(&self, address: &str, source: Source) -> Result<(Box<Hosted>, usize), CopyFailure> {
         let receiver = Receiver {
             mode: self.origin.mode,
             program: Verified::new(&self.origin.program)?,
@@ -76,7 +83,15 @@ impl Fetch {
             wall_offset: self.wall_offset,
             entropy: [(); 4].map(|()| random()),
         };
-        let source = self.receive(address)?;
+        let source = match source {
+            Source::Peer(path) => self.receive(address, &path)?,
+            Source::Own(snapshot) => SourceState {
+                snapshot,
+                records: Vec::new(),
+                epoch: self.epoch,
+                closings: Vec::new(),
+            },
+        };
         // Hardly anything is known about the state of a `plain` source before it has been checked.
         let prepared = crate::watchdog::catch_panic(|| receiver.prepare(source));
         let snapshot = prepared.map_err(|_| "the copy is damaged")??;
@@ -85,11 +100,11 @@ impl Fetch {
         if self.repairs {
             machine.enable_repair();
         }
-        Ok((Box::new(Hosted::new(machine)?), snapshot.len()))
+        Ok((Box::new(Hosted::of(machine, &self.origin)?), snapshot.len()))
     }
 
-    fn receive(&self, address: &str) -> Result<SourceState, CopyFailure> {
-        let mut input = self.ask(address)?;
+    fn receive(&self, address: &str, path: &Path) -> Result<SourceState, CopyFailure> {
+        let mut input = self.ask(address, path)?;
         let (offer, length) = match wire::read_json(&mut input)? {
             Answer::Refusal(failure) => return Err(failure),
             Answer::Offer {
@@ -97,8 +112,8 @@ impl Fetch {
                 snapshot_bytes,
             } => (offer, snapshot_bytes),
         };
-        self.path.own_identity.check(&offer.identity)?;
-        let most_bytes = 8 * self.origin.options.limits.state_words + MOST_TYPE_BYTES;
+        path.own_identity.check(&offer.identity)?;
+        let most_bytes = 8 * most_state_words(&self.origin) + MOST_TYPE_BYTES;
         if length > most_bytes {
             return Err("its state exceeds the limit `state_words` of this process".into());
         }
@@ -129,8 +144,8 @@ impl Fetch {
     }
 
     /// Connects and asks. Returns the connection, on which the answer comes next.
-    fn ask(&self, address: &str) -> Result<impl Read, CopyFailure> {
-        let mut channel = Paced::new(self.path.endpoint.connect(PATIENCE)?);
+    fn ask(&self, address: &str, path: &Path) -> Result<impl Read, CopyFailure> {
+        let mut channel = Paced::new(path.endpoint.connect(PATIENCE)?);
         channel.write_all(format!("GET {TARGET} HTTP/1.1\r\n\r\n").as_bytes())?;
         let mut input = BufReader::with_capacity(PIECE_BYTES, channel);
         let mut head = Vec::new();
@@ -146,8 +161,8 @@ impl Fetch {
             return Err("its node does not answer".into());
         }
         let ask = Ask {
-            identity: self.path.own_identity.clone(),
-            to: self.path.node.clone(),
+            identity: path.own_identity.clone(),
+            to: path.node.clone(),
             source: self.request.source.clone(),
             receiver: address.to_owned(),
             note: self.request.note.clone(),

@@ -6,7 +6,7 @@ mod fetch;
 mod send;
 mod wire;
 
-pub(crate) use fetch::{Outcome, Path};
+pub(crate) use fetch::{Outcome, Path, Source};
 pub(crate) use send::{CopyDesk, Inquiry};
 pub(crate) use wire::{Offer, TARGET};
 
@@ -101,13 +101,13 @@ impl Copies {
         self.slots[process].attempt.is_some()
     }
 
-    /// Starts an attempt for a process with this epoch. Even one without a path ends later, in [`Copies::take_finished`].
+    /// Starts an attempt for a process with this epoch. Even one without a source ends later, in [`Copies::take_finished`].
     pub(crate) fn start(
         &mut self,
         process: usize,
         epoch: u64,
         request: CopyRequest,
-        path: Result<Path, CopyFailure>,
+        from: Result<Source, CopyFailure>,
         clock: &Clock,
     ) -> Result<(), Damaged> {
         let (slot, source) = (&mut self.slots[process], request.source.clone());
@@ -115,8 +115,7 @@ impl Copies {
         clock.confirm(now)?;
         let fetch = match slot.origin.clone().zip(self.adopter.clone()) {
             None => Err(CopyFailure::unsupported("this process keeps no state")),
-            Some((origin, adopter)) => path.map(|path| Fetch {
-                path,
+            Some((origin, adopter)) => Ok(Fetch {
                 origin,
                 request,
                 adopter,
@@ -130,7 +129,8 @@ impl Copies {
         let ((sender, outcome), waker) = (channel(), self.waker.clone());
         let unstarted = sender.clone();
         let started = spawn(move || {
-            let outcome = fetch.map_or_else(Outcome::Failed, |fetch| fetch.run());
+            let outcome = fetch.and_then(|fetch| Ok(fetch.run(from?)));
+            let outcome = outcome.unwrap_or_else(Outcome::Failed);
             if let Outcome::Failed(_) = outcome {
                 watchdog::sleep(pause);
             }

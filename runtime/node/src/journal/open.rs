@@ -72,7 +72,7 @@ impl Opener<'_> {
             let processes = self
                 .residents
                 .iter()
-                .map(|resident| hosted(start(&resident.origin)?));
+                .map(|resident| hosted(start(&resident.origin)?, resident));
             return Ok(Opened {
                 processes: processes.collect::<Result<_, _>>()?,
                 disk: None,
@@ -272,7 +272,7 @@ impl Opener<'_> {
                 true => load(files, log, &resident.origin).map_err(|lost| self.lost(lost))?,
                 false => (start(&resident.origin)?, is_kept(resident)),
             };
-            processes.push((hosted(machine)?, is_unsaved));
+            processes.push((hosted(machine, resident)?, is_unsaved));
         }
         // Log format 1 has no epochs. But if nothing was ever compacted, its first file must be there.
         if let Some(oldest) = log.segments.first().map(|segment| &segment.header)
@@ -361,6 +361,6 @@ fn start(origin: &Origin) -> Result<Machine, Failed> {
     machine.map_err(|error| Failed::Setup(format!("{}: {error}", origin.options.own_address)))
 }
 
-fn hosted(machine: Machine) -> Result<Hosted, Failed> {
-    Hosted::new(machine).map_err(|failure| Failed::Setup(failure.to_string()))
+fn hosted(machine: Machine, resident: &Resident) -> Result<Hosted, Failed> {
+    Hosted::of(machine, &resident.origin).map_err(Failed::Setup)
 }

@@ -14,6 +14,8 @@ pub(crate) enum Route {
     Link(usize),
     Client(usize),
     Guest(usize),
+    /// Another thread of this process, such as an HTTP server.
+    Front,
 }
 
 #[derive(Default)]

@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::clients::connection_address;
-use crate::copy::{Finished, Inquiry, Offer, Outcome, Path, dispose};
+use crate::copy::{Finished, Inquiry, Offer, Outcome, Path, Source, dispose};
 use crate::error::{Failed, Halt};
 use crate::net::Route;
 use crate::setup::Level;
@@ -20,6 +20,21 @@ impl Node {
     ) -> Result<(), Halt> {
         if self.copies.is_fetching(process) {
             return Ok(());
+        }
+        let own = &self.processes[process];
+        if own.hosted().is_replica() && request.source == own.address() {
+            let machine = self.processes.machine(process);
+            let snapshot = machine
+                .snapshot()
+                .map_err(|why| Halt::Corrupted(why.to_string()))?;
+            let source = Ok(Source::Own(snapshot));
+            return Ok((self.copies).start(
+                process,
+                machine.epoch(),
+                request,
+                source,
+                &self.clock,
+            )?);
         }
         let identity = self.peers.membership().identity()?.clone();
         let path = match self.network.routes.get(request.source.as_bytes()) {
@@ -42,7 +57,7 @@ impl Node {
             self.log.frequent(Level::Info, &text);
         }
         let epoch = self.processes.machine(process).epoch();
-        Ok((self.copies).start(process, epoch, request, path, &self.clock)?)
+        Ok((self.copies).start(process, epoch, request, path.map(Source::Peer), &self.clock)?)
     }
 
     pub(super) fn finish_copies(&mut self) -> Result<(), Halt> {
@@ -67,6 +82,7 @@ impl Node {
                 let input = messages.failed(address, source, &failure);
                 input.map_or(Ok(()), |input| self.deliver(process, &input).map(drop))
             }
+            Outcome::Adopted { hosted, .. } if source == address => self.swap(process, *hosted),
             Outcome::Adopted { hosted, bytes } => {
                 let (megabytes, seconds) = (bytes as f64 / 1e6, finished.took.as_secs_f64());
                 let text = format!(

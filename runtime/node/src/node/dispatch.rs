@@ -61,7 +61,7 @@ impl Node {
                         self.clients.relay(client, frame, &mut self.network.poller)
                     }
                     Some(route @ Route::Guest(_)) => self.send(route, frame),
-                    Some(Route::Host | Route::Link(_)) | None => {}
+                    Some(Route::Host | Route::Link(_) | Route::Front) | None => {}
                 }
             }
         }
@@ -99,10 +99,15 @@ impl Node {
         let durability = self.processes[process].durability()?;
         if durability != Durability::None {
             let (_, now) = self.processes[process].hosted().last_input();
-            let earlier = self
-                .journal
-                .append(process, &results.records, durability, now);
-            self.release(&earlier);
+            let mut records = Outputs::new(&results.records);
+            for record in &mut records {
+                let earlier = self.journal.append(process, record, durability, now);
+                self.release(&earlier);
+            }
+            let may_have_none = self.processes[process].hosted().is_replica();
+            if !records.bytes().is_empty() || results.records.is_empty() && !may_have_none {
+                return Err(Halt::Corrupted("a record was damaged in memory".to_owned()));
+            }
         }
         for frame in Outputs::new(&results.frames) {
             let Some(number) = self.processes.count_output(process, frame)? else {
@@ -129,7 +134,7 @@ impl Node {
         Ok(())
     }
 
-    fn route(&self, frame: &[u8]) -> Option<Route> {
+    pub(super) fn route(&self, frame: &[u8]) -> Option<Route> {
         let destination = header::destination(frame)?;
         self.network.routes.get(destination).or_else(|| {
             // The address of a connection begins with the name of its node.
@@ -198,6 +203,7 @@ impl Node {
             Route::Client(client) => self.clients.send(client, frame, poller),
             Route::Guest(guest) => self.peers.guests().send(guest, frame, poller),
             Route::Link(link) => self.peers.send(link, frame),
+            Route::Front => self.front.iter_mut().for_each(|front| front.push(frame)),
             Route::Host | Route::Process(_) => {}
         }
     }

@@ -11,6 +11,7 @@ mod capacity;
 mod copies;
 mod disk;
 mod dispatch;
+mod front;
 mod growth;
 mod handshakes;
 mod health;
@@ -33,6 +34,8 @@ use crate::status::{Monitor, ProcessStatus};
 use crate::watchdog::{self, Observer};
 use audit::Audit;
 use capacity::Capacity;
+use front::Front;
+pub use front::Inlet;
 use handshakes::Handshakes;
 use listeners::Listeners;
 use mio::event::Event;
@@ -57,6 +60,8 @@ const READ_TIME: u64 = 5_000;
 const TICK: u64 = 1_000_000;
 /// How long a node that stops waits for others to read its last outputs.
 const DRAIN: Duration = Duration::from_secs(1);
+/// How long a node that stops waits for its processes to hand their work over.
+const HANDOVER: Duration = Duration::from_secs(1);
 /// A node that has handled more inputs has done more than start.
 const USEFUL_INPUTS: u64 = 100;
 
@@ -102,6 +107,7 @@ pub struct Node {
     /// Dropped after `peers`, which shares its notes, so that the last note is saved before the directory is unlocked.
     journal: Journal,
     copies: Copies,
+    front: Option<Front>,
     monitor: Monitor,
     clock: Clock,
     log: Logbook,
@@ -170,7 +176,25 @@ impl Node {
             self.wait(&mut events)?;
             self.turn(&events, &mut buffer)?;
         }
+        let until = Instant::now() + HANDOVER;
+        while !self.can_stop()? && Instant::now() < until {
+            let pause = self.idle_time().min(HANDOVER / 200);
+            let _ = self.network.poller.wait(&mut events, pause);
+            self.turn(&events, &mut buffer)?;
+        }
         self.shut_down(&mut events)
+    }
+
+    /// Sends `Stopping` to the processes that have something to hand over, and returns whether all are done.
+    fn can_stop(&mut self) -> Result<bool, Halt> {
+        let mut are_done = true;
+        for index in 0..self.processes.count() {
+            let control = *self.processes[index].control();
+            if let Some(input) = control.stopping(self.processes[index].address()) {
+                are_done &= !self.deliver(index, &input)? || control.can_stop(&self.results.frames);
+            }
+        }
+        Ok(are_done)
     }
 
     fn turn(&mut self, events: &Events, buffer: &mut [u8]) -> Result<(), Halt> {
@@ -192,6 +216,7 @@ impl Node {
         self.continue_handshakes()?;
         if !self.journal.is_full() {
             self.read_sockets(buffer)?;
+            self.read_front()?;
             self.fire_timers()?;
         }
         self.finish_copies()?;
@@ -226,6 +251,7 @@ impl Node {
             || self.handshakes.has_queued()
             || self.network.poller.has_queued_writes()
             || takes_inputs && self.network.poller.queued_reads() > 0
+            || takes_inputs && self.front.as_ref().is_some_and(Front::has_inputs)
             || self.journal.needs_commit(&self.clock)
         {
             return Duration::ZERO;
@@ -330,6 +356,7 @@ impl Node {
             }
         }
         self.peers.write_links();
+        self.front.iter_mut().for_each(Front::flush);
         let now = Instant::now();
         self.clients.expire_lingering(now, &self.network.poller);
         while let Some(client) = self.clients.find_stalled(now) {

@@ -111,6 +111,7 @@ impl Node {
             clients: Clients::new(&opened.connections, &clock, &log),
             journal,
             copies,
+            front: None,
             monitor,
             clock,
             log,

@@ -105,6 +105,10 @@ impl Processes {
     ) -> Result<Processes, Failed> {
         let recorder = recording.map(|directory| Recorder::new(directory, residents));
         let recorder = recorder.transpose()?;
+        if recorder.is_some() && hosted.iter().any(Hosted::is_replica) {
+            let text = "a replicated service cannot be recorded";
+            return Err(Failed::Setup(text.to_owned()));
+        }
         if recorder.is_some() && hosted.iter().any(|hosted| hosted.last_input() != (0, 0)) {
             let text = "a recording begins with empty state, but this node has kept some; choose another `nodes.directory`";
             return Err(Failed::Setup(text.to_owned()));
@@ -206,6 +210,7 @@ impl Processes {
             return Err(out_of_memory(address));
         }
         let text = match end {
+            End::Done if hosted.is_replica() => return Ok(true),
             End::Done => {
                 clock.confirm(hosted.machine().last_input().1)?;
                 return Ok(true);

@@ -408,6 +408,10 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
         self.run_phases(input, out)
     }
 
+    fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {
+        self.run_query(input, out)
+    }
+
     fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop> {
         for (lane, copy) in self.lanes.iter_mut().zip(&self.copies) {
             lane.enter(&Input::new(0, 0, &[]), copy);

@@ -16,7 +16,7 @@ use crate::gate::agree::agree;
 use crate::gate::dispatch::Dispatcher;
 #[cfg(pasc_probe)]
 use crate::gate::stepped;
-use crate::gate::{Emission, ON, Outcome, SPOILT, append_with_crc, phases, record};
+use crate::gate::{Emission, ON, Outcome, SPOILT, append_with_crc, phases, record, would_change};
 use crate::lane::{Lane, NOTHING};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Second};
@@ -32,6 +32,36 @@ impl<D: Dispatcher> HardenedGate<D> {
         enter_a enter_b check_entry receive_a receive_b check_received choose_handler run_handler
         note_a note_b check_notes compare_lanes check_choices reserve_room write_record_a
         write_record_b apply_a apply_b hand_out_record hand_out
+    }
+
+    /// The phases up to the comparison, without the notes about the message. The outputs leave only if nothing would change.
+    pub(super) fn run_query(
+        &mut self,
+        input: &Input,
+        out: &mut Vec<u8>,
+    ) -> Result<Option<Outcome>, Stop> {
+        let unused = &mut Emission::default();
+        self.enter_a(input, unused)?;
+        self.enter_b(input, unused)?;
+        self.check_entered(input)?;
+        self.receive_a(input, unused)?;
+        self.receive_b(input, unused)?;
+        self.check_received(input, unused)?;
+        let chosen = self.choose()?;
+        if !self.note_choice(chosen) {
+            return Ok(Some(Outcome::Unhandled(self.lanes[0].kind)));
+        }
+        self.run_body()?;
+        self.lanes.iter_mut().for_each(Lane::skip_stage);
+        self.compare()?;
+        self.check_choice()?;
+        let changes = |side: usize| would_change(black_box(&self.lanes[side]), &self.copies[side]);
+        match [changes(0), changes(1)] {
+            [true, true] => return Ok(None),
+            [false, false] => self.emit(0, out)?,
+            _ => return Err(Trap::State.into()),
+        }
+        Ok(Some(Outcome::Handled(self.lanes[0].choice())))
     }
 
     #[inline(always)]

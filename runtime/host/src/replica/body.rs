@@ -1,0 +1,62 @@
+//! Writes and reads the bodies of the few messages that hosts exchange with a replicated service.
+
+use pasc_vm::types::{Field, Type, TypeTable};
+
+/// A body under construction.
+#[derive(Default)]
+pub(super) struct Writer(pub(super) Vec<u8>);
+
+impl Writer {
+    pub(super) fn int(mut self, value: u64) -> Writer {
+        self.0.extend(value.to_le_bytes());
+        self
+    }
+
+    pub(super) fn bytes(mut self, value: impl AsRef<[u8]>) -> Writer {
+        let value = value.as_ref();
+        self.0.extend((value.len() as u32).to_le_bytes());
+        self.0.extend_from_slice(value);
+        self
+    }
+}
+
+/// The rest of a body.
+pub(super) struct Reader<'b>(pub(super) &'b [u8]);
+
+impl<'b> Reader<'b> {
+    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
+        let (first, rest) = self.0.split_first_chunk()?;
+        self.0 = rest;
+        Some(*first)
+    }
+
+    pub(super) fn int(&mut self) -> Option<u64> {
+        self.take().map(u64::from_le_bytes)
+    }
+
+    pub(super) fn flag(&mut self) -> Option<bool> {
+        self.take().map(|[byte]| byte != 0)
+    }
+
+    pub(super) fn bytes(&mut self) -> Option<&'b [u8]> {
+        let length = u32::from_le_bytes(self.take()?);
+        self.0.split_off(..length as usize)
+    }
+
+    pub(super) fn list<T>(&mut self, read: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+        let count = u32::from_le_bytes(self.take()?);
+        (0..count).map(|_| read(self)).collect()
+    }
+}
+
+/// The fingerprint of a message whose fields have no parts.
+pub(super) fn fingerprint(name: &str, fields: &[(&str, Type)]) -> u64 {
+    let mut types = TypeTable::default();
+    let fields = fields.iter().filter_map(|(name, ty)| {
+        let (name, ty) = ((*name).to_owned(), types.intern(ty.clone()).ok()?);
+        Some(Field { name, ty })
+    });
+    let (name, fields) = (name.to_owned(), fields.collect());
+    let record = types.intern(Type::Record { name, fields });
+    record.map_or(0, |record| types.fingerprint(record))
+}

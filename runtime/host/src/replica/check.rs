@@ -1,0 +1,78 @@
+//! What keeps a program from being replicated, and which of its messages callers may send.
+
+use crate::control::Control;
+use pasc_vm::Program;
+use pasc_vm::instructions::{Instruction, Kind, Word};
+use pasc_vm::natives::FIRST_EXTENSION;
+use pasc_vm::program::{HandlerKind, MessageId};
+
+/// The messages about copies of the state. The service declares them itself.
+const COPYING: [&str; 5] = [
+    "CopyState",
+    "CopyWanted",
+    "CopyVerdict",
+    "CopyFailed",
+    "Copied",
+];
+
+/// The messages that have a handler, apart from those of the node and of the service itself.
+pub fn routes(program: &Program) -> Vec<MessageId> {
+    let harmless = Control::of(program).harmless_inputs();
+    let is_route = |message: &MessageId| {
+        let (name, kind) = (
+            program.message_name(*message),
+            HandlerKind::Message(*message),
+        );
+        program.handlers.iter().any(|handler| handler.kind == kind)
+            && !is_reserved(&name)
+            && !harmless.contains(&fingerprint_of(program, *message))
+    };
+    let all = (0..program.messages.len() as u32).map(MessageId);
+    all.filter(is_route).collect()
+}
+
+/// Why the members would not stay equal if they ran this ordinary program. Each reason has a position in the code.
+pub fn refusals(program: &Program) -> Vec<(u32, String)> {
+    let local: Vec<u64> = Control::of(program).local_inputs().collect();
+    let has_port = ["Received", "Write"].map(|name| program.find_message(name).is_some());
+    let mut refusals = Vec::new();
+    for handler in &program.handlers {
+        let HandlerKind::Message(message) = handler.kind else {
+            continue;
+        };
+        let name = program.message_name(message);
+        let reason = if fingerprint_of(program, message).is_some_and(|it| local.contains(&it)) {
+            "each node sends it for itself, so it would make the members differ"
+        } else if is_reserved(&name) {
+            "the service itself uses this name"
+        } else if name == "Received" && has_port == [true, true] {
+            "a connection exists on one member only"
+        } else {
+            continue;
+        };
+        let text = format!("a replicated program cannot handle `{name}`: {reason}");
+        refusals.push((handler.body.start.0, text));
+    }
+    let mut code = (0..).zip(&program.code);
+    while let Some((position, word)) = code.next() {
+        match Instruction::decode(Word(*word)) {
+            Some(Instruction::Native { which, .. }) if which.0 >= FIRST_EXTENSION => {
+                let text = "a replicated program cannot call an extension, whose result may differ between members";
+                refusals.push((position, text.to_owned()));
+            }
+            // A signature follows, which may look like an instruction.
+            Some(last) if last.opcode().kind() == Kind::End => _ = code.next(),
+            _ => {}
+        }
+    }
+    refusals
+}
+
+fn is_reserved(name: &str) -> bool {
+    let rest = name.strip_prefix("Pasc");
+    COPYING.contains(&name) || rest.is_some_and(|rest| rest.starts_with(char::is_uppercase))
+}
+
+pub(super) fn fingerprint_of(program: &Program, message: MessageId) -> Option<u64> {
+    Some(program.types.fingerprint(program.message_record(message)?))
+}

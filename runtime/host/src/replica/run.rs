@@ -1,0 +1,501 @@
+//! Runs one input of a replicated service, which may take many handlers.
+//!
+//! The service's module makes the decisions, and asks this file for what no handler can do: run another handler, fire the timers that
+//! are due, and hash the state. Whatever this file builds from a frame, it builds twice, and then checks that frame's CRC again.
+
+use super::VERSION;
+use super::body::{Reader, Writer};
+use super::calls::Outcome;
+use super::check::fingerprint_of;
+use super::schedule::Schedule;
+use super::version::{Version, unlimited};
+use crate::compact::{Origin, RESIDUE};
+use crate::control::{Control, Event, HOST};
+use crate::guard::{Damaged, Guarded};
+use crate::machine::{End, Machine};
+use crate::timers::Timers;
+use pasc_vm::error::{ErrorCode, RuntimeError};
+use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::limits::Limits;
+use pasc_vm::process::{Batch, Input, Outputs};
+use pasc_vm::record::needs_sync;
+use pasc_vm::timer::{Setting, start_input};
+use std::hint::black_box;
+
+/// The module's address for this file.
+const OWN: &str = "#replica";
+/// How many timers fire before one entry of the log. The others wait for the next one.
+const MOST_TIMERS: usize = 1_000;
+/// Further outcomes for `PascRan`: a read would change the state, or must wait for a timer.
+const NEEDS_LOG: u64 = 100;
+
+/// Why the process must stop.
+struct Stop(String);
+
+impl<T: std::fmt::Display> From<T> for Stop {
+    fn from(why: T) -> Stop {
+        Stop(why.to_string())
+    }
+}
+
+const DAMAGED: Damaged = Damaged("a message of a replicated service");
+
+/// What never changes while a version is active.
+#[derive(Hash)]
+struct Names {
+    /// The address of this member, and the one that all members run under.
+    address: String,
+    shared: String,
+    /// Fingerprints; 0 if the program lacks the message.
+    apply: u64,
+    activate: u64,
+    propose: u64,
+    candidate: u64,
+    run: u64,
+    ran: u64,
+    advance: u64,
+    measure: u64,
+    measured: u64,
+    start: u64,
+    /// What the node may send.
+    from_node: [u64; 2],
+}
+
+/// What a host keeps beside the machine of a replicated service.
+pub struct Replica {
+    names: Guarded<Names>,
+    /// The limits of the program's own handlers. A second copy guards them.
+    limits: [Limits; 2],
+    unlimited: Limits,
+    /// The id and bytes of the version that this member has been started with.
+    candidate: (u64, Vec<u8>),
+    control: Control,
+    schedule: Schedule,
+    /// The number of the last output.
+    sent: u64,
+    step: Batch,
+}
+
+/// One input in progress.
+struct Turn<'t> {
+    replica: &'t mut Replica,
+    machine: &'t mut Machine,
+    given: &'t mut Batch,
+    /// If not, no handler changes anything.
+    commits: bool,
+    time: Guarded<u64>,
+    /// Whether a read has come after the deadline of a timer.
+    is_overdue: bool,
+    /// The last attempt at a timer that failed.
+    failed: Setting,
+    /// The outputs of the module that are still to be acted on, the next one last.
+    todo: Vec<Vec<u8>>,
+}
+
+/// Whether an error is this member's own, so that the others may not have it.
+pub(super) fn is_local(error: &RuntimeError) -> bool {
+    error.code == ErrorCode::OutOfMemory
+}
+
+/// Tells a new state which version it belongs to and where in the log it stands, or an old one why it stays.
+pub(super) fn activate(
+    machine: &mut Machine,
+    version: &Version,
+    position: u64,
+    time: u64,
+    problem: &str,
+) -> Result<(), String> {
+    let mut replica = Replica::running(machine, &version.name, &version.name, version.limits)?;
+    let bytes = version.to_bytes().ok_or(DAMAGED.to_string())?;
+    let body = Writer::default().int(version.id).bytes(bytes).int(position);
+    let body = body.int(time).bytes(problem);
+    let names = replica.names.unchecked();
+    let input = names.frame(names.activate, OWN.as_bytes(), &body.0);
+    let done = replica.take_turn(
+        machine,
+        &input.unwrap_or_default(),
+        true,
+        &mut Batch::default(),
+    );
+    done.map_err(|stop| stop.0)
+}
+
+impl Names {
+    fn frame(&self, fingerprint: u64, sender: &[u8], body: &[u8]) -> Option<Vec<u8>> {
+        let header = Header {
+            fingerprint,
+            incarnation: 0,
+            number: 0,
+            sender,
+            destination: self.shared.as_bytes(),
+        };
+        frame::build(&header, body).ok()
+    }
+}
+
+/// Builds something from a frame, so that no single fault can change it.
+fn derive<T: PartialEq>(source: &[u8], build: impl Fn(Frame) -> Option<T>) -> Result<T, Stop> {
+    let once = || build(Frame::parse(black_box(source)).ok()?);
+    match (once(), once(), Frame::parse(black_box(source))) {
+        (Some(first), Some(second), Ok(_)) if first == second => Ok(first),
+        _ => Err(DAMAGED.into()),
+    }
+}
+
+impl Replica {
+    /// For a machine that has just started, or that came back. The error is a sentence.
+    pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, String> {
+        let address = &origin.options.own_address;
+        let mut replica = match Version::in_state(machine, VERSION)? {
+            Some(active) => Replica::running(machine, address, &active.name, active.limits)?,
+            None => Replica::running(machine, address, address, origin.options.limits)?,
+        };
+        let candidate =
+            || Version::of(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)));
+        replica.candidate = (candidate().filter(|first| Some(first) == candidate().as_ref()))
+            .ok_or(Damaged("the program").to_string())?;
+        Ok(replica)
+    }
+
+    fn running(
+        machine: &mut Machine,
+        address: &str,
+        shared: &str,
+        limits: Limits,
+    ) -> Result<Replica, String> {
+        machine.set_limits(&unlimited());
+        let armed = machine.armed_timers().map_err(|it| it.to_string())?;
+        let (sent, program) = (machine.sent(), machine.program());
+        let find = |name| {
+            let message = program.find_message(name);
+            message
+                .and_then(|it| fingerprint_of(program, it))
+                .unwrap_or(0)
+        };
+        let control = Control::of(program);
+        let [_, observe] = control.harmless_inputs();
+        let names = Names {
+            address: address.to_owned(),
+            shared: shared.to_owned(),
+            apply: find("PascApply"),
+            activate: find("PascActivate"),
+            propose: find("PascPropose"),
+            candidate: find("PascCandidate"),
+            run: find("PascRun"),
+            ran: find("PascRan"),
+            advance: find("PascAdvance"),
+            measure: find("PascMeasure"),
+            measured: find("PascMeasured"),
+            start: find("PascStart"),
+            from_node: [find("CopyWanted"), observe.unwrap_or(0)],
+        };
+        Ok(Replica {
+            names: Guarded::new("the messages of a replicated service", names),
+            limits: [limits, black_box(limits)],
+            unlimited: unlimited(),
+            candidate: (0, Vec::new()),
+            control,
+            schedule: Schedule::new(&armed),
+            sent,
+            step: Batch::default(),
+        })
+    }
+
+    /// Handles an input from the member's gateway or node, and ignores all others. `given` gets any number of records.
+    pub fn handle(&mut self, machine: &mut Machine, bytes: &[u8], given: &mut Batch) -> End {
+        given.clear();
+        match self.admit(machine, bytes, given) {
+            Ok(true) => End::Done,
+            Ok(false) => End::Unhandled,
+            Err(Stop(why)) => {
+                given.clear();
+                End::Stopped(why)
+            }
+        }
+    }
+
+    fn admit(
+        &mut self,
+        machine: &mut Machine,
+        bytes: &[u8],
+        given: &mut Batch,
+    ) -> Result<bool, Stop> {
+        let names = self.names.get()?;
+        let Ok(frame) = Frame::parse(bytes) else {
+            return Ok(false);
+        };
+        let is_from_gateway = frame.sender.strip_suffix("-gateway") == Some(&names.address);
+        let is_from_node = frame.sender == HOST && names.from_node.contains(&frame.fingerprint);
+        if !is_from_gateway && !is_from_node || frame.destination != names.address {
+            return Ok(false);
+        }
+        let (input, commits) = derive(bytes, |frame| {
+            let (sender, (id, version)) = (frame.sender.as_bytes(), &self.candidate);
+            let input = match frame.fingerprint == names.propose {
+                true => names.frame(
+                    names.candidate,
+                    sender,
+                    &Writer::default().int(*id).bytes(version).0,
+                ),
+                false => names.frame(frame.fingerprint, sender, frame.body),
+            };
+            Some((input?, frame.fingerprint == names.apply))
+        })?;
+        self.take_turn(machine, &input, commits, given)
+            .map(|()| true)
+    }
+
+    fn take_turn(
+        &mut self,
+        machine: &mut Machine,
+        input: &[u8],
+        commits: bool,
+        given: &mut Batch,
+    ) -> Result<(), Stop> {
+        let mut turn = Turn {
+            time: Guarded::new("the time of a replicated service", machine.last_input().1),
+            replica: self,
+            machine,
+            given,
+            commits,
+            is_overdue: false,
+            failed: Setting::NONE,
+            todo: Vec::new(),
+        };
+        turn.run_module(input)?;
+        while let Some(output) = turn.todo.pop() {
+            turn.act_on(&output)?;
+        }
+        Ok(())
+    }
+}
+
+impl Turn<'_> {
+    fn names(&self) -> &Names {
+        self.replica.names.unchecked()
+    }
+
+    /// Runs one handler, and keeps its record. Returns `None` if it would change the state and must not.
+    fn step(&mut self, input: &[u8]) -> Result<Option<End>, Stop> {
+        let input = Input::new(self.machine.last_input().0 + 1, *self.time.get()?, input);
+        let step = &mut self.replica.step;
+        let end = match self.commits {
+            true => Some(self.machine.handle(input, step)),
+            false => self.machine.query(input, step),
+        };
+        self.given.records.extend_from_slice(&step.records);
+        match end {
+            Some(End::Stopped(why)) => Err(Stop(why)),
+            Some(End::Failed(error)) if is_local(&error) => Err(error.code.into()),
+            end => Ok(end),
+        }
+    }
+
+    /// Runs a handler of the module, and queues its outputs. Returns whether it could run without the log.
+    fn run_module(&mut self, input: &[u8]) -> Result<bool, Stop> {
+        match self.step(input)? {
+            // Both lanes agree on these, so a frame was damaged, or the state has reached the greatest size.
+            Some(End::Refused(refusal)) if self.commits => return Err(refusal.into()),
+            Some(End::Failed(error)) if self.commits => return Err(error.into()),
+            None => return Ok(false),
+            Some(_) => {}
+        }
+        let (mut outputs, first) = (Outputs::new(&self.replica.step.frames), self.todo.len());
+        self.todo.extend(outputs.by_ref().map(<[u8]>::to_vec));
+        self.todo[first..].reverse();
+        match outputs.bytes().is_empty() {
+            true => Ok(true),
+            false => Err(DAMAGED.into()),
+        }
+    }
+
+    fn act_on(&mut self, output: &[u8]) -> Result<(), Stop> {
+        let (frame, names) = (Frame::parse(output).map_err(|_| DAMAGED)?, self.names());
+        if frame.destination != OWN {
+            self.emit(output)
+        } else if frame.fingerprint == names.run {
+            self.call(output)
+        } else if frame.fingerprint == names.advance {
+            self.advance(output)
+        } else if frame.fingerprint == names.measure {
+            self.measure(output)
+        } else if frame.fingerprint == names.start {
+            let starts = pasc_traces::jsonl::starts(self.machine.program());
+            match starts && !self.machine.has_started() {
+                true => self
+                    .run_program(&start_input(), Setting::NONE, || Some(Vec::new()))
+                    .map(drop),
+                false => Ok(()),
+            }
+        } else {
+            self.run_module(&self.addressed_to_module(output)?)
+                .map(drop)
+        }
+    }
+
+    fn addressed_to_module(&self, output: &[u8]) -> Result<Vec<u8>, Stop> {
+        derive(output, |it| {
+            self.names().frame(it.fingerprint, OWN.as_bytes(), it.body)
+        })
+    }
+
+    /// Hands an output to the host, as one of this member.
+    fn emit(&mut self, output: &[u8]) -> Result<(), Stop> {
+        self.replica.sent += 1;
+        let frame = derive(output, |frame| {
+            let header = Header {
+                fingerprint: frame.fingerprint,
+                incarnation: 0,
+                number: self.replica.sent,
+                sender: self.names().address.as_bytes(),
+                destination: frame.destination.as_bytes(),
+            };
+            frame::build(&header, frame.body).ok()
+        })?;
+        self.given.frames.extend(frame);
+        Ok(())
+    }
+
+    /// Acts on `PascRun`.
+    fn call(&mut self, request: &[u8]) -> Result<(), Stop> {
+        let input = derive(request, |request| {
+            let mut body = Reader(request.body);
+            let (_ticket, sender) = (body.bytes()?, body.bytes()?);
+            self.names().frame(body.int()?, sender, body.bytes()?)
+        })?;
+        let ticket = || Some(Reader(Frame::parse(request).ok()?.body).bytes()?.to_vec());
+        self.run_program(&input, Setting::NONE, ticket).map(drop)
+    }
+
+    /// Runs a handler of the program, and tells the module what has happened. Returns whether the handler has completed.
+    fn run_program(
+        &mut self,
+        input: &[u8],
+        attempt: Setting,
+        ticket: impl Fn() -> Option<Vec<u8>>,
+    ) -> Result<bool, Stop> {
+        let [limits, same] = self.replica.limits;
+        if limits != same {
+            return Err(Damaged("a limit").into());
+        }
+        self.machine.set_limits(&limits);
+        let end = if self.is_overdue {
+            None
+        } else {
+            self.step(input)?
+        };
+        self.machine.set_limits(&self.replica.unlimited);
+        let has_changed = self.commits && needs_sync(&self.replica.step.records);
+        let (outcome, mut results) = match &end {
+            None => (NEEDS_LOG, Vec::new()),
+            Some(End::Done) => (Outcome::Replied as u64, self.replica.step.frames.clone()),
+            Some(End::Unhandled) => (Outcome::Unhandled as u64, Vec::new()),
+            Some(End::Failed(error)) => {
+                let text = format!("{}\n{}\n{}", error.code.code(), error.place, error.code);
+                (Outcome::Failed as u64, text.into_bytes())
+            }
+            // The CRC and the order of the inputs are this file's business.
+            Some(End::Refused(_)) if Frame::parse(input).is_ok() => {
+                (Outcome::Refused as u64, Vec::new())
+            }
+            Some(End::Refused(_) | End::Stopped(_)) => return Err(DAMAGED.into()),
+        };
+        let is_done = end == Some(End::Done);
+        if is_done {
+            results = self.take_orders(&results)?;
+        }
+        for outcome in [outcome, NEEDS_LOG] {
+            let report = || {
+                let body = Writer::default().bytes(ticket()?).int(black_box(outcome));
+                let body = body
+                    .int(has_changed.into())
+                    .int(attempt.deadline)
+                    .int(attempt.generation);
+                self.names()
+                    .frame(self.names().ran, OWN.as_bytes(), &body.bytes(&results).0)
+            };
+            let report = report().filter(|first| Some(first) == report().as_ref());
+            if self.run_module(&report.ok_or(DAMAGED)?)? {
+                break;
+            }
+        }
+        Ok(is_done)
+    }
+
+    /// Takes the orders about timers and the lines for the log out of a handler's outputs, and returns the messages.
+    fn take_orders(&mut self, outputs: &[u8]) -> Result<Vec<u8>, Stop> {
+        let (mut outputs, mut messages) = (Outputs::new(outputs), Vec::new());
+        for output in &mut outputs {
+            if crc32fast::hash(output) != RESIDUE {
+                return Err(DAMAGED.into());
+            } else if Timers::is_order(output) {
+                self.replica.schedule.take(output);
+            } else if let Some((event, _)) = self.replica.control.event(output) {
+                if let Event::Notice | Event::Alarm = event {
+                    self.emit(output)?;
+                }
+            } else {
+                messages.extend_from_slice(output);
+            }
+        }
+        match outputs.bytes().is_empty() {
+            true => Ok(messages),
+            false => Err(DAMAGED.into()),
+        }
+    }
+
+    fn read_failed(&mut self, body: &mut Reader) -> Option<()> {
+        (self.failed.deadline, self.failed.generation) = (body.int()?, body.int()?);
+        Some(())
+    }
+
+    /// Acts on `PascAdvance`: moves the time on, and fires the timers that are due.
+    fn advance(&mut self, request: &[u8]) -> Result<(), Stop> {
+        let (time, rest) = derive(request, |request| {
+            let mut body = Reader(request.body);
+            Some((body.int()?, body.0.to_vec()))
+        })?;
+        self.time.update(|own| *own = time.max(*own))?;
+        self.read_failed(&mut Reader(&rest)).ok_or(DAMAGED)?;
+        for _ in 0..MOST_TIMERS {
+            let next = self.replica.schedule.next(self.failed)?;
+            let Some((attempt, order)) = next.filter(|(attempt, _)| attempt.deadline <= time)
+            else {
+                break;
+            };
+            if !self.commits {
+                self.is_overdue = true;
+                break;
+            }
+            let order = order.to_vec();
+            match self.run_program(&order, attempt, || Some(Vec::new()))? {
+                true => self.replica.schedule.complete(&order),
+                false => self.failed = attempt,
+            }
+        }
+        Ok(())
+    }
+
+    /// Acts on `PascMeasure`: tells the module what only the host knows. The answer commits nothing.
+    fn measure(&mut self, request: &[u8]) -> Result<(), Stop> {
+        let request = derive(request, |request| Some(request.body.to_vec()))?;
+        let mut body = Reader(&request);
+        let (gateway, wants_digest) = (body.bytes().ok_or(DAMAGED)?, body.flag().ok_or(DAMAGED)?);
+        let digest = if wants_digest {
+            self.machine.digest()?
+        } else {
+            0
+        };
+        let next = self.replica.schedule.next(self.failed)?;
+        let due = next.map_or(i64::MAX as u64, |(attempt, _)| attempt.deadline);
+        let body = Writer::default().bytes(gateway).int(digest).int(due);
+        let body = body.int(self.replica.candidate.0).int(self.machine.epoch());
+        let input = self
+            .names()
+            .frame(self.names().measured, OWN.as_bytes(), &body.0);
+        let commits = std::mem::replace(&mut self.commits, false);
+        self.run_module(&input.ok_or(DAMAGED)?)?;
+        self.commits = commits;
+        Ok(())
+    }
+}

@@ -1,0 +1,95 @@
+//! Decides which timer of a replicated service fires next. The answer depends only on the state, so a member that has restarted
+//! agrees with one that has not.
+//!
+//! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
+//! only the last attempt that failed: whatever is still set and was due before that has failed too.
+
+use crate::guard::Damaged;
+use crate::timers::{RETRY_MICROS, Timers};
+use pasc_vm::timer::{Order, Setting};
+
+/// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
+pub(super) struct Schedule([Timers; 2]);
+
+impl Schedule {
+    pub(super) fn new(armed: &[u8]) -> Schedule {
+        Schedule([Timers::new(armed), Timers::new(armed)])
+    }
+
+    /// Takes an order from a handler.
+    pub(super) fn take(&mut self, order: &[u8]) {
+        self.0.iter_mut().for_each(|timers| _ = timers.take(order));
+    }
+
+    /// Forgets an order whose handler has completed.
+    pub(super) fn complete(&mut self, order: &[u8]) {
+        for timers in &mut self.0 {
+            timers.fired(order);
+            timers.succeeded(order);
+        }
+    }
+
+    /// The next attempt after the one that failed last, and its order.
+    pub(super) fn next(&mut self, failed: Setting) -> Result<Option<(Setting, &[u8])>, Damaged> {
+        for timers in &mut self.0 {
+            while let Some((attempt, order)) = timers.first()
+                && attempt <= failed
+                && let Ok((order, _)) = Order::parse(order)
+            {
+                timers.postpone_first(attempt_after(order.now, failed));
+            }
+        }
+        match self.0.each_ref().map(Timers::first) {
+            [first, second] if first == second => Ok(first),
+            _ => Err(Damaged("the deadline of a timer")),
+        }
+    }
+}
+
+/// The time of a timer's first attempt after `failed`.
+fn attempt_after(mut attempt: Setting, failed: Setting) -> u64 {
+    let [mut pause, longest] = RETRY_MICROS;
+    while attempt <= failed {
+        let skipped = match pause == longest {
+            true => (failed.deadline - attempt.deadline) / longest,
+            false => 0,
+        };
+        attempt.deadline += pause * skipped.max(1);
+        pause = longest.min(2 * pause);
+    }
+    attempt.deadline
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_vm::program::TimerId;
+
+    #[test]
+    fn a_restarted_member_retries_a_timer_at_the_same_times() {
+        let now = Setting {
+            deadline: 5,
+            generation: 1,
+        };
+        let order = Order {
+            timer: TimerId(0),
+            now,
+            before: Setting::NONE,
+        }
+        .to_bytes(&[]);
+        let (mut running, mut failed, mut times) =
+            (Schedule::new(&order), Setting::NONE, Vec::new());
+        for _ in 0..10 {
+            let attempt = running.next(failed).unwrap().unwrap().0;
+            assert_eq!(
+                Schedule::new(&order).next(failed).unwrap().unwrap().0,
+                attempt
+            );
+            times.push(attempt.deadline / 100_000);
+            failed = attempt;
+        }
+        assert_eq!(times, [0, 1, 3, 7, 15, 31, 63, 127, 227, 327]);
+        running.complete(&order);
+        assert_eq!(running.next(failed), Ok(None));
+    }
+}

@@ -1,0 +1,96 @@
+//! Exchanges frames with another thread of this process, such as an HTTP server. Their CRCs protect them on the way.
+
+use super::Node;
+use crate::error::Halt;
+use crate::net::Route;
+use mio::Waker;
+use pasc_vm::process::Outputs;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Frames beyond this many bytes are dropped while the node takes no inputs.
+const MOST_WAITING_BYTES: usize = 64 << 20;
+
+/// Passes frames to the processes of a node, from any thread.
+#[derive(Clone)]
+pub struct Inlet {
+    frames: Arc<Mutex<Vec<u8>>>,
+    waker: Arc<Waker>,
+}
+
+impl Inlet {
+    /// Queues whole frames. Like any message, they may get lost.
+    pub fn send(&self, frames: &[u8]) {
+        let mut waiting = self.waiting();
+        let was_empty = waiting.is_empty();
+        if waiting.len() < MOST_WAITING_BYTES {
+            waiting.extend_from_slice(frames);
+        }
+        drop(waiting);
+        if was_empty {
+            // The loop also wakes up by itself every second.
+            let _ = self.waker.wake();
+        }
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, Vec<u8>> {
+        self.frames.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The node's end.
+pub(super) struct Front {
+    inlet: Inlet,
+    outputs: Vec<u8>,
+    deliver: Box<dyn FnMut(Vec<u8>) + Send>,
+}
+
+impl Front {
+    pub(super) fn has_inputs(&self) -> bool {
+        !self.inlet.waiting().is_empty()
+    }
+
+    pub(super) fn push(&mut self, frame: &[u8]) {
+        self.outputs.extend_from_slice(frame);
+    }
+
+    pub(super) fn flush(&mut self) {
+        if !self.outputs.is_empty() {
+            (self.deliver)(std::mem::take(&mut self.outputs));
+        }
+    }
+}
+
+impl Node {
+    /// Passes the frames for an address to `deliver`, once in each turn. It runs on the loop, so it must not block.
+    #[doc(hidden)]
+    pub fn attach(
+        &mut self,
+        address: &str,
+        deliver: impl FnMut(Vec<u8>) + Send + 'static,
+    ) -> Inlet {
+        let inlet = Inlet {
+            frames: Arc::default(),
+            waker: self.network.poller.waker(),
+        };
+        self.network.routes.insert(address.as_bytes(), Route::Front);
+        self.front = Some(Front {
+            inlet: inlet.clone(),
+            outputs: Vec::new(),
+            deliver: Box::new(deliver),
+        });
+        inlet
+    }
+
+    pub(super) fn read_front(&mut self) -> Result<(), Halt> {
+        let Some(front) = &self.front else {
+            return Ok(());
+        };
+        let frames = std::mem::take(&mut *front.inlet.waiting());
+        for frame in Outputs::new(&frames) {
+            if let Some(Route::Process(process)) = self.route(frame) {
+                self.deliver(process, frame)?;
+            }
+        }
+        Ok(())
+    }
+}
