@@ -5,7 +5,7 @@ use super::room::{Room, check_fits};
 use pasc_host::disk::{Check, Disk};
 use pasc_host::guard::Damaged;
 use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -111,9 +111,10 @@ impl Disk for Files {
 }
 
 fn write_file(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut file = create_file(path)?;
-    for piece in content.chunks(PIECE) {
-        file.write_all(piece)?;
+    let file = create_file(path)?;
+    for (offset, piece) in (0..).step_by(PIECE).zip(content.chunks(PIECE)) {
+        // A socket refuses a write with an offset, so a damaged descriptor cannot send the state to a client.
+        file.write_all_at(piece, offset)?;
         if piece.len() == PIECE {
             file.sync_data()?;
         }

@@ -12,8 +12,9 @@ use crate::logbook::Logbook;
 use crate::setup::Level;
 use mio::event::{self, Event};
 use mio::{Events, Interest, Poll, Token, Waker};
-use nix::libc::{EBADF, ENOENT, EPERM};
+use nix::libc::{EBADF, EEXIST, ENOENT, EPERM};
 use pasc_host::guard::Damaged;
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::io;
 use std::mem::{replace, take};
@@ -89,6 +90,7 @@ pub(crate) struct Poller {
     waker: Arc<Waker>,
     reads: VecDeque<Source>,
     writes: Vec<Source>,
+    has_lost_socket: Cell<bool>,
 }
 
 impl Poller {
@@ -99,6 +101,7 @@ impl Poller {
             poll,
             reads: VecDeque::new(),
             writes: Vec::new(),
+            has_lost_socket: Cell::new(false),
         })
     }
 
@@ -109,7 +112,21 @@ impl Poller {
 
     pub(crate) fn watch(&self, socket: &mut impl event::Source, source: Source) -> io::Result<()> {
         let registry = self.poll.registry();
-        registry.register(socket, source.token(), source.interest())
+        let watched = registry.register(socket, source.token(), source.interest());
+        let error = watched.as_ref().err().and_then(io::Error::raw_os_error);
+        if let Some(EBADF | EEXIST | EPERM) = error {
+            self.has_lost_socket.set(true);
+        }
+        watched
+    }
+
+    /// Fails once the system has refused a descriptor as not that of a new socket. The real one is then still open, and its
+    /// other side would wait forever.
+    pub(crate) fn check(&self) -> Result<(), Damaged> {
+        match self.has_lost_socket.get() {
+            true => Err(Damaged("the descriptor of a socket")),
+            false => Ok(()),
+        }
     }
 
     /// Makes the next wait report whether a watched socket is ready, even if an earlier one has.

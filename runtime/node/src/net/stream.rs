@@ -54,7 +54,9 @@ mod counted {
         Ok(setsockopt(socket, sockopt::TcpUserTimeout, &time)?)
     }
 
-    /// How many bytes were written, read twice from where the kernel has stored it.
+    /// How many bytes were written, read twice from where the kernel has stored it. It is inlined because a damaged pointer to
+    /// the result would leave both counts as they were.
+    #[inline(always)]
     #[allow(unsafe_code, reason = "nix reads the number only once")]
     pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<[usize; 2]> {
         // SAFETY: zeros are a header without an address or control data.

@@ -198,6 +198,7 @@ impl Node {
     }
 
     fn turn(&mut self, events: &Events, buffer: &mut [u8]) -> Result<(), Halt> {
+        self.network.poller.check()?;
         self.clients.begin_turn();
         self.follow_wall_clock()?;
         self.tick()?;
