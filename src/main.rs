@@ -96,6 +96,8 @@ enum Command {
     Up(node::up::UpArgs),
     /// Send a message to a running process and print the answer
     Send(node::send::SendArgs),
+    /// Add a member to a replicated service, or remove one
+    Members(node::members::MembersArgs),
     /// Show the current status of a running cluster and exit
     Status(node::status::StatusArgs),
     /// Measure how fast a running cluster answers, and check that the answers are correct
@@ -182,6 +184,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Node(args) => node::node(args),
         Command::Up(args) => node::up::up(args),
         Command::Send(args) => node::send::send(args),
+        Command::Members(args) => node::members::members(args),
         Command::Status(args) => node::status::status(args),
         Command::Bench(args) => node::bench::bench(args),
         Command::Watch(args) => node::status::watch(args),

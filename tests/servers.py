@@ -32,6 +32,7 @@ SHORT = {
         f"{SIMPLEKV}/compare.py --each 100 --seed 1",
         f"{SIMPLEKV}/complexity.py",
     ],
+    "services": ["tests/services.py counter growth"],
     "metrics": ["tests/metrics.py"],
 }
 SIDE_BY_SIDE = 4
@@ -40,6 +41,7 @@ SIDE_BY_SIDE = 4
 LONG = {
     "suites": [f"{ZOOKEEPER}/kazoo_suite.py --attempts 3", f"{SIMPLEKV}/redis_suite.py target/tools/redis"],
     "damage": ["tests/disks.py --rounds 40 --seed 2"],
+    "replicated": ["tests/services.py --rounds 3 --entries 500000"],
     "queues": [f"{SIMPLEKV}/queues.py"],
     "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
     "zookeeper": [

@@ -2,7 +2,7 @@
 
 use super::builtin::{self, is_builtin};
 use super::sources::check_ending;
-use super::{Build, directory, program};
+use super::{Build, directory, program, service};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
@@ -102,6 +102,7 @@ pub(crate) fn load(
         Some(Value::Boolean(false)) => Build::Unoptimised,
         Some(_) => return Err(invalid(format!("`{OPTIMISE}` is `true` or `false`"))),
     };
+    let replicated = service::expand(&mut table).map_err(invalid)?;
     let (mut config, additions) = cluster_file::parse_all(table).map_err(invalid)?;
     config.check().map_err(invalid)?;
     let programs = config.process.iter().map(|kind| {
@@ -111,7 +112,10 @@ pub(crate) fn load(
                 .map_err(|error| invalid(format!("{}: {error}", kind.program)))?;
         }
         check_ending(program, &["pasc", "pascb"])?;
-        program::runnable(program, build)
+        match replicated.contains(&kind.name) {
+            true => service::build(program, build),
+            false => program::runnable(program, build),
+        }
     });
     let programs = programs.collect::<Result<Vec<_>, _>>()?;
     let members = Members::new(&config.process, &programs.iter().collect::<Vec<_>>());

@@ -5,6 +5,7 @@ pub(crate) mod cluster;
 mod directory;
 pub(crate) mod folders;
 mod program;
+mod service;
 pub(crate) mod sources;
 pub(crate) mod unloaded;
 

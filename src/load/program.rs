@@ -119,10 +119,6 @@ fn source_beside(path: &Path, program: &Program) -> Result<SourceFile, Failed> {
 }
 
 fn program_and_source(path: &Path, build: Build) -> Result<(Program, Option<SourceFile>), Failed> {
-    let compile = match build {
-        Build::Optimised => pasc_lang::compile,
-        Build::Unoptimised => pasc_lang::compile_unoptimised,
-    };
     match load(path)? {
         Loaded::Built(_) if build == Build::Unoptimised => Err(Failed::usage(format!(
             "{}: this program is already compiled; use its source, or a file that \
@@ -133,15 +129,27 @@ fn program_and_source(path: &Path, build: Build) -> Result<(Program, Option<Sour
             intact(&program, path)?;
             Ok((*program, None))
         }
-        Loaded::Source(source) => match compile(&source) {
-            Ok(compiled) => {
-                show(&compiled.warnings, &source);
-                intact(&compiled.program, path)?;
-                Ok((compiled.program, Some(source)))
-            }
-            Err(diagnostics) => Err(refused(&diagnostics, &source)),
-        },
+        Loaded::Source(source) => compiled(path, source, build, true),
     }
+}
+
+/// Compiles a source, which comes back with its program.
+pub(super) fn compiled(
+    path: &Path,
+    source: SourceFile,
+    build: Build,
+    shows_warnings: bool,
+) -> Result<(Program, Option<SourceFile>), Failed> {
+    let compiled = match build {
+        Build::Optimised => pasc_lang::compile(&source),
+        Build::Unoptimised => pasc_lang::compile_unoptimised(&source),
+    };
+    let compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    if shows_warnings {
+        show(&compiled.warnings, &source);
+    }
+    intact(&compiled.program, path)?;
+    Ok((compiled.program, Some(source)))
 }
 
 /// Refuses a program that is not the one that both compilations gave.

@@ -4,6 +4,7 @@ pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod cert;
 mod logging;
+pub(crate) mod members;
 pub(crate) mod send;
 pub(crate) mod serve;
 pub(crate) mod status;

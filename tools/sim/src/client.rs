@@ -8,6 +8,7 @@ use crate::cluster::template::{Path, Received};
 use crate::cluster::{ClientsOf, Cluster, OperationOf};
 use crate::config::{Ask, Draw, Meaning};
 use crate::random::Random;
+use pasc_host::replica::calls::{Answer, Call, Outcome};
 use pasc_vm::frame::Frame;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, VecDeque};
@@ -270,14 +271,55 @@ impl Client {
             self.number += 1;
             let address = &cluster.members[to].address;
             let own = &clients.addresses[self.index];
+            if !cluster.kind_of(to).is_replicated {
+                let frame = template.frame(&open.body, self.number, own, address)?;
+                self.sends.push((to, frame));
+                continue;
+            }
+            // Like a client over HTTP, it gives each write an idempotency key.
+            let is_read = clients.operations[open.operation].written.kind == Meaning::Read;
+            let call = Call {
+                id: self.seq,
+                version: 0,
+                caller: own.clone(),
+                key: if is_read {
+                    Vec::new()
+                } else {
+                    self.seq.to_string().into()
+                },
+                checksum: 0,
+                fingerprint: template.fingerprint,
+                body: open.body.clone(),
+            };
             self.sends
-                .push((to, template.frame(&open.body, self.number, own, address)?));
+                .push((to, call.to_frame(own, &format!("{address}-gateway"))?));
         }
         Ok(())
     }
 
     /// Takes a frame. If that completes the open operation, returns its place in the history.
     pub(crate) fn receive(
+        &mut self,
+        cluster: &Cluster,
+        history: &mut [Done],
+        frame: &Frame,
+        now: u64,
+    ) -> Option<usize> {
+        let Some(answer) = Answer::of(frame) else {
+            return self.receive_reply(cluster, history, frame, now);
+        };
+        let reply = Frame {
+            fingerprint: answer.fingerprint,
+            body: answer.body,
+            ..*frame
+        };
+        match answer.id == self.seq && answer.outcome == Outcome::Replied {
+            true => self.receive_reply(cluster, history, &reply, now),
+            false => None,
+        }
+    }
+
+    fn receive_reply(
         &mut self,
         cluster: &Cluster,
         history: &mut [Done],

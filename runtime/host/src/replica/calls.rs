@@ -34,7 +34,7 @@ pub const MAILBOX: u64 = 2;
 pub struct Call {
     /// Comes back with the answer. Not 0.
     pub id: u64,
-    /// The [`Version::id`] whose types the body has. The built-in calls ignore it.
+    /// The [`Version::id`] whose types the body has, or 0 for any. The built-in calls ignore it.
     pub version: u64,
     /// The handler's `sender`. An anonymous one begins with `~`.
     pub caller: String,
@@ -105,12 +105,16 @@ pub struct Answer<'f> {
 impl Answer<'_> {
     /// Reads a frame, if it is an intact answer.
     pub fn parse(frame: &[u8]) -> Option<Answer<'_>> {
+        Answer::of(&Frame::parse(frame).ok()?)
+    }
+
+    /// The same for a frame that has been taken apart.
+    pub fn of<'f>(frame: &Frame<'f>) -> Option<Answer<'f>> {
         use Outcome::*;
         const ALL: [Outcome; 9] = [
             Replied, Silent, Unhandled, Failed, Refused, KeyReused, Outdated, Busy, Full,
         ];
-        let frame = Frame::parse(frame).ok();
-        let mut body = Reader(frame.filter(|it| it.fingerprint == *ANSWER)?.body);
+        let mut body = Reader((frame.fingerprint == *ANSWER).then_some(frame.body)?);
         Some(Answer {
             id: body.int()?,
             version: body.int()?,

@@ -24,6 +24,9 @@ use std::hint::black_box;
 
 /// The module's address for this file.
 const OWN: &str = "#replica";
+/// Its address for the member's gateway, and how the real one ends.
+const OWN_GATEWAY: &str = "#gateway";
+const GATEWAY: &str = "-gateway";
 /// How many timers fire before one entry of the log. The others wait for the next one.
 const MOST_TIMERS: usize = 1_000;
 /// Further outcomes for `PascRan`: a read would change the state, or must wait for a timer.
@@ -224,7 +227,7 @@ impl Replica {
         let Ok(frame) = Frame::parse(bytes) else {
             return Ok(false);
         };
-        let is_from_gateway = frame.sender.strip_suffix("-gateway") == Some(&names.address);
+        let is_from_gateway = frame.sender.strip_suffix(GATEWAY) == Some(&names.address);
         let is_from_node = frame.sender == HOST && names.from_node.contains(&frame.fingerprint);
         if !is_from_gateway && !is_from_node || frame.destination != names.address {
             return Ok(false);
@@ -343,12 +346,14 @@ impl Turn<'_> {
     fn emit(&mut self, output: &[u8]) -> Result<(), Stop> {
         self.replica.sent += 1;
         let frame = derive(output, |frame| {
+            let gateway =
+                (frame.destination == OWN_GATEWAY).then(|| self.names().address.clone() + GATEWAY);
             let header = Header {
                 fingerprint: frame.fingerprint,
                 incarnation: 0,
                 number: self.replica.sent,
                 sender: self.names().address.as_bytes(),
-                destination: frame.destination.as_bytes(),
+                destination: gateway.as_deref().unwrap_or(frame.destination).as_bytes(),
             };
             frame::build(&header, frame.body).ok()
         })?;

@@ -31,6 +31,8 @@ pub struct KindOf {
     pub program: Program,
     /// The same for the probed machine.
     pub probed: probed::Program,
+    /// Whether its processes are the members of a replicated service.
+    pub(crate) is_replicated: bool,
     /// The build that every step is compared with.
     pub(crate) unoptimised: Option<Program>,
     /// The mode.

@@ -73,7 +73,9 @@ impl Cluster {
             .map(|(index, handler)| (HandlerId(index as u32), handler.name.clone()));
         let faults = &self.config.faults;
         let named = |names: &[String]| names.contains(&kind.name);
+        let is_replicated = pasc_host::replica::is_replicated(&program);
         self.kinds.push(KindOf {
+            is_replicated,
             name: kind.name.clone(),
             probed,
             unoptimised: None,
@@ -83,9 +85,10 @@ impl Cluster {
             anew: kind.anew,
             defer_volatile: kind.defer_volatile,
             takes: kind.takes.0,
-            asc: kind.asc && faults.asc_in.as_deref().is_none_or(named),
+            // One input of a service runs many handlers, and the machine for faults takes only one.
+            asc: kind.asc && !is_replicated && faults.asc_in.as_deref().is_none_or(named),
             corrupt: named(&faults.corrupt_in),
-            starts: pasc_traces::jsonl::starts(&program),
+            starts: !is_replicated && pasc_traces::jsonl::starts(&program),
             invariants: invariants.collect(),
             control: Control::of(&program),
             copies: CopyMessages::of(&program),

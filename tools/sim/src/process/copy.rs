@@ -51,6 +51,7 @@ impl Process<'_> {
         self.disk = Disk::new(&self.options.own_address, &snapshot)?;
         self.ordinal = machine.last_input().0;
         self.body = Body::Shipped(machine);
+        self.replica = None;
         self.wary |= is_touched;
         self.timers.clear();
         Ok(())

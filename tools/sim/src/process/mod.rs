@@ -14,6 +14,7 @@ use machine::{End, Probed, of_copies, recover};
 use pasc_compare::{Builds, Comparison, Skip, Step, Verdict};
 use pasc_host::compact::reseed;
 use pasc_host::machine::Machine;
+use pasc_host::replica::Replica;
 use pasc_host::timers::Timers;
 use pasc_inject::catch_quietly;
 use pasc_vm::process::{Batch, Input, Options};
@@ -46,6 +47,8 @@ pub(crate) struct Process<'c> {
     program: Verified<'c>,
     options: Options,
     body: Body,
+    /// If it is a member of a replicated service, what its host keeps. It is made anew with each machine.
+    replica: Option<Box<Replica>>,
     /// Both builds of the program, if they are compared.
     builds: Option<Builds<'c>>,
     comparison: Option<Comparison<'c>>,
@@ -103,6 +106,7 @@ impl<'c> Process<'c> {
             program,
             options: options.sealed(),
             body: Body::Down,
+            replica: None,
             builds,
             comparison: None,
             verdicts: Vec::new(),
@@ -192,7 +196,9 @@ impl<'c> Process<'c> {
     /// The orders of all timers that are set.
     pub(crate) fn armed_timers(&mut self) -> Vec<u8> {
         match &mut self.body {
-            Body::Shipped(shipped) => shipped.armed_timers().unwrap_or_default(),
+            Body::Shipped(shipped) if !self.kind.is_replicated => {
+                shipped.armed_timers().unwrap_or_default()
+            }
             _ => Vec::new(),
         }
     }
@@ -247,7 +253,7 @@ impl<'c> Process<'c> {
     /// The time of the last input that it remembers.
     pub(crate) fn last_time(&mut self) -> u64 {
         match &mut self.body {
-            Body::Shipped(shipped) => shipped.last_input().1,
+            Body::Shipped(shipped) if !self.kind.is_replicated => shipped.last_input().1,
             _ => 0,
         }
     }
@@ -255,6 +261,7 @@ impl<'c> Process<'c> {
     /// It goes down.
     pub(crate) fn end(&mut self, now: u64) {
         self.body = Body::Down;
+        self.replica = None;
         self.life += 1;
         self.ended.push(now);
         self.timers.clear();
@@ -304,6 +311,10 @@ impl<'c> Process<'c> {
         given.clear();
         self.ordinal += 1;
         self.handled += 1;
+        if self.kind.is_replicated {
+            let end = catch_quietly(|| self.handle_as_replica(frame, given));
+            return (end.unwrap_or_else(crashed), None);
+        }
         let input = Input::new(self.ordinal, local, frame);
         if let Some(comparison) = &mut self.comparison {
             // Two equal copies show that an earlier fault has left nothing in the state.
@@ -326,6 +337,24 @@ impl<'c> Process<'c> {
             Body::Probed(_) => (self.handle_probed(&input, given), None),
             Body::Down => (End::Stopped("it is down".to_owned()), None),
         }
+    }
+
+    fn handle_as_replica(&mut self, frame: &[u8], given: &mut Batch) -> End {
+        let origin = self.replica.is_none().then(|| self.origin());
+        let Body::Shipped(machine) = &mut self.body else {
+            return End::Stopped("it is down".to_owned());
+        };
+        if let Some(origin) = origin {
+            match Replica::new(machine, &origin) {
+                Ok(replica) => self.replica = Some(replica.into()),
+                Err(why) => return End::Stopped(why),
+            }
+        }
+        let end = self
+            .replica
+            .as_mut()
+            .map(|it| it.handle(machine, frame, given));
+        end.map_or_else(crashed, End::from)
     }
 
     /// A message after one with a fault.

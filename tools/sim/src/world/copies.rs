@@ -140,16 +140,22 @@ impl World<'_> {
         member: usize,
         request: &CopyRequest,
     ) -> Result<Result<Shipment, CopyFailure>, String> {
-        let (source, input) = match self.find_source(member, request) {
-            Ok(found) => found,
+        // A replicated service switches versions by copying its own state.
+        let is_switch = self.cluster.kind_of(member).is_replicated
+            && request.source == self.cluster.address(member);
+        let source = match self.find_source(member, request) {
+            _ if is_switch => member,
+            Ok((source, input)) => {
+                self.given.clear();
+                self.handle_from_host(source, &input)?;
+                let verdict = (self.cluster.kind_of(source).copies).verdict(&self.given.frames);
+                if let Err(problem) = verdict {
+                    return Ok(Err(problem.into()));
+                }
+                source
+            }
             Err(failure) => return Ok(Err(failure)),
         };
-        self.given.clear();
-        self.handle_from_host(source, &input)?;
-        let verdict = (self.cluster.kind_of(source).copies).verdict(&self.given.frames);
-        if let Err(problem) = verdict {
-            return Ok(Err(problem.into()));
-        }
         let Some(snapshot) = self.hosts[source].image() else {
             return Ok(Err("its node has stopped".into()));
         };

@@ -14,6 +14,7 @@ use pasc_host::batch::Entry;
 use pasc_host::commit::GroupCommit;
 use pasc_host::deferred::Deferred;
 use pasc_host::timers::Timers;
+use pasc_vm::record::needs_sync;
 use std::collections::BTreeMap;
 use std::mem::take;
 
@@ -54,7 +55,9 @@ impl World<'_> {
     pub(super) fn commit_in_group(&mut self, member: usize) -> Result<(), String> {
         let home = self.homes[member];
         let durability = self.cluster.kind_of(member).durability;
-        if durability != Durability::None {
+        if self.cluster.kind_of(member).is_replicated {
+            self.add_records(member, durability)?;
+        } else if durability != Durability::None {
             self.add_record(member, durability)?;
         }
         let ready = self.handled_at(member);
@@ -84,6 +87,26 @@ impl World<'_> {
         }
         self.given.frames = outputs;
         self.flush(home);
+        Ok(())
+    }
+
+    /// Takes the records of all handlers that one input of a replicated service has run. They reach the disk together.
+    fn add_records(&mut self, member: usize, durability: Durability) -> Result<(), String> {
+        let records: Vec<&[u8]> = frames(&self.given.records).collect();
+        let Some(record) = records.iter().find(|it| needs_sync(it)).or(records.first()) else {
+            return Ok(());
+        };
+        let node = self.homes[member];
+        let group = &mut self.nodes[usize::from(node)].group;
+        group.bytes += self.given.records.len();
+        let takes = 1 + u64::from(group.commit.is_syncing());
+        let written = self.hosts[member]
+            .disk
+            .write_batch(&records, group.synced, takes);
+        written.map_err(|error| error.to_string())?;
+        self.hosts[member].snapshot(group.synced)?;
+        let record = record.to_vec();
+        self.note_record(node, &record, durability);
         Ok(())
     }
 
@@ -123,13 +146,21 @@ impl World<'_> {
             written.map_err(|error| error.to_string())?;
             self.hosts[of].snapshot(*synced)?;
         }
+        let record = take(&mut self.given.records);
+        self.note_record(node, &record, durability);
+        self.given.records = record;
+        Ok(())
+    }
+
+    /// Tells the group commit of a record, and releases the outputs that need not wait for it.
+    fn note_record(&mut self, node: u16, record: &[u8], durability: Durability) {
+        let commit = &mut self.nodes[usize::from(node)].group.commit;
         let before = commit.deadline();
         let earlier = commit.add_record(record, durability, self.time);
         if let (None, Some(deadline)) = (before, commit.deadline()) {
             self.queue.push(deadline, Event::Flush { node });
         }
         self.release(earlier);
-        Ok(())
     }
 
     /// Syncs what the node of a process has written so far, and returns the number of that batch.

@@ -198,7 +198,8 @@ impl<'c> World<'c> {
                 .iter()
                 .map(|clock| node::Node::new(*clock, cluster.config.nodes.bootstrap))
                 .collect(),
-            has_whole_nodes: schedule.needs_whole_nodes(cluster),
+            has_whole_nodes: schedule.needs_whole_nodes(cluster)
+                || cluster.kinds.iter().any(|kind| kind.is_replicated),
             outages: BTreeMap::new(),
             restores: BTreeMap::new(),
             incidents: disks::draw(cluster, seed, schedule.total().into()),

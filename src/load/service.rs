@@ -1,0 +1,166 @@
+//! Turns a `[[process]]` with `replicated = true` into the three processes of each member, and builds its program for that.
+
+use super::builtin;
+use super::program::{self, Build, Loaded};
+use pasc_console::exit::{Code, Failed};
+use pasc_host::replica;
+use pasc_lang::SourceFile;
+use pasc_vm::Program;
+use std::path::Path;
+use toml::{Table, Value, toml};
+
+const KEY: &str = "replicated";
+/// The module that joins the program, and the one that it uses.
+const MODULES: [&str; 2] = ["pasc_service.pasc", "pasc_calls.pasc"];
+/// With the member's number and `-gateway`, a name must still be an address.
+const MOST_NAME_BYTES: usize = 50;
+
+/// Expands the replicated processes of a cluster file, and returns their names. The error is a sentence.
+pub(super) fn expand(table: &mut Table) -> Result<Vec<String>, String> {
+    let Some(Value::Array(kinds)) = table.get_mut("process") else {
+        return Ok(Vec::new());
+    };
+    let (mut names, mut companions) = (Vec::new(), Vec::new());
+    for kind in kinds.iter_mut().filter_map(Value::as_table_mut) {
+        match kind.remove(KEY) {
+            None | Some(Value::Boolean(false)) => continue,
+            Some(Value::Boolean(true)) => {}
+            Some(_) => return Err(format!("`{KEY}` is `true` or `false`")),
+        }
+        let name = kind
+            .get("name")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+            .to_owned();
+        check(&name, kind).map_err(|error| format!("{name}: {error}"))?;
+        let count = kind.get("count").cloned().unwrap_or(1.into());
+        // With several members, a decision proves that the log has reached the disks. A single one has to wait for its own.
+        let durability = if count == 1.into() { "synced" } else { "early" };
+        let node = kind.entry("node").or_insert("n{n}".into()).clone();
+        kind.extend(toml! {
+            address = (format!("{name}{{n}}"))
+            durability = durability
+        });
+        companions.extend(companions_of(&name, count, node));
+        names.push(name);
+    }
+    if names.is_empty() {
+        return Ok(names);
+    }
+    // A table with the name of a companion only changes its settings.
+    let mut expanded = toml! { process = companions };
+    pasc_host::cluster_file::merge::merge(
+        &mut expanded,
+        toml! { process = (std::mem::take(kinds)) },
+    );
+    if let Some(Value::Array(all)) = expanded.remove("process") {
+        *kinds = all;
+    }
+    Ok(names)
+}
+
+fn check(name: &str, kind: &Table) -> Result<(), String> {
+    if !name.ends_with(|last: char| !last.is_ascii_digit()) || name.len() > MOST_NAME_BYTES {
+        return Err(format!(
+            "the name of a replicated process has up to {MOST_NAME_BYTES} bytes, and must not end with a digit"
+        ));
+    }
+    let fixed = ["address", "durability", "defer_volatile", "anew", "numbers"];
+    if let Some(key) = fixed.iter().find(|key| kind.contains_key(**key)) {
+        return Err(format!("a replicated process cannot have `{key}`"));
+    }
+    if kind.contains_key("secrets") {
+        return Err("a replicated process cannot have `secrets`, because its parameters are saved in the log".to_owned());
+    }
+    let params = kind
+        .get("params")
+        .and_then(Value::as_table)
+        .into_iter()
+        .flatten();
+    let is_personal = |value: &Value| {
+        ["{n}", "{n+", "/others\""]
+            .iter()
+            .any(|it| value.to_string().contains(it))
+    };
+    match params.into_iter().find(|(_, value)| is_personal(value)) {
+        Some((param, _)) => Err(format!(
+            "the parameter `{param}` must be the same on all members"
+        )),
+        None => Ok(()),
+    }
+}
+
+/// The Paxos servers and the gateways.
+fn companions_of(name: &str, count: Value, node: Value) -> [Table; 2] {
+    let (servers, gateway) = (format!("{name}-paxos"), format!("{name}{{n}}-gateway"));
+    let params = toml! {
+        id = "{n}"
+        members = [(format!("@{servers}"))]
+        store = (gateway.clone())
+        interval = 1
+        linger = 0
+        lease = 0
+    };
+    [
+        toml! {
+            name = servers
+            program = "builtin:paxos/service/server.pasc"
+            count = (count.clone())
+            address = (format!("{name}{{n}}-paxos"))
+            node = (node.clone())
+            params = params
+        },
+        toml! {
+            name = (format!("{name}-gateway"))
+            program = "builtin:paxos/service/gateway.pasc"
+            count = count
+            address = gateway
+            node = node
+            durability = "none"
+        },
+    ]
+}
+
+/// Checks that a program can be replicated, and compiles it together with the service's module.
+pub(super) fn build(path: &Path, build: Build) -> Result<Program, Failed> {
+    let Loaded::Source(source) = program::load(path)? else {
+        let text = "a replicated process needs the source of its program, not a built one";
+        return Err(Failed::usage(format!("{}: {text}", path.display())));
+    };
+    let (ordinary, _) = program::compiled(path, source.clone(), build, true)?;
+    let refusals = replica::refusals(&ordinary)
+        .into_iter()
+        .map(|(position, why)| {
+            let (debug, byte) = (
+                &ordinary.debug,
+                ordinary.debug.span_at(position).map_or(0, |span| span.0),
+            );
+            let (line, _) = debug.line_and_column(byte);
+            format!(
+                "{}:{line}: {why}\n   | {}",
+                debug.file_at(byte),
+                debug.line_at(byte).trim()
+            )
+        });
+    let refusals: Vec<String> = refusals.collect();
+    if !refusals.is_empty() {
+        return Err(Failed::new(Code::Found, refusals.join("\n")));
+    }
+    let joined = || with_modules(path, std::hint::black_box(&source));
+    let joined = joined()?.read_again(&joined()?);
+    Ok(program::compiled(path, joined, build, false)?.0)
+}
+
+/// The `use` goes to the end, so that all lines keep their numbers.
+fn with_modules(path: &Path, source: &SourceFile) -> Result<SourceFile, Failed> {
+    let mut modules = source.modules.clone();
+    for name in MODULES {
+        let text = builtin::text(format!("builtin:paxos/service/{name}").as_ref());
+        modules.push(SourceFile::new(
+            name,
+            text.map_err(|error| Failed::in_file(path, error))?,
+        ));
+    }
+    let text = format!("{}\nuse \"./{}\"\n", source.text, MODULES[0]);
+    Ok(SourceFile::new(&source.name, text).with_modules(modules))
+}

@@ -1,0 +1,136 @@
+//! `pasc members`: adds a member to a replicated service, or removes one, while the others keep running.
+
+use crate::load::cluster;
+use clap::{Args, Subcommand, value_parser};
+use pasc_cluster::Plan;
+use pasc_cluster::remote::{Session, from_json};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::say;
+use pasc_host::Span;
+use pasc_host::config::check_socket;
+use pasc_host::members::Member;
+use pasc_host::replica::is_replicated;
+use pasc_vm::frame::Frame;
+use serde_json::json;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+const EXAMPLES: &str = "\
+Examples:
+  Start a fourth member with `--id 4` and itself at the end of `--members`, then add it:
+    pasc members counter-data/cluster.toml add 4 host4:18080
+
+  Remove the second member, then stop it:
+    pasc members counter-data/cluster.toml remove 2";
+
+const PATIENCE: Duration = Duration::from_secs(2);
+const PAUSE: Duration = Duration::from_millis(100);
+/// How the answers of a gateway begin that are worth another attempt.
+const PENDING: &str = "waiting";
+
+#[derive(Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct MembersArgs {
+    /// The cluster file of a member that stays
+    cluster: PathBuf,
+    #[command(subcommand)]
+    change: Change,
+    /// How long to keep trying
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = Span::parse, global = true)]
+    wait: Span,
+}
+
+#[derive(Subcommand)]
+enum Change {
+    /// Add a member that is running
+    Add {
+        /// Its number, as in `--id`
+        #[arg(value_parser = value_parser!(u8).range(1..))]
+        number: u8,
+        /// The address at which the other nodes reach it
+        #[arg(value_name = "HOST:PORT")]
+        address: String,
+    },
+    /// Remove a member
+    Remove {
+        /// Its number, as in `--id`
+        #[arg(value_parser = value_parser!(u8).range(1..))]
+        number: u8,
+    },
+}
+
+/// Asks the gateways in turn, until one has seen the change.
+pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
+    let plan = cluster::plan(&args.cluster, &[])?;
+    let (number, message, done) = match &args.change {
+        Change::Add { number, address } => {
+            check_socket(address).map_err(Failed::usage)?;
+            let body = json!({"member": number, "place": address});
+            (
+                *number,
+                json!({"type": "Join", "body": body}),
+                "is a member",
+            )
+        }
+        Change::Remove { number } => {
+            let body = json!({"member": number});
+            (
+                *number,
+                json!({"type": "Leave", "body": body}),
+                "is no member",
+            )
+        }
+    };
+    let all = &plan.members.all;
+    let services = all
+        .iter()
+        .filter(|it| is_replicated(&plan.programs[it.kind]));
+    let others = services.filter(|it| it.number != u32::from(number));
+    let gateway_of = |service: &Member| {
+        all.iter()
+            .find(|it| it.address == format!("{}-gateway", service.address))
+    };
+    let gateways: Vec<&Member> = others.filter_map(gateway_of).collect();
+    if gateways.is_empty() {
+        return Err(plan.error("it has no other member of a replicated service"));
+    }
+    let until = Instant::now() + Duration::from_micros(args.wait.0);
+    let mut last = "no member answers".to_owned();
+    for gateway in gateways
+        .iter()
+        .cycle()
+        .take_while(|_| Instant::now() < until)
+    {
+        match ask(&plan, gateway, &message.to_string())? {
+            Some(result) if result == "ok" => {
+                say(format!("n{number} {done}"));
+                return Ok(Code::Done);
+            }
+            Some(result) if !result.starts_with(PENDING) => return Err(Failed::usage(result)),
+            result => last = result.unwrap_or(last),
+        }
+        std::thread::sleep(PAUSE);
+    }
+    Err(Failed::new(
+        Code::Undecided,
+        format!("not done after {}: {last}", args.wait),
+    ))
+}
+
+/// The answer of a gateway, unless it cannot be reached.
+fn ask(plan: &Plan, gateway: &Member, message: &str) -> Result<Option<String>, Failed> {
+    let frame = from_json(
+        &plan.programs[gateway.kind],
+        ["pasc-members", &gateway.address],
+        message,
+    )?;
+    let answer = plan.endpoint(gateway.node).ok().and_then(|endpoint| {
+        let mut session = Session::open(&endpoint, PATIENCE).ok()?;
+        session.send(&frame).ok()?;
+        session.receive(Instant::now() + PATIENCE).ok()
+    });
+    let text = |answer: Vec<u8>| {
+        String::from_utf8(Frame::parse(&answer).ok()?.body.get(4..)?.to_vec()).ok()
+    };
+    Ok(answer.and_then(text))
+}
