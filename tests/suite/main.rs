@@ -37,6 +37,7 @@ mod readme;
 mod released;
 mod run;
 mod servers;
+mod service;
 mod sim;
 mod sim_outages;
 mod sim_small;

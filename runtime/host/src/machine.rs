@@ -110,8 +110,14 @@ impl Machine {
         each!(Machine, self, process => process.digest())
     }
 
+    /// Changes the limits. What the state already uses stays within them.
     pub(crate) fn set_limits(&mut self, limits: &Limits) {
-        each!(Machine, self, process => process.set_limits(limits));
+        /// The word of the state that says where the memory in use ends.
+        const TOP: usize = 4;
+        let copies = each!(Machine, self, process => process.copies());
+        let used = copies.iter().filter_map(|copy| copy.get(TOP)).max();
+        let state_words = limits.state_words.max(used.copied().unwrap_or(0));
+        each!(Machine, self, process => process.set_limits(&Limits { state_words, ..*limits }));
     }
 
     pub(crate) fn program(&self) -> &Program {

@@ -105,6 +105,9 @@ fn swaps_sums_and_appends_have_their_meaning() {
         Verdict::Not,
         "it was added twice"
     );
+    let zero = |at| done(1, Meaning::Read, "", (at, Some(at + 1)), Some("0"));
+    assert_eq!(verdict(&[zero(0), add(5, "3")]), Verdict::Linearizable);
+    assert_eq!(verdict(&[add(0, "3"), zero(5)]), Verdict::Not);
     let append = |value, at| done(0, Meaning::Append, value, (at, Some(at + 1)), None);
     assert_eq!(
         verdict(&[append("1,", 0), append("2,", 5), read("1,2,")]),

@@ -198,7 +198,21 @@ pub(crate) fn judge_within(history: &[&Done], left: &mut u64) -> Verdict {
     let operations: Vec<Operation> = history.iter().map(|done| Operation::new(done)).collect();
     let mut events = Events::new(&history);
     let mut unexplained = operations.iter().filter(|of| of.is_answered).count();
-    let mut held = Value::new("");
+    // A counter may start at 0 instead of without a value.
+    let is_counter = history
+        .iter()
+        .all(|done| matches!(done.kind, Meaning::Read | Meaning::Add));
+    let shows_zero = history
+        .iter()
+        .any(|done| done.result.as_deref() == Some("0"));
+    let shows_nothing = history
+        .iter()
+        .any(|done| done.kind == Meaning::Read && done.result.is_none());
+    let mut held = Value::new(if is_counter && shows_zero && !shows_nothing {
+        "0"
+    } else {
+        ""
+    });
     // Which operations are in the order so far: the sum of a random number for each.
     let mut chosen = 0_u128;
     let number = |index: usize| {
