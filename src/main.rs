@@ -62,7 +62,7 @@ enum Command {
     /// Show in your terminal what a flipped bit does to servers with and without protection
     #[cfg(feature = "demo")]
     Demo(demo::DemoArgs),
-    /// Run a built-in server for ZooKeeper or Redis clients
+    /// Serve a program over HTTP, or run a built-in server for ZooKeeper or Redis clients
     Serve(node::serve::ServeArgs),
     /// Create a project with a program, tests and a trace
     New(source::new::NewArgs),

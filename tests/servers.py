@@ -34,6 +34,7 @@ SHORT = {
     ],
     "services": ["tests/services.py counter growth"],
     "metrics": ["tests/metrics.py"],
+    "http": ["tests/http_service.py"],
 }
 SIDE_BY_SIDE = 4
 

@@ -51,6 +51,7 @@ pub(crate) fn plan(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
     }
     let mut plan = Plan::new(path, config, programs)?;
     plan.additions = additions;
+    plan.check_http()?;
     Ok(plan)
 }
 
@@ -183,6 +184,7 @@ fn resolve_paths(file: &Path, table: &mut Table) {
             "process" => &["program", "secrets"][..],
             "nodes" => &["directory"],
             "tls" | "port" => &Tls::PATHS,
+            "http" => &cluster_file::Http::PATHS,
             _ => continue,
         };
         let items = match value {

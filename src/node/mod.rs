@@ -16,7 +16,7 @@ use crate::cli::process::run_command;
 use crate::load::cluster;
 use clap::Args;
 use logging::LogForm;
-use pasc_cluster::{Plan, check_is_protected, restart, supervise};
+use pasc_cluster::{Plan, check_is_protected, restart, supervise_with};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::quoted;
 use pasc_host::config::Kind;
@@ -107,13 +107,15 @@ fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
             log_replay_command(kind, resident, directory);
         }
     }
+    let http = plan.http_port(node)?;
     let (mut setup, mut extras) = plan.setup(node, residents, args.metrics.as_deref())?;
     if !args.insecure {
         check_is_protected(&setup, &extras)?;
+        http.iter().try_for_each(|it| it.check_is_protected())?;
     }
     setup.record = args.record.clone();
     extras.restarts = restarts;
-    supervise(setup, extras)
+    supervise_with(setup, extras, http)
 }
 
 fn log_replay_command(kind: &Kind, Resident { origin, .. }: &Resident, directory: &Path) {

@@ -14,3 +14,5 @@ mod supervise;
 
 pub use plan::{Plan, check_is_local, check_is_protected};
 pub use supervise::supervise;
+#[doc(hidden)]
+pub use {plan::HttpPort, plan::check_exposed, supervise::supervise_with};

@@ -4,6 +4,7 @@
 //! recovers from disk.
 
 use crate::obstacles::{PORT_ADVICE, wait_for_address};
+use crate::plan::HttpPort;
 use crate::restart::{self, Cause};
 use pasc_console::exit::{Code, Failed};
 use pasc_node::memory::{self, Policy};
@@ -12,7 +13,17 @@ use std::io::ErrorKind;
 
 /// Starts a node and serves. Call [`restart::prepare`] first.
 pub fn supervise(setup: Setup, extras: Extras) -> Result<Code, Failed> {
+    supervise_with(setup, extras, None)
+}
+
+/// The same, with an HTTP server beside the node.
+pub fn supervise_with(
+    setup: Setup,
+    extras: Extras,
+    http: Option<HttpPort>,
+) -> Result<Code, Failed> {
     let ports = setup.ports.iter().map(|port| port.listen);
+    let ports = ports.chain(http.as_ref().map(|http| http.settings.listen));
     for address in ports.chain([setup.listen]).chain(extras.metrics) {
         wait_for_address(address, restart::has_restarted());
     }
@@ -29,6 +40,9 @@ pub fn supervise(setup: Setup, extras: Extras) -> Result<Code, Failed> {
     };
     if is_new && directory.exists() {
         log::info!("found no saved state; created {}", directory.display());
+    }
+    if let Some(http) = http {
+        serve_http(&mut node, http)?;
     }
     restart::watch(&node);
     match node.run() {
@@ -52,6 +66,30 @@ pub fn supervise(setup: Setup, extras: Extras) -> Result<Code, Failed> {
         }
         Err(error) => Err(failed(error)),
     }
+}
+
+fn serve_http(node: &mut Node, HttpPort { mut settings, tls }: HttpPort) -> Result<(), Failed> {
+    let tls = tls
+        .map(|tls| node.server_tls(tls))
+        .transpose()
+        .map_err(Failed::usage)?;
+    let scheme = if tls.is_some() { "https" } else { "http" };
+    let (service, address, listen) = (
+        settings.service.clone(),
+        settings.address.clone(),
+        settings.listen,
+    );
+    settings.on_corruption = |what| {
+        log::error!("corruption detected: {what}");
+        restart::after(Cause::Trap, true)
+    };
+    let server = pasc_http::Server::bind(settings, tls).map_err(Failed::io)?;
+    let listen = server.local_address().unwrap_or(listen);
+    let inlet = node.attach(&address, server.deliverer());
+    let started = server.start(move |frames| inlet.send(frames));
+    started.map_err(|error| Failed::io(format!("cannot start the HTTP server: {error}")))?;
+    log::info!("`{service}` listens on {scheme}://{listen}");
+    Ok(())
 }
 
 fn failed(failed: pasc_node::Failed) -> Failed {

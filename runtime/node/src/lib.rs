@@ -64,3 +64,5 @@ pub use setup::{
     Restarts, Scrubbing, Setup, TlsFiles,
 };
 pub use tls::{Certificate, Role, read_certificates};
+#[doc(hidden)]
+pub use tls::{ClientChain, ServerTls};

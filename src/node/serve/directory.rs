@@ -92,6 +92,12 @@ fn is_damaged(found: &[u8], expected: &str) -> bool {
     !has_keys || found != expected && found.ends_with(body)
 }
 
+/// The role that an earlier start has saved.
+pub(super) fn saved_role(data: &Path) -> Option<String> {
+    let text = crate::load::cluster::read_text(&data.join(FILE)).ok()?;
+    role(&text).map(str::to_owned)
+}
+
 fn role(cluster_file: &str) -> Option<&str> {
     cluster_file.lines().next()?.strip_prefix(HEADING)
 }

@@ -1,6 +1,6 @@
 //! Turns the options of `pasc serve`, and ZooKeeper's `zoo.cfg`, into a cluster file that extends a built-in one.
 
-use super::options::{MOST_NODES, ServeArgs, Server};
+use super::options::{Builtin, MOST_NODES, ServeArgs};
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::merge::merge;
 use pasc_host::config::check_socket;
@@ -22,32 +22,38 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    pub(super) fn from_options(args: &ServeArgs, data: &Path) -> Result<Layout, Failed> {
-        let count = args.members.len().max(args.nodes.unwrap_or(1).into());
-        let port = args.port.unwrap_or(match args.server {
-            Server::Zookeeper => 2181,
-            Server::Simplekv => 6379,
+    pub(super) fn from_options(
+        args: &ServeArgs,
+        server: Builtin,
+        data: &Path,
+    ) -> Result<Layout, Failed> {
+        let count = args.count();
+        let port = args.port.unwrap_or(match server {
+            Builtin::Zookeeper => 2181,
+            Builtin::Simplekv => 6379,
         });
         let node_port = node_port(args, port)?;
         let addresses = args.addresses(node_port)?;
         let mut layout = match args.id {
-            _ if count == 1 => Layout::single(args.server, node_port),
-            Some(id) => Layout::cluster(args.server, format!("member {id} of {count}"), [id]),
-            None => Layout::cluster(args.server, format!("{count} nodes"), 1..=count),
+            _ if count == 1 => Layout::single(server, node_port),
+            Some(id) => Layout::cluster(server, format!("member {id} of {count}"), [id]),
+            None => Layout::cluster(server, format!("{count} nodes"), 1..=count),
         };
         if count > 1 {
-            layout.set_count(args.server, count, node_port);
+            layout.set_count(server, count, node_port);
         }
         for (number, address) in (1..).zip(&addresses) {
             let node = match count {
-                1 => args.server.name().to_owned(),
+                1 => server.name().to_owned(),
                 _ => format!("n{number}"),
             };
             let listen = Table::from_iter([(node, address.as_str().into())]);
             layout.add(toml! { nodes = { listen = listen } });
         }
-        layout.add_client_port(args, port)?;
-        if args.server == Server::Zookeeper {
+        let mut table = layout.client_port(args, port)?;
+        table.extend(toml! { process = (server.process()) });
+        layout.add(toml! { port = [table] });
+        if server == Builtin::Zookeeper {
             let servers = server_lines(args, &addresses, port, node_port);
             layout.add(toml! {
                 [[process]]
@@ -55,28 +61,29 @@ impl Layout {
                 params = { servers = servers, data_dir = (absolute(data)?), reconfig_enabled = (args.reconfig) }
             });
         }
-        layout.add_security(args)
+        layout.add_security(args, server.process())
     }
 
     pub(super) fn from_zoo_cfg(args: &ServeArgs, zoo_cfg: &ZooCfg) -> Result<Layout, Failed> {
+        let server = Builtin::Zookeeper;
         let mut layout = match zoo_cfg.id() {
             Some(_) if args.node_port.is_some() => {
                 let text = "`--node-port` is not for an ensemble; its nodes use the first port of `server.N`";
                 return Err(Failed::usage(text));
             }
-            Some(id) => Layout::cluster(args.server, format!("member {id}"), [id]),
-            None => Layout::single(args.server, node_port(args, zoo_cfg.client_port())?),
+            Some(id) => Layout::cluster(server, format!("member {id}"), [id]),
+            None => Layout::single(server, node_port(args, zoo_cfg.client_port())?),
         };
         layout.add(zoo_cfg.tables());
-        layout.add_security(args)
+        layout.add_security(args, server.process())
     }
 
     /// A single node is named after its server, so that its directory cannot be mistaken for another's.
-    fn single(server: Server, node_port: u16) -> Layout {
+    fn single(server: Builtin, node_port: u16) -> Layout {
         let name = server.name();
         let base = match server {
-            Server::Zookeeper => "single",
-            Server::Simplekv => "cluster",
+            Builtin::Zookeeper => "single",
+            Builtin::Simplekv => "cluster",
         };
         Layout {
             role: format!("a single node of {name}"),
@@ -89,7 +96,7 @@ impl Layout {
         }
     }
 
-    fn cluster(server: Server, role: String, own: impl IntoIterator<Item: Display>) -> Layout {
+    fn cluster(server: Builtin, role: String, own: impl IntoIterator<Item: Display>) -> Layout {
         let name = server.name();
         Layout {
             role: format!("{role} of {name}"),
@@ -101,12 +108,12 @@ impl Layout {
         }
     }
 
-    fn add(&mut self, tables: Table) {
+    pub(super) fn add(&mut self, tables: Table) {
         merge(&mut self.cluster_file, tables);
     }
 
-    fn set_count(&mut self, server: Server, count: usize, node_port: u16) {
-        let replica = (server == Server::Zookeeper).then_some("replica");
+    fn set_count(&mut self, server: Builtin, count: usize, node_port: u16) {
+        let replica = (server == Builtin::Zookeeper).then_some("replica");
         for name in [server.process()].into_iter().chain(replica) {
             self.add(toml! {
                 nodes = { port = node_port }
@@ -115,7 +122,8 @@ impl Layout {
         }
     }
 
-    fn add_client_port(&mut self, args: &ServeArgs, port: u16) -> Result<(), Failed> {
+    /// The keys that `[[port]]` and `[http]` share.
+    pub(super) fn client_port(&self, args: &ServeArgs, port: u16) -> Result<Table, Failed> {
         let listen = SocketAddr::new(args.bind, port);
         if !args.insecure && args.tls.is_none() {
             pasc_cluster::check_is_local(listen)?;
@@ -125,10 +133,7 @@ impl Layout {
             listen.truncate(listen.len() - port.to_string().len());
             listen += &format!("{{n+{}}}", port - 1);
         }
-        let mut table = toml! {
-            listen = listen
-            process = (args.server.process())
-        };
+        let mut table = toml! { listen = listen };
         if args.client_tls {
             table.extend(toml! { tls = true });
         }
@@ -138,12 +143,15 @@ impl Layout {
         if let Some(file) = &args.client_authority {
             table.extend(toml! { authority = (absolute(file)?) });
         }
-        self.add(toml! { port = [table] });
-        Ok(())
+        Ok(table)
     }
 
     /// The cluster file names the files with keys and secrets, so that the other commands find them too.
-    fn add_security(mut self, args: &ServeArgs) -> Result<Layout, Failed> {
+    pub(super) fn add_security(
+        mut self,
+        args: &ServeArgs,
+        process: &str,
+    ) -> Result<Layout, Failed> {
         if let Some(directory) = &args.tls {
             self.add(toml! { tls = { directory = (absolute(directory)?) } });
         }
@@ -157,22 +165,20 @@ impl Layout {
         for (parameter, file) in files {
             if let Some(file) = file {
                 let secrets = Table::from_iter([(parameter.to_owned(), absolute(file)?)]);
-                self.add(
-                    toml! { process = [{ name = (args.server.process()), secrets = secrets }] },
-                );
+                self.add(toml! { process = [{ name = process, secrets = secrets }] });
             }
         }
         Ok(self)
     }
 }
 
-fn absolute(path: &Path) -> Result<Value, Failed> {
+pub(super) fn absolute(path: &Path) -> Result<Value, Failed> {
     let whole = std::path::absolute(path).map_err(|error| Failed::read(path.display(), &error))?;
     Ok(whole.to_string_lossy().as_ref().into())
 }
 
 /// The first node port, given the first client port.
-fn node_port(args: &ServeArgs, port: u16) -> Result<u16, Failed> {
+pub(super) fn node_port(args: &ServeArgs, port: u16) -> Result<u16, Failed> {
     let Some(node_port) = args.node_port.or(port.checked_add(NODE_PORT_OFFSET)) else {
         let text = format!("{port} + {NODE_PORT_OFFSET} is not a port; add `--node-port`");
         return Err(Failed::usage(text));
@@ -212,8 +218,13 @@ fn server_lines(args: &ServeArgs, members: &[String], port: u16, node_port: u16)
 }
 
 impl ServeArgs {
+    /// The number of nodes on all machines.
+    pub(super) fn count(&self) -> usize {
+        self.members.len().max(self.nodes.unwrap_or(1).into())
+    }
+
     /// The address of each member, with a port.
-    fn addresses(&self, node_port: u16) -> Result<Vec<String>, Failed> {
+    pub(super) fn addresses(&self, node_port: u16) -> Result<Vec<String>, Failed> {
         let count = self.members.len();
         if count > MOST_NODES.into() {
             let text = format!("`--members` can name up to {MOST_NODES} members");

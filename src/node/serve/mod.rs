@@ -1,4 +1,4 @@
-//! `pasc serve`: runs a built-in server.
+//! `pasc serve`: runs a program as a replicated service, or a built-in server.
 //!
 //! It turns its options into a cluster file in the data directory, and runs that file as `pasc node` or `pasc up` would.
 //! So the other commands, such as `pasc status`, work on the server too.
@@ -6,6 +6,7 @@
 mod directory;
 mod layout;
 mod options;
+mod program;
 
 pub(super) use directory::FILE;
 pub(crate) use options::ServeArgs;
@@ -14,6 +15,7 @@ use super::backup::{RestoreArgs, restore};
 use super::up::UpArgs;
 use super::{NodeArgs, logging, node, node_after, up};
 use layout::Layout;
+use options::Server;
 use pasc_console::exit::{Code, Failed};
 use pasc_zookeeper::{Handover, ZooCfg};
 use std::path::Path;
@@ -27,11 +29,14 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
     if let Some(path) = &args.config {
         return replace_zookeeper(args, &ZooCfg::read(path, args.tls.is_some())?);
     }
-    let default = || format!("{}-data", args.server.name()).into();
+    let default = || args.server.default_directory();
     let data = args.data.clone().unwrap_or_else(default);
-    let layout = Layout::from_options(args, &data)?;
+    let (layout, may_grow) = match &args.server {
+        Server::Builtin(server) => (Layout::from_options(args, *server, &data)?, args.reconfig),
+        Server::Program(path) => (Layout::from_program(args, path, &data)?, true),
+    };
     let _lock = directory::lock(&data)?;
-    directory::save(&data, &layout, args.reconfig)?;
+    directory::save(&data, &layout, may_grow)?;
     match (&args.restore, layout.own_nodes.as_slice()) {
         (Some(backup), _) => restore_nodes(args, &data, &layout, backup),
         (None, [name]) => node(&node_args(args, &data, name)),

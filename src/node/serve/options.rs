@@ -1,8 +1,9 @@
 //! The options of `pasc serve`.
 
+use crate::cli::assignment;
 use crate::cli::optimise::OptimiseArgs;
 use crate::node::logging::LogForm;
-use clap::{Args, ValueEnum, value_parser};
+use clap::{Args, value_parser};
 use pasc_console::exit::Failed;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -11,6 +12,10 @@ pub(super) const MOST_NODES: u16 = 9;
 
 const EXAMPLES: &str = "\
 Examples:
+  Your own program on three nodes, with HTTP on the ports 8080 to 8082:
+    pasc serve counter.pasc --nodes 3
+    curl localhost:8080/Increment --json '{\"by\": 2}'
+
   One server for ZooKeeper clients on port 2181:
     pasc serve zookeeper
 
@@ -23,24 +28,29 @@ Examples:
   The second of three members of an ensemble:
     pasc serve zookeeper --id 2 --members zk1,zk2,zk3 --bind 0.0.0.0 --tls /etc/pasc/tls";
 
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Clone)]
 pub(super) enum Server {
-    /// A server for ZooKeeper clients
+    Builtin(Builtin),
+    Program(PathBuf),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Builtin {
     Zookeeper,
-    /// A key-value store for Redis clients
     Simplekv,
 }
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ServeArgs {
-    /// The server to run
+    /// A `.pasc` program to replicate and serve over HTTP, `zookeeper` for ZooKeeper clients, or `simplekv` for Redis clients
+    #[arg(value_parser = Server::parse)]
     pub(super) server: Server,
     /// ZooKeeper's zoo.cfg; at the first start, the server imports ZooKeeper's data
     #[arg(long, value_name = "FILE")]
     #[arg(conflicts_with_all = ["port", "bind", "nodes", "members", "id", "client_tls"])]
     pub(super) config: Option<PathBuf>,
-    /// Port for clients; further local nodes use the next ones [default: 2181 for zookeeper, 6379 for simplekv]
+    /// Port for clients; further local nodes use the next ones [default: 8080 for a program, 2181 for zookeeper, 6379 for simplekv]
     #[arg(long, value_parser = value_parser!(u16).range(1..))]
     pub(super) port: Option<u16>,
     /// Address for clients; `0.0.0.0` accepts them from everywhere
@@ -88,6 +98,18 @@ pub(crate) struct ServeArgs {
     /// File with the trusted authorities and self-signed certificates of clients [default: the nodes' authority]
     #[arg(long, value_name = "FILE", requires = "client_certificates")]
     pub(super) client_authority: Option<PathBuf>,
+    /// Set a parameter of the program
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    pub(super) param: Vec<(String, String)>,
+    /// Set a limit of the program's virtual machine, such as `outputs=100`
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    pub(super) limit: Vec<(String, String)>,
+    /// File with a line `NAME TOKEN` for each caller of the program
+    #[arg(long, value_name = "FILE")]
+    pub(super) token_file: Option<PathBuf>,
+    /// Let callers send only these messages to the program [default: all that have a handler]
+    #[arg(long, value_name = "MESSAGE,…", value_delimiter = ',')]
+    pub(super) expose: Vec<String>,
     /// File with the password for Redis clients
     #[arg(long, value_name = "FILE")]
     pub(super) password_file: Option<PathBuf>,
@@ -126,47 +148,76 @@ pub(crate) struct ServeArgs {
 }
 
 impl Server {
+    fn parse(text: &str) -> Result<Server, String> {
+        let all = [Builtin::Zookeeper, Builtin::Simplekv];
+        match all.into_iter().find(|builtin| builtin.name() == text) {
+            Some(builtin) => Ok(Server::Builtin(builtin)),
+            None if text.ends_with(".pasc") || text.ends_with(".pascb") => {
+                Ok(Server::Program(text.into()))
+            }
+            None => Err(format!(
+                "expected `zookeeper`, `simplekv` or a `.pasc` file{}",
+                pasc_traces::near::did_you_mean(text, all.map(Builtin::name))
+            )),
+        }
+    }
+
+    pub(super) fn default_directory(&self) -> PathBuf {
+        let name = match self {
+            Server::Builtin(builtin) => builtin.name().into(),
+            Server::Program(path) => path.file_stem().unwrap_or_default().to_string_lossy(),
+        };
+        format!("{name}-data").into()
+    }
+}
+
+impl Builtin {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Server::Zookeeper => "zookeeper",
-            Server::Simplekv => "simplekv",
+            Builtin::Zookeeper => "zookeeper",
+            Builtin::Simplekv => "simplekv",
         }
     }
 
     /// The process that serves the clients.
     pub(super) fn process(self) -> &'static str {
         match self {
-            Server::Zookeeper => "server",
-            Server::Simplekv => "store",
+            Builtin::Zookeeper => "server",
+            Builtin::Simplekv => "store",
         }
     }
 }
 
 impl ServeArgs {
-    /// Refuses the options of the other server.
+    /// Refuses the options of other servers.
     pub(super) fn check(&self) -> Result<(), Failed> {
+        const PROGRAM: &str = "a `.pasc` program";
+        let (zookeeper, simplekv) = (Builtin::Zookeeper.name(), Builtin::Simplekv.name());
+        let own = match self.server {
+            Server::Builtin(builtin) => builtin.name(),
+            Server::Program(_) => PROGRAM,
+        };
         let options = [
-            ("--config", self.config.is_some(), Server::Zookeeper),
-            ("--reconfig", self.reconfig, Server::Zookeeper),
+            ("--config", self.config.is_some(), zookeeper),
+            ("--reconfig", self.reconfig, zookeeper),
             (
                 "--super-digest-file",
                 self.super_digest_file.is_some(),
-                Server::Zookeeper,
+                zookeeper,
             ),
-            (
-                "--password-file",
-                self.password_file.is_some(),
-                Server::Simplekv,
-            ),
+            ("--password-file", self.password_file.is_some(), simplekv),
+            ("--param", !self.param.is_empty(), PROGRAM),
+            ("--limit", !self.limit.is_empty(), PROGRAM),
+            ("--token-file", self.token_file.is_some(), PROGRAM),
+            ("--expose", !self.expose.is_empty(), PROGRAM),
         ];
         match options
             .iter()
-            .find(|(_, is_given, server)| *is_given && *server != self.server)
+            .find(|(_, is_given, server)| *is_given && *server != own)
         {
-            Some((option, _, server)) => Err(Failed::usage(format!(
-                "`{option}` is only for {}",
-                server.name()
-            ))),
+            Some((option, _, server)) => {
+                Err(Failed::usage(format!("`{option}` is only for {server}")))
+            }
             None => Ok(()),
         }
     }

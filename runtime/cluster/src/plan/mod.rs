@@ -1,8 +1,10 @@
 //! From a cluster file to what one of its nodes needs.
 
+mod http;
 mod secrets;
 mod tls;
 
+pub use http::{HttpPort, check_exposed};
 pub use tls::{check_is_local, check_is_protected};
 
 use crate::obstacles::persist;

@@ -4,7 +4,7 @@
 //! into [`Additions`], which has the same shape as the file.
 
 use super::limits::MOST_FAULTS;
-use super::{Config, Range};
+use super::{Config, Http, Range};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
@@ -22,6 +22,8 @@ const SHARED_TABLES: [&str; 13] = [
 pub struct Additions {
     /// More keys of `[faults]`.
     pub faults: DiskFaults,
+    /// The HTTP port of a replicated program. The simulator leaves it out.
+    pub http: Option<Http>,
 }
 
 /// How often in a simulated run the disks of nodes suffer.
@@ -65,6 +67,10 @@ pub fn parse_all(table: Table) -> Result<(Config, Additions), String> {
                 "`faults.{name}` is a number up to {MOST_FAULTS}, or a list of two with the smaller one first"
             ));
         }
+    }
+    if let Some(http) = &additions.http {
+        http.check(&config)
+            .map_err(|why| format!("[http]: {why}"))?;
     }
     Ok((config, additions))
 }

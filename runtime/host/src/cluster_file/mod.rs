@@ -4,6 +4,7 @@
 
 mod additions;
 mod clients;
+mod http;
 mod limits;
 pub mod merge;
 mod range;
@@ -11,6 +12,7 @@ mod tls;
 
 pub use additions::{Additions, DiskFaults, parse_all};
 pub use clients::{Ask, Busy, Clients, Meaning, Operation, Redirect, Reply, Suspect};
+pub use http::Http;
 pub use limits::{MAX_ENDPOINTS, MOST_OPERATIONS};
 pub use range::Range;
 pub use tls::Tls;

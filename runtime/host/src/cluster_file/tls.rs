@@ -53,7 +53,7 @@ impl Config {
     }
 }
 
-fn problem(port: &Port, has_defaults: bool) -> Option<&'static str> {
+pub(super) fn problem(port: &Port, has_defaults: bool) -> Option<&'static str> {
     let checks_clients = port.client_certificates != ClientCertificates::None;
     let [certificate, key, authority] =
         [&port.certificate, &port.key, &port.authority].map(Option::is_some);

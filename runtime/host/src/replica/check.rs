@@ -68,7 +68,8 @@ pub fn refusals(program: &Program) -> Vec<(u32, String)> {
     refusals
 }
 
-fn is_reserved(name: &str) -> bool {
+/// Whether a message belongs to the service itself.
+pub fn is_reserved(name: &str) -> bool {
     let rest = name.strip_prefix("Pasc");
     COPYING.contains(&name) || rest.is_some_and(|rest| rest.starts_with(char::is_uppercase))
 }

@@ -12,7 +12,7 @@ mod run;
 mod schedule;
 mod version;
 
-pub use check::{refusals, routes};
+pub use check::{is_reserved, refusals, routes};
 pub use run::Replica;
 pub use version::Version;
 pub(crate) use version::{restore, switch};

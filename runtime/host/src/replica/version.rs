@@ -56,7 +56,7 @@ pub(super) fn unlimited() -> Limits {
 
 impl Version {
     /// The version that a member has been started with. Its name is the member's address without the number.
-    pub(super) fn of(origin: &Origin) -> Option<Version> {
+    pub fn of(origin: &Origin) -> Option<Version> {
         let options = &origin.options;
         let name = options
             .own_address
@@ -81,7 +81,8 @@ impl Version {
         })
     }
 
-    pub(super) fn to_bytes(&self) -> Option<Vec<u8>> {
+    /// Encodes it, with a CRC.
+    pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let limit = |name: &str| Some((name.to_owned(), self.limits.get(name)?));
         let stored: Stored = (
             FORMAT,

@@ -3,6 +3,8 @@
 use super::Node;
 use crate::error::Halt;
 use crate::net::Route;
+use crate::setup::PortTls;
+use crate::tls::ServerTls;
 use mio::Waker;
 use pasc_vm::process::Outputs;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -79,6 +81,12 @@ impl Node {
             deliver: Box::new(deliver),
         });
         inlet
+    }
+
+    /// The credentials for a port of that thread. The error is a sentence.
+    #[doc(hidden)]
+    pub fn server_tls(&self, tls: PortTls) -> Result<ServerTls, String> {
+        ServerTls::start(tls, &self.log)
     }
 
     pub(super) fn read_front(&mut self) -> Result<(), Halt> {

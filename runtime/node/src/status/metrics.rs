@@ -58,7 +58,9 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
         }
     }
     let latency = status.sync_latency.iter().flat_map(Collector::collect);
-    let families: Vec<_> = out.0.into_values().chain(latency).collect();
+    // Servers beside the node, such as the one for HTTP, register theirs with the library.
+    let collected = latency.chain(prometheus::gather());
+    let families: Vec<_> = out.0.into_values().chain(collected).collect();
     TextEncoder::new().encode_to_string(&families)
 }
 

@@ -16,7 +16,7 @@ use super::verifier::Verifier;
 use crate::setup::{ClientCertificates, TlsFiles};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::UnixTime;
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::NoServerSessionStorage;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::SingleCertAndKey;
@@ -199,12 +199,20 @@ impl Credentials {
 
     /// Checks the client of a session that earlier credentials have accepted.
     pub(crate) fn check_client(&self, session: &Session) -> io::Result<()> {
-        let Some((own, others)) = session.peer_chain().split_first() else {
+        self.check_chain(session.peer_chain())
+    }
+
+    pub(super) fn check_chain(&self, chain: &[CertificateDer]) -> io::Result<()> {
+        let Some((own, others)) = chain.split_first() else {
             return Ok(());
         };
         let verifier = &self.verifier;
         let verified = verifier.verify_client_cert(own, others, UnixTime::now());
         verified.map(drop).map_err(|error| to_io(&error))
+    }
+
+    pub(super) fn server_config(&self) -> Arc<ServerConfig> {
+        self.server.clone()
     }
 
     pub(crate) fn accept(&self) -> io::Result<Session> {

@@ -15,12 +15,14 @@ mod key;
 mod pem;
 mod plaintext;
 mod refusal;
+mod server;
 mod session;
 mod verifier;
 mod watched;
 
 pub use certificate::{Certificate, Role};
 pub use pem::read_certificates;
+pub use server::{ClientChain, ServerTls};
 
 pub(crate) use certificate::NodeName;
 pub(crate) use credentials::{Credentials, Usage};

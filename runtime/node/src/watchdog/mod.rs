@@ -11,11 +11,10 @@ mod verdict;
 
 pub use handler::current_handler;
 pub(crate) use handler::{enter_handler, leave_handler, name_handlers, suspect_input};
-pub use threads::is_panic_fatal;
 pub(crate) use threads::{
-    LONGEST_REST, beat, catch_panic, receive, receive_within, rest, sleep, spawn,
-    spawn_for_handlers,
+    LONGEST_REST, catch_panic, receive, receive_within, rest, spawn_for_handlers,
 };
+pub use threads::{beat, is_panic_fatal, sleep, spawn};
 
 use std::cell::LazyCell;
 use std::io;

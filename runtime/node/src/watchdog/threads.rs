@@ -93,7 +93,7 @@ pub(crate) fn catch_panic<T>(work: impl FnOnce() -> T) -> thread::Result<T> {
 
 /// Starts a watched thread. It may wait for files and sockets as long as they take, but must wait for work with
 /// [`receive`], [`sleep`] or [`rest`].
-pub(crate) fn spawn<T: Send + 'static>(
+pub fn spawn<T: Send + 'static>(
     name: &str,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> io::Result<JoinHandle<T>> {
@@ -125,7 +125,7 @@ fn start<T: Send + 'static>(
 }
 
 /// Says that the calling thread has made progress.
-pub(crate) fn beat() {
+pub fn beat() {
     with_own(|own| increment(&own.beats));
 }
 
@@ -137,7 +137,7 @@ pub(crate) fn rest<T>(wait: impl FnOnce() -> T) -> T {
     result
 }
 
-pub(crate) fn sleep(mut time: Duration) {
+pub fn sleep(mut time: Duration) {
     while !time.is_zero() {
         let part = time.min(LONGEST_REST);
         rest(|| thread::sleep(part));

@@ -1,0 +1,124 @@
+//! The routes and types of the service's program, with which requests become messages.
+
+use crate::problem::Problem;
+use hyper::StatusCode;
+use pasc_host::replica::{self, Version, calls};
+use pasc_traces::near::did_you_mean;
+use pasc_traces::{brief, json};
+use pasc_vm::program::MessageId;
+use pasc_vm::types::{TypeId, TypeTable};
+use pasc_vm::{Value, wire};
+use serde_json::Value as Json;
+use sha2::{Digest, Sha256};
+
+/// What a caller has asked for.
+#[derive(Clone, Copy)]
+pub(crate) struct Request<'r> {
+    pub(crate) route: &'r str,
+    pub(crate) caller: &'r str,
+    pub(crate) key: &'r [u8],
+    pub(crate) body: &'r [u8],
+}
+
+pub(crate) struct Catalog {
+    pub(crate) active: Version,
+    /// Stored replies and letters may have their types.
+    earlier: Vec<Version>,
+    pub(crate) routes: Vec<(String, MessageId)>,
+}
+
+impl Catalog {
+    /// Reads the answer to [`calls::DESCRIBE`].
+    pub(crate) fn read(body: &[u8], expose: Option<&[String]>) -> Option<Catalog> {
+        let mut versions = calls::versions(body)?.into_iter();
+        let active = versions.next()?;
+        let routes = replica::routes(&active.program).into_iter();
+        let routes = routes.map(|message| (active.program.message_name(message), message));
+        let routes = routes.filter(|(name, _)| expose.is_none_or(|names| names.contains(name)));
+        Some(Catalog {
+            routes: routes.collect(),
+            earlier: versions.collect(),
+            active,
+        })
+    }
+
+    fn versions(&self) -> impl Iterator<Item = &Version> {
+        [&self.active].into_iter().chain(&self.earlier)
+    }
+
+    pub(crate) fn knows(&self, version: u64) -> bool {
+        self.versions().any(|it| it.id == version)
+    }
+
+    pub(crate) fn route(&self, name: &str) -> Result<TypeId, Problem> {
+        let found = self.routes.iter().find(|route| route.0 == name);
+        let record = found.and_then(|route| self.active.program.message_record(route.1));
+        record.ok_or_else(|| {
+            let hint = did_you_mean(name, self.routes.iter().map(|route| route.0.as_str()));
+            let name = brief(name);
+            let detail = format!("/openapi.json lists the routes, and `/{name}` is not one{hint}");
+            Problem::new(StatusCode::NOT_FOUND, "no-route", detail)
+        })
+    }
+
+    /// The call for a request, still without an id.
+    pub(crate) fn parse(&self, request: Request) -> Result<calls::Call, Problem> {
+        let program = &self.active.program;
+        let record = self.route(request.route)?;
+        let text = str::from_utf8(request.body).map_err(|error| {
+            Problem::invalid(format!(
+                "body: byte {} is not UTF-8",
+                error.valid_up_to() + 1
+            ))
+        })?;
+        let parsed = json::parse(if text.is_empty() { "{}" } else { text });
+        let parsed = parsed.map_err(|why| Problem::invalid(format!("body: {why}")))?;
+        let value = json::read_with_defaults(program, record, &parsed, "body");
+        Ok(calls::Call {
+            id: 0,
+            version: self.active.id,
+            caller: request.caller.to_owned(),
+            key: request.key.to_vec(),
+            fingerprint: program.types.fingerprint(record),
+            body: encode(&program.types, record, &value.map_err(Problem::invalid)?)?,
+            checksum: match request.key {
+                [] => 0,
+                _ => checksum(request.route, parsed),
+            },
+        })
+    }
+
+    /// Appends `{"type": …, "body": …}`; `None` if no known version has this message.
+    pub(crate) fn write(&self, fingerprint: u64, body: &[u8], out: &mut String) -> Option<()> {
+        let mut programs = self.versions().map(|it| &it.program);
+        let (program, message) =
+            programs.find_map(|it| Some((it, it.find_fingerprint(fingerprint)?)))?;
+        let record = program.message_record(message)?;
+        let value = wire::decode_value(&program.types, record, body)?;
+        out.push_str("{\"type\": ");
+        json::quote(&program.message_name(message), out);
+        out.push_str(", \"body\": ");
+        json::write(&program.types, record, &value, out);
+        out.push('}');
+        Some(())
+    }
+}
+
+/// Encodes one field at a time, so that an error can name it.
+fn encode(types: &TypeTable, record: TypeId, value: &Value) -> Result<Vec<u8>, Problem> {
+    let mut bytes = Vec::new();
+    if let Value::Record(values) = value {
+        for (field, value) in types.fields(record).iter().zip(values) {
+            wire::encode_value(types, field.ty, value, &mut bytes)
+                .map_err(|why| Problem::invalid(format!("body.{}: {why}", field.name)))?;
+        }
+    }
+    Ok(bytes)
+}
+
+/// The service stores this with a key, so it must not depend on the program's version, on spaces or on the order of fields.
+fn checksum(route: &str, mut body: Json) -> u64 {
+    body.sort_all_objects();
+    let hash = Sha256::digest(format!("{route} {body}"));
+    u64::from_le_bytes(std::array::from_fn(|index| hash[index]))
+}

@@ -1,0 +1,126 @@
+//! Accepts connections, and closes those whose client takes too long.
+
+use crate::access::{Name, caller_name, unauthorized};
+use crate::problem::Problem;
+use crate::routes::Front;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
+use pasc_node::{ClientChain, ServerTls};
+use std::cell::{Cell, RefCell};
+use std::convert::Infallible;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio_rustls::TlsAcceptor;
+
+/// The time for the handshake, and again for the headers of the first request.
+const FIRST_REQUEST_TIME: Duration = Duration::from_secs(10);
+/// The time to take a response and send the headers of the next request.
+const IDLE_TIME: Duration = Duration::from_secs(75);
+/// How long the rest of a refused request is read, so that closing does not reset the connection and lose the response.
+const LINGER_TIME: Duration = Duration::from_secs(2);
+const MOST_HEADER_BYTES: usize = 32 << 10;
+const RETRY: Duration = Duration::from_millis(100);
+
+/// Connections over the limit wait in the system's queue.
+pub(crate) async fn accept(
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    most_connections: usize,
+    front: Rc<Front>,
+) {
+    let places = Arc::new(Semaphore::new(most_connections));
+    let mut is_failing = false;
+    while let Ok(place) = places.clone().acquire_owned().await {
+        let accepted = listener.accept().await;
+        let was_failing = std::mem::replace(&mut is_failing, accepted.is_err());
+        match accepted {
+            Ok((stream, _)) => {
+                let (tls, front) = (tls.clone(), front.clone());
+                tokio::task::spawn_local(async move {
+                    front.metrics.connections.inc();
+                    greet(stream, tls, &front).await;
+                    front.metrics.connections.dec();
+                    drop(place);
+                });
+            }
+            Err(error) => {
+                if !was_failing {
+                    log::warn!("an HTTP connection was not accepted: {error}");
+                }
+                sleep(RETRY).await;
+            }
+        }
+    }
+}
+
+async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front) {
+    // Without it, responses are only slower.
+    let _ = stream.set_nodelay(true);
+    let Some(tls) = tls else {
+        return serve(stream, front, || Ok(None)).await;
+    };
+    let peer = stream.peer_addr();
+    let config = tls.config();
+    let handshake = TlsAcceptor::from(config.clone()).accept(stream);
+    match (timeout(FIRST_REQUEST_TIME, handshake).await, peer) {
+        (Ok(Ok(stream)), _) => {
+            let chain = ClientChain::new(stream.get_ref().1, config);
+            let name = chain.name().map(|name| caller_name(&name, &front.service));
+            let chain = RefCell::new(chain);
+            let certified = || {
+                let checked = tls.check_again(&mut chain.borrow_mut());
+                let name = checked.and_then(|()| name.clone().transpose());
+                name.map_err(|why| unauthorized(&format!("the client's certificate: {why}")))
+            };
+            serve(stream, front, certified).await;
+        }
+        (Ok(Err(error)), Ok(peer)) => tls.note_refusal(peer, &error),
+        _ => {}
+    }
+}
+
+/// `certified` gives the name in the client's certificate.
+async fn serve(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    front: &Front,
+    certified: impl Fn() -> Result<Option<Name>, Problem>,
+) {
+    // There is no deadline while a request is handled, because each of its steps has one.
+    let deadline = &Cell::new(Some(Instant::now() + FIRST_REQUEST_TIME));
+    let service = service_fn(|request| {
+        let certified = certified();
+        async move {
+            deadline.set(None);
+            let response = front.respond(request, certified).await;
+            deadline.set(Some(Instant::now() + IDLE_TIME));
+            Ok::<_, Infallible>(response)
+        }
+    });
+    let connection = http1::Builder::new()
+        .header_read_timeout(None)
+        .half_close(true)
+        .max_buf_size(MOST_HEADER_BYTES)
+        .serve_connection(TokioIo::new(&mut stream), service);
+    let expiry = async {
+        while deadline.get().is_none_or(|it| it > Instant::now()) {
+            sleep_until(deadline.get().unwrap_or_else(|| Instant::now() + IDLE_TIME)).await;
+        }
+    };
+    tokio::select! {
+        // hyper has already answered a malformed request, and other errors mean that the client is gone.
+        _ = connection => {}
+        () = expiry => return,
+    }
+    let linger = async {
+        let _ = stream.shutdown().await;
+        let mut ignored = vec![0; 16 << 10];
+        while let Ok(1..) = stream.read(&mut ignored).await {}
+    };
+    let _ = timeout(LINGER_TIME, linger).await;
+}

@@ -1,0 +1,269 @@
+//! The exchange with the service's gateway: sends calls in batches, matches answers to them, and follows the program's version.
+
+use crate::Settings;
+use crate::access::random;
+use crate::catalog::Catalog;
+use crate::problem::Problem;
+use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::replica::calls::{Answer, Call, DESCRIBE, Outcome};
+use pasc_vm::process::Outputs;
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::time::{Instant, sleep, timeout_at};
+
+/// How long a call may take.
+pub(crate) const CALL_TIME: Duration = Duration::from_secs(10);
+/// A call that is safe to repeat is sent again after this time.
+const RESEND_TIME: Duration = Duration::from_secs(1);
+/// The pause before the program's versions are asked for again.
+const DESCRIBE_PAUSE: Duration = Duration::from_millis(100);
+
+/// Two copies, so that a flipped bit in a name or a type cannot affect both conversions.
+pub(crate) type Catalogs = Rc<[Catalog; 2]>;
+
+pub(crate) struct Gateway {
+    settings: Settings,
+    last_id: RefCell<Guarded<u64>>,
+    waiting: RefCell<HashMap<u64, oneshot::Sender<Vec<u8>>>>,
+    unsent: RefCell<Vec<u8>>,
+    has_unsent: Notify,
+    /// The version in the latest answer; 0 before the first.
+    announced: Cell<u64>,
+    has_announced: Notify,
+    catalogs: watch::Sender<Option<Catalogs>>,
+}
+
+/// An answer, still in the frame whose CRC protects it.
+pub(crate) struct Received {
+    id: u64,
+    frame: Vec<u8>,
+    /// Whether the call was sent more than once. An earlier attempt may then have run, whatever the answer says.
+    pub(crate) was_resent: bool,
+}
+
+impl Received {
+    /// Checks the frame again each time.
+    pub(crate) fn answer(&self) -> Result<Answer<'_>, Damaged> {
+        let answer = Answer::parse(std::hint::black_box(&self.frame));
+        answer
+            .filter(|it| it.id == self.id)
+            .ok_or(Damaged("an answer to an HTTP request"))
+    }
+}
+
+/// Forgets a call, also if its request is cancelled.
+struct Waiting<'g>(&'g Gateway, u64);
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.0.waiting.borrow_mut().remove(&self.1);
+    }
+}
+
+impl Gateway {
+    pub(crate) fn new(settings: Settings) -> Gateway {
+        // Answers to the calls of an earlier run may still arrive.
+        let last_id = Guarded::new("the id of an HTTP request", random() >> 2);
+        Gateway {
+            settings,
+            last_id: last_id.into(),
+            waiting: RefCell::default(),
+            unsent: RefCell::default(),
+            has_unsent: Notify::new(),
+            announced: Cell::new(0),
+            has_announced: Notify::new(),
+            catalogs: watch::Sender::new(None),
+        }
+    }
+
+    /// Runs until the node has ended.
+    pub(crate) async fn run(
+        &self,
+        send: impl Fn(&[u8]),
+        mut answers: mpsc::UnboundedReceiver<Vec<u8>>,
+    ) {
+        let sending = async {
+            loop {
+                self.has_unsent.notified().await;
+                // The other requests that are ready join this batch.
+                tokio::task::yield_now().await;
+                let frames = self.unsent.take();
+                if !frames.is_empty() {
+                    send(&frames);
+                }
+            }
+        };
+        let receiving = async {
+            while let Some(frames) = answers.recv().await {
+                Outputs::new(&frames).for_each(|frame| self.receive(frame));
+            }
+        };
+        tokio::select! {
+            () = sending => {}
+            () = receiving => {}
+            () = self.follow_versions() => {}
+        }
+    }
+
+    fn receive(&self, frame: &[u8]) {
+        let Some(answer) = Answer::parse(frame) else {
+            return;
+        };
+        if answer.version != 0 && self.announced.replace(answer.version) != answer.version {
+            self.has_announced.notify_one();
+        }
+        if let Some(request) = self.waiting.borrow_mut().remove(&answer.id) {
+            let _ = request.send(frame.to_vec());
+        }
+    }
+
+    async fn follow_versions(&self) {
+        loop {
+            let known = self.catalogs.borrow().as_ref().map(|it| it[0].active.id);
+            if known == Some(self.announced.get()) {
+                self.has_announced.notified().await;
+                continue;
+            }
+            if let Some(catalogs) = self.describe().await {
+                self.catalogs.send_replace(Some(catalogs));
+            }
+            sleep(DESCRIBE_PAUSE).await;
+        }
+    }
+
+    async fn describe(&self) -> Option<Catalogs> {
+        let call = |_| Ok(built_in(DESCRIBE, &self.settings.address, Vec::new()));
+        let (id, frame) = self.frame(call).ok()?;
+        let received = self
+            .call(id, &frame, true, Instant::now() + CALL_TIME)
+            .await
+            .ok()?;
+        let read = || {
+            let answer = received
+                .answer()
+                .ok()
+                .filter(|it| it.outcome == Outcome::Replied)?;
+            Catalog::read(answer.body, self.settings.expose.as_deref())
+        };
+        Some(Rc::new([read()?, read()?]))
+    }
+
+    /// Waits until the program is known, in a version that `fits`.
+    pub(crate) async fn catalogs(
+        &self,
+        deadline: Instant,
+        fits: impl Fn(&Catalog) -> bool,
+    ) -> Option<Catalogs> {
+        let is_ready = |it: &Option<Catalogs>| it.as_ref().is_some_and(|it| fits(&it[0]));
+        let mut changes = self.catalogs.subscribe();
+        let found = timeout_at(deadline, changes.wait_for(is_ready)).await;
+        found.ok()?.ok()?.clone()
+    }
+
+    /// Builds a call's frame twice, and compares. `build` gets the number of the attempt, 0 or 1.
+    pub(crate) fn frame(
+        &self,
+        build: impl Fn(usize) -> Result<Call, Problem>,
+    ) -> Result<(u64, Vec<u8>), Problem> {
+        let id = self.last_id.borrow_mut().update(|id| {
+            *id += 1;
+            *id
+        });
+        let id = id.map_err(|damaged| self.corrupted(damaged))?;
+        let Settings {
+            address, gateway, ..
+        } = &self.settings;
+        let attempt = |copy| {
+            pasc_node::watchdog::beat();
+            let frame = Call { id, ..build(copy)? }.to_frame(address, gateway);
+            frame.map_err(|why| Problem::too_large(format!("body: {why}")))
+        };
+        match (attempt(0), attempt(1)) {
+            (Ok(first), Ok(second)) if first == second => Ok((id, first)),
+            (Err(problem), Err(_)) => Err(problem),
+            _ => Err(self.corrupted(Damaged("an HTTP request"))),
+        }
+    }
+
+    /// Sends a frame, and waits for the first answer.
+    pub(crate) async fn call(
+        &self,
+        id: u64,
+        frame: &[u8],
+        may_repeat: bool,
+        deadline: Instant,
+    ) -> Result<Received, Problem> {
+        let (sender, mut answer) = oneshot::channel();
+        self.waiting.borrow_mut().insert(id, sender);
+        let _waiting = Waiting(self, id);
+        let mut was_resent = false;
+        loop {
+            self.unsent.borrow_mut().extend_from_slice(frame);
+            self.has_unsent.notify_one();
+            let until = match may_repeat {
+                true => deadline.min(Instant::now() + RESEND_TIME),
+                false => deadline,
+            };
+            match timeout_at(until, &mut answer).await {
+                Ok(Ok(frame)) => {
+                    return Ok(Received {
+                        id,
+                        frame,
+                        was_resent,
+                    });
+                }
+                Err(_) if until < deadline => was_resent = true,
+                _ => return Err(Problem::unanswered()),
+            }
+        }
+    }
+
+    /// Reports corruption, and gives the answer for a request that has met it.
+    pub(crate) fn corrupted(&self, damaged: Damaged) -> Problem {
+        (self.settings.on_corruption)(&damaged.to_string());
+        Problem::unanswered()
+    }
+}
+
+/// A call that the service answers without the program.
+pub(crate) fn built_in(fingerprint: u64, caller: &str, body: Vec<u8>) -> Call {
+    Call {
+        id: 0,
+        version: 0,
+        caller: caller.to_owned(),
+        key: Vec::new(),
+        checksum: 0,
+        fingerprint,
+        body,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn conversions_that_differ_are_corruption() {
+        thread_local!(static REPORTS: Cell<u32> = const { Cell::new(0) });
+        let mut settings = Settings::new(([127, 0, 0, 1], 0).into(), "shop", 1);
+        settings.on_corruption = |_| REPORTS.set(REPORTS.get() + 1);
+        let gateway = Gateway::new(settings);
+        let call = |byte| Ok(built_in(9, "ann", vec![byte]));
+        assert!(gateway.frame(|_| call(0)).is_ok());
+        assert!(gateway.frame(|_| Err(Problem::busy())).is_err());
+        assert_eq!(REPORTS.get(), 0);
+        assert!(gateway.frame(|copy| call(copy as u8)).is_err());
+        let only_first = |copy| {
+            if copy == 0 {
+                call(0)
+            } else {
+                Err(Problem::busy())
+            }
+        };
+        assert!(gateway.frame(only_first).is_err());
+        assert_eq!(REPORTS.get(), 2);
+    }
+}

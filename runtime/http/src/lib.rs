@@ -1,0 +1,169 @@
+//! Serves a replicated program over HTTP: each message with a handler is a route that takes and returns JSON.
+//!
+//! The server runs on one thread beside the node, and exchanges frames with the service's gateway. It is outside the two
+//! lanes, so it does each conversion between JSON and a frame twice, with two copies of the program's types, and compares.
+//! `docs/http.md` describes what clients see.
+
+mod access;
+mod catalog;
+mod connections;
+mod digest;
+mod gateway;
+mod metrics;
+mod openapi;
+mod problem;
+mod render;
+mod routes;
+mod schemas;
+mod tokens;
+
+use access::Access;
+use gateway::Gateway;
+use metrics::Metrics;
+use pasc_node::{ServerTls, watchdog};
+use routes::Front;
+use socket2::{Domain, Socket, Type};
+use std::io;
+use std::net::{SocketAddr, TcpListener};
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::time::Duration;
+use tokens::Tokens;
+use tokio::sync::{Semaphore, mpsc};
+
+const BACKLOG: i32 = 4096;
+const HEARTBEAT: Duration = Duration::from_millis(100);
+
+/// What a server needs to know.
+#[non_exhaustive]
+pub struct Settings {
+    /// Where it listens.
+    pub listen: SocketAddr,
+    /// The name of the service.
+    pub service: String,
+    /// The address from which it sends its calls.
+    pub address: String,
+    /// The address of the gateway that takes them.
+    pub gateway: String,
+    /// The file of the callers' tokens. Without one, callers need none.
+    pub tokens: Option<PathBuf>,
+    /// The messages that callers may send, if not all.
+    pub expose: Option<Vec<String>>,
+    /// How many connections it serves at once.
+    pub most_connections: usize,
+    /// Is told about corrupted memory, and should restart the node. If it returns, the request fails.
+    pub on_corruption: fn(&str),
+}
+
+impl Settings {
+    /// The defaults for the member of a service with this number.
+    pub fn new(listen: SocketAddr, service: &str, member: u32) -> Settings {
+        Settings {
+            listen,
+            service: service.to_owned(),
+            address: format!("{service}{member}-http"),
+            gateway: format!("{service}{member}-gateway"),
+            tokens: None,
+            expose: None,
+            most_connections: 4096,
+            on_corruption: |what| log::error!("corruption detected: {what}"),
+        }
+    }
+}
+
+/// A server that listens, but does not answer yet.
+pub struct Server {
+    settings: Settings,
+    listener: TcpListener,
+    access: Access,
+    tls: Option<ServerTls>,
+    answers: (
+        mpsc::UnboundedSender<Vec<u8>>,
+        mpsc::UnboundedReceiver<Vec<u8>>,
+    ),
+}
+
+impl Server {
+    /// Reads the tokens and opens the port. The error is a sentence.
+    pub fn bind(settings: Settings, tls: Option<ServerTls>) -> Result<Server, String> {
+        let tokens = settings.tokens.as_ref();
+        let tokens = tokens.map(|path| Tokens::watch(path, &settings.service));
+        let access = Access {
+            tokens: tokens.transpose()?,
+            checks_host: tls.is_none() && settings.listen.ip().to_canonical().is_loopback(),
+        };
+        let listener = listen(settings.listen)
+            .map_err(|error| format!("cannot listen on {}: {error}", settings.listen))?;
+        Ok(Server {
+            settings,
+            listener,
+            access,
+            tls,
+            answers: mpsc::unbounded_channel(),
+        })
+    }
+
+    /// The address of its port.
+    pub fn local_address(&self) -> io::Result<SocketAddr> {
+        self.listener.local_addr()
+    }
+
+    /// A function that takes the gateway's frames. It never blocks. The server stops once all of them are dropped.
+    pub fn deliverer(&self) -> impl FnMut(Vec<u8>) + Send + use<> {
+        let answers = self.answers.0.clone();
+        move |frames| drop(answers.send(frames))
+    }
+
+    /// Starts the server's thread. `send` passes a batch of frames to the gateway, and must not block.
+    pub fn start(self, send: impl Fn(&[u8]) + Send + 'static) -> io::Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let Server {
+            settings,
+            listener,
+            access,
+            tls,
+            answers,
+        } = self;
+        let listener = {
+            let _context = runtime.enter();
+            tokio::net::TcpListener::from_std(listener)?
+        };
+        let (metrics, answers) = (Metrics::register().map_err(io::Error::other)?, answers.1);
+        let started = watchdog::spawn("http", move || {
+            let most_connections = settings.most_connections;
+            let front = Rc::new(Front {
+                access,
+                metrics,
+                service: settings.service.clone(),
+                room: Semaphore::new(routes::MOST_BUFFERED_BYTES),
+                gateway: Gateway::new(settings),
+            });
+            tokio::task::LocalSet::new().block_on(&runtime, async {
+                tokio::select! {
+                    () = front.gateway.run(send, answers) => {}
+                    () = connections::accept(listener, tls, most_connections, front.clone()) => {}
+                    () = keep_beating() => {}
+                }
+            });
+        });
+        started.map(drop)
+    }
+}
+
+fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+    socket.set_reuse_address(true)?;
+    socket.set_nonblocking(true)?;
+    socket.bind(&address.into())?;
+    socket.listen(BACKLOG)?;
+    Ok(socket.into())
+}
+
+async fn keep_beating() {
+    loop {
+        watchdog::beat();
+        tokio::time::sleep(HEARTBEAT).await;
+    }
+}

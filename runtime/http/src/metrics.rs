@@ -1,0 +1,27 @@
+//! What the node's `/metrics` say about the HTTP port.
+
+use hyper::StatusCode;
+use prometheus::{IntCounterVec, IntGauge, Opts};
+
+pub(crate) struct Metrics {
+    responses: IntCounterVec,
+    pub(crate) connections: IntGauge,
+}
+
+impl Metrics {
+    pub(crate) fn register() -> prometheus::Result<Metrics> {
+        let responses = Opts::new("pasc_http_responses_total", "HTTP responses, by status.");
+        let metrics = Metrics {
+            responses: IntCounterVec::new(responses, &["code"])?,
+            connections: IntGauge::new("pasc_http_connections", "Open HTTP connections.")?,
+        };
+        // These fail for a second server in one process, which then goes unreported.
+        let _ = prometheus::register(Box::new(metrics.responses.clone()));
+        let _ = prometheus::register(Box::new(metrics.connections.clone()));
+        Ok(metrics)
+    }
+
+    pub(crate) fn count(&self, status: StatusCode) {
+        self.responses.with_label_values(&[status.as_str()]).inc();
+    }
+}

@@ -1,0 +1,96 @@
+//! Responses, and errors in the form of RFC 9457.
+
+use hyper::StatusCode;
+use hyper::header::{self, HeaderName};
+use serde_json::{Value as Json, json};
+
+/// A response before its headers are written.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) struct Page {
+    pub(crate) status: StatusCode,
+    pub(crate) header: Option<(HeaderName, &'static str)>,
+    pub(crate) body: String,
+}
+
+impl Page {
+    pub(crate) fn new(status: StatusCode, body: String) -> Page {
+        let header = None;
+        Page {
+            status,
+            header,
+            body,
+        }
+    }
+}
+
+/// Why a request got no regular answer.
+#[derive(Debug)]
+pub(crate) struct Problem {
+    status: StatusCode,
+    header: Option<(HeaderName, &'static str)>,
+    members: Box<Json>,
+}
+
+impl Problem {
+    /// `code` is for programs, and `detail` for people.
+    pub(crate) fn new(status: StatusCode, code: &str, detail: impl AsRef<str>) -> Problem {
+        let members = json!({
+            "title": status.canonical_reason(),
+            "status": status.as_u16(),
+            "code": code,
+            "detail": detail.as_ref(),
+        });
+        let header = match status {
+            StatusCode::UNAUTHORIZED => Some((header::WWW_AUTHENTICATE, "Bearer")),
+            StatusCode::SERVICE_UNAVAILABLE => Some((header::RETRY_AFTER, "1")),
+            _ => None,
+        };
+        Problem {
+            status,
+            header,
+            members: members.into(),
+        }
+    }
+
+    pub(crate) fn invalid(detail: impl AsRef<str>) -> Problem {
+        Problem::new(StatusCode::BAD_REQUEST, "invalid", detail)
+    }
+
+    pub(crate) fn too_large(detail: impl AsRef<str>) -> Problem {
+        Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
+    }
+
+    pub(crate) fn wrong_method(allowed: &'static str) -> Problem {
+        let detail = format!("this route takes only {allowed}");
+        Problem {
+            header: Some((header::ALLOW, allowed)),
+            ..Problem::new(StatusCode::METHOD_NOT_ALLOWED, "wrong-method", detail)
+        }
+    }
+
+    pub(crate) fn busy() -> Problem {
+        let detail = "the service is busy or has no quorum; the call did not run";
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "busy", detail)
+    }
+
+    pub(crate) fn unanswered() -> Problem {
+        let detail = "the service did not answer; the call may or may not have run, \
+                      so repeat it with the same Idempotency-Key";
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unanswered", detail)
+    }
+
+    pub(crate) fn with(mut self, name: &str, value: impl Into<Json>) -> Problem {
+        self.members[name] = value.into();
+        self
+    }
+}
+
+impl From<Problem> for Page {
+    fn from(problem: Problem) -> Page {
+        Page {
+            status: problem.status,
+            header: problem.header,
+            body: format!("{}\n", problem.members),
+        }
+    }
+}

@@ -1,0 +1,325 @@
+//! The way of a request: who calls, which route, the call itself, and the response.
+
+use crate::access::{self, Access, Name};
+use crate::catalog::{Catalog, Request};
+use crate::digest::{self, Algorithm};
+use crate::gateway::{CALL_TIME, Catalogs, Gateway, Received, built_in};
+use crate::metrics::Metrics;
+use crate::problem::{Page, Problem};
+use crate::{openapi, render};
+use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
+use hyper::body::{Body, Bytes, Incoming};
+use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
+use hyper::http::request::Parts;
+use hyper::{HeaderMap, Method, Response, StatusCode};
+use pasc_host::guard::Damaged;
+use pasc_host::replica::calls::{Answer, MAILBOX, Outcome};
+use pasc_traces::brief;
+use std::hint::black_box;
+use std::time::Duration;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+pub(crate) const MOST_KEY_BYTES: usize = 255;
+pub(crate) const MOST_WAIT_SECONDS: u64 = 60;
+/// The large bodies of all requests together. Further ones wait.
+pub(crate) const MOST_BUFFERED_BYTES: usize = 64 << 20;
+/// Bodies up to this size never wait.
+const SMALL_BODY_BYTES: u64 = 16 << 10;
+const MOST_BODY_BYTES: u64 = 1 << 20;
+const BODY_TIME: Duration = Duration::from_secs(30);
+/// How often the mailbox is read for a caller that waits.
+const MAILBOX_POLL: Duration = Duration::from_millis(100);
+
+/// What all connections share.
+pub(crate) struct Front {
+    pub(crate) service: String,
+    pub(crate) access: Access,
+    pub(crate) gateway: Gateway,
+    pub(crate) metrics: Metrics,
+    /// A permit for each byte of [`MOST_BUFFERED_BYTES`].
+    pub(crate) room: Semaphore,
+}
+
+/// A page with its `Content-Digest`.
+type Sealed = (Page, Option<String>);
+
+fn seal(page: Page, algorithm: Option<Algorithm>) -> Sealed {
+    let digest = algorithm.map(|it| it.field(page.body.as_bytes()));
+    (page, digest)
+}
+
+impl Front {
+    /// `certified` is the name in the client's certificate.
+    pub(crate) async fn respond(
+        &self,
+        request: hyper::Request<Incoming>,
+        certified: Result<Option<Name>, Problem>,
+    ) -> Response<Full<Bytes>> {
+        let (head, body) = request.into_parts();
+        let routed = self.route(&head, body, certified).await;
+        let (page, digest) =
+            routed.unwrap_or_else(|it| seal(it.into(), digest::wanted(&head.headers)));
+        self.metrics.count(page.status);
+        let content_type = match page.status {
+            StatusCode::NO_CONTENT => None,
+            StatusCode::OK => Some((CONTENT_TYPE, "application/json")),
+            _ => Some((CONTENT_TYPE, "application/problem+json")),
+        };
+        let caching = (head.method != Method::POST).then_some((CACHE_CONTROL, "no-store"));
+        let mut response = Response::new(Full::from(page.body));
+        *response.status_mut() = page.status;
+        let headers = response.headers_mut();
+        for (name, value) in [content_type, caching, page.header].into_iter().flatten() {
+            headers.insert(name, HeaderValue::from_static(value));
+        }
+        if let Some(Ok(digest)) = digest.map(HeaderValue::try_from) {
+            headers.insert(digest::HEADER, digest);
+        }
+        response
+    }
+
+    async fn route(
+        &self,
+        head: &Parts,
+        body: Incoming,
+        certified: Result<Option<Name>, Problem>,
+    ) -> Result<Sealed, Problem> {
+        let caller = self.access.admit(&head.headers, certified?)?;
+        let path = head.uri.path();
+        let route = path.strip_prefix('/').unwrap_or(path);
+        let deadline = Instant::now() + CALL_TIME;
+        let catalogs = self.gateway.catalogs(deadline, |_| true).await;
+        let catalogs = catalogs.ok_or_else(Problem::busy)?;
+        let is_get = matches!(head.method, Method::GET | Method::HEAD);
+        match (route, catalogs[0].route(route)) {
+            ("openapi.json", _) if is_get => {
+                self.twice(head, |copy| Ok(self.describe(&catalogs[copy])))
+            }
+            ("mailbox", _) if is_get => self.read_mailbox(head, caller).await,
+            ("openapi.json" | "mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
+            (_, Err(problem)) if catalogs[1].route(route).is_err() => Err(problem),
+            _ if head.method != Method::POST => Err(Problem::wrong_method("POST")),
+            _ => {
+                access::check_is_json(&head.headers)?;
+                let key = idempotency_key(&head.headers)?;
+                let (body, _room) = self.read_body(body).await?;
+                let name = caller.unwrap_or_else(access::anonymous);
+                let (caller, body) = (name.unchecked(), &body);
+                self.call(
+                    head,
+                    Request {
+                        route,
+                        caller,
+                        key,
+                        body,
+                    },
+                    &name,
+                    catalogs,
+                )
+                .await
+            }
+        }
+    }
+
+    async fn read_body(
+        &self,
+        body: Incoming,
+    ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Problem> {
+        let too_large =
+            || Problem::too_large(format!("body: it has more than {MOST_BODY_BYTES} bytes"));
+        let room = match body.size_hint().exact().unwrap_or(MOST_BODY_BYTES) {
+            size if size > MOST_BODY_BYTES => return Err(too_large()),
+            size if size > SMALL_BODY_BYTES => {
+                let room = timeout(CALL_TIME, self.room.acquire_many(size as u32)).await;
+                room.map_err(|_| Problem::busy())?.ok()
+            }
+            _ => None,
+        };
+        match timeout(
+            BODY_TIME,
+            Limited::new(body, MOST_BODY_BYTES as usize).collect(),
+        )
+        .await
+        {
+            Ok(Ok(whole)) => Ok((whole.to_bytes(), room)),
+            Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
+            Ok(Err(error)) => Err(Problem::invalid(format!("body: {error}"))),
+            Err(_) => {
+                let detail = format!("body: it did not arrive within {BODY_TIME:?}");
+                Err(Problem::new(
+                    StatusCode::REQUEST_TIMEOUT,
+                    "too-slow",
+                    detail,
+                ))
+            }
+        }
+    }
+
+    async fn call(
+        &self,
+        head: &Parts,
+        request: Request<'_>,
+        caller: &Name,
+        mut catalogs: Catalogs,
+    ) -> Result<Sealed, Problem> {
+        let deadline = Instant::now() + CALL_TIME;
+        let mut may_have_run = false;
+        loop {
+            let framed = self
+                .gateway
+                .frame(|copy| catalogs[copy].parse(black_box(request)));
+            // These checks come after the frame has its CRC, so that no flip fits in between.
+            digest::check(&head.headers, request.body)?;
+            self.intact(caller.get())?;
+            let (id, frame) = framed.map_err(|it| {
+                if may_have_run {
+                    Problem::unanswered()
+                } else {
+                    it
+                }
+            })?;
+            let received = self
+                .gateway
+                .call(id, &frame, !request.key.is_empty(), deadline)
+                .await?;
+            may_have_run |= received.was_resent;
+            let (outcome, parsed_for) = (
+                self.intact(received.answer())?.outcome,
+                catalogs[0].active.id,
+            );
+            let newer = match outcome {
+                Outcome::Outdated => {
+                    self.gateway
+                        .catalogs(deadline, |it| it.active.id != parsed_for)
+                        .await
+                }
+                Outcome::Busy => None,
+                _ => return self.render(head, &received, render::reply).await,
+            };
+            catalogs = newer.ok_or_else(if may_have_run {
+                Problem::unanswered
+            } else {
+                Problem::busy
+            })?;
+        }
+    }
+
+    async fn read_mailbox(&self, head: &Parts, caller: Option<Name>) -> Result<Sealed, Problem> {
+        let query = || mailbox_query(black_box(head.uri.query().unwrap_or_default()));
+        let until = Instant::now() + Duration::from_secs(query()?.1);
+        let caller = caller.ok_or_else(|| {
+            access::unauthorized("only a caller with a token or a certificate has a mailbox")
+        })?;
+        loop {
+            let (id, frame) = self.gateway.frame(|_| {
+                let cursor = query()?.0.to_le_bytes();
+                Ok(built_in(MAILBOX, caller.unchecked(), cursor.into()))
+            })?;
+            self.intact(caller.get())?;
+            let received = self
+                .gateway
+                .call(id, &frame, true, Instant::now() + CALL_TIME)
+                .await;
+            let received = received.map_err(|_| Problem::busy())?;
+            let is_empty = render::is_empty_mailbox(&self.intact(received.answer())?);
+            if !is_empty || timeout_at(until, sleep(MAILBOX_POLL)).await.is_err() {
+                let page = |catalog: &Catalog, answer: &Answer| match query() {
+                    Ok((after, _)) => render::mailbox(catalog, answer, after),
+                    Err(problem) => problem.into(),
+                };
+                return self.render(head, &received, page).await;
+            }
+        }
+    }
+
+    /// Renders an answer with the types of the version that gave it.
+    async fn render(
+        &self,
+        head: &Parts,
+        received: &Received,
+        page: impl Fn(&Catalog, &Answer) -> Page,
+    ) -> Result<Sealed, Problem> {
+        let Answer {
+            version, outcome, ..
+        } = self.intact(received.answer())?;
+        let fits = |catalog: &Catalog| outcome != Outcome::Replied || catalog.knows(version);
+        let catalogs = self
+            .gateway
+            .catalogs(Instant::now() + CALL_TIME, fits)
+            .await;
+        let catalogs = catalogs.ok_or_else(Problem::unanswered)?;
+        self.twice(head, |copy| Ok(page(&catalogs[copy], &received.answer()?)))
+    }
+
+    /// The digest is that of the second page, so the client notices whatever happens to the first after the comparison.
+    fn twice(
+        &self,
+        head: &Parts,
+        page: impl Fn(usize) -> Result<Page, Damaged>,
+    ) -> Result<Sealed, Problem> {
+        let first = self.intact(page(0))?;
+        let (second, digest) = seal(self.intact(page(1))?, digest::wanted(&head.headers));
+        pasc_node::watchdog::beat();
+        match first == second {
+            true => Ok((first, digest)),
+            false => Err(self.gateway.corrupted(Damaged("an HTTP response"))),
+        }
+    }
+
+    fn intact<T>(&self, checked: Result<T, Damaged>) -> Result<T, Problem> {
+        checked.map_err(|damaged| self.gateway.corrupted(damaged))
+    }
+
+    fn describe(&self, catalog: &Catalog) -> Page {
+        let document = openapi::document(catalog, self.access.tokens.is_some());
+        Page::new(StatusCode::OK, format!("{document:#}\n"))
+    }
+}
+
+/// The key, or nothing. The draft standard puts it in quotes, and most clients do not.
+fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
+    let mut values = headers.get_all("idempotency-key").iter();
+    let Some(key) = values.next().map(HeaderValue::as_bytes) else {
+        return Ok(&[]);
+    };
+    let key = match key {
+        [b'"', quoted @ .., b'"'] if !quoted.is_empty() => quoted,
+        _ => key,
+    };
+    if !(1..=MOST_KEY_BYTES).contains(&key.len()) || values.next().is_some() {
+        return Err(Problem::invalid(format!(
+            "Idempotency-Key: expected one key of 1 to {MOST_KEY_BYTES} bytes"
+        )));
+    }
+    Ok(key)
+}
+
+/// The values of `after` and `wait`.
+fn mailbox_query(query: &str) -> Result<(u64, u64), Problem> {
+    let (mut after, mut wait) = (None, None);
+    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
+        let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
+        let (value, most) = match name {
+            "after" => (&mut after, i64::MAX as u64),
+            "wait" => (&mut wait, MOST_WAIT_SECONDS),
+            _ => {
+                let name = brief(name);
+                return Err(Problem::invalid(format!(
+                    "{name}: the mailbox takes only `after` and `wait`"
+                )));
+            }
+        };
+        let number = text
+            .parse()
+            .ok()
+            .filter(|number| *number <= most && value.is_none());
+        let wrong = || {
+            Problem::invalid(format!(
+                "{name}: expected one whole number from 0 to {most}"
+            ))
+        };
+        *value = Some(number.ok_or_else(wrong)?);
+    }
+    Ok((after.unwrap_or(0), wait.unwrap_or(0)))
+}

@@ -1,0 +1,103 @@
+//! Bearer tokens from a file of `NAME TOKEN` lines, which is read again when it changes.
+//!
+//! Tokens are looked up by their SHA-256, so the time that a lookup takes says nothing about them.
+
+use crate::access::{Name, caller_name};
+use pasc_node::watchdog;
+use pasc_traces::bounded;
+use sha2::{Digest, Sha256};
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+const MOST_BYTES: usize = 16 << 20;
+const POLL: Duration = Duration::from_millis(500);
+
+type Names = HashMap<[u8; 32], Name>;
+
+pub(crate) struct Tokens {
+    path: PathBuf,
+    service: String,
+    names: Mutex<Names>,
+}
+
+impl Tokens {
+    /// The error is a sentence that names the file.
+    pub(crate) fn watch(path: &Path, service: &str) -> Result<Arc<Tokens>, String> {
+        let tokens = Arc::new(Tokens {
+            path: path.to_owned(),
+            service: service.to_owned(),
+            names: Mutex::default(),
+        });
+        let text = tokens.read()?;
+        tokens.load(&text)?;
+        let weak = Arc::downgrade(&tokens);
+        let started = watchdog::spawn("tokens", move || follow(&weak, text));
+        started.map_err(|error| format!("tokens cannot be watched: {error}"))?;
+        Ok(tokens)
+    }
+
+    pub(crate) fn name(&self, token: &str) -> Option<Name> {
+        let names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
+        names.get(&hash(token)).cloned()
+    }
+
+    fn read(&self) -> Result<String, String> {
+        let text = bounded::read_text(&self.path, MOST_BYTES, "a file of tokens");
+        text.map_err(|error| format!("{}: {}", self.path.display(), pasc_traces::reason(&error)))
+    }
+
+    fn load(&self, text: &str) -> Result<(), String> {
+        let mut names = Names::new();
+        for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+            if !line.is_empty() && !line.starts_with('#') {
+                self.add(line, &mut names)
+                    .map_err(|why| format!("{}:{number}: {why}", self.path.display()))?;
+            }
+        }
+        if names.is_empty() {
+            log::warn!("{} has no tokens", self.path.display());
+        }
+        *self.names.lock().unwrap_or_else(PoisonError::into_inner) = names;
+        Ok(())
+    }
+
+    /// An error never quotes the line, which holds a secret.
+    fn add(&self, line: &str, names: &mut Names) -> Result<(), String> {
+        let [name, token] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+            return Err("expected a name and a token, with a space between them".to_owned());
+        };
+        if !token.is_ascii() {
+            return Err("a token has only ASCII characters".to_owned());
+        }
+        match names.insert(hash(token), caller_name(name, &self.service)?) {
+            Some(_) => Err("an earlier line has the same token".to_owned()),
+            None => Ok(()),
+        }
+    }
+}
+
+fn hash(token: &str) -> [u8; 32] {
+    Sha256::digest(token).into()
+}
+
+/// Runs until the tokens are dropped. A new file is used once it has stopped changing.
+fn follow(tokens: &Weak<Tokens>, text: String) {
+    let (mut handled, mut before) = (Ok(text.clone()), Ok(text));
+    loop {
+        watchdog::sleep(POLL);
+        let Some(tokens) = tokens.upgrade() else {
+            return;
+        };
+        let found = tokens.read();
+        if found == before && found != handled {
+            match found.clone().and_then(|text| tokens.load(&text)) {
+                Ok(()) => log::info!("reloaded {}", tokens.path.display()),
+                Err(why) => log::error!("still using the earlier tokens, because of {why}"),
+            }
+            handled = found.clone();
+        }
+        before = found;
+    }
+}

@@ -1,0 +1,106 @@
+//! Turns the options of `pasc serve PROGRAM` into a cluster file with a replicated process and an HTTP port.
+
+use super::directory;
+use super::layout::{Layout, absolute, node_port};
+use super::options::ServeArgs;
+use crate::cli::process::{limits, params};
+use pasc_console::exit::Failed;
+use pasc_traces::json;
+use pasc_vm::Program;
+use std::path::Path;
+use toml::{Table, Value, toml};
+
+const PORT: u16 = 8080;
+/// In a role, this stands before the name.
+const SERVICE: &str = " of the service ";
+/// Leaves room in an address for a member's number and a suffix such as `-gateway`.
+const MOST_NAME_BYTES: usize = 48;
+
+impl Layout {
+    /// Compiles the program, so that a mistake in it leaves the data directory alone.
+    pub(super) fn from_program(
+        args: &ServeArgs,
+        path: &Path,
+        data: &Path,
+    ) -> Result<Layout, Failed> {
+        let program = crate::load::program(path)?;
+        let (name, count) = (service_name(path, data), args.count());
+        let port = args.port.unwrap_or(PORT);
+        let node_port = node_port(args, port)?;
+        let listen = (1..).zip(args.addresses(node_port)?);
+        let listen = Table::from_iter(
+            listen.map(|(number, address)| (format!("n{number}"), address.into())),
+        );
+        let (role, own) = match usize::from(args.id.unwrap_or(1)) {
+            _ if args.nodes.is_some() && count > 1 => (format!("{count} nodes"), 1..=count),
+            id => (format!("member {id} of {count}"), id..=id),
+        };
+        let mut layout = Layout {
+            role: format!("{role}{SERVICE}{name}"),
+            own_nodes: own.map(|number| format!("n{number}")).collect(),
+            cluster_file: toml! {
+                name = (name.as_str())
+                nodes = { directory = ".", port = node_port, listen = listen }
+
+                [[process]]
+                name = (name.as_str())
+                program = (absolute(path)?)
+                replicated = true
+                count = (count as i64)
+                params = (param_table(args, &program)?)
+                limits = (limit_table(args)?)
+            },
+        };
+        let mut http = layout.client_port(args, port)?;
+        if let Some(file) = &args.token_file {
+            http.extend(toml! { tokens = (absolute(file)?) });
+        }
+        if !args.expose.is_empty() {
+            let checked = pasc_cluster::check_exposed(&program, &args.expose);
+            checked.map_err(|why| Failed::usage(format!("`--expose`: {why}")))?;
+            http.extend(toml! { expose = (args.expose.clone()) });
+        }
+        layout.add(toml! { http = http });
+        layout.add_security(args, &name)
+    }
+}
+
+/// The stored state belongs to a name, so the service keeps it when its file is renamed.
+fn service_name(path: &Path, data: &Path) -> String {
+    let role = directory::saved_role(data).unwrap_or_default();
+    if let Some((_, name)) = role.split_once(SERVICE) {
+        return name.to_owned();
+    }
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let plain = stem.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
+    plain.chars().take(MOST_NAME_BYTES).collect()
+}
+
+fn param_table(args: &ServeArgs, program: &Program) -> Result<Table, Failed> {
+    let mut table = Table::new();
+    for (name, value) in params(program, &args.param)? {
+        let mut text = String::new();
+        if let Some(param) = program.params.iter().find(|param| param.name == name) {
+            json::write(&program.types, param.ty, &value, &mut text);
+        }
+        let value = json::parse(&text)
+            .ok()
+            .and_then(|json| Value::try_from(json).ok());
+        let refused = || {
+            Failed::usage(format!(
+                "the parameter `{name}`: a cluster file cannot hold `null`"
+            ))
+        };
+        table.insert(name.clone(), value.ok_or_else(refused)?);
+    }
+    Ok(table)
+}
+
+fn limit_table(args: &ServeArgs) -> Result<Table, Failed> {
+    let limits = limits(&args.limit)?;
+    let entries = args.limit.iter().filter_map(|(name, _)| {
+        let value = i64::try_from(limits.get(name)?).unwrap_or(i64::MAX);
+        Some((name.clone(), value.into()))
+    });
+    Ok(entries.collect())
+}

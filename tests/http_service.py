@@ -1,0 +1,126 @@
+"""Serves a program on three members with `pasc serve`, and calls it over HTTP and HTTPS."""
+
+import base64
+import contextlib
+import hashlib
+import http.client
+import json
+import ssl
+import subprocess
+import uuid
+
+from harness import EXAMPLES, PASC, PATIENCE_SECONDS, Server, free_ports, isolate, new_directory, serving, verdict, wait_for
+
+COUNTER = EXAMPLES / "counter/counter.pasc"
+
+
+class Member(Server):
+    def __init__(self, ports, number, count, *options):
+        super().__init__(f"n{number}", ports + 10 * number)
+        members = ",".join(f"127.0.0.1:{ports + other}" for other in range(1, count + 1))
+        self.program, self.node_port, self.tls = COUNTER, ports + number, None
+        self.options = [f"--port={self.port}", f"--id={number}", f"--members={members}", f"--data={self.data}", *options]
+
+    def command(self):
+        return [PASC, "serve", self.program, *self.options]
+
+    def is_up(self):
+        with contextlib.suppress(OSError):
+            return self.request("GET", "/openapi.json", token="ann-token")[0] == 200
+        return False
+
+    def request(self, method, path, body=None, token=None, headers=()):
+        if self.tls:
+            connection = http.client.HTTPSConnection(self.host, self.port, timeout=PATIENCE_SECONDS, context=self.tls)
+        else:
+            connection = http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE_SECONDS)
+        with contextlib.closing(connection):
+            connection.request(method, path, body, dict(headers) | ({"Authorization": f"Bearer {token}"} if token else {}))
+            response = connection.getresponse()
+            content = response.read()
+        if "Content-Digest" in dict(headers):
+            assert response.getheader("Content-Digest") == digest(content)
+        return response.status, content and json.loads(content)
+
+    def answer(self, *arguments):
+        """Repeats a request while the service is unavailable."""
+        return wait_for("an answer", lambda: (result := self.request(*arguments))[0] != 503 and result)
+
+    def call(self, message, fields, token=None, key=None):
+        body = json.dumps(fields).encode()
+        headers = {"Idempotency-Key": key or str(uuid.uuid4()), "Content-Digest": digest(body)}
+        return self.answer("POST", f"/{message}", body, token, headers)
+
+
+def digest(body):
+    return f"sha-256=:{base64.b64encode(hashlib.sha256(body).digest()).decode()}:"
+
+
+def count(total, yours):
+    return 200, {"type": "Count", "body": {"total": total, "yours": yours}}
+
+
+def expect(found, expected):
+    assert found == expected, f"expected {expected}, found {found}"
+
+
+def three_members_with_tokens():
+    tokens = new_directory("tokens") / "tokens"
+    tokens.write_text("# callers\nann ann-token\nbob bob-token\n")
+    ports = free_ports()
+    members = [Member(ports, number, 3, f"--token-file={tokens}", "--param=limit=10") for number in (1, 2, 3)]
+    with serving(members) as (first, second, third):
+        expect(first.call("Read", {})[0], 401)
+        for member in members:
+            expect(member.call("Increment", {"by": 2}, "ann-token", key="a"), count(2, 2))
+        expect(second.call("Increment", {"by": 3}, "ann-token", key="a")[1]["code"], "key-reused")
+        expect(second.call("Increment", {"by": 3}, "bob-token", key="a"), count(5, 3))
+        expect(third.call("Increment", {"by": 6}, "bob-token")[1]["body"], {"reason": "the counter is full", "room": 5})
+
+        first.kill()
+        expect(second.call("Increment", {"by": 1}, "ann-token"), count(6, 3))
+        first.start().wait()
+        expect(first.call("Increment", {"by": 2}, "ann-token", key="a"), count(2, 2))
+        expect(first.call("Read", {}, "ann-token"), count(6, 3))
+
+        tokens.write_text("ann ann-token\neve eve-token\n")
+        wait_for("the new tokens", lambda: third.call("Read", {}, "bob-token")[0] == 401)
+        expect(third.call("Reset", {}, "eve-token"), (204, b""))
+        _, mail = second.answer("GET", "/mailbox?wait=60", None, "ann-token")
+        expect([letter["message"] for letter in mail["letters"]], [count(0, 0)[1]])
+        expect(first.answer("GET", f"/mailbox?after={mail['cursor']}", None, "ann-token")[1]["letters"], [])
+
+
+def anonymous_callers_and_a_renamed_file():
+    member = Member(free_ports(), 1, 1, "--expose=Increment,Read")
+    with serving([member]):
+        expect(member.call("Increment", {"by": 2}), count(2, 2))
+        expect(member.call("Increment", {"by": 3}), count(5, 3))
+        expect(member.call("Reset", {})[0], 404)
+        member.stop()
+        member.program = member.directory / "renamed.pasc"
+        member.program.write_text(COUNTER.read_text())
+        expect(member.start().wait().call("Read", {}), count(5, 0))
+
+
+def client_certificates():
+    directory = new_directory("tls")
+    for arguments in (["init", "n1=127.0.0.1"], ["client", "ann"]):
+        subprocess.run([PASC, "cert", *arguments, "--dir", directory], check=True, capture_output=True)
+    member = Member(free_ports(), 1, 1, f"--tls={directory}", "--client-tls", "--client-certificates")
+    member.tls = ssl.create_default_context(cafile=directory / "ca.pem")
+    member.tls.load_cert_chain(directory / "client-ann.pem", directory / "client-ann.key")
+    with serving([member]):
+        expect(member.call("Increment", {"by": 2}), count(2, 2))
+        expect(member.call("Increment", {"by": 3}), count(5, 5))
+        member.tls = ssl.create_default_context(cafile=directory / "ca.pem")
+        expect(member.is_up(), False)
+        wait_for("the refusal in the log", lambda: "refused an HTTP client" in member.log())
+
+
+if __name__ == "__main__":
+    isolate()
+    three_members_with_tokens()
+    anonymous_callers_and_a_renamed_file()
+    client_certificates()
+    verdict(True, "a served program answers over HTTP")
