@@ -15,7 +15,19 @@ import threading
 import time
 import uuid
 
-from harness import EXAMPLES, PASC, PATIENCE_SECONDS, Server, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness import (
+    EXAMPLES,
+    PASC,
+    PATIENCE_SECONDS,
+    Server,
+    argument_parser,
+    free_ports,
+    isolate,
+    new_directory,
+    serving,
+    verdict,
+    wait_for,
+)
 
 CALLERS = ["bank", "ann", "bob", "cid"]
 
@@ -52,7 +64,9 @@ class Member(Server):
         members = ",".join(f"127.0.0.1:{service.ports + number}" for number in range(1, self.count + 1))
         places = ["--data", self.data, "--port", self.port, "--members", members, "--id", self.number]
         security = ["--tls", service.directory / "tls", "--token-file", service.directory / "tokens"]
-        return [str(it) for it in [PASC, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]]
+        return [
+            str(it) for it in [PASC, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]
+        ]
 
     def page(self, path):
         status, body = request(self.port + 1, "GET", path)
@@ -104,8 +118,8 @@ class Service:
 
     def mail(self, caller):
         letters, cursor = [], 0
-        while page := self.ask("GET", f"/mailbox?after={cursor}", caller=caller)["messages"]:
-            letters, cursor = letters + page, page[-1]["cursor"]
+        while page := self.ask("GET", f"/mailbox?after={cursor}", caller=caller)["letters"]:
+            letters, cursor = letters + [letter["message"] for letter in page], page[-1]["cursor"]
         return letters
 
     def change_members(self, *arguments):
