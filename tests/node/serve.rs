@@ -132,6 +132,7 @@ fn wrong_options_change_nothing() {
         ("--id 1 --members a:b", "no address with a port"),
         ("--nodes 5", "two ports of its own"),
         ("--password-file a", "only for simplekv"),
+        ("--token-file a", "only for a `.pasc` program"),
     ] {
         let (code, line) = refusal(serve(&folder, 1, &format!("zookeeper {args}")));
         assert!(code == Some(2) && line.contains(says), "{args}: {line}");
@@ -139,6 +140,29 @@ fn wrong_options_change_nothing() {
     assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
     let kept = fs::read_to_string(folder.join("cluster.toml")).unwrap();
     assert_eq!(kept, "name = 'mine'\n");
+}
+
+#[test]
+fn wrong_options_of_a_program_create_no_directory() {
+    let folder = folder("serve_wrong_program");
+    file(
+        &folder,
+        "a.pasc",
+        "param most: int = 1\nmessage Ping {}\non Ping {}\n",
+    );
+    for (args, says) in [
+        ("zookeper", "did you mean `zookeeper`"),
+        ("a.pasc --bind 0.0.0.0", "--insecure"),
+        ("a.pasc --bind 0.0.0.0 --tls tls", "--client-tls"),
+        ("a.pasc --expose Pnig", "did you mean `Ping`"),
+        ("a.pasc --param most=x", "expected int"),
+        ("a.pasc --limit output=1", "outputs"),
+        ("a.pasc --reconfig", "only for zookeeper"),
+    ] {
+        let (code, line) = refusal(serve(&folder, 1, args));
+        assert!(code == Some(2) && line.contains(says), "{args}: {line}");
+    }
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
 }
 
 #[test]

@@ -15,4 +15,7 @@ mod supervise;
 pub use plan::{Plan, check_is_local, check_is_protected};
 pub use supervise::supervise;
 #[doc(hidden)]
-pub use {plan::HttpPort, plan::check_exposed, supervise::supervise_with};
+pub use {
+    plan::{HttpPort, check_exposed, check_http_is_local},
+    supervise::supervise_with,
+};

@@ -11,6 +11,7 @@ use pasc_http::Settings;
 use pasc_node::PortTls;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
+use std::net::SocketAddr;
 
 /// What a node needs to serve HTTP.
 pub struct HttpPort {
@@ -83,12 +84,7 @@ impl HttpPort {
         let Settings { listen, tokens, .. } = &self.settings;
         match &self.tls {
             _ if check_is_local(*listen).is_ok() => {}
-            None => {
-                return Err(Failed::usage(format!(
-                    "{listen} can be reached from other machines, but HTTP is not encrypted; \
-                     add `--client-tls` (in a cluster file, `http.tls`), or allow it with `--insecure`"
-                )));
-            }
+            None => check_http_is_local(*listen)?,
             Some(tls)
                 if tokens.is_none() && tls.client_certificates != ClientCertificates::Required =>
             {
@@ -100,6 +96,16 @@ impl HttpPort {
         }
         Ok(())
     }
+}
+
+/// Refuses plain HTTP on an address that other machines can reach.
+pub fn check_http_is_local(listen: SocketAddr) -> Result<(), Failed> {
+    check_is_local(listen).map_err(|_| {
+        Failed::usage(format!(
+            "{listen} can be reached from other machines, but HTTP is not encrypted; \
+             add `--client-tls` (in a cluster file, `http.tls`), or allow it with `--insecure`"
+        ))
+    })
 }
 
 /// Checks that callers can send each of these messages. The error is a sentence.

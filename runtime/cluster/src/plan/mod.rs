@@ -4,7 +4,7 @@ mod http;
 mod secrets;
 mod tls;
 
-pub use http::{HttpPort, check_exposed};
+pub use http::{HttpPort, check_exposed, check_http_is_local};
 pub use tls::{check_is_local, check_is_protected};
 
 use crate::obstacles::persist;
