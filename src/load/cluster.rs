@@ -93,17 +93,20 @@ pub(crate) fn load(
         let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
         return Err(Failed::in_file(path, error));
     }
-    for assignment in settings {
-        set(&mut table, assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
-    }
     let invalid = |error: String| Failed::in_file(path, error);
+    // A setting can also name a process that exists only once the replicated ones are expanded.
+    let mut later = settings.to_vec();
+    later.retain(|assignment| set(&mut table, assignment).is_err());
+    let replicated = service::expand(&mut table).map_err(invalid)?;
+    for assignment in later {
+        set(&mut table, &assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
+    }
     let is_per_file = directory::take_per_file(&mut table).map_err(invalid)?;
     let build = match table.remove(OPTIMISE) {
         None | Some(Value::Boolean(true)) => Build::Optimised,
         Some(Value::Boolean(false)) => Build::Unoptimised,
         Some(_) => return Err(invalid(format!("`{OPTIMISE}` is `true` or `false`"))),
     };
-    let replicated = service::expand(&mut table).map_err(invalid)?;
     let (mut config, additions) = cluster_file::parse_all(table).map_err(invalid)?;
     config.check().map_err(invalid)?;
     let programs = config.process.iter().map(|kind| {
