@@ -11,6 +11,9 @@ use pasc_vm::{Value, wire};
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
 
+/// A message can be much larger than its JSON, because of defaults and short numbers.
+const MOST_MESSAGE_BYTES: usize = 4 << 20;
+
 /// What a caller has asked for.
 #[derive(Clone, Copy)]
 pub(crate) struct Request<'r> {
@@ -112,6 +115,10 @@ fn encode(types: &TypeTable, record: TypeId, value: &Value) -> Result<Vec<u8>, P
             wire::encode_value(types, field.ty, value, &mut bytes)
                 .map_err(|why| Problem::invalid(format!("body.{}: {why}", field.name)))?;
         }
+    }
+    if bytes.len() > MOST_MESSAGE_BYTES {
+        let detail = format!("body: as a message, it has more than {MOST_MESSAGE_BYTES} bytes");
+        return Err(Problem::too_large(detail));
     }
     Ok(bytes)
 }

@@ -25,7 +25,7 @@ pub(crate) fn document(catalog: &Catalog, has_tokens: bool) -> Json {
     schemas.add("pasc.Problem", problem());
     let mut document = json!({
         "openapi": "3.1.0",
-        "info": { "title": name, "version": format!("{id:x}") },
+        "info": { "title": name, "version": id.to_string(), "description": "Write integers without a point or an exponent." },
         "paths": paths,
         "components": { "schemas": schemas.components },
     });

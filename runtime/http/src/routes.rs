@@ -259,6 +259,7 @@ impl Front {
         page: impl Fn(usize) -> Result<Page, Damaged>,
     ) -> Result<Sealed, Problem> {
         let first = self.intact(page(0))?;
+        pasc_node::watchdog::beat();
         let (second, digest) = seal(self.intact(page(1))?, digest::wanted(&head.headers));
         pasc_node::watchdog::beat();
         match first == second {

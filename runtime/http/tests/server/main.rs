@@ -87,6 +87,17 @@ fn a_mistake_is_named_and_never_reaches_the_service() {
 }
 
 #[test]
+fn defaults_cannot_make_a_message_huge() {
+    let text = "x".repeat(1000);
+    let source = format!(
+        "record Page {{ text: text = \"{text}\" }}\nmessage Book {{ pages: list<Page> }}\non Book {{}}"
+    );
+    let body = json!({ "pages": vec![json!({}); 5000] }).to_string();
+    let response = Service::start(&source, settings()).request("POST /Book", &[], &body);
+    response.assert_problem(413, "as a message");
+}
+
+#[test]
 fn other_sites_cannot_make_a_browser_call() {
     let shop = shop();
     for (header, status) in [
