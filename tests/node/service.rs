@@ -1,10 +1,11 @@
 //! The service of `pasc new --replicated`, with the commands of `service.pasc`, in the simulator and on real nodes.
 
-use super::Running;
 use super::tutorial::use_free_ports;
+use super::{PATIENCE, Running};
 use crate::common::{command, content, file, folder, pasc, text};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::{Duration, Instant};
 
 /// Low limits keep runaway commands short. Frequent checkpoints make nodes copy the state often.
 const SETTINGS: &str = r#"
@@ -80,7 +81,10 @@ fn simulated_nodes_agree_despite_failing_commands_and_lost_disks() {
     assert_eq!(ran.code, 0, "{}", ran.err);
     let report: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
     assert!(report["sent"]["Rebuild"].as_u64() > Some(0), "{report}");
-    assert!(report["sent"]["StateCopy"].as_u64() > Some(0), "{report}");
+    assert!(
+        report["sent"]["ServiceCopyBegun"].as_u64() > Some(0),
+        "{report}"
+    );
 }
 
 #[test]
@@ -111,4 +115,126 @@ fn the_log_goes_on_after_runaway_commands_and_a_restart() {
         );
         drop(nodes);
     }
+}
+
+/// Each node runs its own version of this program, in which `STEP` is a number.
+const COUNTER: &str = r#"
+use std.service
+record State { count: int = 0, notes: list<text> = [] }
+fn execute(var data: State, command: list<text>) -> Outcome {
+    match command[0] {
+        "step" => { data.count += STEP }
+        "note" => { data.notes.push("x".repeat(100_000)) }
+        "count" => { return Outcome.Value(data.count.to_text()) }
+        _ => {}
+    }
+    Outcome.Value(data.notes.len().to_text())
+}
+"#;
+
+const RENAMING: &str = "
+record OldState { count: int, notes: list<text> }
+record Old { data: OldState }
+on upgrade(old: Old) { data = State { count: old.data.count, memos: old.data.notes } }
+";
+
+fn counter_project(test: &str) -> PathBuf {
+    let project = new_project(&folder(test), "service");
+    use_free_ports(&project);
+    project
+}
+
+/// Starts a node whose messages are too small for a state with several notes.
+fn start_counter(project: &Path, node: &str, program: &str) -> Running {
+    file(project, &format!("{node}.pasc"), program);
+    let settings = format!(
+        "extends = \"cluster.toml\"\n[[process]]\nname = \"service\"\nprogram = \"{node}.pasc\"\n\
+         params = {{ checkpoint_slots = 8 }}\nlimits = {{ message_bytes = 200_000 }}\n"
+    );
+    let cluster = file(project, &format!("{node}.toml"), settings);
+    Running::start(&["node", &cluster, "--name", node])
+}
+
+fn start_counters(project: &Path, steps: [&str; 3]) -> [Running; 3] {
+    [0, 1, 2].map(|index| {
+        let program = COUNTER.replace("STEP", steps[index]);
+        start_counter(project, &format!("n{}", index + 1), &program)
+    })
+}
+
+/// Sends commands of one word each, and returns the last result or error.
+fn last_result(project: &Path, commands: &str) -> String {
+    let script = "
+import sys
+from client import Client, CommandError
+client = Client(timeout=100)
+for command in sys.argv[1].split():
+    try:
+        result = client.call(command)
+    except CommandError as error:
+        result = error
+print(result, end='')
+";
+    let mut python = Command::new("python3");
+    let python = python.args(["-c", script, commands]).current_dir(project);
+    let output = python.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Waits until all nodes are ready, so that none is about to copy the state of another.
+fn wait_until_ready(project: &Path) {
+    let (cluster, began) = (text(&project.join("n1.toml")), Instant::now());
+    let ready_nodes = || {
+        let status = pasc(&["status", &cluster]);
+        status.out.matches(" is ready").count()
+    };
+    while ready_nodes() < 3 {
+        assert!(began.elapsed() < PATIENCE, "a node is not ready");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+#[test]
+fn empty_nodes_copy_a_state_that_is_larger_than_a_message_and_upgrade_it() {
+    let project = counter_project("service_replaced");
+    let old = start_counters(&project, ["1"; 3]);
+    wait_until_ready(&project);
+    assert_eq!(last_result(&project, &"note ".repeat(20)), "20");
+    let renamed = COUNTER.replace("STEP", "1").replace("notes", "memos") + RENAMING;
+    let mut new = Vec::new();
+    for (running, node) in old.into_iter().zip(["n1", "n2", "n3"]) {
+        drop(running);
+        std::fs::remove_dir_all(project.join(".pasc/service").join(node)).unwrap();
+        let running = start_counter(&project, node, &renamed);
+        running.wait_for("copied the state of");
+        new.push(running);
+        wait_until_ready(&project);
+    }
+    assert_eq!(last_result(&project, "note"), "21");
+}
+
+#[test]
+fn a_node_whose_data_differs_is_rebuilt_although_its_answers_were_right() {
+    let project = counter_project("service_compared");
+    let nodes = start_counters(&project, ["1", "1", "2"]);
+    wait_until_ready(&project);
+    assert_eq!(
+        last_result(&project, &format!("step {}", "idle ".repeat(20))),
+        "0"
+    );
+    nodes[2].wait_for("s3 has diverged");
+    nodes[2].wait_for("copied the state of");
+    let [first, _second, _third] = nodes;
+    drop(first);
+    assert_eq!(last_result(&project, "count"), "1");
+}
+
+#[test]
+fn a_call_on_which_all_nodes_disagree_fails_and_later_calls_go_on() {
+    let project = counter_project("service_disputed");
+    let _nodes = start_counters(&project, ["1", "2", "3"]);
+    wait_until_ready(&project);
+    assert!(last_result(&project, "step count").starts_with("the nodes disagree"));
+    assert_eq!(last_result(&project, "note"), "1");
 }

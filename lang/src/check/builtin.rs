@@ -140,6 +140,9 @@ impl Checker<'_> {
         if let Some(value) = self.native_call(name, arguments, span) {
             return value;
         }
+        if let Some(value) = self.service_call(name, arguments, hint, span) {
+            return value;
+        }
         if let Some(which) = STATE_SIZES.iter().position(|it| *it == name.text) {
             let may = self.may_act(span, "measure the state");
             self.scope.effects.acts = true;

@@ -37,6 +37,7 @@ mod pattern;
 mod place;
 mod replaced;
 mod scope;
+mod service;
 mod shape;
 mod sketch;
 mod startup;

@@ -302,7 +302,7 @@ impl Checker<'_> {
         let Some(Type::Record { name: found, .. }) = self.types().get(ty) else {
             return false;
         };
-        found.split('<').next() == Some(name)
+        found.split('<').next() == Some(name) || self.names.record(name) == Some(Some(ty))
     }
 
     fn tuple_pattern(

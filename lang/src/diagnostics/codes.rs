@@ -141,4 +141,5 @@ codes! {
     GUARD_NEVER_HOLDS = "W0005" Warning "guard is always false"
     IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
     LOST_CHANGE = "W0007" Warning "change to a copy is lost"
+    UNREPLICATED_CHANGE = "W0008" Warning "replicated data changed outside a command"
 }

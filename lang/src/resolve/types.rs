@@ -305,10 +305,22 @@ impl<'a> Names<'a> {
     /// The record type of a declared record or message.
     pub(super) fn fields_type(&mut self, declared: &'a ast::Fields, level: u32) -> Option<TypeId> {
         let ty = Type::Record {
-            name: declared.name.text.clone(),
+            name: self.outside_name(declared).to_string(),
             fields: self.field_types(declared, level)?,
         };
         self.intern(ty, declared.name.span)
+    }
+
+    /// The name by which other processes know a message. A new message of the standard library must not take a name away from
+    /// programs, so it is declared as `Name_`. Outside, it is `Name`, unless the program has a type with that name.
+    fn outside_name(&self, declared: &'a ast::Fields) -> &'a str {
+        let name = declared.name.text.as_str();
+        let library = self.modules.iter().filter(|module| module.is_library);
+        let mut items = library.flat_map(|module| &module.program.items);
+        let is_same = |item: &ast::Item| matches!(&item.kind, ast::ItemKind::Message(it) if std::ptr::eq(it, declared));
+        name.strip_suffix('_')
+            .filter(|short| self.record_names().all(|other| other != *short) && items.any(is_same))
+            .unwrap_or(name)
     }
 
     fn field_types(&mut self, declared: &'a ast::Fields, level: u32) -> Option<Vec<Field>> {

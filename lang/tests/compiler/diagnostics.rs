@@ -110,6 +110,12 @@ fn cases() -> Vec<(&'static str, String)> {
             on("let old = votes; votes.remove(m.n); total = old.len()"),
         ),
         ("W0007", on("var vote = votes[m.n]\n    vote.ballot += 1")),
+        (
+            "W0008",
+            "use std.service\nrecord State { n: int = 0 }\non start { data.n = 1 }\n\
+             fn execute(var _data: State, _command: list<text>) -> Outcome { Outcome.Nothing }\n"
+                .to_string(),
+        ),
     ]
 }
 

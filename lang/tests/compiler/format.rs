@@ -53,20 +53,20 @@ fn modules(folder: &Path, text: &str) -> Vec<SourceFile> {
     found
 }
 
-const SERVICE: &str = "record State { count: int = 0 }\n\
+const SERVICE: &str = "use std.service\nrecord State { count: int = 0 }\n\
     fn execute(var data: State, command: list<text>) -> Outcome { Outcome.Nothing }\n";
 
 /// What a program compiles to, without where that comes from.
 fn compiled(path: &Path, text: &str) -> Option<Program> {
     let modules = modules(path.parent().unwrap(), text);
-    // This module needs two declarations from the program that uses it.
-    let user = match path.ends_with("stdlib/service.pasc") {
+    // This module compiles only as a part of the standard library, for a program that uses it.
+    let text = match path.ends_with("stdlib/service.pasc") {
         true => SERVICE,
-        false => "",
+        false => text,
     };
     // A module may use this file by its name.
     let name = path.file_name().unwrap().to_string_lossy();
-    let source = SourceFile::new(name, format!("{text}{user}")).with_modules(modules);
+    let source = SourceFile::new(name, text).with_modules(modules);
     let compiled = pasc_lang::compile_tests(&source).ok()?;
     Some(without_debug(compiled.program))
 }
