@@ -44,7 +44,7 @@ pub fn resume(anchor: Option<&Anchor>, reading: &Reading, saved: u64, follows_wa
 
 /// Whether a program may be using `now` as the date: it reads `now`, and has no other source of wall time.
 pub fn follows_wall(program: &Program) -> bool {
-    if crate::replica::is_replicated(program) {
+    if crate::version::is_replicated(program) {
         return false;
     }
     let reads_now = |word: &u64| Word(*word).opcode() == Opcode::Now as u8;

@@ -7,7 +7,7 @@ use crate::config::ModeName;
 use crate::disk::Disk;
 use crate::log::{Log, SPARE, Stored, Unusable, header, name, present, scan};
 use crate::machine::{Machine, Restoring};
-use crate::replica;
+use crate::version;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use pasc_vm::record::Merge;
@@ -183,7 +183,7 @@ pub fn reseed(mut machine: Machine, origin: &Origin) -> Result<Machine, RecoverE
         options,
     } = origin;
     // The members of a replicated service must all draw the same numbers.
-    if replica::is_replicated(program) {
+    if version::is_replicated(program) {
         return Ok(machine);
     }
     let mut fresh = Machine::start(*mode, program, options).map_err(RecoverError::Start)?;
@@ -285,7 +285,10 @@ fn merge<D: Disk>(
     for origin in processes {
         let address = origin.options.own_address.as_str();
         let snapshot = read_snapshot(disk, address, buffers.next().unwrap_or_default())?;
-        let merge = Merge::new(snapshot, replica::most_state_words(origin));
+        let merge = Merge::new(
+            snapshot,
+            version::most_state_words(&origin.program, &origin.options),
+        );
         merges.push((address, merge.map_err(|error| lost(address, error))?));
     }
     let files = scan(disk, before, |address, record| {

@@ -16,7 +16,7 @@
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
 //! | `copy/` | a copy of another process's state is checked before it replaces anything |
-//! | `replica/` | members that execute the same log have the same state, word for word |
+//! | `replica/`, `version.rs` | members that execute the same log have the same state, word for word |
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
@@ -49,5 +49,6 @@ pub mod timers;
 pub mod trace;
 pub mod values;
 pub mod verify;
+mod version;
 
 pub use span::Span;

@@ -1,6 +1,7 @@
 //! A process in its mode: the only place where hosts on sockets and disks touch the machine's interface.
 
 use crate::config::ModeName;
+use crate::version::{self, Version};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{
@@ -251,14 +252,29 @@ impl Restoring {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Restoring, RecoverError> {
-        match crate::replica::is_replicated(program.program()) {
-            true => crate::replica::restore(mode, program, options, snapshot),
-            false => Restoring::exactly(mode, program, options, snapshot),
+        if !version::is_replicated(program.program()) {
+            return Restoring::exactly(mode, program, options, snapshot);
         }
+        // A replicated service goes on with the program in its state.
+        if let Some(active) = version::active_in(snapshot)? {
+            return Restoring::of_version(mode, &active, snapshot);
+        }
+        let mut options = options.clone();
+        options.limits = version::unlimited();
+        Restoring::exactly(mode, program, &options.sealed(), snapshot)
     }
 
-    /// Uses this program even if the snapshot holds the active one of a replicated service.
-    pub(crate) fn exactly(
+    pub(crate) fn of_version(
+        mode: ModeName,
+        version: &Version,
+        snapshot: &[u8],
+    ) -> Result<Restoring, RecoverError> {
+        let program = Verified::new(&version.program)
+            .map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
+        Restoring::exactly(mode, program, &version.options(), snapshot)
+    }
+
+    fn exactly(
         mode: ModeName,
         program: Verified,
         options: &Options,

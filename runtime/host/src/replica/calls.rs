@@ -2,7 +2,7 @@
 //! declares them.
 
 use super::body::{Reader, Writer, fingerprint};
-use super::version::Version;
+use crate::version::Version;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type::{Address, Bytes, Int};
 use std::sync::LazyLock;

@@ -10,29 +10,9 @@ pub mod calls;
 mod check;
 mod run;
 mod schedule;
-mod version;
+mod switch;
 
+pub use crate::version::{Version, is_replicated, most_state_words};
 pub use check::{is_reserved, refusals, routes};
 pub use run::Replica;
-pub use version::Version;
-pub(crate) use version::{restore, switch};
-
-use crate::compact::Origin;
-use pasc_vm::Program;
-
-/// The variable that holds the active [`Version`].
-const VERSION: &str = "pasc_version";
-
-/// Whether a program was built to be replicated.
-pub fn is_replicated(program: &Program) -> bool {
-    let variables = program.types.fields(program.state_record);
-    variables.iter().any(|variable| variable.name == VERSION)
-}
-
-/// How large the saved state of a process can be. The limits of a service are in its state, not in its options.
-pub fn most_state_words(origin: &Origin) -> u64 {
-    match is_replicated(&origin.program) {
-        true => version::unlimited().state_words,
-        false => origin.options.limits.state_words,
-    }
-}
+pub(crate) use switch::switch;

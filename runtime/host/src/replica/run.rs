@@ -3,17 +3,16 @@
 //! The service's module makes the decisions, and asks this file for what no handler can do: run another handler, fire the timers that
 //! are due, and hash the state. Whatever this file builds from a frame, it builds twice, and then checks that frame's CRC again.
 
-use super::VERSION;
 use super::body::{Reader, Writer};
 use super::calls::Outcome;
 use super::check::fingerprint_of;
 use super::schedule::Schedule;
-use super::version::{Version, unlimited};
 use crate::compact::{Origin, RESIDUE};
 use crate::control::{Control, Event, HOST};
 use crate::guard::{Damaged, Guarded};
 use crate::machine::{End, Machine};
 use crate::timers::Timers;
+use crate::version::{VERSION, Version, unlimited};
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::limits::Limits;

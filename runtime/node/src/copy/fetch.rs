@@ -113,7 +113,8 @@ impl Fetch {
             } => (offer, snapshot_bytes),
         };
         path.own_identity.check(&offer.identity)?;
-        let most_bytes = 8 * most_state_words(&self.origin) + MOST_TYPE_BYTES;
+        let most_bytes =
+            8 * most_state_words(&self.origin.program, &self.origin.options) + MOST_TYPE_BYTES;
         if length > most_bytes {
             return Err("its state exceeds the limit `state_words` of this process".into());
         }

@@ -1,0 +1,133 @@
+//! A version of a service is everything that its members must have in common. It travels through the log, and stays in the state.
+
+use pasc_vm::limits::Limits;
+use pasc_vm::process::Options;
+use pasc_vm::record::bytes_variable;
+use pasc_vm::recovery::{RecoverError, RecoveryError};
+use pasc_vm::{Program, Value, file};
+
+/// The variable that holds the active [`Version`].
+pub(crate) const VERSION: &str = "pasc_version";
+const FORMAT: u32 = 1;
+
+/// The format, the id, the name, the built program, the parameters, the limits, the hash key and the seed.
+type Stored<'b> = (
+    u32,
+    u64,
+    String,
+    &'b [u8],
+    Params,
+    Vec<(String, u64)>,
+    [u64; 2],
+    u64,
+);
+type Params = Vec<(String, Value)>;
+
+/// A program with its settings.
+#[derive(Clone, Debug)]
+pub struct Version {
+    /// A hash of the program, the name, the parameters and the limits. Never 0.
+    pub id: u64,
+    /// What the program knows as `self`.
+    pub name: String,
+    /// The program, together with the service's own module.
+    pub program: Program,
+    pub(crate) params: Params,
+    pub(crate) limits: Limits,
+    /// These two count only in the first version.
+    pub(crate) hash_key: [u64; 2],
+    pub(crate) random_seed: u64,
+}
+
+/// The limits under which the service's own handlers run. They bound their work themselves, and must not fail because the program
+/// has used up its share.
+pub(crate) fn unlimited() -> Limits {
+    let mut limits = Limits::default();
+    for (name, _, most, _) in Limits::TABLE {
+        let _ = limits.set(name, *most);
+    }
+    limits
+}
+
+impl Version {
+    /// Encodes it, with a CRC.
+    pub fn to_bytes(&self) -> Option<Vec<u8>> {
+        let limit = |name: &str| Some((name.to_owned(), self.limits.get(name)?));
+        let stored: Stored = (
+            FORMAT,
+            self.id,
+            self.name.clone(),
+            &file::write(&self.program).ok()?,
+            self.params.clone(),
+            Limits::TABLE
+                .iter()
+                .filter_map(|row| limit(row.0))
+                .collect(),
+            self.hash_key,
+            self.random_seed,
+        );
+        let mut bytes = postcard::to_stdvec(&stored).ok()?;
+        bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+        Some(bytes)
+    }
+
+    /// Decodes a version; `None` if it is damaged, or of a later release.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Version> {
+        let (bytes, crc) = bytes.split_last_chunk()?;
+        let stored: Stored = postcard::from_bytes(bytes).ok()?;
+        let (FORMAT, id, name, program, params, named_limits, hash_key, random_seed) = stored
+        else {
+            return None;
+        };
+        let mut limits = Limits::default();
+        for (name, value) in named_limits {
+            limits.set(&name, value).ok()?;
+        }
+        let program = file::read(program).ok()?;
+        (crc32fast::hash(bytes) == u32::from_le_bytes(*crc)).then_some(Version {
+            id,
+            name,
+            program,
+            params,
+            limits,
+            hash_key,
+            random_seed,
+        })
+    }
+
+    pub(crate) fn options(&self) -> Options {
+        let mut options = Options::new(&self.name, self.hash_key);
+        options.params = self.params.clone();
+        options.random_seed = self.random_seed;
+        (options.limits, options.records) = (unlimited(), true);
+        options.sealed()
+    }
+}
+
+/// Whether a program was built to be replicated.
+pub fn is_replicated(program: &Program) -> bool {
+    let variables = program.types.fields(program.state_record);
+    variables.iter().any(|variable| variable.name == VERSION)
+}
+
+/// How large the saved state of a process can be. The limits of a service are in its state, not in its options.
+pub fn most_state_words(program: &Program, options: &Options) -> u64 {
+    match is_replicated(program) {
+        true => unlimited().state_words,
+        false => options.limits.state_words,
+    }
+}
+
+/// The version in the snapshot of a service; `None` until the log has named the first one.
+pub(crate) fn active_in(snapshot: &[u8]) -> Result<Option<Version>, RecoverError> {
+    match bytes_variable(snapshot, VERSION) {
+        Some([]) => Ok(None),
+        Some(bytes) => {
+            (Version::from_bytes(bytes).map(Some)).ok_or(RecoverError::Data(RecoveryError::Version))
+        }
+        None => {
+            let problem = "it was saved by a process that is not replicated";
+            Err(RecoverError::Upgrade(vec![problem.to_owned()]))
+        }
+    }
+}
