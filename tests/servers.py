@@ -42,7 +42,11 @@ SIDE_BY_SIDE = 4
 LONG = {
     "suites": [f"{ZOOKEEPER}/kazoo_suite.py --attempts 3", f"{SIMPLEKV}/redis_suite.py target/tools/redis"],
     "damage": ["tests/disks.py --rounds 40 --seed 2"],
-    "replicated": ["tests/services.py --rounds 3 --entries 500000"],
+    "replicated": [
+        "tests/services.py --rounds 3 --entries 500000",
+        "tests/service_flips.py",
+        "tests/service_flips.py --unprotected --flips 300",
+    ],
     "queues": [f"{SIMPLEKV}/queues.py"],
     "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
     "zookeeper": [
@@ -83,6 +87,7 @@ LONG = {
         "benches/repairs.py simplekv --keys 20000 --flips 50",
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
         "benches/figures.py cost",
+        "benches/services.py --seconds 2",
         f"docs/demo/record.py {shlex.quote(PASC)}",
     ],
 }
@@ -92,7 +97,7 @@ STEPS = SHORT | LONG
 RUN_ELSEWHERE = {
     "tests/servers.py": ".ci/servers",
     "examples/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
-    "src/source/new/replicated/client.py": "the Rust test of the tutorial",
+    "tests/node/bank/client.py": "the Rust tests of `std.service`",
     **{f"{SIMPLEKV}/queues/{name}.py": f"{SIMPLEKV}/queues.py" for name in ("locks", "rate_limits", "rq_jobs")},
 }
 

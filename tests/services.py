@@ -79,6 +79,10 @@ class Member(Server):
         return max((int(value) for value in re.findall(rf"(?m)^pasc_{name}(?:{{.*}})? (\d+)", self.page("/metrics") or "")), default=0)
 
 
+def token_of(caller):
+    return f"secret-token-of-{caller}-0123456789"
+
+
 def request(port, method, path, body=None, headers=None):
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=3)
     with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(connection):
@@ -92,14 +96,14 @@ class Service:
     def __init__(self, program, *flags, count=3):
         self.program, self.flags, self.count = program, flags, count
         self.ports, self.directory = free_ports(), new_directory("service")
-        (self.directory / "tokens").write_text("".join(f"{name} secret-token-of-{name}-0123456789\n" for name in CALLERS))
+        (self.directory / "tokens").write_text("".join(f"{name} {token_of(name)}\n" for name in CALLERS))
         hosts = [f"n{number}=127.0.0.1" for number in range(1, 5)]
         subprocess.run([PASC, "cert", "init", *hosts], cwd=self.directory, check=True, capture_output=True)
         self.members = [Member(self, number) for number in range(1, count + 1)]
 
     def ask(self, method, path, body=None, caller="ann", key=None, member=None):
         """Repeats a request on any member until it has an answer."""
-        headers = {"Authorization": f"Bearer secret-token-of-{caller}-0123456789", "Content-Type": "application/json"}
+        headers = {"Authorization": f"Bearer {token_of(caller)}", "Content-Type": "application/json"}
         headers |= {"Idempotency-Key": key} if key else {}
         deadline = time.monotonic() + 2 * PATIENCE_SECONDS
         while time.monotonic() < deadline:

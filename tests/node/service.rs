@@ -1,4 +1,4 @@
-//! The service of `pasc new --replicated`, with the commands of `service.pasc`, in the simulator and on real nodes.
+//! `std.service`, with the project in `bank/` and the commands of `service.pasc`, in the simulator and on real nodes.
 
 use super::tutorial::use_free_ports;
 use super::{PATIENCE, Running};
@@ -51,9 +51,14 @@ print(client.call("echo", "error: größe", "1"))
 "#;
 
 fn new_project(parent: &Path, name: &str) -> PathBuf {
-    let mut new = command(&["new", name, "--replicated"]);
-    assert!(new.current_dir(parent).output().unwrap().status.success());
-    parent.join(name)
+    let project = parent.join(name);
+    std::fs::create_dir(&project).unwrap();
+    for template in ["NAME.pasc", "cluster.toml", "client.py"] {
+        let text = content(&format!("tests/node/bank/{template}")).replace("NAME", name);
+        let text = text.replace("port = PORT", "port = 7400");
+        file(&project, &template.replace("NAME", name), text);
+    }
+    project
 }
 
 fn failing_project(test: &str) -> PathBuf {
@@ -67,8 +72,10 @@ fn a_project_with_the_same_name_in_another_folder_gets_other_ports() {
     let parent = folder("service_ports");
     let clusters = ["a", "b", "c", "d"].map(|name| {
         std::fs::create_dir(parent.join(name)).unwrap();
-        let project = new_project(&parent.join(name), "bank");
-        content(&text(&project.join("cluster.toml")))
+        let mut new = command(&["new", "bank", "--replicated"]);
+        let created = new.current_dir(parent.join(name)).output().unwrap();
+        assert!(created.status.success());
+        content(&text(&parent.join(name).join("bank/cluster.toml")))
     });
     assert!(clusters.iter().any(|cluster| *cluster != clusters[0]));
 }

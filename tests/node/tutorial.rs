@@ -91,7 +91,13 @@ fn matches(shown: &str, output: &str) -> bool {
     })
 }
 
-fn run_session(shell: &mut Shell, session: &str) {
+/// `port` replaces the first of the page's ports for HTTP.
+fn run_session(shell: &mut Shell, session: &str, port: u16) {
+    let moved =
+        |text: String, n: u16| text.replace(&(8080 + n).to_string(), &format!("$((HTTP + {n}))"));
+    let session = (0..3)
+        .fold(session.to_owned(), moved)
+        .replace("HTTP", &port.to_string());
     for step in format!("\n{session}").split("\n$ ").skip(1) {
         let (line, shown) = step.split_once('\n').unwrap_or((step, ""));
         let (command, code) = line.split_once("   # exits ").unwrap_or((line, "0"));
@@ -100,6 +106,10 @@ fn run_session(shell: &mut Shell, session: &str) {
         assert!(matches(shown, &output), "{command}\n{output}");
         if command.starts_with("cd ") {
             use_free_ports(&shell.directory);
+            let path = shell.directory.join("cluster.toml");
+            let cluster = std::fs::read_to_string(&path).unwrap();
+            let cluster = cluster.replace("{n+8079}", &format!("{{n+{}}}", port - 1));
+            std::fs::write(path, cluster).unwrap();
         }
     }
 }
@@ -129,6 +139,7 @@ fn apply(diff: &str, path: &Path) {
 fn the_tutorial_does_what_it_shows() {
     let page = content("docs/tutorial.md");
     let mut shell = Shell::start(folder("node_tutorial"));
+    let port = free_ports(3);
     let parts: Vec<&str> = page.split("```").collect();
     assert!(parts.len() > 30);
     for [before, block] in parts.as_chunks().0 {
@@ -139,7 +150,7 @@ fn the_tutorial_does_what_it_shows() {
         let program = shell.directory.join("bank.pasc");
         match (language, name) {
             (_, Some(name)) => std::fs::write(shell.directory.join(name), block).unwrap(),
-            ("console", _) => run_session(&mut shell, block),
+            ("console", _) => run_session(&mut shell, block, port),
             ("diff", _) => apply(block, &program),
             _ => assert!(
                 std::fs::read_to_string(program).unwrap().starts_with(block),

@@ -1,4 +1,4 @@
-//! `pasc new`: creates a folder with a program and its tests, and either a trace or a cluster file and a client.
+//! `pasc new`: creates a folder with a program and its tests, and either a trace or a cluster file.
 //!
 //! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` and
 //! `PORT` in them are replaced.
@@ -13,7 +13,7 @@ use std::path::Path;
 pub(crate) struct NewArgs {
     /// Name of the project and its directory: a lowercase letter, then lowercase letters, digits, `-` or `_`
     name: String,
-    /// Create a service that runs on three nodes, with a cluster file and a Python client
+    /// Create a service that runs on three nodes, with a cluster file
     #[arg(long)]
     replicated: bool,
 }
@@ -31,12 +31,11 @@ const FILES: [(&str, &str); 5] = [
 ];
 
 /// The files of a replicated service.
-const REPLICATED_FILES: [(&str, &str); 5] = [
+const REPLICATED_FILES: [(&str, &str); 4] = [
     ("NAME.pasc", include_str!("replicated/NAME.pasc")),
     ("cluster.toml", include_str!("replicated/cluster.toml")),
-    ("client.py", include_str!("replicated/client.py")),
     ("README.md", include_str!("replicated/project.md")),
-    (".gitignore", "*.pascb\n.pasc/\n__pycache__/\n"),
+    (".gitignore", "*.pascb\n.pasc/\n"),
 ];
 
 /// The port of a service's first node. It depends on the folder, so that several services can run side by side, and
@@ -75,8 +74,8 @@ pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
         )));
     }
     let (files, command) = match args.replicated {
-        true => (REPLICATED_FILES, "sim cluster.toml".to_owned()),
-        false => (FILES, format!("run {name}.pasc --trace trace.jsonl")),
+        true => (&REPLICATED_FILES[..], "sim cluster.toml".to_owned()),
+        false => (&FILES[..], format!("run {name}.pasc --trace trace.jsonl")),
     };
     let port = format!("port = {}", first_port(folder));
     let created = Unfinished::create(folder, |folder| {
