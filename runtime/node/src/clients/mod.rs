@@ -184,8 +184,7 @@ impl Clients {
     }
 
     pub(crate) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
-        due_for_refresh(self.connections.iter_mut(), second)
-            .try_for_each(|(_, it)| it.socket.refresh(poller))
+        due_for_refresh(&mut self.connections, second)?.try_for_each(|it| it.socket.refresh(poller))
     }
 
     pub(crate) fn is_open(&self, index: usize) -> bool {

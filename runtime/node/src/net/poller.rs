@@ -14,6 +14,7 @@ use mio::event::{self, Event};
 use mio::{Events, Interest, Poll, Token, Waker};
 use nix::libc::{EBADF, EEXIST, ENOENT, EPERM};
 use pasc_host::guard::Damaged;
+use slab::Slab;
 use std::cell::Cell;
 use std::collections::VecDeque;
 use std::io;
@@ -28,14 +29,17 @@ const KEEPALIVE: Duration = Duration::from_secs(15);
 /// How many sockets of one kind are watched afresh each second.
 const REFRESHED: usize = 256;
 
-/// The sockets whose turn it is in this second.
+/// The sockets whose turn it is in this second. Fails if the table has lost some, which would stay open and never be served.
 pub(crate) fn due_for_refresh<T>(
-    all: impl ExactSizeIterator<Item = T>,
+    all: &mut Slab<T>,
     second: u64,
-) -> impl Iterator<Item = T> {
+) -> Result<impl Iterator<Item = &mut T>, Damaged> {
+    if (0..all.capacity()).filter(|key| all.contains(*key)).count() != all.len() {
+        return Err(Damaged("the table of connections"));
+    }
     let rounds = all.len().div_ceil(REFRESHED).max(1) as u64;
-    all.skip((second % rounds) as usize * REFRESHED)
-        .take(REFRESHED)
+    let due = all.iter_mut().skip((second % rounds) as usize * REFRESHED);
+    Ok(due.take(REFRESHED).map(|(_, socket)| socket))
 }
 
 /// Which part owns a socket, and the socket's index there.
@@ -316,7 +320,15 @@ mod tests {
 
     #[test]
     fn every_socket_gets_its_refresh() {
-        let refreshed = (7..11).flat_map(|second| due_for_refresh(0..1000, second));
+        let mut all: Slab<usize> = (0..1000).enumerate().collect();
+        let due = |second| {
+            Vec::from_iter(
+                due_for_refresh(&mut all, second)
+                    .expect("it is intact")
+                    .map(|it| *it),
+            )
+        };
+        let refreshed = (7..11).flat_map(due);
         let mut refreshed = Vec::from_iter(refreshed);
         refreshed.sort_unstable();
         assert!(refreshed.into_iter().eq(0..1000));
