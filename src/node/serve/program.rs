@@ -76,7 +76,12 @@ fn service_name(path: &Path, data: &Path) -> String {
     }
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let plain = stem.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
-    plain.chars().take(MOST_NAME_BYTES).collect()
+    let name: String = plain.chars().take(MOST_NAME_BYTES).collect();
+    // The number of a member follows the name.
+    match name.ends_with(|last: char| last.is_ascii_digit()) {
+        true => name + "_",
+        false => name,
+    }
 }
 
 fn param_table(args: &ServeArgs, program: &Program) -> Result<Table, Failed> {
