@@ -27,6 +27,7 @@ pub(crate) struct Path {
 }
 
 /// Where a state comes from.
+#[expect(clippy::large_enum_variant, reason = "it is moved once")]
 pub(crate) enum Source {
     Peer(Path),
     /// A snapshot of the process itself, which a replicated service converts when it switches to another program.
