@@ -62,6 +62,7 @@ fn attempt_after(mut attempt: Setting, failed: Setting) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)]
     use super::*;
     use pasc_vm::program::TimerId;
 
