@@ -47,7 +47,7 @@ pub(super) fn expand(table: &mut Table) -> Result<Vec<String>, String> {
     if names.is_empty() {
         return Ok(names);
     }
-    // A table with the name of a companion only changes its settings.
+    // A table named after the Paxos server or the gateway overrides its settings.
     let mut expanded = toml! { process = companions };
     pasc_host::cluster_file::merge::merge(
         &mut expanded,

@@ -69,7 +69,7 @@ pub struct Replica {
     /// The limits of the program's own handlers. A second copy guards them.
     limits: [Limits; 2],
     unlimited: Limits,
-    /// The id and bytes of the version that this member has been started with.
+    /// The id and bytes of the version that this member was started with.
     candidate: (u64, Vec<u8>),
     control: Control,
     schedule: Schedule,
@@ -426,7 +426,7 @@ impl Turn<'_> {
         Ok(is_done)
     }
 
-    /// Takes the orders about timers and the lines for the log out of a handler's outputs, and returns the messages.
+    /// Handles the timer commands and log lines among a handler's outputs, and returns the remaining messages.
     fn take_orders(&mut self, outputs: &[u8]) -> Result<Vec<u8>, Stop> {
         let (mut outputs, mut messages) = (Outputs::new(outputs), Vec::new());
         for output in &mut outputs {
