@@ -109,6 +109,9 @@ impl<'p> Evaluator<'p> {
             ("state_bytes" | "state_peak_bytes" | "state_limit_bytes" | "merge_free_memory", _) => {
                 return Err(Stop::Unspecified("a figure about memory"));
             }
+            _ if name.starts_with("native_") => {
+                return Err(Stop::Unspecified("a function private to the library"));
+            }
             _ => panic!("there is no function `{name}`"),
         })
     }
