@@ -88,6 +88,17 @@ fn a_node_restarts_when_its_log_thread_vanishes() {
 }
 
 #[test]
+fn a_write_that_returns_early_is_not_acknowledged() {
+    // These calls open the mark again, just before a batch is written. Which register holds a result depends on the compiler.
+    for register in ["rbx", "rbp", "r12", "r13", "r14", "r15"] {
+        for call in 25..=28 {
+            let fault = format!("8:compact:log:openat:{call}:after:{register}:0:crash");
+            assert_reports(inject(&["--replay", &fault]), 0, &fault);
+        }
+    }
+}
+
+#[test]
 fn a_node_that_saves_nothing_loses_writes() {
     let line = r#"[ $1 = node ] && set -- "$@" --set 'process.store.durability="none"'"#;
     let ran = replay_after(&folder("lost"), line);

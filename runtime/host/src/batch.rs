@@ -110,10 +110,8 @@ impl Batch {
 
     /// Makes it ready to be written.
     pub fn seal(&mut self, number: u64) -> &[u8] {
-        let length = (self.bytes.len() + CRC_BYTES) as u32;
-        self.bytes[..4].copy_from_slice(&MAGIC);
-        self.bytes[4..8].copy_from_slice(&length.to_le_bytes());
-        self.bytes[8..16].copy_from_slice(&number.to_le_bytes());
+        let header = header(number, self.length());
+        self.bytes[..HEADER_BYTES].copy_from_slice(&header);
         let mut hasher = Hasher::new();
         hasher.update(&self.bytes[..HEADER_BYTES]);
         hasher.combine(&self.hasher);
@@ -132,6 +130,25 @@ impl Batch {
         self.bytes.shrink_to(bytes);
         self.hasher.reset();
     }
+}
+
+/// The header of a batch whose entries take `length` bytes.
+fn header(number: u64, length: usize) -> [u8; HEADER_BYTES] {
+    let mut header = [0; HEADER_BYTES];
+    header[..4].copy_from_slice(&MAGIC);
+    header[4..8].copy_from_slice(&((HEADER_BYTES + length + CRC_BYTES) as u32).to_le_bytes());
+    header[8..].copy_from_slice(&number.to_le_bytes());
+    header
+}
+
+/// The [`Batch::checksum`] of a stored batch that ends with `crc`, and whose entries take `length` bytes.
+#[doc(hidden)]
+pub fn stored_checksum(number: u64, length: usize, crc: [u8; CRC_BYTES]) -> u32 {
+    // A CRC is linear, so the header's share can be taken out again.
+    let mut share = Hasher::new();
+    share.update(&header(number, length));
+    share.combine(&Hasher::new_with_initial_len(0, length as u64));
+    u32::from_le_bytes(crc) ^ share.finalize()
 }
 
 /// A whole batch that was read.

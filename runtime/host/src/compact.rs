@@ -5,7 +5,8 @@
 use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::log::{Log, SPARE, Stored, Unusable, header, name, present, scan};
+use crate::guard::Damaged;
+use crate::log::{Log, SPARE, Unusable, header, name, present, scan};
 use crate::machine::{Machine, Restoring};
 use crate::version;
 use pasc_vm::Program;
@@ -217,10 +218,32 @@ pub fn rewrite<D: Disk>(
     for (address, snapshot) in snapshots {
         replace_snapshot(disk, address, snapshot)?;
     }
+    check_snapshots_reach(disk, snapshots.iter().map(|(address, _)| address), before)?;
     retire(
         disk,
         present(disk)?.into_iter().filter(|file| *file < before),
     )
+}
+
+/// Checks that the snapshots on the disk need no file of the log before this one. A fault can make a write report success
+/// although it has not happened.
+fn check_snapshots_reach<'a, D: Disk>(
+    disk: &D,
+    addresses: impl Iterator<Item = &'a String>,
+    file: u64,
+) -> Result<(), Unusable> {
+    let stored = header(disk, file)?;
+    for address in addresses {
+        let (name, mut start) = (snapshot_name(address), [0; EPOCH_AT + 8]);
+        let read = disk
+            .reader(&name)
+            .and_then(|mut file| file.read_exact(&mut start));
+        read.map_err(|error| Unusable::Io(name.clone(), error))?;
+        if word(&start, EPOCH_AT) < stored.epoch_of(address) {
+            return Err(Unusable::Io(name, Damaged("the new snapshot").into()));
+        }
+    }
+    Ok(())
 }
 
 /// Drops files of the log, and keeps the last one for reuse.
@@ -268,6 +291,8 @@ pub fn compact_with<D: Disk>(
     if files != same_files || replaced != black_box(processes).len() {
         return Err(Unusable::Memory(name(before)).into());
     }
+    let addresses = processes.iter().map(|origin| &origin.options.own_address);
+    check_snapshots_reach(disk, addresses, before)?;
     retire(disk, files)?;
     Ok(size)
 }
@@ -297,12 +322,11 @@ fn merge<D: Disk>(
             None => Ok(()),
         }
     })?;
-    let Stored { header, epochs } = header(disk, before)?;
+    let next = header(disk, before)?;
     let mut snapshots = Vec::new();
     for (address, merge) in merges {
         let snapshot = merge.finish();
-        let index = header.processes.iter().position(|own| own == address);
-        if word(&snapshot, EPOCH_AT) < index.and_then(|index| epochs.get(index).copied()) {
+        if word(&snapshot, EPOCH_AT) < next.epoch_of(address) {
             let oldest = files.first().unwrap_or(&before);
             return Err(Unusable::Missing(name(oldest - 1)).into());
         }

@@ -163,6 +163,16 @@ impl Stored {
         Ok(bytes)
     }
 
+    /// The epoch that a process had reached when the file began.
+    pub(crate) fn epoch_of(&self, address: &str) -> Option<u64> {
+        let index = self
+            .header
+            .processes
+            .iter()
+            .position(|own| own == address)?;
+        self.epochs.get(index).copied()
+    }
+
     /// Reads the header of a file back.
     pub(crate) fn check<D: Disk>(
         disk: &D,

@@ -7,9 +7,9 @@
 )]
 
 use pasc_host::batch::{Batch, Entry};
-use pasc_host::compact::{Origin, compact, load, restore, write_snapshot};
+use pasc_host::compact::{Origin, compact, load, restore, rewrite, write_snapshot};
 use pasc_host::config::ModeName;
-use pasc_host::disk::Disk;
+use pasc_host::disk::{Check, Disk};
 use pasc_host::log::{Log, MARK, SPARE, name};
 use pasc_host::machine::{End, Machine};
 use pasc_host::mark::{Cache, is_end_certain};
@@ -438,4 +438,48 @@ fn any_flipped_bit_of_a_snapshot_counts_as_damage() {
         let lost = load(&Memory::of(files), &log, &origin).err().unwrap();
         assert!(is_damage(&lost), "bit {bit}: {lost}");
     }
+}
+
+/// Claims to have replaced files, as code does that a fault makes return early.
+#[derive(Clone)]
+struct SkipsReplacing(Memory);
+
+impl Disk for SkipsReplacing {
+    type File = <Memory as Disk>::File;
+
+    fn list(&self) -> io::Result<Vec<String>> {
+        self.0.list()
+    }
+
+    fn reader(&self, name: &str) -> io::Result<impl io::Read> {
+        self.0.reader(name)
+    }
+
+    fn replace(&self, _: &str, _: &[u8]) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn replace_checked(&self, _: &str, _: &[u8], _: Check) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        self.0.rename(from, to)
+    }
+
+    fn open(&self, name: &str, offset: usize) -> io::Result<Self::File> {
+        self.0.open(name, offset)
+    }
+}
+
+#[test]
+fn the_log_stays_if_a_snapshot_was_not_really_replaced() {
+    let (origin, disk, answered) = used();
+    let mut host = Host::start(&disk, &origin).unwrap();
+    let before = host.store.rotate(Vec::new()).unwrap();
+    let faulty = SkipsReplacing(disk.clone());
+    assert!(compact(&faulty, std::slice::from_ref(&origin), before).is_err());
+    let snapshot = host.process.machine().snapshot().unwrap();
+    assert!(rewrite(&faulty, &[("sum".to_owned(), snapshot)], before).is_err());
+    assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
 }

@@ -10,6 +10,7 @@ use super::writer::{Shared, Snapshots};
 use pasc_host::compact::snapshot_name;
 use pasc_host::copy::epoch_of;
 use pasc_host::disk::Disk;
+use pasc_host::guard::Damaged;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -92,7 +93,12 @@ impl Adopter {
         let mut epochs = shared.adoptions.lock();
         epochs.insert(address.to_owned(), epoch);
         let files = Files::new(shared.directory());
-        files.rename(&staged_name(address), &snapshot_name(address))
+        files.rename(&staged_name(address), &snapshot_name(address))?;
+        // A fault can make the rename report success although it has not happened.
+        match std::fs::exists(files.path().join(staged_name(address)))? {
+            true => Err(Damaged("the name of a copy").into()),
+            false => Ok(()),
+        }
     }
 
     /// Has files replaced that turned out to be damaged while they were sent.

@@ -13,6 +13,7 @@ mod notes;
 mod open;
 mod open_file;
 mod room;
+mod witness;
 mod writer;
 
 pub(crate) use adopt::Adopter;
@@ -245,7 +246,7 @@ impl Journal {
         };
         let receipt = written.map_err(Failed::Disk)?;
         if receipt.checksum != self.syncing {
-            return Err(Failed::Disk(Damaged("the queue of batches").into()));
+            return Err(Failed::Disk(Damaged("the receipt for a batch").into()));
         }
         self.spare = receipt.spare;
         self.syncs += 1;

@@ -5,6 +5,7 @@ use super::cut::{Cut, CutReceiver};
 use super::directory::copy_aside;
 use super::files::Files;
 use super::room::Room;
+use super::witness::Witness;
 use crate::cores::move_to_lane;
 use crate::error::is_full;
 use crate::error::lacks_descriptors;
@@ -58,7 +59,7 @@ pub(super) struct Job {
 
 /// The answer to a job that was done.
 pub(super) struct Receipt {
-    /// The checksum of the batch that was written.
+    /// The checksum of the batch, as read from the log.
     pub(super) checksum: u32,
     /// Whether a restart would find it.
     pub(super) is_safe: bool,
@@ -114,6 +115,7 @@ impl Writer {
         });
         let worker = Worker {
             oldest: store.file() - log.segments.len() as u64,
+            witness: Witness::open(&shared.needs.files, &store)?,
             store,
             shared: shared.clone(),
             length: log.length(),
@@ -201,6 +203,7 @@ fn into_io(lost: Lost) -> io::Error {
 
 struct Worker {
     store: Store<Files>,
+    witness: Witness,
     shared: Arc<Shared>,
     /// The first file, and the number of bytes, that no compaction has covered.
     oldest: u64,
@@ -257,11 +260,10 @@ impl Worker {
     }
 
     fn complete(&mut self, mut job: Job) -> Written {
-        self.write(&mut job)?;
+        let checksum = self.write(&mut job)?;
         for receive in job.cuts {
             receive(Cut::open(self.shared.needs.files.path(), &self.store));
         }
-        let checksum = job.batch.checksum();
         job.batch.clear();
         Ok(Receipt {
             checksum,
@@ -270,7 +272,8 @@ impl Worker {
         })
     }
 
-    fn write(&mut self, job: &mut Job) -> io::Result<()> {
+    /// Returns the checksum for the receipt.
+    fn write(&mut self, job: &mut Job) -> io::Result<u32> {
         let needs_quiet = job.sets_aside || job.snapshots.is_some();
         if let Some(compaction) = self
             .compaction
@@ -291,9 +294,12 @@ impl Worker {
             };
             logbook.write(Level::Warning, &text);
         }
+        let length = job.batch.length();
         self.shared
             .latency
             .observe_closure_duration(|| self.store.commit(&mut job.batch))?;
+        self.witness.follow(files, &self.store)?;
+        let checksum = self.witness.last_checksum(&self.store, length)?;
         self.length += job.batch.length() as u64;
         self.is_mark_behind = true;
         if let Some(snapshots) = &mut job.snapshots {
@@ -312,7 +318,8 @@ impl Worker {
             self.store.rotate(self.store.connections())?;
             self.start_compaction();
         }
-        Ok(())
+        self.witness.follow(&self.shared.needs.files, &self.store)?;
+        Ok(checksum)
     }
 
     fn is_long(&self) -> bool {
