@@ -182,6 +182,9 @@ impl Nodes {
     }
 }
 
+/// The field in which a program names a problem that does not keep it from serving.
+const WARNING: &str = "warning";
+
 /// Whether a node is ready, and whom it refuses. Nodes of earlier releases report neither.
 fn health(status: &Json) -> Vec<String> {
     let list = |name: &str| status[name].as_array().into_iter().flatten();
@@ -203,17 +206,25 @@ fn health(status: &Json) -> Vec<String> {
     });
     let certificates =
         list("certificate_warnings").filter_map(|text| Some(format!("warns: {}", text.as_str()?)));
+    let warnings = list("processes")
+        .filter_map(Json::as_object)
+        .flat_map(Map::values)
+        .filter_map(|reply| reply[WARNING].as_str())
+        .filter(|text| !text.is_empty())
+        .map(|text| format!("warns: {}", text.replace(char::is_control, " ")));
     readiness
         .into_iter()
         .chain(refusals)
         .chain(tls_problems)
         .chain(certificates)
+        .chain(warnings)
         .collect()
 }
 
 /// What the program tells of itself: the fields of all objects in a process's status.
 fn observed(process: &Map<String, Json>) -> String {
     let fields = process.values().filter_map(Json::as_object).flatten();
+    let fields = fields.filter(|(name, value)| *name != WARNING || !value.is_string());
     let fields = fields.map(|(name, value)| format!("{name} {value}"));
     fields.collect::<Vec<_>>().join(", ")
 }

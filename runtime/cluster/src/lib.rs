@@ -16,6 +16,6 @@ pub use plan::{Plan, check_is_local, check_is_protected};
 pub use supervise::supervise;
 #[doc(hidden)]
 pub use {
-    plan::{HttpPort, check_exposed, check_http_is_local},
+    plan::{HttpPort, check_exposed, check_http_is_local, check_writable},
     supervise::supervise_with,
 };

@@ -46,7 +46,7 @@ pub(crate) fn wait_for_address(address: SocketAddr, is_restart: bool) {
 }
 
 /// It does not listen, so no client can connect to it.
-fn try_bind(address: SocketAddr) -> nix::Result<()> {
+pub(crate) fn try_bind(address: SocketAddr) -> nix::Result<()> {
     let family = match address {
         SocketAddr::V4(_) => AddressFamily::Inet,
         SocketAddr::V6(_) => AddressFamily::Inet6,

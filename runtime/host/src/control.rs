@@ -65,6 +65,7 @@ pub struct Control {
     peer_busy: Option<u64>,
     stopping: Option<u64>,
     can_stop: Option<u64>,
+    on_disk: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -99,6 +100,7 @@ impl Control {
             ),
             stopping: find("Stopping", &[]),
             can_stop: find("CanStop", &[]),
+            on_disk: find("OnDisk", &[("number", Some(&Type::Int))]),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -121,6 +123,13 @@ impl Control {
     /// The input that asks a process for its figures.
     pub fn observe(&self, to: &str) -> Option<Vec<u8>> {
         input(self.observe, to, &[])
+    }
+
+    /// Whether a message that a process sends to itself has to wait until its state is on disk.
+    #[doc(hidden)]
+    pub fn waits_for_disk(&self, output: &[u8]) -> bool {
+        self.on_disk
+            .is_some_and(|it| Frame::parse(output).is_ok_and(|frame| frame.fingerprint == it))
     }
 
     /// The line of an output that tells the host about a further node.

@@ -65,4 +65,4 @@ pub use setup::{
 };
 pub use tls::{Certificate, Role, read_certificates};
 #[doc(hidden)]
-pub use tls::{ClientChain, ServerTls};
+pub use tls::{ClientChain, ServerTls, check_tls};

@@ -1,9 +1,11 @@
 //! From a cluster file to what one of its nodes needs.
 
+mod check;
 mod http;
 mod secrets;
 mod tls;
 
+pub use check::check_writable;
 pub use http::{HttpPort, check_exposed, check_http_is_local};
 pub use tls::{check_is_local, check_is_protected};
 

@@ -10,14 +10,16 @@ enum Fact {
     Tls,
     Listener,
     LocalPort,
+    Subject,
 }
 
-const FACTS: [(&str, Type, Fact); 5] = [
+const FACTS: [(&str, Type, Fact); 6] = [
     ("ip", Type::Text, Fact::Ip),
     ("port", Type::Int, Fact::Port),
     ("tls", Type::Bool, Fact::Tls),
     ("listener", Type::Text, Fact::Listener),
     ("local_port", Type::Int, Fact::LocalPort),
+    ("subject", Type::Text, Fact::Subject),
 ];
 
 /// What is known about a new connection.
@@ -27,6 +29,8 @@ pub(crate) struct Arrival<'a> {
     pub(crate) local: Option<SocketAddr>,
     pub(crate) listener: &'a str,
     pub(crate) is_encrypted: bool,
+    /// Of the client's certificate, which the handshake has verified.
+    pub(crate) subject: Option<String>,
 }
 
 /// The fields of a program's `Opened`, in their order.
@@ -43,7 +47,7 @@ impl Facts {
                 .find(|(name, ty, _)| *name == field.name && types.get(field.ty) == Some(ty));
             let (Some((.., fact)), Some(place)) = (known, facts.get_mut(index)) else {
                 let text = "the message `Opened` of a program on a port has no fields but `ip: text`, \
-                            `port: int`, `tls: bool`, `listener: text` and `local_port: int`";
+                            `port: int`, `tls: bool`, `subject: text`, `listener: text` and `local_port: int`";
                 return Err(text.to_owned());
             };
             *place = Some(*fact);
@@ -64,6 +68,7 @@ impl Facts {
             Fact::Port => port(arrival.client),
             Fact::Tls => vec![arrival.is_encrypted.into()],
             Fact::Listener => text(arrival.listener),
+            Fact::Subject => text(arrival.subject.as_deref().unwrap_or_default()),
             Fact::LocalPort => port(arrival.local),
         });
         fields.flatten().collect()

@@ -111,6 +111,7 @@ impl Node {
             local: wire.tcp().local_addr().ok(),
             listener: self.listeners.name(listener)?,
             is_encrypted: wire.session().is_some(),
+            subject: wire.certificate().and_then(|it| it.rfc2253_subject()),
         };
         let (port, now) = ((process, protocol), self.clock.now());
         let accepted = self

@@ -125,6 +125,11 @@ impl Node {
             }
             match route {
                 Some(Route::Host) => self.handle_control(process, frame)?,
+                Some(Route::Process(to))
+                    if to == process && self.processes[to].control().waits_for_disk(frame) =>
+                {
+                    self.journal.hold(frame)
+                }
                 Some(Route::Process(to)) => self.processes.enqueue(to, frame.to_vec(), None),
                 Some(route) if durability != Durability::Synced => self.send(route, frame),
                 Some(_) => self.journal.hold(frame),
@@ -196,7 +201,7 @@ impl Node {
         }
     }
 
-    /// Queues a frame for a socket.
+    /// Queues a frame for a socket or a process.
     fn send(&mut self, route: Route, frame: &[u8]) {
         let poller = &mut self.network.poller;
         match route {
@@ -204,7 +209,8 @@ impl Node {
             Route::Guest(guest) => self.peers.guests().send(guest, frame, poller),
             Route::Link(link) => self.peers.send(link, frame),
             Route::Front => self.front.iter_mut().for_each(|front| front.push(frame)),
-            Route::Host | Route::Process(_) => {}
+            Route::Process(to) => self.processes.enqueue(to, frame.to_vec(), None),
+            Route::Host => {}
         }
     }
 

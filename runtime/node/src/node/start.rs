@@ -17,9 +17,8 @@ use crate::peers::{Link, Membership, Peers, Trust};
 use crate::processes::Processes;
 use crate::setup::{Extras, Level, NodeTls, Peer, Resident, Setup};
 use crate::status::Monitor;
-use crate::tls::{NodeName, Usage, Watched};
+use crate::tls::{Usage, Watched};
 use pasc_host::control::HOST;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// A start is logged with a warning if wall time and elapsed time differ by more microseconds.
@@ -162,10 +161,8 @@ impl Node {
 }
 
 fn trust(tls: NodeTls, node: &str, log: &Logbook) -> Result<Trust, Failed> {
-    // Only the cluster files of the others know the host of a node that has no address of its own here.
-    let is_anywhere = |place: SocketAddr| place.ip().is_unspecified();
-    let name = (!tls.place.parse().is_ok_and(is_anywhere)).then(|| NodeName::new(node, &tls.place));
-    let watched = Watched::start(tls.files, Usage::Node(name), log).map_err(Failed::Setup)?;
+    let usage = Usage::of_node(node, &tls.place);
+    let watched = Watched::start(tls.files, usage, log).map_err(Failed::Setup)?;
     Ok(Trust::new(watched, tls.is_required))
 }
 

@@ -137,6 +137,11 @@ impl Certificate {
         Some(parsed)
     }
 
+    /// The subject as programs see it.
+    pub(crate) fn rfc2253_subject(&self) -> Option<String> {
+        Some(super::subject::rfc2253(self.parsed()?.subject()))
+    }
+
     /// What messages call it.
     pub(super) fn name(&self) -> String {
         let name = match self.common_name.as_str() {

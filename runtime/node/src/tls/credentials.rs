@@ -22,6 +22,7 @@ use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection};
 use std::io;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -33,6 +34,14 @@ pub(crate) enum Usage {
     Node(Option<NodeName>),
     Admin,
     Port(ClientCertificates),
+}
+
+impl Usage {
+    pub(crate) fn of_node(node: &str, place: &str) -> Usage {
+        // Only the cluster files of the others know the host of a node that has no address of its own here.
+        let is_anywhere = |place: SocketAddr| place.ip().is_unspecified();
+        Usage::Node((!place.parse().is_ok_and(is_anywhere)).then(|| NodeName::new(node, place)))
+    }
 }
 
 pub(crate) struct Credentials {

@@ -7,6 +7,7 @@ mod algorithms;
 mod authorities;
 mod certificate;
 mod chain;
+mod check;
 mod credentials;
 mod expiry;
 mod flaw;
@@ -17,10 +18,12 @@ mod plaintext;
 mod refusal;
 mod server;
 mod session;
+mod subject;
 mod verifier;
 mod watched;
 
 pub use certificate::{Certificate, Role};
+pub use check::check_tls;
 pub use pem::read_certificates;
 pub use server::{ClientChain, ServerTls};
 

@@ -68,9 +68,11 @@ impl World<'_> {
                 continue;
             }
             let to = destination(bytes).and_then(|address| self.directory.get(address));
+            let waits = to.is_some_and(|to| usize::from(*to) == member)
+                && self.cluster.kind_of(member).control.waits_for_disk(bytes);
             let to = to.and_then(|to| self.cluster.members.get(usize::from(*to)));
-            if durability != Durability::Synced || to.is_some_and(|to| to.node == usize::from(home))
-            {
+            let is_local = to.is_some_and(|to| to.node == usize::from(home));
+            if !waits && (durability != Durability::Synced || is_local) {
                 self.send(member, bytes, ready);
             } else {
                 let output = Output {
