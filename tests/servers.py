@@ -21,6 +21,8 @@ SHORT = {
     "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 2 --patience 120"],
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
+    "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
+    "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": ["tests/disks.py --rounds 5"],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
@@ -31,6 +33,7 @@ SHORT = {
         f"{ZOOKEEPER}/compare.py --requests 3000",
         f"{SIMPLEKV}/compare.py --each 100 --seed 1",
         f"{SIMPLEKV}/complexity.py",
+        f"{ZOOKEEPER}/identities.py",
     ],
     "services": ["tests/services.py counter growth"],
     "metrics": ["tests/metrics.py"],
@@ -59,6 +62,7 @@ LONG = {
         f"{ZOOKEEPER}/versus.py shells",
         f"{ZOOKEEPER}/operations.py",
         f"{ZOOKEEPER}/full.py",
+        f"{ZOOKEEPER}/large.py --versus",
         f"{ZOOKEEPER}/replace.py --nodes 20000",
         f"{ZOOKEEPER}/replace.py --nodes 5000 --last 2 --released 1 2",
         f"{ZOOKEEPER}/slow_disk.py --delays 1 200 --seconds 5 --kills 3",

@@ -21,6 +21,9 @@ const MOST_BYTES: usize = 1 << 20;
 /// The key that says whether the programs are compiled with optimisations.
 pub(crate) const OPTIMISE: &str = "optimise";
 
+/// A cluster file, and the program of each kind of process.
+type Loaded = (Config, Additions, Vec<Program>);
+
 /// Reads a cluster for the simulator, with the values of `--set`.
 #[cfg(feature = "sim")]
 pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cluster, Failed> {
@@ -42,7 +45,22 @@ pub(crate) fn compare(path: &Path, cluster: &mut pasc_sim::Cluster) -> Result<()
 
 /// Reads a cluster for real nodes. A mistake in the tables of the simulator must not keep a server from starting.
 pub(crate) fn plan(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
-    let (config, additions, programs) = load(path, settings)?;
+    plan_of(path, load(path, settings)?)
+}
+
+/// The same for the content of a file that has not been written.
+pub(crate) fn plan_unsaved(
+    path: &Path,
+    content: Table,
+    settings: &[String],
+) -> Result<Plan, Failed> {
+    plan_of(
+        path,
+        compile(path, extended(path, content, MOST_FILES)?, settings)?,
+    )
+}
+
+fn plan_of(path: &Path, (config, additions, programs): Loaded) -> Result<Plan, Failed> {
     if let Err(error) = check_for_simulator(&config, &additions, &programs) {
         let path = path.display();
         say(format!(
@@ -79,16 +97,16 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Failed> {
 }
 
 /// Reads and checks a cluster file, and compiles the program of each kind of process. Both directories are always set.
-pub(crate) fn load(
-    path: &Path,
-    settings: &[String],
-) -> Result<(Config, Additions, Vec<Program>), Failed> {
+pub(crate) fn load(path: &Path, settings: &[String]) -> Result<Loaded, Failed> {
     let inside = path.join("cluster.toml");
     if inside.is_file() {
         let text = format!("this is a directory; did you mean {}?", inside.display());
         return Err(Failed::file(path.display(), text));
     }
-    let mut table = table(path, MOST_FILES)?;
+    compile(path, table(path, MOST_FILES)?, settings)
+}
+
+fn compile(path: &Path, mut table: Table, settings: &[String]) -> Result<Loaded, Failed> {
     if table.is_empty() {
         let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
         return Err(Failed::in_file(path, error));
@@ -155,7 +173,11 @@ fn table(path: &Path, files: u32) -> Result<Table, Failed> {
             .to_owned(),
         false => read_text(path)?,
     };
-    let mut table: Table = toml::from_str(&text).map_err(|error| Failed::in_file(path, error))?;
+    let table = toml::from_str(&text).map_err(|error| Failed::in_file(path, error))?;
+    extended(path, table, files)
+}
+
+fn extended(path: &Path, mut table: Table, files: u32) -> Result<Table, Failed> {
     resolve_paths(path, &mut table);
     match table.remove("extends") {
         None => Ok(table),

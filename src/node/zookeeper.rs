@@ -1,14 +1,14 @@
 //! `pasc zookeeper`: checks whether pasc can take over from a ZooKeeper server, and exports the data for the way back.
 
-use super::serve::FILE;
+use super::serve::{FILE, Replacement, ServeArgs, warn};
 use crate::load::cluster;
-use clap::{Args, Subcommand};
+use clap::{Args, Command, FromArgMatches, Subcommand};
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
-use pasc_console::report::say;
 use pasc_host::log::MARK;
-use pasc_zookeeper::{DataFiles, Directories, Handover, Source, ZooCfg, export_to};
+use pasc_zookeeper::{Directories, Handover, Source, export_to};
+use std::ffi::OsString;
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 
@@ -32,7 +32,7 @@ pub(crate) struct ZookeeperArgs {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Read ZooKeeper's configuration and data as `pasc serve` would, but change nothing
+    /// Check that `pasc serve` can start with ZooKeeper's configuration and data, but change nothing
     Check(CheckArgs),
     /// Write the data of `pasc serve zookeeper` as a snapshot that ZooKeeper loads
     Export(ExportArgs),
@@ -43,9 +43,15 @@ struct CheckArgs {
     /// ZooKeeper's zoo.cfg
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Assume that `pasc serve` will get `--tls`
+    /// The certificates that `pasc serve` will get; without a directory, assume that they are right
+    #[arg(long, value_name = "DIRECTORY")]
+    tls: Option<Option<PathBuf>>,
+    /// Assume that `pasc serve` will get `--insecure`
     #[arg(long)]
-    tls: bool,
+    insecure: bool,
+    /// Further options that `pasc serve` will get, such as `--data` or `--set`
+    #[arg(last = true, value_name = "OPTION")]
+    others: Vec<OsString>,
 }
 
 #[derive(Args)]
@@ -76,16 +82,20 @@ pub(crate) fn zookeeper(args: &ZookeeperArgs) -> Result<Code, Failed> {
 }
 
 fn check(args: &CheckArgs) -> Result<(), Failed> {
-    let zoo_cfg = ZooCfg::read(&args.config, args.tls)?;
-    warn(&zoo_cfg.warnings);
-    print(format!("{zoo_cfg}\n"))?;
-    let files = DataFiles::find(&zoo_cfg.directories.data, &zoo_cfg.directories.log)?;
-    if files.is_empty() {
-        return print("no data to import\n");
+    let mut line: Vec<OsString> = ["serve", "zookeeper", "--config"].map(Into::into).into();
+    line.push(args.config.clone().into());
+    if let Some(Some(directory)) = &args.tls {
+        line.extend(["--tls".into(), directory.into()]);
     }
-    let loaded = files.load()?;
-    warn(&loaded.warnings);
-    print(format!("{}\n", loaded.tree))
+    if args.insecure || args.tls == Some(None) {
+        line.push("--insecure".into());
+    }
+    let command = ServeArgs::augment_args(Command::new("serve").bin_name("pasc serve"));
+    let matches = command.get_matches_from(line.iter().chain(&args.others));
+    let serve =
+        ServeArgs::from_arg_matches(&matches).map_err(|it| Failed::usage(it.to_string()))?;
+    let has_certificates = args.tls.is_some() || matches.contains_id("tls");
+    Replacement::new(&serve, &args.config, has_certificates)?.check(args.tls == Some(None))
 }
 
 fn export(args: &ExportArgs) -> Result<(), Failed> {
@@ -136,10 +146,4 @@ fn own_node(plan: &Plan, name: Option<&str>) -> Result<usize, Failed> {
 /// A running node locks its directory.
 fn is_in_use(state: &Path) -> bool {
     File::open(state).is_ok_and(|it| matches!(it.try_lock(), Err(TryLockError::WouldBlock)))
-}
-
-fn warn(warnings: &[String]) {
-    warnings
-        .iter()
-        .for_each(|line| say(format!("warning: {line}")));
 }

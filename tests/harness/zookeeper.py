@@ -119,8 +119,8 @@ class Debian(ZooKeeper):
 
     def command(self) -> list[str]:
         properties = [f"-D{key}={value}" for key, value in self.properties.items()]
-        # The AdminServer needs the last two.
-        classes = class_path("zookeeper", "snappy-java", "slf4j-simple", "servlet-api", "jetty9-util-ajax")
+        # The AdminServer needs the servlet API and Jetty, and TLS needs Netty.
+        classes = class_path("zookeeper", "snappy-java", "slf4j-simple", "servlet-api", "jetty9-util-ajax", "netty-codec")
         return ["java", "-cp", classes, *self.java, *properties, "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.write_config()]
 
     def settled_memory_bytes(self) -> int:

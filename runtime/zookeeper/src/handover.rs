@@ -5,10 +5,11 @@
 
 use crate::config::Directories;
 use crate::directories::{remove_unfinished, rename, set_aside};
-use crate::export::{Report, Source, install};
+use crate::export::{Draft, Report};
 use crate::files::{DataFiles, VERSION};
-use crate::import::import;
-use pasc_cluster::Plan;
+use crate::import::{build_state, import};
+use crate::source::{Source, Wish};
+use pasc_cluster::{Plan, check_writable};
 use pasc_console::exit::Failed;
 use pasc_traces::bounded::read_text;
 use std::fs;
@@ -32,6 +33,13 @@ const OWNERS: [(Owner, &str); 3] = [
     (Owner::Pasc, "pasc"),
     (Owner::Zookeeper, "zookeeper"),
 ];
+
+/// Where our node gets its data from.
+enum Start {
+    OwnState,
+    Import,
+    Empty,
+}
 
 /// The files of ZooKeeper and of our node, on one server.
 pub struct Handover<'h> {
@@ -60,12 +68,51 @@ impl<'h> Handover<'h> {
 
     /// Gets our node ready to start, and imports ZooKeeper's data if that is the current one.
     pub fn take_over(&self, plan: &Plan, node: usize) -> Result<(), Failed> {
+        match self.choose_start(plan)? {
+            Start::OwnState => self.keep_state(),
+            Start::Import => self.import(plan, node),
+            Start::Empty => {
+                log::info!("found no data of ZooKeeper in {}", self.version().display());
+                self.set_state_aside()?;
+                self.keep_state()
+            }
+        }
+    }
+
+    /// Like [`Handover::take_over`], but only in memory.
+    #[doc(hidden)]
+    pub fn rehearse(&self, plan: &Plan, node: usize) -> Result<Report, Failed> {
+        let (text, warnings) = match self.choose_start(plan)? {
+            Start::OwnState => (
+                format!(
+                    "no data to import; pasc has its own in {}\n",
+                    self.state.display()
+                ),
+                Vec::new(),
+            ),
+            Start::Empty => ("no data to import\n".to_owned(), Vec::new()),
+            Start::Import => {
+                let loaded = self.files.load()?;
+                let found = (format!("{}\n", loaded.tree), loaded.warnings.clone());
+                build_state(loaded, plan, node).map(|_| found)?
+            }
+        };
+        Ok(Report { text, warnings })
+    }
+
+    /// Whether ZooKeeper's files have replaced our state.
+    #[doc(hidden)]
+    pub fn is_exported(&self) -> bool {
+        matches!(self.note, Some((Owner::Zookeeper, _))) && self.zxid.is_some()
+    }
+
+    fn choose_start(&self, plan: &Plan) -> Result<Start, Failed> {
         let owner = self.note.map(|(owner, _)| owner);
         let has_state = pasc_node::has_state(&self.state);
         let has_state = has_state.map_err(|error| Failed::read(self.state.display(), &error))?;
         if has_state && owner != Some(Owner::Zookeeper) {
             self.check_zookeeper_has_not_run()?;
-            return self.keep_state();
+            return Ok(Start::OwnState);
         }
         let is_alone = plan.members.nodes.len() == 1;
         let noted = self.note.and_then(|(_, zxid)| zxid);
@@ -80,7 +127,7 @@ impl<'h> Handover<'h> {
             return Err(self.files_went_back(zxid, noted));
         }
         if self.zxid.is_some() {
-            return self.import(plan, node);
+            return Ok(Start::Import);
         }
         let version = self.version();
         if has_state && is_alone {
@@ -90,9 +137,7 @@ impl<'h> Handover<'h> {
             );
             return Err(Failed::file(version.display(), text));
         }
-        log::info!("found no data of ZooKeeper in {}", version.display());
-        self.set_state_aside()?;
-        self.keep_state()
+        Ok(Start::Empty)
     }
 
     /// Notes that our node has the current data, whatever ZooKeeper's files hold.
@@ -113,13 +158,15 @@ impl<'h> Handover<'h> {
         let unfinished = self.state.with_added_extension("importing");
         let failed = |error| Failed::write(unfinished.display(), &error);
         remove_unfinished(&unfinished).map_err(failed)?;
-        import(loaded, plan, node, &unfinished)?;
+        import(loaded, self.directories, plan, node, &unfinished)?;
         rename(&unfinished, &self.state).map_err(failed)?;
         log::info!("imported; ZooKeeper's files are unchanged");
         self.write_note(Owner::Pasc, self.zxid)
     }
 
-    fn set_state_aside(&self) -> Result<(), Failed> {
+    /// Renames the directory of our node, if it exists.
+    #[doc(hidden)]
+    pub fn set_state_aside(&self) -> Result<(), Failed> {
         let aside = set_aside(&self.state);
         if let Some(aside) = aside.map_err(|error| Failed::write(self.state.display(), &error))? {
             log::info!("moved the earlier state to {}", aside.display());
@@ -130,28 +177,27 @@ impl<'h> Handover<'h> {
     /// Gives ZooKeeper a new `version-2` with the tree of our server.
     pub fn hand_back(&self, source: &mut Source) -> Result<Report, Failed> {
         self.check_zookeeper_has_not_run()?;
-        let summary = source.settle()?;
-        if !summary.is_frozen && !summary.is_alone {
+        let summary = source.summary(Wish::Nothing, 0)?;
+        if !source.is_running() && !summary.is_frozen && !summary.is_alone {
             return Err(Failed::usage(
                 "a stopped member may lack the last writes. Start the ensemble, and export while it runs. \
                  If it cannot run, export each member with `--to`, and copy the result with the highest zxid to all",
             ));
         }
-        let (tree, mut report) = source.read(summary)?;
         let Directories { data, log } = self.directories;
-        let mut moves = String::new();
-        install(&tree, data, &mut report, || {
-            // ZooKeeper would bring other members up to date from its old logs, which lack all our writes.
-            for old in [data, log].map(|directory| directory.join(VERSION)) {
-                if let Some(aside) = set_aside(&old)? {
-                    moves += &format!("moved {} to {}\n", old.display(), aside.display());
-                }
+        check_writable(log)?;
+        let draft = Draft::prepare(source, data)?;
+        let (zxid, mut moves) = (draft.summary.zxid, String::new());
+        // ZooKeeper would bring other members up to date from its old logs, which lack all our writes.
+        for old in [data, log].map(|directory| directory.join(VERSION)) {
+            if let Some(aside) = set_aside(&old).map_err(|it| Failed::write(old.display(), &it))? {
+                moves += &format!("moved {} to {}\n", old.display(), aside.display());
             }
-            Ok(())
-        })?;
+        }
+        let mut report = draft.install()?;
         let logs = log.join(VERSION);
         fs::create_dir_all(&logs).map_err(|error| Failed::write(logs.display(), &error))?;
-        self.write_note(Owner::Zookeeper, Some(tree.zxid))?;
+        self.write_note(Owner::Zookeeper, Some(zxid))?;
         report.text.insert_str(0, &moves);
         Ok(report)
     }

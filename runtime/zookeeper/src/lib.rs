@@ -10,9 +10,11 @@ mod files;
 mod handover;
 mod import;
 mod program;
+mod source;
 
 pub use config::{Directories, ZooCfg};
-pub use export::{Report, Source, export_to};
+pub use export::{Report, export_to};
 pub use files::tree::Tree;
 pub use files::{DataFiles, Loaded};
 pub use handover::Handover;
+pub use source::Source;

@@ -34,14 +34,6 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
     let Layout { own_nodes, .. } = layout;
     let text = format!("{HEADING}{}\n{}", layout.role, layout.cluster_file);
     let cluster = &data.join(FILE);
-    let refuse = |why: String| {
-        let advice =
-            "Nothing was changed. Check the options, or choose a different directory with `--data`";
-        Err(Failed::usage(format!(
-            "{}: {why}. {advice}",
-            data.display()
-        )))
-    };
     let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
     let has_own_nodes =
         stored.len() == own_nodes.len() && own_nodes.iter().all(|node| stored.contains(node));
@@ -53,13 +45,33 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
             aside.display()
         ));
     }
+    if fs::read(cluster).is_ok_and(|found| found == text.as_bytes()) {
+        return Ok(());
+    }
+    check(data, layout, may_grow)?;
+    pasc_node::replace_file(data, FILE, text.as_bytes())
+        .map_err(|error| Failed::write(cluster.display(), &error))
+}
+
+/// Fails if the directory belongs to a different server.
+pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), Failed> {
+    if !data.exists() {
+        return Ok(());
+    }
+    let (own_nodes, cluster) = (&layout.own_nodes, &data.join(FILE));
+    let refuse = |why: String| {
+        let advice =
+            "Nothing was changed. Check the options, or choose a different directory with `--data`";
+        Err(Failed::usage(format!(
+            "{}: {why}. {advice}",
+            data.display()
+        )))
+    };
+    let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
     let before = match fs::exists(cluster) {
         Ok(false) => String::new(),
         _ => crate::load::cluster::read_text(cluster)?,
     };
-    if before == text {
-        return Ok(());
-    }
     match (role(&before), &layout.role) {
         (None, _) if !before.is_empty() => {
             return refuse("it has a cluster.toml that `pasc serve` did not write".to_owned());
@@ -77,8 +89,7 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
         None if data.join(MARK).exists() => {
             refuse("it is the directory of one node; name the directory above it".to_owned())
         }
-        None => pasc_node::replace_file(data, FILE, text.as_bytes())
-            .map_err(|error| Failed::write(cluster.display(), &error)),
+        None => Ok(()),
     }
 }
 
@@ -90,6 +101,11 @@ fn is_damaged(found: &[u8], expected: &str) -> bool {
     let has_keys = found.parse::<toml::Table>().is_ok_and(|it| !it.is_empty());
     let body = expected.split_once('\n').map_or(expected, |(_, body)| body);
     !has_keys || found != expected && found.ends_with(body)
+}
+
+/// Whether the directory has the state of a member of a cluster, whose node is called `nN`.
+pub(super) fn holds_member(data: &Path) -> bool {
+    stored_nodes(data).is_ok_and(|nodes| nodes.iter().any(|node| node.starts_with('n')))
 }
 
 /// The role that an earlier start has saved.

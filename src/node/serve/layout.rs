@@ -61,6 +61,14 @@ impl Layout {
                 params = { servers = servers, data_dir = (absolute(data)?), reconfig_enabled = (args.reconfig) }
             });
         }
+        if args.reconfig && addresses.len() > 1 {
+            layout.add(toml! {
+                process = [
+                    { name = "server", params = { follows_servers = true } },
+                    { name = "replica", params = { is_steered = true } },
+                ]
+            });
+        }
         layout.add_security(args, server.process())
     }
 
@@ -201,10 +209,13 @@ fn server_lines(args: &ServeArgs, members: &[String], port: u16, node_port: u16)
     let have_equal_ports = members
         .iter()
         .all(|it| it.ends_with(&format!(":{node_port}")));
-    let remote = members.iter().enumerate().map(|(index, member)| {
-        let is_certain = have_equal_ports && !args.bind.is_loopback();
-        line(index, member, is_certain.then(|| format!("0.0.0.0:{port}")))
-    });
+    // A name that the members resolve, such as one within a namespace of Kubernetes, may mean nothing to a client.
+    let are_numeric = members.iter().all(|it| it.parse::<SocketAddr>().is_ok());
+    let is_certain = have_equal_ports && are_numeric && args.bind.is_unspecified();
+    let remote = members
+        .iter()
+        .enumerate()
+        .map(|(index, member)| line(index, member, is_certain.then(|| format!("0.0.0.0:{port}"))));
     let local = (0..args.nodes.unwrap_or(0)).map(|index| {
         let client = SocketAddr::new(args.bind, port + index).to_string();
         let node = format!("127.0.0.1:{}", node_port + index);

@@ -7,17 +7,18 @@ mod directory;
 mod layout;
 mod options;
 mod program;
+mod zoo_cfg;
 
 pub(super) use directory::FILE;
 pub(crate) use options::ServeArgs;
+pub(super) use zoo_cfg::{Replacement, warn};
 
 use super::backup::{RestoreArgs, restore};
 use super::up::UpArgs;
-use super::{NodeArgs, logging, node, node_after, up};
+use super::{NodeArgs, node, up};
 use layout::Layout;
 use options::Server;
 use pasc_console::exit::{Code, Failed};
-use pasc_zookeeper::{Handover, ZooCfg};
 use std::path::Path;
 
 /// Runs a server until it is stopped.
@@ -27,7 +28,7 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
         crate::cli::use_two_cores()?;
     }
     if let Some(path) = &args.config {
-        return replace_zookeeper(args, &ZooCfg::read(path, args.tls.is_some())?);
+        return Replacement::new(args, path, args.tls.is_some())?.serve();
     }
     let default = || args.server.default_directory();
     let data = args.data.clone().unwrap_or_else(default);
@@ -48,41 +49,6 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
             optimise: args.optimise,
         }),
     }
-}
-
-/// Runs one server with ZooKeeper's settings, and with its data unless ours is newer.
-fn replace_zookeeper(args: &ServeArgs, zoo_cfg: &ZooCfg) -> Result<Code, Failed> {
-    let layout = Layout::from_zoo_cfg(args, zoo_cfg)?;
-    let is_private = zoo_cfg.has_private_node_port();
-    if !is_private && !args.insecure && !layout.cluster_file.contains_key("tls") {
-        return Err(Failed::usage(
-            "anyone who reaches the port between the members could read and change all data; \
-             protect it with `--tls DIRECTORY`, or allow it with `--insecure`",
-        ));
-    }
-    let name = &layout.own_nodes[0];
-    logging::start(args.log, name.clone());
-    zoo_cfg
-        .warnings
-        .iter()
-        .for_each(|line| log::warn!("{line}"));
-    let data = args.data.clone().unwrap_or(zoo_cfg.directories.own());
-    let _lock = directory::lock(&data)?;
-    directory::save(&data, &layout, true)?;
-    let handover = || Handover::new(&zoo_cfg.directories, data.join(name));
-    if let Some(backup) = &args.restore {
-        let code = restore_nodes(args, &data, &layout, backup)?;
-        return handover()?.keep_state().map(|()| code);
-    }
-    let mut own = node_args(args, &data, name);
-    own.metrics = own.metrics.or_else(|| zoo_cfg.metrics());
-    // The operator has chosen the addresses for clients in `zoo.cfg`.
-    own.insecure |= is_private;
-    if args.bootstrap {
-        own.set
-            .push("process.server.params.majority_suffices=true".to_owned());
-    }
-    node_after(&own, |plan, node| handover()?.take_over(plan, node))
 }
 
 /// The settings that apply to this start only.

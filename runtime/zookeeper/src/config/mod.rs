@@ -56,6 +56,7 @@ pub struct ZooCfg {
     params: Table,
     tls: Option<Table>,
     listens_everywhere: bool,
+    expects_to_grow: bool,
 }
 
 struct Ensemble {
@@ -67,25 +68,43 @@ impl ZooCfg {
     /// Reads the file, its `dynamicConfigFile` and `myid`. With `has_certificates`, the caller supplies those for TLS
     /// between members.
     pub fn read(path: &Path, has_certificates: bool) -> Result<ZooCfg, Failed> {
+        ZooCfg::read_with(path, has_certificates, 2)
+    }
+
+    /// The same, but a single `server.N` line describes an ensemble of one instead of a standalone server.
+    #[doc(hidden)]
+    pub fn read_as_member(path: &Path, has_certificates: bool) -> Result<ZooCfg, Failed> {
+        ZooCfg::read_with(path, has_certificates, 1)
+    }
+
+    fn read_with(
+        path: &Path,
+        has_certificates: bool,
+        fewest_members: usize,
+    ) -> Result<ZooCfg, Failed> {
         let mut properties = Properties::read(path)?;
         let directories = Directories::take(&mut properties)?;
         let mut params = parameters::take_parameters(&mut properties)?;
         let members = take_all_members(&mut properties, &mut params)?;
-        let own = match members.len() {
-            0 | 1 => 0,
-            _ => find_own(&members, &directories.data)?,
+        let may_stand_alone = properties.lenient_flag("standaloneEnabled") != Some(false);
+        params.insert("standalone_enabled".to_owned(), may_stand_alone.into());
+        let is_ensemble = members.len() >= fewest_members;
+        let expects_to_grow = !is_ensemble && !members.is_empty() && !may_stand_alone;
+        let own = match is_ensemble {
+            false => 0,
+            true => find_own(&members, &directories.data)?,
         };
         let listed = members.get(own).and_then(|own| own.client.as_ref());
         let ports = Ports::take(&mut properties, listed)?;
         if ports.main().is_none() {
             return Err(properties.error("`clientPort` is missing"));
         }
-        let ensemble = (members.len() > 1).then_some(Ensemble { members, own });
-        if ensemble.as_ref().is_some_and(|it| it.voters().count() < 2) {
-            return Err(properties.error("observers need at least two participants"));
+        let ensemble = is_ensemble.then_some(Ensemble { members, own });
+        if ensemble.as_ref().is_some_and(|it| it.voters().count() == 0) {
+            return Err(properties.error("observers need at least one participant"));
         }
         let (mut tls, mut listens_everywhere) = (None, false);
-        if ensemble.is_some() {
+        if is_ensemble || expects_to_grow {
             listens_everywhere = properties.flag("quorumListenOnAllIPs")? == Some(true);
             tls = security::take_quorum_tls(&mut properties, has_certificates)?;
         }
@@ -96,9 +115,16 @@ impl ZooCfg {
             ensemble,
             ports,
             params,
-            tls,
+            tls: tls.filter(|_| is_ensemble),
             listens_everywhere,
+            expects_to_grow,
         })
+    }
+
+    /// Whether the file names a single server, but says that it must not be standalone.
+    #[doc(hidden)]
+    pub fn expects_to_grow(&self) -> bool {
+        self.expects_to_grow
     }
 
     /// The id of this member, or `None` for a standalone server.
@@ -151,6 +177,7 @@ impl ZooCfg {
 impl fmt::Display for ZooCfg {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.ensemble {
+            Some(it) if it.members.len() == 1 => write!(f, "the only member: {}", it.own())?,
             Some(it) => write!(f, "one of {} members: {}", it.members.len(), it.own())?,
             None => write!(f, "standalone")?,
         }
@@ -184,6 +211,7 @@ impl Ensemble {
         params.insert("servers".to_owned(), lines.into());
         params.insert("server_id".to_owned(), self.own().id.into());
         params.insert("first_members".to_owned(), voters("server"));
+        params.insert("follows_servers".to_owned(), true.into());
         let places = all().map(|it| (format!("n{}", it.id), it.quorum.to_string().into()));
         let mut nodes = Table::from_iter([("listen".to_owned(), Value::Table(places.collect()))]);
         if listens_everywhere {
@@ -204,7 +232,7 @@ impl Ensemble {
             [[process]]
             name = "replica"
             numbers = numbers
-            params = { id = (self.own().paxos_id()), members = (voters("replica")) }
+            params = { id = (self.own().paxos_id()), members = (voters("replica")), is_steered = true, founds_alone = (self.members.len() == 1) }
         }
     }
 }

@@ -4,25 +4,19 @@ use super::properties::Properties;
 use pasc_console::exit::Failed;
 use toml::{Table, Value};
 
+const LEAST: i64 = i32::MIN as i64;
 const MOST: i64 = i32::MAX as i64;
 /// The server's messages must have room for several packets of this length.
 const LONGEST_PACKET: i64 = 16 << 20;
 const DEFAULT_TICK_MS: i64 = 3000;
 
-/// Each key with its parameter and its least value.
-const COUNTS: [(&str, &str, i64); 4] = [
-    ("initLimit", "init_limit", 1),
-    ("syncLimit", "sync_limit", 1),
-    ("maxClientCnxns", "max_client_connections", 0),
-    ("maxCnxns", "max_connections", 0),
-];
+const LIMITS: [(&str, &str); 2] = [("initLimit", "init_limit"), ("syncLimit", "sync_limit")];
 const MILLISECONDS: [(&str, &str); 2] = [
     ("nio.sessionlessCnxnTimeout", "sessionless_timeout"),
     ("znode.container.checkIntervalMs", "cleaning"),
 ];
-const FLAGS: [(&str, &str); 3] = [
+const FLAGS: [(&str, &str); 2] = [
     ("readonlymode.enabled", "read_only_mode"),
-    ("reconfigEnabled", "reconfig_enabled"),
     ("enforceQuota", "enforce_quota"),
 ];
 
@@ -34,22 +28,37 @@ pub(super) fn take_parameters(properties: &mut Properties) -> Result<Table, Fail
     let mut set = |name: &str, value: Option<Value>| {
         params.extend(value.map(|value| (name.to_owned(), value)));
     };
-    for (key, name, least) in COUNTS {
-        set(name, properties.number(key, least..=MOST)?.map(Value::from));
+    for (key, name) in LIMITS {
+        let ticks = properties.number(key, LEAST..=MOST)?;
+        set(name, ticks.filter(|it| *it > 0).map(Value::from));
     }
+    // Like 0, a negative number means that there is no limit.
+    let limit = |most: i64| Value::from(most.max(0));
+    let each = properties.number("maxClientCnxns", LEAST..=MOST)?;
+    set("max_client_connections", each.map(limit));
+    let total = properties.lenient_number("maxCnxns", LEAST..=MOST)?;
+    set("max_connections", total.map(limit));
     for (key, name) in MILLISECONDS {
-        set(name, properties.number(key, 1..=MOST)?.map(duration));
+        set(
+            name,
+            properties.lenient_number(key, 1..=MOST)?.map(duration),
+        );
     }
     for (key, name) in FLAGS {
-        set(name, Some(properties.flag(key)?.unwrap_or(false).into()));
+        set(
+            name,
+            Some(properties.lenient_flag(key).unwrap_or(false).into()),
+        );
     }
+    let may_reconfigure = properties.flag("reconfigEnabled")?.unwrap_or(false);
+    set("reconfig_enabled", Some(may_reconfigure.into()));
     for (name, milliseconds) in timeouts(properties)? {
         set(name, Some(duration(milliseconds)));
     }
-    set(
-        "longest_packet",
-        longest_packet(properties)?.map(Value::from),
-    );
+    let longest = properties.lenient_number("jute.maxbuffer", 1024..=LONGEST_PACKET)?;
+    set("longest_packet", longest.map(Value::from));
+    let subject = properties.text("X509AuthenticationProvider.superUser");
+    set("super_subject", subject.map(Value::from));
     let digest = properties.text("DigestAuthenticationProvider.superDigest");
     set("super_digest", digest.map(Value::from));
     set("skip_acl", Some(skips_acl(properties).into()));
@@ -83,21 +92,6 @@ fn timeouts(properties: &mut Properties) -> Result<[(&'static str, i64); 3], Fai
         ("min_session_timeout", least),
         ("max_session_timeout", most),
     ])
-}
-
-/// Java reads this number in hexadecimal too, which is how ZooKeeper's manual writes it.
-fn longest_packet(properties: &mut Properties) -> Result<Option<i64>, Failed> {
-    let Some(property) = properties.take("jute.maxbuffer") else {
-        return Ok(None);
-    };
-    let number = match property.value.strip_prefix("0x") {
-        Some(hex) => i64::from_str_radix(hex, 16),
-        None => property.value.parse(),
-    };
-    match number {
-        Ok(bytes @ 1024..=LONGEST_PACKET) => Ok(Some(bytes)),
-        _ => Err(property.invalid(&format!("a number from 1024 to {LONGEST_PACKET}"))),
-    }
 }
 
 /// Like ZooKeeper, only `yes` switches access lists off.

@@ -74,26 +74,28 @@ impl Ports {
 }
 
 fn take_socket(properties: &mut Properties, key: &str) -> Result<Option<Socket>, Failed> {
-    match (
-        properties.port(key)?,
-        properties.take(&format!("{key}Address")),
-    ) {
-        (None, Some(address)) => Err(address.error(format!("needs `{key}`"))),
-        (port, address) => {
-            let host = address.map(|it| it.value);
-            Ok(port.map(|port| Socket::new(host.as_deref(), port)))
-        }
+    let address = format!("{key}Address");
+    match properties.port(key)? {
+        Some(port) => Ok(Some(Socket::new(
+            properties.host(&address).as_deref(),
+            port,
+        ))),
+        None => match properties.take(&address) {
+            Some(address) => Err(address.error(format!("needs `{key}`"))),
+            None => Ok(None),
+        },
     }
 }
 
 /// ZooKeeper opens this port only if Jetty is installed, so a file that does not mention it may not expect it.
 fn take_admin(properties: &mut Properties) -> Result<Option<(Socket, String)>, Failed> {
-    let is_enabled = properties.flag("admin.enableServer")?;
+    let is_enabled = properties.lenient_flag("admin.enableServer");
     if is_enabled == Some(false) {
         return Ok(None);
     }
-    let port = properties.number("admin.serverPort", 0..=u16::MAX)?;
-    let host = properties.text("admin.serverAddress");
+    let port = properties.lenient_number("admin.serverPort", 0..=u16::MAX.into())?;
+    let port = port.map(|port| port as u16);
+    let host = properties.host("admin.serverAddress");
     let url = properties.text("admin.commandURL");
     let is_wanted = is_enabled.is_some() || port.is_some() || host.is_some() || url.is_some();
     let socket = Socket::new(host.as_deref(), port.unwrap_or(ADMIN_PORT));
@@ -107,7 +109,7 @@ fn take_metrics(properties: &mut Properties) -> Result<Option<Socket>, Failed> {
     });
     let default = (!provider.is_empty()).then_some(METRICS_PORT);
     let port = properties.port("metricsProvider.httpPort")?.or(default);
-    Ok(port.map(|port| Socket::new(properties.text("metricsProvider.httpHost").as_deref(), port)))
+    Ok(port.map(|port| Socket::new(properties.host("metricsProvider.httpHost").as_deref(), port)))
 }
 
 /// For Java, `0.0.0.0` includes all IPv6 addresses.

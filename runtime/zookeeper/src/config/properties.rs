@@ -95,6 +95,46 @@ impl Properties {
         self.take(key).map(parse).transpose()
     }
 
+    /// A key that ZooKeeper passes on as a system property. Any other value than `true` or `false` means the default.
+    pub(super) fn lenient_flag(&mut self, key: &str) -> Option<bool> {
+        self.lenient(key, "`true` or `false`", |value| {
+            value.to_lowercase().parse().ok()
+        })
+    }
+
+    /// The same for a number. One outside the range is refused.
+    pub(super) fn lenient_number(
+        &mut self,
+        key: &str,
+        range: RangeInclusive<i64>,
+    ) -> Result<Option<i64>, Failed> {
+        if let Some(property) = self.unused.get_mut(key)
+            && let Some(number) = decode_integer(&property.value)
+        {
+            property.value = number.to_string();
+            return self.number(key, range);
+        }
+        Ok(self.lenient(key, "a number", |_| None))
+    }
+
+    fn lenient<T>(&mut self, key: &str, kind: &str, parse: fn(&str) -> Option<T>) -> Option<T> {
+        let property = self.take(key)?;
+        let parsed = parse(&property.value);
+        if parsed.is_none() {
+            let text = format!("has no effect, because its value is not {kind}");
+            self.warnings.push(property.describe(text));
+        }
+        parsed
+    }
+
+    /// An address to listen on. For Java, an empty one is the loopback address.
+    pub(super) fn host(&mut self, key: &str) -> Option<String> {
+        self.text(key).map(|host| match host.is_empty() {
+            true => "127.0.0.1".to_owned(),
+            false => host,
+        })
+    }
+
     /// A port; 0 counts as none.
     pub(super) fn port(&mut self, key: &str) -> Result<Option<u16>, Failed> {
         Ok(self.number(key, 0..=u16::MAX)?.filter(|port| *port != 0))
@@ -133,12 +173,41 @@ impl Property {
     }
 }
 
+/// Like Java's `Integer.decode`, which also reads hexadecimal and octal numbers.
+fn decode_integer(text: &str) -> Option<i32> {
+    let (sign, digits) = text.split_at(text.starts_with(['-', '+']).into());
+    let (digits, radix) = match ["0x", "0X", "#"]
+        .iter()
+        .find_map(|it| digits.strip_prefix(it))
+    {
+        Some(digits) => (digits, 16),
+        None if digits.starts_with('0') => (digits, 8),
+        None => (digits, 10),
+    };
+    i32::from_str_radix(&format!("{sign}{digits}"), radix).ok()
+}
+
+/// Drops the text of comments, in which Java interprets no escapes. Line numbers stay the same.
+fn without_comments(bytes: &[u8]) -> Vec<u8> {
+    let (mut kept, mut continues) = (Vec::new(), false);
+    for line in bytes.chunk_by(|a, b| *a != b'\n' && (*a != b'\r' || *b == b'\n')) {
+        let line = line.strip_suffix(b"\n").unwrap_or(line);
+        let line = line.strip_suffix(b"\r").unwrap_or(line);
+        if continues || !matches!(line.trim_ascii_start(), [b'#' | b'!', ..]) {
+            continues = line.iter().rev().take_while(|it| **it == b'\\').count() % 2 == 1;
+            kept.extend(line);
+        }
+        kept.push(b'\n');
+    }
+    kept
+}
+
 /// Escapes all other characters of ISO 8859-1, and ends the last line, which may have a backslash.
 fn to_ascii(bytes: &[u8]) -> String {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
     let mut text = String::new();
     let mut is_escaped = false;
-    for &byte in bytes {
+    for byte in without_comments(bytes) {
         match byte {
             ..0x80 => text.push(byte.into()),
             _ if is_escaped => text += &format!("u{byte:04x}"),

@@ -115,7 +115,12 @@ fn take_store(properties: &mut Properties, store: &str, advice: &str) -> Result<
     let kind = kind.as_deref().filter(|kind| !kind.is_empty());
     let kind = kind.or(location.value.rsplit('.').next());
     if !kind.is_some_and(|kind| kind.eq_ignore_ascii_case("pem")) {
-        let text = format!("must be a PEM file; convert it, and set `{store}.type=PEM`{advice}");
+        let file = pasc_console::report::quoted(&location.value);
+        let text = format!(
+            "must be a PEM file. Convert it with `keytool -importkeystore -srckeystore {file} -destkeystore new.p12 \
+             -deststoretype pkcs12` and `openssl pkcs12 -nodes -in new.p12 -out new.pem`, name that file, and set \
+             `{store}.type=PEM`{advice}"
+        );
         return Err(location.error(text));
     }
     // If the key is encrypted, the node says so.
@@ -151,9 +156,10 @@ fn is_met(Property { key, value, .. }: &Property) -> bool {
     match key.replace("ssl.quorum.", "ssl.").as_str() {
         "DigestAuthenticationProvider.enabled" => value == "true",
         "DigestAuthenticationProvider.digestAlg" => value.replace('-', "") == "sha1",
+        "ssl.authProvider" => value == "x509",
         // The server accepts TLS 1.2 and 1.3.
         "ssl.protocol" | "ssl.enabledProtocols" => value.contains("tlsv1.2"),
-        _ if key.starts_with("authProvider.") => ["digest", "ip"].iter().any(|scheme| {
+        _ if key.starts_with("authProvider.") => ["digest", "ip", "x509"].iter().any(|scheme| {
             value == format!("org.apache.zookeeper.server.auth.{scheme}authenticationprovider")
         }),
         _ => ["", "false", "no"].contains(&value.as_str()),

@@ -59,11 +59,6 @@ pub(crate) struct Encoder {
 }
 
 impl Encoder {
-    pub(crate) fn flag(&mut self, value: bool) -> &mut Self {
-        self.bytes.push(value.into());
-        self
-    }
-
     pub(crate) fn int(&mut self, value: i32) -> &mut Self {
         self.bytes.extend(value.to_be_bytes());
         self

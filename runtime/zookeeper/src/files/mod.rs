@@ -102,10 +102,15 @@ impl DataFiles {
             return Err(incomplete(text));
         }
         tree.check().map_err(|it| incomplete(it.to_string()))?;
-        if digest.is_some_and(|digest| digest != tree.digest()) {
+        if digest.is_some_and(|digest| !tree.has_digest(digest)) {
             warnings.push("the tree does not match the digest that ZooKeeper logged".to_owned());
-            // ZooKeeper carries on with a wrong digest. But after an older snapshot, a gap in the logs is the likely cause.
-            if has_skipped {
+            if tree.nodes.keys().any(|path| !path.is_ascii()) {
+                warnings.push(
+                    "that is harmless if its locale used neither UTF-8, ASCII nor ISO 8859-1"
+                        .to_owned(),
+                );
+            } else if has_skipped {
+                // ZooKeeper carries on with a wrong digest. But after an older snapshot, a gap in the logs is the likely cause.
                 return Err(incomplete(warnings.join("; ")));
             }
         }
@@ -134,8 +139,16 @@ impl DataFiles {
                 Err(error) => skipped.push(format!("skipped {}: {}", path.display(), why(&error))),
             }
         }
-        // ZooKeeper 3.4 writes its first snapshot only after many transactions.
-        if self.logs.first().is_some_and(|(zxid, _)| *zxid == 1) {
+        // ZooKeeper 3.4 writes its first snapshot only after many transactions. In an ensemble, the first of them can
+        // have any epoch. But if there is a damaged snapshot, the logs of earlier epochs may have been purged.
+        let is_first = |zxid: i64| zxid == 1 || zxid as u32 == 1 && self.snapshots.is_empty();
+        if let Some((zxid, path)) = self.logs.first().filter(|(zxid, _)| is_first(*zxid)) {
+            if epoch_of(*zxid) > 1 {
+                let path = path.display();
+                skipped.push(format!(
+                    "there is no snapshot, so the tree is taken to be empty before {path}"
+                ));
+            }
             return Ok(Tree::new());
         }
         skipped.push("there is no intact snapshot".to_owned());
@@ -198,21 +211,29 @@ fn list(directory: &Path, prefix: &str) -> Result<Numbered, Failed> {
     Ok(files)
 }
 
-/// Fills an empty directory with all that ZooKeeper needs to start with this tree, and reads the snapshot back.
+/// Fills an empty directory with all that ZooKeeper needs to start with this tree.
 pub(crate) fn write(tree: &Tree, directory: &Path) -> io::Result<()> {
-    let path = directory.join(format!("snapshot.{:x}", tree.zxid));
-    let mut file = BufWriter::new(File::create_new(&path)?);
+    let mut file = BufWriter::new(File::create_new(snapshot_path(directory, tree))?);
     snapshot::write(tree, &mut file)?;
     file.into_inner()?.sync_all()?;
-    if snapshot::read(&path, tree.zxid)? != *tree {
-        return Err(malformed("the snapshot differs from what was written"));
-    }
     for name in [CURRENT_EPOCH, ACCEPTED_EPOCH] {
         let path = directory.join(name);
         fs::write(&path, epoch_of(tree.zxid).to_string())?;
         File::open(path)?.sync_all()?;
     }
     File::open(directory)?.sync_all()
+}
+
+/// Whether a directory has what [`write`] writes for this tree.
+pub(crate) fn holds(directory: &Path, tree: &Tree) -> bool {
+    let epoch = epoch_of(tree.zxid).to_string();
+    let has_epoch = |name| fs::read_to_string(directory.join(name)).is_ok_and(|it| it == epoch);
+    let read = snapshot::read(&snapshot_path(directory, tree), tree.zxid);
+    read.is_ok_and(|it| it == *tree) && has_epoch(CURRENT_EPOCH) && has_epoch(ACCEPTED_EPOCH)
+}
+
+fn snapshot_path(directory: &Path, tree: &Tree) -> PathBuf {
+    directory.join(format!("snapshot.{:x}", tree.zxid))
 }
 
 #[cfg(test)]

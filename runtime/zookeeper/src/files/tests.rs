@@ -77,7 +77,7 @@ fn every_snapshot_leads_to_the_tree_whose_digest_zookeeper_logged() {
         .unwrap()
         .replay(Tree::new())
         .unwrap();
-    assert_eq!(replay.digest, Some(replay.tree.digest()));
+    assert!(replay.tree.has_digest(replay.digest.unwrap()));
 }
 
 #[test]

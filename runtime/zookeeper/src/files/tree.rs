@@ -7,7 +7,7 @@ use std::io;
 
 const CONFIG: &str = "/zookeeper/config";
 const QUOTA: &str = "/zookeeper/quota";
-const KNOWN_SCHEMES: [&str; 3] = ["world", "digest", "ip"];
+const KNOWN_SCHEMES: [&str; 4] = ["world", "digest", "ip", "x509"];
 
 /// The data of a server.
 #[derive(PartialEq, Eq, Debug)]
@@ -63,8 +63,25 @@ impl Tree {
         Ok(())
     }
 
+    /// ZooKeeper encodes the paths for its digest in the character set of its locale, and no file says which that was. This tries
+    /// UTF-8, ASCII and ISO 8859-1.
+    pub(crate) fn has_digest(&self, digest: i64) -> bool {
+        let narrow = |last: char| {
+            move |path: &str| {
+                Vec::from_iter(
+                    path.chars()
+                        .map(|it| if it <= last { it as u8 } else { b'?' }),
+                )
+            }
+        };
+        digest == self.digest(|path| path.into())
+            || ['\x7f', '\u{ff}']
+                .into_iter()
+                .any(|last| digest == self.digest(narrow(last)))
+    }
+
     /// The sum that ZooKeeper 3.6 and later log with each transaction.
-    pub(crate) fn digest(&self) -> i64 {
+    pub(crate) fn digest(&self, encode: impl Fn(&str) -> Vec<u8>) -> i64 {
         let mut fields = Encoder::default();
         let mut sum = 0i64;
         for (path, Node { data, stat, .. }) in &self.nodes {
@@ -76,7 +93,7 @@ impl Tree {
             fields.long(stat.ctime).long(stat.mtime).int(stat.version);
             fields.int(stat.created).int(stat.aversion).long(stat.owner);
             let mut crc = crc32fast::Hasher::new();
-            crc.update(path.trim_end_matches('/').as_bytes());
+            crc.update(&encode(path.trim_end_matches('/')));
             crc.update(data.as_deref().unwrap_or_default());
             crc.update(&fields.bytes);
             sum = sum.wrapping_add(crc.finalize().into());
