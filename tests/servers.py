@@ -27,7 +27,7 @@ SHORT = {
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
-    "migration": [f"{ZOOKEEPER}/migration.py --rounds 1"],
+    "migration": [f"{ZOOKEEPER}/migration.py --rounds 1", f"{ZOOKEEPER}/conversions.py --flips 20"],
     "compare": [
         f"{SIMPLEKV}/scripts.py",
         f"{ZOOKEEPER}/compare.py --requests 3000",
@@ -62,6 +62,8 @@ LONG = {
         f"{ZOOKEEPER}/versus.py shells",
         f"{ZOOKEEPER}/operations.py",
         f"{ZOOKEEPER}/full.py",
+        f"{ZOOKEEPER}/conversions.py",
+        f"{ZOOKEEPER}/conversions.py --released --flips 100",
         f"{ZOOKEEPER}/large.py --versus",
         f"{ZOOKEEPER}/replace.py --nodes 20000",
         f"{ZOOKEEPER}/replace.py --nodes 5000 --last 2 --released 1 2",

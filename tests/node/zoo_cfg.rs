@@ -12,7 +12,8 @@ use std::time::{Duration, Instant};
 const CREATE: i32 = 1;
 const GET_DATA: i32 = 4;
 const GET_ACL: i32 = 6;
-const THREE: &str = "server.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n";
+const THREE: &str =
+    "server.1=127.0.0.1:2888:3888\nserver.2=127.0.0.2:2888:3888\nserver.3=127.0.0.3:2888:3888\n";
 
 fn fixture() -> PathBuf {
     root().join("runtime/zookeeper/fixture")
@@ -350,14 +351,14 @@ fn check(folder: &Path, config: &str) -> Result<String, String> {
     let checked = pasc(&["zookeeper", "check", "--config", &config]);
     match checked.code {
         0 => Ok(checked.err + &checked.out),
-        _ => Err(checked.err),
+        _ => Err(checked.err + &checked.out),
     }
 }
 
 #[test]
 fn the_file_is_read_as_java_reads_it() {
     let folder = folder("zoo_cfg_syntax");
-    let own = "server.2=b:2888:3888:participant";
+    let own = "server.2=127.0.0.2:2888:3888:participant";
     file(
         &folder,
         "zoo.cfg.dynamic.1a",
@@ -371,6 +372,15 @@ fn the_file_is_read_as_java_reads_it() {
         (
             "# caf\u{e9}\rdataDir=HERE\rclient\\u0050ort=7\\",
             "clients on 0.0.0.0:7",
+        ),
+        (
+            "# C:\\users\ndataDir=HERE\nclientPort=1\nclientPortAddress=\nmaxClientCnxns=-1\nmaxCnxns=\n\
+             readonlymode.enabled=no\njute.maxbuffer=0XFFFFF\ninitLimit=0",
+            "clients on 127.0.0.1:1",
+        ),
+        (
+            "dataDir=HERE\nstandaloneEnabled=false\nserver.2=127.0.0.1:1:2;5",
+            "the only member: server.2",
         ),
         (
             "dataDir=HERE\nclientPort=1\nclientPort=2",
@@ -405,12 +415,16 @@ fn the_file_is_read_as_java_reads_it() {
             "[::2]:1:2:observer;[::]:3",
         ),
         (
-            &format!("dataDir=HERE\n{THREE}server.2=b:1:2|d:1:2;3"),
+            &format!("dataDir=HERE\n{THREE}server.2=127.0.0.2:1:2|d:1:2;3"),
             "only the first is used",
         ),
     ] {
-        let output = check(&folder, config).unwrap();
-        assert!(output.contains(says), "{config}: {output}");
+        // This machine need not have the addresses.
+        let (Ok(output) | Err(output)) = check(&folder, config);
+        assert!(
+            output.contains("clients on") && output.contains(says),
+            "{config}: {output}"
+        );
     }
 }
 
@@ -449,7 +463,7 @@ fn security_settings_are_honoured_or_refused() {
     let check = |lines: &str| {
         check(
             &folder,
-            &format!("dataDir=HERE\nclientPort=1\n{THREE}{lines}"),
+            &format!("dataDir=HERE\nclientPort=2181\n{THREE}{lines}"),
         )
     };
     for lines in [
@@ -482,7 +496,12 @@ fn security_settings_are_honoured_or_refused() {
             .contains("ssl.keyStore.location")
     );
     check("quorum.auth.enableSasl=false\nsslQuorum=false").unwrap();
-    check("secureClientPort=2\nssl.keyStore.location=a.pem\nssl.clientAuth=none").unwrap();
+    let keystore = check("ssl.keyStore.location=a.jks\nsecureClientPort=2281");
+    assert!(
+        keystore
+            .unwrap_err()
+            .contains("keytool -importkeystore -srckeystore a.jks")
+    );
 
     file(
         &folder,
@@ -499,5 +518,69 @@ fn security_settings_are_honoured_or_refused() {
         open.code == 2 && open.err.contains("--insecure"),
         "{}",
         open.err
+    );
+}
+
+#[test]
+fn the_check_finds_what_would_keep_an_ensemble_from_forming() {
+    let folder = folder("zoo_cfg_promise");
+    let tls = folder.join("tls");
+    pasc(&[
+        "cert",
+        "init",
+        "--dir",
+        &text(&tls),
+        "n1=127.0.0.1",
+        "n2=127.0.0.2",
+    ]);
+    let stores = |node: &str| {
+        let read = |ending| fs::read_to_string(tls.join(format!("node-{node}.{ending}"))).unwrap();
+        let store = file(&folder, &format!("{node}.pem"), read("key") + &read("pem"));
+        format!(
+            "sslQuorum=true\nssl.quorum.keyStore.location={store}\nssl.quorum.trustStore.location=HERE/tls/ca.pem"
+        )
+    };
+    let check = |lines: &str| {
+        check(
+            &folder,
+            &format!("dataDir=HERE\nclientPort=2181\n{THREE}{lines}"),
+        )
+    };
+    check(&stores("n2")).unwrap();
+    for (lines, says) in [
+        (stores("n1").as_str(), "is not that of n2"),
+        (
+            "secureClientPort=2281\nssl.keyStore.location=HERE/gone.pem\nssl.clientAuth=none",
+            "gone.pem",
+        ),
+        (
+            "clientPortAddress=203.0.113.77",
+            "does not have that address",
+        ),
+        ("admin.serverPort=2181", "2181"),
+        ("dataLogDir=HERE/myid", "not a directory"),
+    ] {
+        let error = check(lines).unwrap_err();
+        assert!(error.contains(says), "{lines}: {error}");
+    }
+    assert!(!folder.join("pasc").exists());
+}
+
+#[test]
+fn clients_are_not_sent_to_names_that_only_the_members_may_know() {
+    let (data, port) = (folder("zoo_cfg_names"), free_ports(2));
+    let options = format!(
+        "serve zookeeper --id 1 --members 127.0.0.2,localhost --bind 0.0.0.0 --insecure --port {port} --node-port {} --data",
+        port + 1
+    );
+    let directory = text(&data);
+    Running::start(&Vec::from_iter(
+        options.split(' ').chain([directory.as_str()]),
+    ))
+    .wait_for("` listens on ");
+    let cluster = fs::read_to_string(data.join("cluster.toml")).unwrap();
+    assert!(
+        cluster.contains(":participant\"") && !cluster.contains(":participant;"),
+        "{cluster}"
     );
 }

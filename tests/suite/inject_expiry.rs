@@ -21,9 +21,9 @@ struct Server {
     example: &'static str,
     protocol: &'static str,
     params: &'static str,
-    /// The file that decides when something expires, and the condition in it.
+    /// The file that decides when something expires, and the code in it.
     module: &'static str,
-    condition: &'static str,
+    decision: &'static str,
 }
 
 const SIMPLEKV: Server = Server {
@@ -31,20 +31,20 @@ const SIMPLEKV: Server = Server {
     protocol: "redis",
     params: "{ slots = 64 }",
     module: "simplekv/storage/value.pasc",
-    condition: "expires > now_ms",
+    decision: "expires > now_ms",
 };
 
 const ZOOKEEPER: Server = Server {
     example: "zookeeper",
     protocol: "zookeeper",
     params: "{ replicas = [] }",
-    module: "zookeeper/server/sessions.pasc",
-    condition: "has_expired(id, session, is_first)",
+    module: "zookeeper/server/upkeep/expiry.pasc",
+    decision: "effects.submit_own(wire.expire_session, id, server.to_text().to_bytes())",
 };
 
 impl Server {
-    /// Copies the example with another condition, and returns its cluster file.
-    fn with_condition(&self, name: &str, condition: &str) -> String {
+    /// Copies the example with other code, and returns its cluster file.
+    fn with_decision(&self, name: &str, decision: &str) -> String {
         let Server {
             example, params, ..
         } = self;
@@ -55,12 +55,8 @@ impl Server {
         // This marks the folder within which programs can import files.
         file(&copy, "Cargo.toml", "");
         let source = content(&format!("examples/{}", self.module));
-        assert_eq!(source.matches(self.condition).count(), 1);
-        file(
-            &copy,
-            self.module,
-            source.replace(self.condition, condition),
-        );
+        assert_eq!(source.matches(self.decision).count(), 1);
+        file(&copy, self.module, source.replace(self.decision, decision));
         let cluster = format!(
             "name = \"expiry\"\nnodes = {{ port = 0 }}\n\
              [[process]]\nname = \"server\"\nprogram = \"{example}/{example}.pasc\"\nparams = {params}\n\
@@ -70,9 +66,9 @@ impl Server {
         file(&copy, "cluster.toml", cluster)
     }
 
-    fn assert_verdict(&self, name: &str, condition: &str, code: i32, report: &str) {
+    fn assert_verdict(&self, name: &str, decision: &str, code: i32, report: &str) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_pasc"));
-        command.args(["node", &self.with_condition(name, condition)]);
+        command.args(["node", &self.with_decision(name, decision)]);
         let mut node = Process(command.stderr(Stdio::piped()).spawn().unwrap());
         let mut log = BufReader::new(node.0.stderr.take().unwrap()).lines();
         let address = log.find_map(|line| {
@@ -100,7 +96,7 @@ impl Server {
 #[test]
 fn correct_servers_pass() {
     for server in [SIMPLEKV, ZOOKEEPER] {
-        server.assert_verdict("correct", server.condition, 0, "no effect");
+        server.assert_verdict("correct", server.decision, 0, "no effect");
     }
 }
 
@@ -122,12 +118,11 @@ fn keys_must_expire_on_time() {
 
 #[test]
 fn a_live_session_must_stay() {
-    let ends_all =
-        "any(has_expired(key, other, is_first) for key, other in database.store.sessions)";
+    let ends_all = "for other in database.store.sessions.keys() { effects.submit_own(wire.close_session, other, b\"\") }";
     ZOOKEEPER.assert_verdict("early", ends_all, 1, "a live session");
 }
 
 #[test]
 fn the_session_of_a_dead_client_must_end() {
-    ZOOKEEPER.assert_verdict("late", "false", 1, "a dead client is still there");
+    ZOOKEEPER.assert_verdict("late", "", 1, "a dead client is still there");
 }

@@ -30,6 +30,7 @@ mod listing;
 mod lsp;
 mod model;
 mod modes;
+mod modules;
 mod paxos;
 mod profile;
 mod project;

@@ -20,6 +20,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "zookeeper/sim",
         "zookeeper/sim-external",
         "zookeeper/tests/sim-reconfig",
+        "zookeeper/tests/sim-one",
         "zookeeper/tests/sim-copies",
         "simplekv/sim",
         "simplekv/sim-ring",
@@ -59,25 +60,25 @@ fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
     // The file, the correct code, the bug, and what the simulator has to report.
     let bugs = [
         (
-            "server/writes",
+            "server/requests/effects",
             "server == self or watches.exist()",
             "server == self",
             "a watch fires before",
         ),
         (
-            "server/watchers",
+            "server/clients/watchers",
             "modes.bit_and(once) != 0",
             "modes == 0",
             "a watch fires only once",
         ),
         (
-            "server/requests",
+            "server/clients/network",
             "else { not wire.is_write(kind) }",
             "else { false }",
             "in the order of the requests",
         ),
         (
-            "server/writes",
+            "server/requests/effects",
             "effect.answer, effect.zxid)",
             "effect.answer, effect.zxid - 2)",
             "never go back in time",

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The files of the repository with their text, without those that are built or no text.
-fn files() -> Vec<(String, String)> {
+pub(crate) fn files() -> Vec<(String, String)> {
     let mut files = Vec::new();
     collect(&root(), &mut files);
     assert!(files.len() > 100, "{} files", files.len());
@@ -101,14 +101,19 @@ fn no_folder_of_a_crate_is_in_an_import_cycle() {
         }
     }
     assert!(imports[&("vm/", "gate")].contains(&("vm/", "lane")));
-    for folder in folders {
-        let (mut seen, mut paths) = (BTreeSet::new(), vec![vec![folder]]);
-        while let Some(path) = paths.pop() {
-            for next in imports.get(path.last().unwrap()).into_iter().flatten() {
-                assert_ne!(*next, folder, "a cycle: {path:?}");
-                if seen.insert(next) {
-                    paths.push([path.as_slice(), &[*next]].concat());
-                }
+    folders.iter().for_each(|it| assert_no_cycle(&imports, it));
+}
+
+pub(crate) fn assert_no_cycle<T: Ord + std::fmt::Debug>(
+    imports: &BTreeMap<T, BTreeSet<T>>,
+    start: &T,
+) {
+    let (mut seen, mut paths) = (BTreeSet::new(), vec![vec![start]]);
+    while let Some(path) = paths.pop() {
+        for next in imports.get(path.last().unwrap()).into_iter().flatten() {
+            assert_ne!(next, start, "a cycle: {path:?}");
+            if seen.insert(next) {
+                paths.push([path.as_slice(), &[next]].concat());
             }
         }
     }

@@ -56,12 +56,12 @@ class Configured(Debian):
         return self
 
 
-def snapshot(nodes, sessions=()):
+def snapshot(nodes, sessions=(), date_ms=None):
     """Takes the path, data and owner of each node, parents first, and the id and timeout of each session."""
-    now_ms = round(time.time() * 1000)
+    date_ms = date_ms or round(time.time() * 1000)
     content = bytearray(b"ZKSN" + number(2) + long(-1) + number(len(sessions)))
     content += b"".join(long(id) + number(timeout_ms) for id, timeout_ms in sessions) + number(0)
     for path, data, owner in [*((path, b"", 0) for path in BUILT_IN), *nodes]:
-        content += text(path) + buffer(data) + struct.pack(">5q3i2q", -1, ZXID, ZXID, now_ms, now_ms, 0, 0, 0, owner, ZXID)
+        content += text(path) + buffer(data) + struct.pack(">5q3i2q", -1, ZXID, ZXID, date_ms, date_ms, 0, 0, 0, owner, ZXID)
     content += text("/")
     return content + long(zlib.adler32(content)) + text("/")

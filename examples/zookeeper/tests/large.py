@@ -69,7 +69,10 @@ def ttl(count, size):
 
 
 def ephemerals(count, size):
-    with ensemble(size, snapshot(family(count, lambda _: 7), [(7, 2000)])) as servers, writing(servers[0], "the owner of all nodes expires"):
+    with (
+        ensemble(size, snapshot(family(count, lambda _: 7), [(7, 2000)])) as servers,
+        writing(servers[0], "the owner of all nodes expires"),
+    ):
         wait_until(servers, "ephemerals_count", [0])
         wait_for("the session to end", lambda: b"0x7\t" not in servers[0].word(b"dump"))
 

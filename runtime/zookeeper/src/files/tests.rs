@@ -152,3 +152,52 @@ fn missing_and_misplaced_logs_are_noticed() {
     copy.remove(&["log.1", "log.18", "log.2d", "log.42"]);
     assert!(copy.load().unwrap().warnings[0].contains("no transaction logs"));
 }
+
+/// A log with one transaction, which creates `/café`.
+fn log_of_cafe(zxid: i64, digest: i64) -> Vec<u8> {
+    let (mut create, mut log) = (jute::Encoder::default(), jute::Encoder::default());
+    create
+        .long(1)
+        .int(0)
+        .long(zxid)
+        .long(0)
+        .int(1)
+        .text("/café")
+        .buffer(None)
+        .count(0)
+        .bytes
+        .push(0);
+    create.int(1).int(2).long(digest);
+    log.int(2)
+        .long(0)
+        .long(adler2::adler32_slice(&create.bytes).into())
+        .buffer(Some(&create.bytes));
+    [b"ZKLG", &log.bytes[..], b"B"].concat()
+}
+
+#[test]
+fn a_member_without_a_snapshot_loads_whatever_its_locale_was() {
+    let copy = Scratch::new("locale");
+    copy.remove(&SNAPSHOTS);
+    copy.remove(&["log.1", "log.18", "log.2d", "log.42"]);
+    let load = |digest| {
+        fs::write(
+            copy.path("log.100000001"),
+            log_of_cafe(0x1_0000_0001, digest),
+        )
+        .unwrap();
+        copy.load().unwrap()
+    };
+    let Loaded { tree, warnings, .. } = load(0);
+    assert!(warnings[0].contains("does not match"));
+    for encoded in ["/café".as_bytes(), b"/caf?", b"/caf\xe9"] {
+        let digest = tree.digest(|path| {
+            if path.is_ascii() {
+                path.into()
+            } else {
+                encoded.into()
+            }
+        });
+        assert_eq!(load(digest).warnings, [""; 0]);
+    }
+}
