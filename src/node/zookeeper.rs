@@ -1,6 +1,6 @@
 //! `pasc zookeeper`: checks whether pasc can take over from a ZooKeeper server, and exports the data for the way back.
 
-use super::serve::{FILE, Replacement, ServeArgs, warn};
+use super::serve::{FILE, Replacement, ServeArgs, is_in_use, warn};
 use crate::load::cluster;
 use clap::{Args, Command, FromArgMatches, Subcommand};
 use pasc_cluster::Plan;
@@ -9,8 +9,7 @@ use pasc_console::output::print;
 use pasc_host::log::MARK;
 use pasc_zookeeper::{Directories, Handover, Source, export_to};
 use std::ffi::OsString;
-use std::fs::{File, TryLockError};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -141,9 +140,4 @@ fn own_node(plan: &Plan, name: Option<&str>) -> Result<usize, Failed> {
         (None, [only]) => plan.choose(Some(only)),
         _ => plan.choose(name),
     }
-}
-
-/// A running node locks its directory.
-fn is_in_use(state: &Path) -> bool {
-    File::open(state).is_ok_and(|it| matches!(it.try_lock(), Err(TryLockError::WouldBlock)))
 }

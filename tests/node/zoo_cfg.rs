@@ -557,6 +557,10 @@ fn the_check_finds_what_would_keep_an_ensemble_from_forming() {
             "clientPortAddress=203.0.113.77",
             "does not have that address",
         ),
+        (
+            "server.1=127.0.0.1:2888:1:observer\nserver.3=127.0.0.3:2888:1:observer",
+            "--bootstrap",
+        ),
         ("admin.serverPort=2181", "2181"),
         ("dataLogDir=HERE/myid", "not a directory"),
     ] {

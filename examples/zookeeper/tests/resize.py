@@ -122,6 +122,18 @@ def resize(change, keys):
         assert not any("runtime error" in server.log() or "diverged" in server.log() for server in servers.values())
 
 
+def shrink_at_once():
+    """The member that stays may not have heard from the leader yet who votes."""
+    ports = free_ports()
+    servers = [Configured(ports, id) for id in (1, 2, 3)]
+    for server in servers:
+        server.list([other.line() for other in servers])
+    with serving(servers):
+        last = next(server for server in servers if b"Mode: leader" not in server.word(b"srvr"))
+        restart(last, [last.line()])
+        wait_for("a single member", lambda: shows(last, [last.line()]))
+
+
 def main():
     ways = {
         "files": (edit_files, {}),
@@ -133,6 +145,8 @@ def main():
     isolate()
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     resize(*ways[options.way])
+    if options.way == "files":
+        shrink_at_once()
     verdict(True, "each size tolerates as many failures as it should")
 
 

@@ -11,8 +11,7 @@ const REMINDER: Duration = Duration::from_secs(60);
 /// How often a first start tries a port that is in use. A predecessor may be stopping, but another server will not.
 const PORT_ATTEMPTS: u32 = 20;
 
-pub(crate) const PORT_ADVICE: &str =
-    "Stop the other server, or choose other ports (for `pasc serve`, with `--port`)";
+pub(crate) const PORT_ADVICE: &str = "Stop the other server, or choose other ports (for `pasc serve`, with `--port` and `--node-port`, or in zoo.cfg)";
 
 /// Repeats an attempt until it succeeds, and logs its error now and then.
 pub(crate) fn persist<T>(mut attempt: impl FnMut() -> Result<T, String>) -> T {

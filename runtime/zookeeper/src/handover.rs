@@ -15,6 +15,7 @@ use pasc_traces::bounded::read_text;
 use std::fs;
 use std::io::ErrorKind;
 use std::net::TcpListener;
+use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
 const NOTE: &str = "pasc-handover";
@@ -198,8 +199,25 @@ impl<'h> Handover<'h> {
         let logs = log.join(VERSION);
         fs::create_dir_all(&logs).map_err(|error| Failed::write(logs.display(), &error))?;
         self.write_note(Owner::Zookeeper, Some(zxid))?;
+        self.give_files_to_owner(&logs);
         report.text.insert_str(0, &moves);
         Ok(report)
+    }
+
+    /// An export as root must not leave files that neither server can open. For other users, this changes nothing.
+    fn give_files_to_owner(&self, logs: &Path) {
+        let Ok(state) = fs::metadata(&self.state) else {
+            return;
+        };
+        let files = fs::read_dir(self.version()).into_iter().flatten().flatten();
+        let others = [
+            self.version(),
+            logs.to_owned(),
+            self.directories.data.join(NOTE),
+        ];
+        for path in files.map(|file| file.path()).chain(others) {
+            let _ = lchown(path, Some(state.uid()), Some(state.gid()));
+        }
     }
 
     fn version(&self) -> PathBuf {

@@ -29,6 +29,11 @@ pub(super) fn lock(data: &Path) -> Result<File, Failed> {
     }
 }
 
+/// A running server locks its data directory, and a running node its own.
+pub(crate) fn is_in_use(directory: &Path) -> bool {
+    File::open(directory).is_ok_and(|it| matches!(it.try_lock(), Err(TryLockError::WouldBlock)))
+}
+
 /// Writes the cluster file, unless the directory belongs to a different server, which would seem to have lost its data.
 pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), Failed> {
     let Layout { own_nodes, .. } = layout;

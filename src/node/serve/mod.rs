@@ -9,7 +9,7 @@ mod options;
 mod program;
 mod zoo_cfg;
 
-pub(super) use directory::FILE;
+pub(super) use directory::{FILE, is_in_use};
 pub(crate) use options::ServeArgs;
 pub(super) use zoo_cfg::{Replacement, warn};
 

@@ -1,17 +1,19 @@
 //! `pasc serve zookeeper --config`: runs one server with ZooKeeper's settings, and with its data unless ours is newer.
 //! `pasc zookeeper check` takes the same steps, but changes nothing.
 
+use super::directory::is_in_use;
 use super::layout::Layout;
 use super::options::{Builtin, ServeArgs};
 use super::{FILE, directory, node_args, restore_nodes};
 use crate::load::cluster;
 use crate::node::{NodeArgs, logging, node_after};
-use pasc_cluster::{check_is_protected, check_writable};
+use pasc_cluster::{Plan, check_is_protected, check_writable};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_console::report::say;
 use pasc_host::log::MARK;
 use pasc_zookeeper::{Directories, Handover, Source, ZooCfg};
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 const UNPROTECTED: &str = "anyone who reaches the port between the members could read and change all data; \
@@ -43,7 +45,16 @@ impl<'a> Replacement<'a> {
         };
         let as_member = || ZooCfg::read_as_member(path, has_certificates).and_then(with);
         if directory::holds_member(&data) {
-            return as_member();
+            let member = as_member()?;
+            let problem = format!(
+                "{} holds a member of an ensemble, so the file needs at least its own `server.N` line",
+                data.display()
+            );
+            return member
+                .zoo_cfg
+                .id()
+                .map(|_| member)
+                .ok_or_else(|| Failed::in_file(path, problem));
         }
         let mut zoo_cfg = ZooCfg::read(path, has_certificates)?;
         if zoo_cfg.expects_to_grow() && !standalone_state(&data).join(MARK).exists() {
@@ -102,7 +113,23 @@ impl<'a> Replacement<'a> {
             warn(&report.warnings);
             print(report.text)?;
         }
+        let is_running = is_in_use(&self.data);
+        if !is_running {
+            self.check_state(&plan)?;
+        }
         let (setup, mut extras) = plan.checked_setup(node, own.metrics.as_deref())?;
+        // ZooKeeper will free its own ports, but these are not among them.
+        let node_port = self.zoo_cfg.id().is_none().then_some(setup.listen);
+        let metrics = self.args.metrics.as_ref().and(extras.metrics);
+        for (address, option) in [(node_port, "--node-port"), (metrics, "--metrics")] {
+            if let Some(address) =
+                address.filter(|it| !is_running && TcpListener::bind(it).is_err())
+            {
+                return Err(Failed::io(format!(
+                    "{address} is in use; choose another port with `{option}`"
+                )));
+            }
+        }
         extras.tls.take_if(|_| skips_node_certificate);
         warn(&pasc_node::check_tls(&setup.name, &extras).map_err(Failed::usage)?);
         if !self.is_protected() {
@@ -111,6 +138,21 @@ impl<'a> Replacement<'a> {
             );
         } else if !own.insecure {
             check_is_protected(&setup, &extras)?;
+        }
+        Ok(())
+    }
+
+    fn check_state(&self, plan: &Plan) -> Result<(), Failed> {
+        let state = self.data.join(self.name());
+        let is_new = !state.join(MARK).exists() || self.handover()?.is_exported();
+        if is_new && self.zoo_cfg.votes_alone() && !self.args.bootstrap {
+            return Err(Failed::usage(
+                "the only participant among observers needs `--bootstrap` at its first start",
+            ));
+        }
+        // With peers, a member heals by itself.
+        if !is_new && plan.members.nodes.len() == 1 {
+            pasc_backup::load(plan, &state)?;
         }
         Ok(())
     }

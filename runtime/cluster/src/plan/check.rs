@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use nix::unistd::{AccessFlags, access};
 use pasc_console::exit::Failed;
 use pasc_host::members::numbered;
-use pasc_node::{Extras, Setup};
+use pasc_node::{Extras, Offline, Setup};
 use std::net::SocketAddr;
 use std::path::Path;
 
@@ -25,11 +25,19 @@ impl Plan {
             let ports = self.config.port.iter().filter(|it| it.process == kind.name);
             names.extend(ports.map(|port| numbered(&port.listen, member.number)));
         }
+        let mut found = Vec::new();
         for name in names.iter().map(String::as_str).chain(metrics) {
             let advice = "; correct the name, or add it to DNS or /etc/hosts";
-            resolve(name).map_err(|why| Failed::usage(why + advice))?;
+            let address = resolve(name).map_err(|why| Failed::usage(why + advice))?;
+            if found.contains(&address) {
+                return Err(Failed::usage(format!(
+                    "two settings lead to {address}; change one of them"
+                )));
+            }
+            found.push(address);
         }
         let residents = self.residents(node);
+        Offline::start(&residents).map_err(|error| Failed::usage(error.to_string()))?;
         let (setup, extras) = self.setup(node, residents, metrics)?;
         let ports = setup.ports.iter().map(|port| port.listen);
         check_addresses(&Vec::from_iter(
@@ -67,7 +75,9 @@ fn check_addresses(addresses: &[SocketAddr]) -> Result<(), Failed> {
 /// Fails unless this user can write to a directory, or create it.
 #[doc(hidden)]
 pub fn check_writable(directory: &Path) -> Result<(), Failed> {
-    let existing = directory.ancestors().find(|it| it.exists());
+    let existing = directory
+        .ancestors()
+        .find(|it| it.exists() || it.is_symlink());
     let existing = existing.unwrap_or(Path::new("."));
     if !existing.is_dir() {
         return Err(Failed::file(

@@ -127,6 +127,14 @@ impl ZooCfg {
         self.expects_to_grow
     }
 
+    /// Whether this is the only participant, but there are observers.
+    #[doc(hidden)]
+    pub fn votes_alone(&self) -> bool {
+        self.ensemble.as_ref().is_some_and(|it| {
+            it.members.len() > 1 && it.voters().count() == 1 && !it.own().is_observer
+        })
+    }
+
     /// The id of this member, or `None` for a standalone server.
     pub fn id(&self) -> Option<u32> {
         Some(self.ensemble.as_ref()?.own().id)

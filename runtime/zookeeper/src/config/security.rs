@@ -117,8 +117,8 @@ fn take_store(properties: &mut Properties, store: &str, advice: &str) -> Result<
     if !kind.is_some_and(|kind| kind.eq_ignore_ascii_case("pem")) {
         let file = pasc_console::report::quoted(&location.value);
         let text = format!(
-            "must be a PEM file. Convert it with `keytool -importkeystore -srckeystore {file} -destkeystore new.p12 \
-             -deststoretype pkcs12` and `openssl pkcs12 -nodes -in new.p12 -out new.pem`, name that file, and set \
+            "must be a PEM file. Convert it with `keytool -importkeystore -srckeystore {file} -destkeystore {store}.p12 \
+             -deststoretype pkcs12` and `openssl pkcs12 -nodes -in {store}.p12 -out {store}.pem`, name that file, and set \
              `{store}.type=PEM`{advice}"
         );
         return Err(location.error(text));
