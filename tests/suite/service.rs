@@ -57,7 +57,11 @@ fn cluster_of(test: &str, program: &str, keys: &str) -> String {
 
 #[test]
 fn members_stay_equal_through_crashes_and_lost_disks() {
-    for cluster in [COUNTER, "examples/lease/replicated.toml"] {
+    for cluster in [
+        COUNTER,
+        "examples/lease/replicated.toml",
+        "examples/ledger/replicated.toml",
+    ] {
         let faults = simulate(cluster, "8", &[]);
         // Each member also copies its own state once, to switch to the first version.
         assert!(faults["copies"].as_u64() > Some(3 * 8), "{faults}");
