@@ -218,22 +218,19 @@ pub fn rewrite<D: Disk>(
     for (address, snapshot) in snapshots {
         replace_snapshot(disk, address, snapshot)?;
     }
-    check_snapshots_reach(disk, snapshots.iter().map(|(address, _)| address), before)?;
+    check_snapshots_reach(disk, before)?;
     retire(
         disk,
         present(disk)?.into_iter().filter(|file| *file < before),
     )
 }
 
-/// Checks that the snapshots on the disk need no file of the log before this one. A fault can make a write report success
-/// although it has not happened.
-fn check_snapshots_reach<'a, D: Disk>(
-    disk: &D,
-    addresses: impl Iterator<Item = &'a String>,
-    file: u64,
-) -> Result<(), Unusable> {
+/// Checks that the snapshots on the disk need no file of the log before this one. It takes nothing else from memory, because a
+/// fault can empty a list of snapshots, or make a write report success although it has not happened.
+fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
     let stored = header(disk, file)?;
-    for address in addresses {
+    let processes = stored.header.processes.iter();
+    for address in processes.filter(|it| stored.epoch_of(it) > Some(0)) {
         let (name, mut start) = (snapshot_name(address), [0; EPOCH_AT + 8]);
         let read = disk
             .reader(&name)
@@ -291,8 +288,7 @@ pub fn compact_with<D: Disk>(
     if files != same_files || replaced != black_box(processes).len() {
         return Err(Unusable::Memory(name(before)).into());
     }
-    let addresses = processes.iter().map(|origin| &origin.options.own_address);
-    check_snapshots_reach(disk, addresses, before)?;
+    check_snapshots_reach(disk, before)?;
     retire(disk, files)?;
     Ok(size)
 }

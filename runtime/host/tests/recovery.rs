@@ -481,5 +481,6 @@ fn the_log_stays_if_a_snapshot_was_not_really_replaced() {
     assert!(compact(&faulty, std::slice::from_ref(&origin), before).is_err());
     let snapshot = host.process.machine().snapshot().unwrap();
     assert!(rewrite(&faulty, &[("sum".to_owned(), snapshot)], before).is_err());
+    assert!(rewrite(&disk, &[], before).is_err());
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
 }

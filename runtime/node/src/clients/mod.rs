@@ -184,7 +184,8 @@ impl Clients {
     }
 
     pub(crate) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
-        due_for_refresh(&mut self.connections, second)?.try_for_each(|it| it.socket.refresh(poller))
+        due_for_refresh(&mut self.connections, second)?
+            .try_for_each(|(index, it)| it.socket.refresh(Source::Client(index), poller))
     }
 
     pub(crate) fn is_open(&self, index: usize) -> bool {

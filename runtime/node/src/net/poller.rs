@@ -33,13 +33,13 @@ const REFRESHED: usize = 256;
 pub(crate) fn due_for_refresh<T>(
     all: &mut Slab<T>,
     second: u64,
-) -> Result<impl Iterator<Item = &mut T>, Damaged> {
+) -> Result<impl Iterator<Item = (usize, &mut T)>, Damaged> {
     if (0..all.capacity()).filter(|key| all.contains(*key)).count() != all.len() {
         return Err(Damaged("the table of connections"));
     }
     let rounds = all.len().div_ceil(REFRESHED).max(1) as u64;
     let due = all.iter_mut().skip((second % rounds) as usize * REFRESHED);
-    Ok(due.take(REFRESHED).map(|(_, socket)| socket))
+    Ok(due.take(REFRESHED))
 }
 
 /// Which part owns a socket, and the socket's index there.
@@ -274,8 +274,10 @@ impl Socket {
         self.is_write_queued = false;
     }
 
-    /// Forgets what is queued, and has the system report what there is to do.
-    pub(crate) fn refresh(&mut self, poller: &Poller) -> Result<(), Damaged> {
+    /// Forgets what is queued, and has the system report what there is to do. `source` is where its owner really keeps the socket;
+    /// if a fault has changed the saved one, no event has arrived since.
+    pub(crate) fn refresh(&mut self, source: Source, poller: &Poller) -> Result<(), Damaged> {
+        self.source = source;
         (self.is_read_queued, self.is_write_queued) = (false, false);
         poller.refresh_wire(&mut self.wire, self.source)
     }
@@ -313,8 +315,14 @@ mod tests {
         };
         assert_eq!(reads_after_turn(&mut socket, &mut poller)?, 1);
         assert_eq!(reads_after_turn(&mut socket, &mut poller)?, 0);
-        socket.refresh(&poller)?;
+        socket.source = Source::Link(0);
+        socket.refresh(Source::Client(0), &poller)?;
         assert_eq!(reads_after_turn(&mut socket, &mut poller)?, 1);
+        assert!(
+            events
+                .iter()
+                .all(|it| it.token() == Source::Client(0).token())
+        );
         Ok(())
     }
 
@@ -325,7 +333,7 @@ mod tests {
             Vec::from_iter(
                 due_for_refresh(&mut all, second)
                     .expect("it is intact")
-                    .map(|it| *it),
+                    .map(|(_, it)| *it),
             )
         };
         let refreshed = (7..11).flat_map(due);

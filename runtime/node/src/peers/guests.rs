@@ -92,7 +92,8 @@ impl Guests {
     }
 
     pub(super) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
-        due_for_refresh(&mut self.all, second)?.try_for_each(|guest| guest.socket.refresh(poller))
+        due_for_refresh(&mut self.all, second)?
+            .try_for_each(|(index, guest)| guest.socket.refresh(Source::Guest(index), poller))
     }
 
     /// Returns the connection if it turns out to speak no frames.
