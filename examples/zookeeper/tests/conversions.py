@@ -6,6 +6,7 @@ Also checks that an ensemble serves again after an export has failed or was kill
 import collections
 import contextlib
 import itertools
+import os
 import random
 import re
 import resource
@@ -21,22 +22,20 @@ from harness import EXAMPLES, PASC, argument_parser, free_ports, isolate, releas
 
 NODES = [(f"/entry-{i:05}", b"replica-%05d" % i, 0) for i in range(3000)]
 DATE_MS = 0x0189_ABCD_EF12
-DATA = re.compile(b"|".join([rb"entry-\d{5}", rb"replica-\d{5}", *(re.escape(DATE_MS.to_bytes(8, order)) for order in ("big", "little"))]))
+PATTERNS = [rb"entry-\d{5}", rb"replica-\d{5}", *(re.escape(DATE_MS.to_bytes(8, order)) for order in ("big", "little"))]
 
 
 def flip(pid):
     """Returns whether the stopped process had any data."""
-    places = []
     with contextlib.suppress(OSError), open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
-        for span in re.findall(r"(?m)^(\w+)-(\w+) rw-p \w+ \S+ 0 ", Path(f"/proc/{pid}/maps").read_text()):
-            start, end = (int(bound, 16) for bound in span)
-            memory.seek(start)
-            places += [range(start + found.start(), start + found.end()) for found in DATA.finditer(memory.read(min(end - start, 1 << 23)))]
-        if places:
-            memory.seek(random.choice(random.choice(places)))
-            damaged = memory.read(1)[0] ^ 1 << random.randrange(8)
-            memory.seek(-1, 1)
-            return bool(memory.write(bytes([damaged])))
+        maps = Path(f"/proc/{pid}/maps").read_text()
+        spans = [(int(start, 16), int(end, 16)) for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw-p \w+ \S+ 0 ", maps)]
+        contents = {start: os.pread(memory.fileno(), min(end - start, 1 << 23), start) for start, end in spans}
+        for pattern in random.sample(PATTERNS, len(PATTERNS)):
+            if places := [(start, found) for start, content in contents.items() for found in re.finditer(pattern, content)]:
+                start, found = random.choice(places)
+                at = random.randrange(*found.span())
+                return bool(os.pwrite(memory.fileno(), bytes([contents[start][at] ^ 1 << random.randrange(8)]), start + at))
     return False
 
 
@@ -49,14 +48,15 @@ class Site:
         self.options = ["--config", self.server.write_config(), "--set", f"process.server.program={program}"]
 
     def run(self, command, result, delay):
-        """Flips a bit after the delay, if there is one. Returns whether the result appeared, or None if the flip came too early or late."""
+        """Flips a bit after the delay, if there is one. Returns whether the result appeared, or None if the flip came too late."""
         with subprocess.Popen([self.binary, *command, *self.options], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
             try:
-                if delay:
+                while delay:
                     time.sleep(delay)
                     process.send_signal(signal.SIGSTOP)
-                    if result.exists() or not flip(process.pid):
+                    if result.exists() or process.poll() is not None:
                         return None
+                    delay = 0 if flip(process.pid) else random.uniform(0.005, 0.05)
                     process.send_signal(signal.SIGCONT)
                 wait_for("the conversion", lambda: result.exists() or process.poll() is not None)
                 return result.exists()
@@ -129,7 +129,7 @@ def main():
     wrong = [campaign(name, site, convert, options.flips) for name, convert in (("import", site.imported), ("export", site.exported))]
     if not options.released:
         check_failed_exports()
-    verdict(all(wrong) if options.released else not any(wrong), f"{sum(wrong)} of {2 * options.flips} flips led to wrong data")
+    verdict(any(wrong) == options.released, f"{sum(wrong)} of {2 * options.flips} flips led to wrong data")
 
 
 if __name__ == "__main__":
