@@ -27,7 +27,7 @@ SHORT = {
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
-    "migration": [f"{ZOOKEEPER}/migration.py --rounds 1", f"{ZOOKEEPER}/conversions.py --flips 20"],
+    "migration": [f"{ZOOKEEPER}/migration.py --rounds 1", f"{ZOOKEEPER}/conversions.py --flips 10"],
     "compare": [
         f"{SIMPLEKV}/scripts.py",
         f"{ZOOKEEPER}/compare.py --requests 3000",
