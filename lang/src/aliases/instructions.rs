@@ -87,10 +87,14 @@ impl Tracer<'_> {
                 let (key, offset) = (self.registers.key(key), entry_value(types, ty));
                 self.derive(dst, None, map, |path| path.inside(key.clone()).plus(offset));
             }
+            I::MapEntry { dst, map, key, .. } => {
+                self.read(map, Extent::Word(0));
+                self.read(key, Extent::Whole);
+                self.derive(dst, None, map, |path| path.inside(Key::Visited));
+            }
             I::MapFirst { dst, map }
             | I::MapNth { dst, map, .. }
-            | I::MapSample { dst, map, .. }
-            | I::MapEntry { dst, map, .. } => {
+            | I::MapSample { dst, map, .. } => {
                 self.read(map, Extent::Word(0));
                 self.derive(dst, None, map, |path| path.inside(Key::Visited));
             }

@@ -23,6 +23,8 @@ const FUNCTIONS: &[(&str, Native)] = &[
 
 /// The functions that measure the state, in the order of the argument of `Native::StateBytes`.
 const STATE_SIZES: [&str; 3] = ["state_bytes", "state_peak_bytes", "state_limit_bytes"];
+/// The same for `Native::Remaining`.
+const REMAINDERS: [&str; 2] = ["instructions_left", "temporary_bytes_left"];
 const MERGE_FREE_MEMORY: &str = "merge_free_memory";
 const EXTENSION: &str = "extension";
 
@@ -32,6 +34,7 @@ pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
         .iter()
         .map(|row| row.0)
         .chain(STATE_SIZES)
+        .chain(REMAINDERS)
         .chain([MERGE_FREE_MEMORY, EXTENSION])
         .chain(OWN_FUNCTIONS)
         .collect()
@@ -143,12 +146,18 @@ impl Checker<'_> {
         if let Some(value) = self.service_call(name, arguments, hint, span) {
             return value;
         }
-        if let Some(which) = STATE_SIZES.iter().position(|it| *it == name.text) {
-            let may = self.may_act(span, "measure the state");
+        for (names, native, action) in [
+            (&STATE_SIZES[..], Native::StateBytes, "measure the state"),
+            (&REMAINDERS[..], Native::Remaining, "measure the handler"),
+        ] {
+            let Some(which) = names.iter().position(|it| *it == name.text) else {
+                continue;
+            };
+            let may = self.may_act(span, action);
             self.scope.effects.acts = true;
             let [] = self.arguments(name, arguments)?;
             let which = Expr::new(ExprKind::Int(which as i64), self.names.basic.int, span);
-            return may.then(|| self.native_expr(Native::StateBytes, vec![which], span));
+            return may.then(|| self.native_expr(native, vec![which], span));
         }
         match name.text.as_str() {
             MERGE_FREE_MEMORY => {
@@ -164,6 +173,9 @@ impl Checker<'_> {
             }
             "native_nth" if self.functions.module == PRELUDE => {
                 return self.picked_key(Query::Nth, name, arguments, span);
+            }
+            "native_after" if self.functions.module == PRELUDE => {
+                return self.picked_key(Query::After, name, arguments, span);
             }
             "native_sample" if self.functions.module == PRELUDE => {
                 return self.picked_key(Query::Sample, name, arguments, span);

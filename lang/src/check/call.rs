@@ -158,7 +158,7 @@ impl<'a> Checker<'a> {
             let signature = instance.signature.clone()?;
             Some((id, signature, instance.acts))
         });
-        let Some((function, signature, acts)) = known else {
+        let Some(known) = known else {
             for argument in given.flatten() {
                 if let Given::Written(argument) = argument {
                     self.expr(argument, None);
@@ -166,6 +166,17 @@ impl<'a> Checker<'a> {
             }
             return None;
         };
+        self.bind_arguments(known, given, name, span)
+    }
+
+    /// Checks the arguments for a function, which comes with its signature and with whether it has effects.
+    pub(super) fn bind_arguments<'g>(
+        &mut self,
+        (function, signature, acts): (FunctionId, super::instances::Signature, bool),
+        given: impl Iterator<Item = Option<Given<'g>>>,
+        name: &ast::Name,
+        span: Span,
+    ) -> Option<Called> {
         let mut arguments = Vec::new();
         let mut changed: Vec<(Root, Span)> = Vec::new();
         let mut complete = true;

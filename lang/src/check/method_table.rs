@@ -71,6 +71,7 @@ const SET: Table = &[
     ("is_subset", Prelude),
     ("sorted", Builtin),
     ("to_list", Prelude),
+    ("element_after", Prelude),
     ("random_element", Builtin),
 ];
 
@@ -87,6 +88,7 @@ const MAP: Table = &[
     ("keys", Prelude),
     ("values", Prelude),
     ("entries", Prelude),
+    ("key_after", Prelude),
     ("random_key", Builtin),
 ];
 
@@ -158,6 +160,9 @@ const BYTES: Table = &[
     ("parse_float", Prelude),
     ("to_text", Call(Native::ToText)),
     ("try_text", Prelude),
+    ("counted", Call(Native::Counted)),
+    ("counted_end", Call(Native::CountedEnd)),
+    ("counted_at", Call(Native::CountedAt)),
     ("to_hex", Call(Native::ToHex)),
     ("be", Unpack(Native::UnpackBig)),
     ("le", Unpack(Native::UnpackLittle)),

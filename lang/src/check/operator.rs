@@ -242,7 +242,7 @@ impl Checker<'_> {
             );
             return None;
         }
-        let (left, right) = (left.into(), right.into());
+        let (left, right) = (self.compared(left).into(), self.compared(right).into());
         Some(match operator {
             Op::Equal => ExprKind::Compare(Comparison::Equal, left, right),
             Op::NotEqual => ExprKind::Compare(Comparison::NotEqual, left, right),
@@ -251,6 +251,19 @@ impl Checker<'_> {
             Op::Greater => ExprKind::Compare(Comparison::Greater, left, right),
             _ => ExprKind::Compare(Comparison::GreaterEqual, left, right),
         })
+    }
+
+    /// An enum whose variants carry nothing is compared by the number of its variant.
+    fn compared(&self, value: Expr) -> Expr {
+        let variants = self.types().variants(value.ty);
+        if variants.is_empty() || variants.iter().any(|it| !it.fields.is_empty()) {
+            return value;
+        }
+        let span = value.span;
+        match value.kind {
+            ExprKind::Record(mut slots) => slots.swap_remove(0),
+            _ => Expr::new(ExprKind::Field(value.into(), 0), self.names.basic.int, span),
+        }
     }
 
     /// What the operator does with values of this type.

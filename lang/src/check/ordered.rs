@@ -124,7 +124,7 @@ impl Checker<'_> {
         self.prelude_value(&function, given, name, None, span)
     }
 
-    /// `native_nth(collection, rank)` or `native_sample(collection, seed)` in the prelude.
+    /// `native_nth(collection, rank)`, `native_after(collection, key)` or `native_sample(collection, seed)` in the prelude.
     pub(super) fn picked_key(
         &mut self,
         query: Query,
@@ -132,12 +132,17 @@ impl Checker<'_> {
         arguments: &[ast::Expr],
         span: Span,
     ) -> Option<Expr> {
-        let [base, number] = self.arguments(name, arguments)?;
+        let [base, argument] = self.arguments(name, arguments)?;
         let base = self.expr(base, None)?;
-        let number = self.expr_of(number, self.names.basic.int)?;
         let (key, _) = self.entry_types(base.ty)?;
+        let ty = if matches!(query, Query::After) {
+            key
+        } else {
+            self.names.basic.int
+        };
+        let argument = self.expr_of(argument, ty)?;
         Some(Expr::new(
-            ExprKind::Query(query, base.into(), number.into()),
+            ExprKind::Query(query, base.into(), argument.into()),
             key,
             span,
         ))

@@ -13,7 +13,7 @@ use super::scope::{Passed, Region};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{self, TypeForm};
-use crate::typed::{Argument, FunctionId};
+use crate::typed::FunctionId;
 
 /// A function as an argument names it.
 enum Named {
@@ -28,6 +28,14 @@ pub(super) fn parts(ty: &ast::Type) -> (&[ast::Type], Option<&ast::Type>) {
     match (ty.form, ty.arguments.split_last()) {
         (TypeForm::FunctionWithResult, Some((result, parameters))) => (parameters, Some(result)),
         _ => (&ty.arguments, None),
+    }
+}
+
+/// The type of a parameter in the type of a function, and whether it is written with `var`.
+fn without_var(ty: &ast::Type) -> (&ast::Type, bool) {
+    match &ty.arguments[..] {
+        [inner] if ty.name.text == "var" => (inner, true),
+        _ => (ty, false),
     }
 }
 
@@ -50,11 +58,14 @@ impl<'a> Checker<'a> {
                     );
                 }
                 let (parameters, result) = parts(&parameter.ty);
-                let parameters = parameters.iter().map(|ty| checker.names.ty(ty)).collect();
+                let parameters = parameters
+                    .iter()
+                    .map(without_var)
+                    .map(|(ty, is_var)| Some((checker.names.ty(ty)?, is_var)))
+                    .collect();
                 let result = result.map(|ty| checker.names.ty(ty));
-                let parameters = all(parameters)?.into_iter().map(|ty| (ty, false));
                 Some(Signature {
-                    parameters: parameters.collect(),
+                    parameters: all(parameters)?,
                     result: match result {
                         Some(ty) => Some(ty?),
                         None => None,
@@ -120,18 +131,8 @@ impl<'a> Checker<'a> {
             self.find_errors(arguments);
             return Some(None);
         }
-        let arguments = arguments.iter().zip(&signature.parameters);
-        let arguments = arguments
-            .map(|(argument, (ty, _))| self.expr_of(argument, *ty).map(Argument::Value))
-            .collect();
-        self.note_call(function, Vec::new(), value.span);
-        let called = all(arguments).map(|arguments| Called {
-            function,
-            arguments,
-            result: signature.result,
-            acts,
-        });
-        Some(called)
+        let given = arguments.iter().map(|it| Some(Given::Written(it)));
+        Some(self.bind_arguments((function, signature, acts), given, name, value.span))
     }
 
     /// The functions that a call gives.
@@ -294,7 +295,7 @@ impl<'a> Checker<'a> {
         };
         let (asked, result) = parts(written);
         for (asked, (ty, _)) in asked.iter().zip(signature.parameters) {
-            self.unify(asked, ty, parameters, chosen);
+            self.unify(without_var(asked).0, ty, parameters, chosen);
         }
         if let (Some(asked), Some(ty)) = (result, signature.result) {
             self.unify(asked, ty, parameters, chosen);

@@ -25,6 +25,9 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
         span: Span,
     ) -> Operand {
+        if let Query::After = query {
+            return self.key_after(collection, argument, wanted, span);
+        }
         let ty = collection.ty;
         let operands = [self.value(collection), self.value(argument)];
         operands.iter().for_each(|operand| self.release(*operand));
@@ -46,7 +49,7 @@ impl Code<'_, '_> {
                 rank: number,
                 ty,
             }),
-            Query::Sample => self.produce(None, span, |dst| Instruction::MapSample {
+            _ => self.produce(None, span, |dst| Instruction::MapSample {
                 dst,
                 map,
                 seed: number,
@@ -63,6 +66,45 @@ impl Code<'_, '_> {
             span,
         );
         self.detached(key, key_ty, wanted, span)
+    }
+
+    fn key_after(
+        &mut self,
+        collection: &Expr,
+        given: &Expr,
+        wanted: Option<Reg>,
+        span: Span,
+    ) -> Operand {
+        let (result, ty) = (self.destination(wanted), collection.ty);
+        let operands = [self.value(collection), self.value(given), self.take()];
+        let [map, key, entry] = operands.map(|operand| operand.register);
+        let (none, end) = (self.mark(), self.mark());
+        for step in [
+            Instruction::MapEntry {
+                dst: entry,
+                map,
+                key,
+                ty,
+            },
+            Instruction::MapNext { dst: entry, entry },
+        ] {
+            self.emit(step, span);
+            self.branch_on(Operand::borrowed(entry), none, false, span);
+        }
+        let place = Location::Memory(Operand::borrowed(entry), Offset(ENTRY_KEY));
+        let next = self.read(place, given.ty, None, span);
+        self.detached(next, given.ty, Some(result.register), span);
+        self.jump(end, span);
+        self.place_mark(none);
+        self.detached(
+            Operand::borrowed(key),
+            given.ty,
+            Some(result.register),
+            span,
+        );
+        self.place_mark(end);
+        operands.iter().for_each(|operand| self.release(*operand));
+        result
     }
 
     /// A value that no later change can reach; the operand is used up.

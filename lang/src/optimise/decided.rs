@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use pasc_vm::instructions::{Instruction, Reg, Target};
 
-use super::flow::{Flow, target};
+use super::flow::{Flow, target, with_target};
 use super::operands::written;
 
 /// Goes over the blocks in their order. A test stays where it is for those who do not know its result.
 pub(super) fn skip_tests(flow: &mut Flow) {
     for number in flow.numbers() {
+        redirect_branch(flow, number);
         let last = flow.blocks[number].last();
         let (mut at, is_jump) = match last {
             Some(Instruction::Jump { to }) => (to.0 as usize, true),
@@ -40,6 +41,22 @@ pub(super) fn skip_tests(flow: &mut Flow) {
         }
         line.instruction = Instruction::Jump { to };
         flow.blocks[number].lines.push(line);
+    }
+}
+
+/// Lets a conditional jump at the end of a block skip the test that it leads to.
+fn redirect_branch(flow: &mut Flow, number: usize) {
+    use Instruction as I;
+    let Some(last) = flow.blocks[number].last() else {
+        return;
+    };
+    if !matches!(last, I::Jump { .. } | I::Call { .. } | I::Attempt { .. })
+        && let Some(test) = target(last)
+        && flow.blocks[test].lines.len() == 1
+        && let Some(next) = decided(flow, test, &constants(flow, number))
+        && let Some(line) = flow.blocks[number].lines.last_mut()
+    {
+        line.instruction = with_target(last, Target(next as u32));
     }
 }
 

@@ -25,12 +25,17 @@ pub(crate) use operands::{RegisterSet, changes_memory, each_read, written};
 /// Runs all passes over a region.
 pub(crate) fn optimise(flow: &mut Flow, types: &TypeTable) {
     flow.tidy();
+    // Before a constant is shared between blocks, where these passes would not see it.
+    select::constants(flow);
+    decided::skip_tests(flow);
+    flow.tidy();
     reuse::reuse(flow);
     dead::remove(flow);
     flow.tidy();
-    select::select(flow, types);
+    select::constants(flow);
     decided::skip_tests(flow);
     flow.tidy();
+    select::pairs(flow, types);
     dead::remove(flow);
     ends::repeat(flow);
     flow.tidy();

@@ -76,7 +76,8 @@ pub(super) fn with_written(instruction: Instruction, dst: Reg) -> Instruction {
 
 fn with_registers(instruction: Instruction, map: impl Fn(&str, Reg) -> Reg) -> Instruction {
     let mut word = instruction.encode().0;
-    let row = ROWS.iter().find(|row| row.opcode == instruction.opcode());
+    let opcode = instruction.opcode();
+    let row = ROWS.iter().find(|row| row.opcode == opcode);
     for (name, ty, slot) in row.map_or(&[][..], |row| row.operands) {
         let shift = match *slot {
             "A" => 8,

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::instructions::{Immediate, Instruction, Narrow, NativeId, Offset, Reg, Short};
+use pasc_vm::instructions::{Immediate, Instruction, Narrow, NativeId, Offset, Reg, Short, Target};
 use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
@@ -14,14 +14,18 @@ use super::dead::{before, live};
 use super::flow::{Flow, Line};
 use super::operands::{RegisterSet, changes_memory, written};
 
-/// Goes over the blocks.
-pub(super) fn select(flow: &mut Flow, types: &TypeTable) {
+/// Puts constants into the instructions that use them.
+pub(super) fn constants(flow: &mut Flow) {
     for block in &mut flow.blocks {
         let mut known = Known::default();
         for line in &mut block.lines {
             line.instruction = known.step(line.instruction);
         }
     }
+}
+
+/// Joins instructions that follow each other.
+pub(super) fn pairs(flow: &mut Flow, types: &TypeTable) {
     let live = live(flow);
     for (number, live_after) in live.into_iter().enumerate() {
         let lines = std::mem::take(&mut flow.blocks[number].lines);
@@ -259,8 +263,69 @@ fn pair(
             bound: right,
             to,
         }),
+        (
+            I::Field {
+                dst: part,
+                base: whole,
+                offset: first,
+            },
+            I::Load { dst, base, offset },
+        ) if base == part && (dst == part || !live.has(part)) => Some(I::Load {
+            dst,
+            base: whole,
+            offset: Offset(first.0.checked_add(offset.0)?),
+        }),
+        (_, I::JumpIf { condition, to } | I::JumpUnless { condition, to })
+            if written(first) == Some(condition) && !live.has(condition) =>
+        {
+            jump_on(first, matches!(second, I::JumpIf { .. }), to)
+        }
         _ => None,
     }
+}
+
+/// The jump that is taken if a comparison has this result.
+fn jump_on(comparison: Instruction, result: bool, to: Target) -> Option<Instruction> {
+    use Instruction as I;
+    Some(match (comparison, result) {
+        (I::Not { src: condition, .. }, true) => I::JumpUnless { condition, to },
+        (I::Not { src: condition, .. }, false) => I::JumpIf { condition, to },
+        (I::Eq { left, right, .. }, true) | (I::Ne { left, right, .. }, false) => {
+            I::JumpEq { left, right, to }
+        }
+        (I::Eq { left, right, .. }, false) | (I::Ne { left, right, .. }, true) => {
+            I::JumpNe { left, right, to }
+        }
+        (I::Lt { left, right, .. }, true)
+        | (
+            I::Le {
+                left: right,
+                right: left,
+                ..
+            },
+            false,
+        ) => I::JumpLt { left, right, to },
+        (I::Le { left, right, .. }, true)
+        | (
+            I::Lt {
+                left: right,
+                right: left,
+                ..
+            },
+            false,
+        ) => I::JumpLe { left, right, to },
+        (I::EqImm { left, value, .. }, true) => I::JumpEqImm {
+            left,
+            value: narrow(value.0)?,
+            to,
+        },
+        (I::EqImm { left, value, .. }, false) => I::JumpNeImm {
+            left,
+            value: narrow(value.0)?,
+            to,
+        },
+        _ => return None,
+    })
 }
 
 /// How far apart the elements of a list lie.

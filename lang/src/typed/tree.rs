@@ -482,6 +482,8 @@ pub(crate) enum Query {
     Nth,
     /// The key that a random number picks.
     Sample,
+    /// The key that follows a key; that key itself if it is missing or the last.
+    After,
 }
 
 /// `for key, value in source if condition`

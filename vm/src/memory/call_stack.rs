@@ -6,7 +6,7 @@
 
 use crate::base::barrier::opaque;
 use crate::base::error::{ErrorCode, Stop};
-use crate::base::fill::{copy_words, fill_words};
+use crate::base::fill::fill_words;
 use crate::base::trap::Trap;
 use crate::program::instructions::REGISTERS;
 use crate::seam::touch;
@@ -21,6 +21,14 @@ pub(crate) struct CallStack {
     /// The most words that were in use since the last reset.
     pub(crate) most: usize,
     pub(crate) poison: u64,
+}
+
+/// Copies word by word. Registers have just been written that way, and a wider read would have to wait for those writes.
+#[inline(always)]
+fn copy_registers(places: &mut [u64], words: &[u64]) {
+    for (place, word) in places.iter_mut().zip(words) {
+        *place = opaque(*word);
+    }
 }
 
 impl CallStack {
@@ -134,7 +142,7 @@ impl CallStack {
         };
         touch(&registers[..base]);
         touch(&*entry);
-        copy_words(entry, &registers[..base]);
+        copy_registers(entry, &registers[..base]);
         if let Some(mark) = entry.last_mut() {
             *mark = u64::from(after) | (base as u64) << 32;
         }
@@ -175,7 +183,7 @@ impl CallStack {
         };
         touch(entry);
         touch(&*place);
-        copy_words(place, entry);
+        copy_registers(place, entry);
         self.end = start;
         self.depth = depth;
         mark

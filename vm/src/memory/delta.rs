@@ -495,6 +495,7 @@ impl Delta {
         touch(&self.notes);
         self.unnoted_end = state_words;
         self.notes.clear();
+        self.notes.shrink_to(super::local::KEPT_WORDS);
     }
 
     /// Notes what a write to the address is about to replace.

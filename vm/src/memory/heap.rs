@@ -101,7 +101,7 @@ pub(crate) fn alloc_zeroed(
         return Ok((memory.alloc_arena(size)?, size));
     }
     let (block, words) = alloc(memory, near, size)?;
-    (block..block + size).try_for_each(|address| memory.write(address, 0))?;
+    memory.write_zeros(block, size)?;
     Ok((block, words))
 }
 

@@ -9,6 +9,9 @@ use crate::base::trap::Trap;
 use crate::program::abi::LANE;
 use crate::seam::touch;
 
+/// An arena of up to 32 MiB stays allocated for the next message.
+pub(super) const KEPT_WORDS: usize = 4 << 20;
+
 /// A lane's own memory: the fixed area (parameters, constants, own address), then the arena, which
 /// is dropped as a whole after each message.
 #[derive(Clone, Debug)]
@@ -56,6 +59,9 @@ impl LocalMemory {
         touch(&self.scratch);
         let top = self.top.min(self.words.len());
         let used = self.arena.min(top);
+        if top - used > KEPT_WORDS {
+            self.give_back();
+        }
         // The words behind the top are poison already; whole groups are faster to fill.
         let end = (used + (top - used).next_multiple_of(GROUP)).min(self.words.len());
         touch(&self.words[used..end]);
@@ -68,6 +74,15 @@ impl LocalMemory {
         self.notes.clear();
         self.held.clear();
         self.recent.clear();
+    }
+
+    /// Returns the memory of an unusually large message to the system.
+    #[cold]
+    #[inline(never)]
+    fn give_back(&mut self) {
+        self.words.truncate(self.arena.saturating_add(KEPT_WORDS));
+        self.words.shrink_to_fit();
+        self.notes = Vec::new();
     }
 
     /// Makes all that the arena holds part of the fixed area.

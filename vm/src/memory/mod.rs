@@ -434,6 +434,18 @@ impl<R: Role> Memory<'_, R> {
         Ok(())
     }
 
+    /// Sets words of the state to 0.
+    pub(crate) fn write_zeros(&mut self, to: u64, count: u64) -> Result<(), Stop> {
+        // Each lane makes its own zeros, because a flipped bit in a constant would reach both.
+        let zeros = [opaque(0); RUN / 2];
+        (0..count).step_by(zeros.len()).try_for_each(|done| {
+            self.write_words(
+                at(to, done),
+                &zeros[..zeros.len().min((count - done) as usize)],
+            )
+        })
+    }
+
     /// Fills `places` with the words of the state from an address on.
     pub(crate) fn read_words(&self, from: u64, places: &mut [u64]) -> Result<(), Stop> {
         if !cfg!(pasc_probe) {

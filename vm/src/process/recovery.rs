@@ -189,8 +189,8 @@ impl Upgrade {
         options.limits.instructions = u64::MAX;
         options.limits.temporary_words = u64::from(u32::MAX);
         let mut new: Process<M> = self.start(&options.sealed())?;
-        let (_, old) = old.gate.parts_mut();
-        let converted = self.convert_copies(&mut new.gate, old);
+        let converted = self.convert_copies(&mut new.gate, old.gate.parts_mut().1);
+        drop(old);
         converted.map_err(|stop| RecoverError::Failure(new.fail(stop)))?;
         let snapshot = new.snapshot().map_err(RecoverError::Failure)?;
         drop(new);

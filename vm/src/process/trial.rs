@@ -14,7 +14,7 @@ use crate::program::{Program, signature};
 pub enum Answers {
     /// From the machine, as always.
     Real,
-    /// The sizes of the state are constants, no memory is merged, a random key is the first key, and extensions,
+    /// The sizes of the state and what a handler has left are constants, no memory is merged, a random key is the first key, and extensions,
     /// which see the fuel that is left, return nothing.
     Fixed,
 }
@@ -92,6 +92,11 @@ fn fixed_answer(instruction: Instruction, state_words: u64) -> Option<Instructio
                 dst,
                 left: first,
                 value: Immediate(i32::try_from(4 * state_words).unwrap_or(i32::MAX)),
+            }),
+            Native::Remaining => Some(Instruction::AddImm {
+                dst,
+                left: first,
+                value: Immediate(i32::MAX),
             }),
             Native::MergeFreeMemory => Some(Instruction::Lt {
                 dst,

@@ -15,9 +15,9 @@ use super::{Program, legacy};
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The version of the format. It changes when the tables or the instruction set change.
-pub const VERSION: u32 = 5;
-/// The version before. It has the same tables, with fewer types and instructions.
-const PREVIOUS_VERSION: u32 = 4;
+pub const VERSION: u32 = 6;
+/// The first version with these tables. Later ones have added types, instructions and native functions.
+const SAME_TABLES: u32 = 4;
 /// The greatest size of a program file in bytes.
 pub const MAX_FILE_BYTES: usize = 1 << 30;
 
@@ -43,7 +43,7 @@ impl std::fmt::Display for FileError {
             FileError::Version(version) => write!(
                 f,
                 "the program file has version {version} of the format, this machine reads \
-                 versions {}, {PREVIOUS_VERSION} and {VERSION}; build it again from its source",
+                 versions {} and {SAME_TABLES} to {VERSION}; build it again from its source",
                 legacy::VERSION
             ),
             FileError::Crc => f.write_str("the program file is damaged: its CRC does not match"),
@@ -93,7 +93,7 @@ pub fn read(bytes: &[u8]) -> Result<Program, FileError> {
         return Err(FileError::Crc);
     }
     match u32::from_le_bytes(*version) {
-        VERSION | PREVIOUS_VERSION => {}
+        SAME_TABLES..=VERSION => {}
         legacy::VERSION => return legacy::read(tables).ok_or(FileError::Tables),
         version => return Err(FileError::Version(version)),
     }

@@ -37,6 +37,10 @@ macro_rules! native_table {
     ($user:ident) => {
         $crate::program::natives::released_rows! { $user
             // New rows go here.
+            50 Counted(Bytes, Int) -> Bytes = counted::counted, "a marker, the length in digits and CRLF, then the bytes and CRLF";
+            51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of such a string at an index, if it has this marker; else -1";
+            52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of such a string at an index, or an error";
+            82 Remaining(Int) -> Int = usage::remaining, "what the handler has left: instructions (0), or temporary bytes (1)";
         }
     };
 }

@@ -2,6 +2,7 @@
 //!
 //! Hosts own the files. Each lane restores its own copy, and the copies are compared before the process runs.
 
+mod convert;
 pub mod legacy;
 pub(crate) mod merge;
 pub(crate) mod redo;

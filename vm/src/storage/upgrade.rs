@@ -4,21 +4,19 @@
 //! becomes of each variable, or why the program cannot take the state over. Each lane then converts its own copy, alone;
 //! the results are compared as copies always are.
 
+use super::convert::{Converter, field, read, reader};
 pub use super::snapshot::Schema;
-use crate::base::error::{ErrorCode, Stop};
+use crate::base::error::Stop;
+use crate::base::limits::Limits;
 use crate::base::trap::Trap;
-use crate::codec::input::Input;
-use crate::gate::words_needed;
 use crate::lane::{Constants, Lane};
 use crate::memory::state::{CARRIED, StateCopy};
 use crate::memory::{Memory, Single};
 use crate::program::Program;
 use crate::program::abi::ROOT;
-use crate::program::conversion::{Change, Comparison, Unknown};
+use crate::program::conversion::{Change, Comparison, Origin, Unknown};
 use crate::program::host_value::Value;
-use crate::program::types::{TypeId, TypeTable};
-use crate::values;
-use crate::values::host::{self, reading_fuel};
+use crate::values::host;
 use std::sync::Arc;
 
 /// What becomes of a variable.
@@ -125,26 +123,21 @@ pub(crate) fn convert_variables(
     let damaged = Stop::trap(Trap::Constant);
     let schema = Schema::from_bytes(schema).ok_or(damaged)?;
     let plan = Plan::new(&schema, &lane.constants.program).map_err(|_| damaged)?;
+    let Constants {
+        program, limits, ..
+    } = &lane.constants;
+    let (types, state, limits) = (program.types.clone(), program.state_record, *limits);
+    let mut reader = reader(&schema.types, old);
+    let mut converter = Converter {
+        old: Memory::new(&mut reader, &limits, old, old),
+        old_types: &schema.types,
+        lane,
+        copy,
+        types: &types,
+    };
     for (place, index, change) in plan.takes {
-        lane.enter(&Input::new(0, 0, &[]), copy);
-        let ty = schema.types.fields(schema.state)[index].ty;
-        let offset = schema.types.field_offset(schema.state, index);
-        let value = read(lane, old, &schema.types, (ty, ROOT + offset))?;
-        let value = change.apply(value).ok_or(Trap::State)?;
-        let Constants {
-            program, limits, ..
-        } = &lane.constants;
-        let ty = program.types.fields(program.state_record)[place].ty;
-        let place = u64::from(program.state_offset(place).0);
-        lane.work.fuel = u64::MAX;
-        let mut memory: Memory<Single> = Memory::new(&mut lane.work, limits, copy, copy);
-        values::release(&mut memory, &program.types, ty, place)?;
-        host::write(&mut memory, &program.types, ty, place, &value)?;
-        if !copy.reserve(words_needed(lane, copy)?) {
-            return Err(Stop::error(ErrorCode::OutOfMemory));
-        }
-        let stamp = lane.stamp();
-        lane.work.delta.apply(stamp, copy)?;
+        let from = field(&schema.types, (schema.state, ROOT.into()), index)?;
+        converter.variable(&change, from, field(&types, (state, ROOT.into()), place)?)?;
     }
     lane.clear();
     Ok(())
@@ -163,7 +156,7 @@ pub(crate) fn pass_old_state(
     let record = lane.constants.program.lifetime.old;
     if let (Some(change), Some(record)) = (plan.hands_over, record) {
         let fuel = lane.work.fuel;
-        let value = read(lane, old, &schema.types, (schema.state, ROOT))?;
+        let value = read_wanted(old, &schema, &change)?;
         let value = change.apply(value).ok_or(Trap::State)?;
         lane.work.fuel = u64::MAX;
         let Constants {
@@ -180,15 +173,23 @@ pub(crate) fn pass_old_state(
     Ok(())
 }
 
-/// The value at a place of the old copy.
-fn read(
-    lane: &mut Lane,
-    old: &StateCopy,
-    types: &TypeTable,
-    (ty, place): (TypeId, u32),
-) -> Result<Value, Stop> {
-    lane.work.fuel = reading_fuel(types, old);
-    let mut memory: Memory<Single> = Memory::new(&mut lane.work, &lane.constants.limits, old, old);
-    let value = values::value_at(&memory, types, ty, u64::from(place))?;
-    host::read(&mut memory, types, ty, value)
+/// The old state as a record. The variables that the change leaves out are not read.
+fn read_wanted(old: &StateCopy, schema: &Schema, change: &Change) -> Result<Value, Stop> {
+    let (mut reader, limits) = (reader(&schema.types, old), Limits::default());
+    let mut memory = Memory::new(&mut reader, &limits, old, old);
+    let is_wanted = |index| match change {
+        Change::Fields { from, .. } => from
+            .iter()
+            .any(|it| matches!(it, Origin::Old(old, _) if *old == index)),
+        _ => true,
+    };
+    let variable = |index| {
+        let place = field(&schema.types, (schema.state, ROOT.into()), index)?;
+        match is_wanted(index) {
+            true => read(&mut memory, &schema.types, place),
+            false => Ok(Value::Bool(false)),
+        }
+    };
+    let variables = (0..schema.types.fields(schema.state).len()).map(variable);
+    variables.collect::<Result<_, _>>().map(Value::Record)
 }

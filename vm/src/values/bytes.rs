@@ -475,6 +475,49 @@ pub(crate) fn concat(memory: &mut Memory<impl Role>, left: u64, right: u64) -> R
     )
 }
 
+/// A block in the arena with a string between two short pieces.
+pub(crate) fn enclosed(
+    memory: &mut Memory<impl Role>,
+    head: &[u8],
+    inner: u64,
+    tail: &[u8],
+) -> Result<u64, Stop> {
+    let size = len(memory, inner)?;
+    let length = size + (head.len() + tail.len()) as u64;
+    if length > MAX_BYTES {
+        return Err(Stop::error(ErrorCode::ArenaFull));
+    }
+    memory.charge(words_of(length))?;
+    let (made, _) = memory.take_arena(1 + words_of(length))?;
+    // A string of the state passes through the arena, where it is needed only until the end of this function.
+    let top = memory.work.local.top;
+    let inner = if inner & LANE == 0 {
+        copy_to_arena(memory, inner)?
+    } else {
+        inner
+    };
+    let source = if size == 0 { made } else { at(inner, 1) };
+    let (source, places) =
+        memory.lane_words_mut(source, words_of(size), made, 1 + words_of(length))?;
+    let [first, .., last] = places else {
+        return Err(Trap::Address.into());
+    };
+    (*first, *last) = (header(length, words_of(length)), 0);
+    let data = bytemuck::cast_slice(source)
+        .get(..size as usize)
+        .ok_or(Trap::Address)?;
+    let mut places: &mut [u8] = bytemuck::cast_slice_mut(&mut places[1..]);
+    for piece in [head, data, tail] {
+        let (here, rest) = places
+            .split_at_mut_checked(piece.len())
+            .ok_or(Trap::Address)?;
+        copy_bytes(here, piece);
+        places = rest;
+    }
+    memory.work.local.drop_from(top);
+    Ok(made)
+}
+
 /// The lane's memory before an address and from it on.
 fn split_lane<'m>(
     memory: &'m mut Memory<impl Role>,

@@ -189,7 +189,7 @@ fn write_bytes(memory: &mut Memory<impl Role>, place: u64, bytes: &[u8]) -> Resu
 }
 
 /// Adds a key to the map or set: where its value stands.
-fn write_entry(
+pub(crate) fn write_entry(
     memory: &mut Memory<impl Role>,
     types: &TypeTable,
     (map, key): (TypeId, TypeId),

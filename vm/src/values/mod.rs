@@ -108,6 +108,9 @@ fn assign_container(
     place: u64,
     value: u64,
 ) -> Result<(), Stop> {
+    if value == 0 && memory.read(place)? == 0 {
+        return Ok(());
+    }
     if let Some(Type::List { element }) = types.get(ty) {
         let ty = ListType::new(types, *element);
         if memory.read(place)? == value && value & LANE == 0 {
@@ -163,8 +166,9 @@ pub(crate) fn release(
         ) => map::free(memory, MapType::of(types, ty)?, place),
         Some(
             Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. },
-        ) => for_parts(memory, types, ty, |memory, slot, offset| {
-            release(memory, types, slot.ty, at(place, offset))
+        ) => for_parts(memory, types, ty, |memory, slot, offset| match slot.kind {
+            Kind::Int | Kind::Bool | Kind::Float => Ok(()),
+            _ => release(memory, types, slot.ty, at(place, offset)),
         }),
         None => Err(Trap::Code.into()),
     }

@@ -106,7 +106,15 @@ impl<'p> Evaluator<'p> {
                 bytes(&hmac.chain_update(data.bytes()).finalize().into_bytes())
             }
             ("extension", _) => return Err(Stop::Unspecified("an extension")),
-            ("state_bytes" | "state_peak_bytes" | "state_limit_bytes" | "merge_free_memory", _) => {
+            (
+                "state_bytes"
+                | "state_peak_bytes"
+                | "state_limit_bytes"
+                | "merge_free_memory"
+                | "instructions_left"
+                | "temporary_bytes_left",
+                _,
+            ) => {
                 return Err(Stop::Unspecified("a figure about memory"));
             }
             _ if name.starts_with("native_") => {

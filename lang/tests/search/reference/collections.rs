@@ -137,6 +137,9 @@ pub(super) fn of_map(map: &Map, name: &str, arguments: &[Value]) -> Value {
         ("nth" | "nth_key", [at]) => {
             Value::option(at.index(usize::MAX).ok().and_then(|at| map.keys().nth(at)))
         }
+        ("element_after" | "key_after", [key]) => {
+            Value::option(map.position(key).and_then(|at| map.keys().nth(at + 1)))
+        }
         ("rank", [key]) => Value::count(map.keys().filter(|it| it < key).count()),
         ("from", [bound]) => keep(&|key| key >= bound),
         ("after", [bound]) => keep(&|key| key > bound),

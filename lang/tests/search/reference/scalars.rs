@@ -118,6 +118,24 @@ fn of_string(base: &Value, name: &str, arguments: &[Value]) -> Result {
             let byte = |pair: &[u8]| Some((digit(&pair[0])? * 16 + digit(pair.get(1)?)?) as u8);
             Value::option(bytes.chunks(2).map(byte).collect::<Option<_>>().map(Bytes))
         }
+        ("counted", [marker]) => {
+            let marker = u8::try_from(marker.int()).or(Err(ErrorCode::DoesNotFit))?;
+            let length = format!("{}\r\n", bytes.len());
+            Value::Bytes(
+                [&[marker], length.as_bytes(), bytes, b"\r\n"]
+                    .concat()
+                    .into(),
+            )
+        }
+        ("counted_end", [at, marker]) => match counted(bytes, at.int()) {
+            Some(data) if i64::from(bytes[at.int() as usize]) == marker.int() => {
+                Value::count(data.end + 2)
+            }
+            _ => Value::Int(-1),
+        },
+        ("counted_at", [at]) => {
+            Value::Bytes(bytes[counted(bytes, at.int()).ok_or(ErrorCode::BadArgument)?].into())
+        }
         ("to_hex", []) => Value::text(String::from_iter(bytes.iter().map(|b| format!("{b:02x}")))),
         ("to_bytes", []) => Bytes(bytes.into()),
         ("try_text", []) => Value::option(text.map(Value::text)),
@@ -132,4 +150,21 @@ fn of_string(base: &Value, name: &str, arguments: &[Value]) -> Result {
         }
         _ => panic!("{base} has no method `{name}`"),
     })
+}
+
+/// Where the data of the counted string at an index lies.
+fn counted(bytes: &[u8], at: i64) -> Option<std::ops::Range<usize>> {
+    let start = usize::try_from(at).ok()? + 1;
+    let digits = bytes
+        .get(start..)?
+        .iter()
+        .take_while(|it| it.is_ascii_digit())
+        .count();
+    let size: u32 = str::from_utf8(&bytes[start..start + digits])
+        .ok()?
+        .parse()
+        .ok()?;
+    let data = start + digits + 2..start + digits + 2 + size as usize;
+    (digits <= 9 && data.end + 2 <= bytes.len() && bytes[..data.start].ends_with(b"\r\n"))
+        .then_some(data)
 }

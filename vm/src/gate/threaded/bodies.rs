@@ -150,6 +150,7 @@ macro_rules! body {
     (list_load_in, $kind:ident, $($rest:tt)*) => { quick!(quick_list_load_in, list_load_in, $($rest)*) };
     (list_store_in, $kind:ident, $($rest:tt)*) => { quick!(quick_list_store_in, list_store_in, $($rest)*) };
     (list_push, $kind:ident, $($rest:tt)*) => { quick!(quick_list_push, list_push, $($rest)*) };
+    (native, $kind:ident, $($rest:tt)*) => { quick!(quick_native, native, $($rest)*) };
     (call, $kind:ident, $($rest:tt)*) => { open!($($rest)*) };
     (jump_next_less, $kind:ident, $($rest:tt)*) => { count!($($rest)*) };
     (jump, $kind:ident, $($rest:tt)*) => { branch!(Always, $($rest)*) };

@@ -159,6 +159,7 @@ macro_rules! turns {
                 list_load_in = Opcode::ListLoadIn, Straight;
                 list_store_in = Opcode::ListStoreIn, Straight;
                 list_push = Opcode::ListPush, Straight;
+                native = Opcode::Native, Straight;
                 call = Opcode::Call, End;
             }
         }

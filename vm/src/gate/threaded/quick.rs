@@ -9,7 +9,7 @@ use crate::lane::exec::Step;
 use crate::memory::{Role, at};
 use crate::program::instructions::Word;
 use crate::program::types::TypeId;
-use crate::values::{bytes, growing, list};
+use crate::values::{bytes, growing, list, native};
 
 impl<R: Role> Step<'_, '_, R> {
     #[inline(always)]
@@ -131,6 +131,12 @@ impl<R: Role> Step<'_, '_, R> {
             return None;
         }
         list::quick_push(&mut self.context.memory, place, value)
+    }
+
+    #[inline(always)]
+    pub(super) fn quick_native(self, word: Word) -> Option<()> {
+        let value = native::on_words(word.wide(), self.get(word.b()), self.get(word.c()))?;
+        self.put(word, value)
     }
 
     /// Counts on: whether the number is below the bound then; none if it would be too large.

@@ -101,7 +101,7 @@ pub(crate) fn new_entry(
     }
     // A hash table writes the words before the key whole, and each write to the state takes fuel.
     let (entry, _) = heap::alloc(memory, map, ty.entry_words())?;
-    (ty.key_of(entry)..entry + ty.entry_words()).try_for_each(|word| memory.write(word, 0))?;
+    memory.write_zeros(ty.key_of(entry), ty.entry_words() - ty.key_of(0))?;
     Ok(entry)
 }
 

@@ -19,6 +19,7 @@ use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role, at, heap};
 use crate::program::types::Kind;
+use crate::seam::touch;
 use crate::values::bytes;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
 use std::cmp::Ordering;
@@ -102,7 +103,7 @@ struct Search {
     depth: usize,
     /// The entry with the key; 0 if there is none.
     found: u64,
-    /// The last entry of the run with a smaller key; 0 if there is none.
+    /// If the key is missing, the last entry of the run with a smaller key; 0 if there is none.
     before: u64,
     /// How many entries of the run have a smaller key.
     smaller: u64,
@@ -123,6 +124,52 @@ impl Search {
         self.spans.get(..self.depth).unwrap_or(&[])
     }
 
+    /// Queues, logs and timers are used at their ends, where the path takes no further comparison. Returns whether the key is at
+    /// or beyond an end. Looking in vain costs no fuel.
+    #[inline(always)]
+    fn try_ends(
+        &mut self,
+        memory: &mut Memory<impl Role>,
+        ty: MapType,
+        map: u64,
+        key: (u64, u64),
+    ) -> Result<bool, Stop> {
+        let ends = memory.read_inline(at(map, 1))?;
+        let (first, last) = (low(ends) | space(map), high(ends) | space(map));
+        touch(&memory.work.fuel);
+        let fuel = memory.work.fuel;
+        let (entry, order) = match compare(memory, ty, last, key)? {
+            Ordering::Greater => {
+                memory.work.fuel = fuel;
+                (first, compare(memory, ty, first, key)?)
+            }
+            order => (last, order),
+        };
+        if entry != last && order.is_lt() {
+            memory.work.fuel = fuel;
+            return Ok(false);
+        }
+        let mut span = map;
+        loop {
+            *self.spans.get_mut(self.depth).ok_or(Trap::Heap)? = span;
+            self.depth += 1;
+            span = match node_of(memory, span)? {
+                0 => break,
+                node if entry == last => span_at(node, spans_in(memory, node)?.saturating_sub(1)),
+                node => span_at(node, 0),
+            };
+        }
+        match order {
+            Ordering::Less => (self.before, self.smaller) = (last, len(memory, span)?),
+            Ordering::Equal if entry == last => {
+                (self.found, self.smaller) = (last, len(memory, span)?.wrapping_sub(1));
+            }
+            Ordering::Equal => self.found = first,
+            Ordering::Greater => {}
+        }
+        Ok(true)
+    }
+
     /// Looks for a key. On each level it takes the last span that does not begin with a greater key, or else the first.
     fn run<R: Role>(
         &mut self,
@@ -132,6 +179,9 @@ impl Search {
         key: u64,
     ) -> Result<(), Stop> {
         let wanted = prefix(memory, ty, key)?;
+        if node_of(memory, map)? != 0 && self.try_ends(memory, ty, map, (key, wanted))? {
+            return Ok(());
+        }
         let mut span = map;
         loop {
             *self.spans.get_mut(self.depth).ok_or(Trap::Heap)? = span;
@@ -204,6 +254,12 @@ pub(crate) fn rank(
 /// The entry with a rank below the number of entries.
 #[inline(never)]
 pub(super) fn nth(memory: &mut Memory<impl Role>, map: u64, mut rank: u64) -> Result<u64, Stop> {
+    if rank == 0 {
+        return first_entry(memory, map);
+    }
+    if rank + 1 == len(memory, map)? {
+        return Ok(whole(high(memory.read(at(map, 1))?), space(map)));
+    }
     let mut span = map;
     loop {
         let node = node_of(memory, span)?;

@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 
 pub(super) fn crc32<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
     let part = ByteRange::whole(memory, a)?;
-    Ok(u64::from(crc32fast::hash(part.bytes(memory)?)))
+    Ok(u64::from(crate::base::crc::crc32(part.bytes(memory)?)))
 }
 
 pub(super) fn sha1<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {

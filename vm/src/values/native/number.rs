@@ -43,20 +43,27 @@ pub(super) fn shift_right<R: Role>(_: &mut Memory<'_, R>, [a, by, _]: Words) -> 
 }
 
 /// The most digits of a number, and its sign.
-const MOST_DIGITS: usize = 20;
+pub(super) const MOST_DIGITS: usize = 20;
+
+/// Writes a number at the end of a buffer, and returns where it begins.
+#[inline(always)]
+pub(super) fn digits_of(mut number: u64, buffer: &mut [u8]) -> usize {
+    for (index, digit) in buffer.iter_mut().enumerate().rev() {
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
+        if number == 0 {
+            return index;
+        }
+    }
+    0
+}
 
 pub(super) fn int_to_text<R: Role>(
     memory: &mut Memory<'_, R>,
     [a, ..]: Words,
 ) -> Result<u64, Stop> {
     let mut digits = [0; MOST_DIGITS];
-    let mut start = MOST_DIGITS;
-    let mut rest = a.cast_signed().unsigned_abs();
-    while rest > 0 || start == MOST_DIGITS {
-        start -= 1;
-        digits[start] = b'0' + (rest % 10) as u8;
-        rest /= 10;
-    }
+    let mut start = digits_of(a.cast_signed().unsigned_abs(), &mut digits);
     if a.cast_signed() < 0 {
         start -= 1;
         digits[start] = b'-';

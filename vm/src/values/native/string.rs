@@ -2,8 +2,8 @@
 
 use super::{ByteRange, Words, read};
 use crate::base::error::{ErrorCode, Stop};
-use crate::memory::{Memory, Role};
-use crate::program::abi::MAX_ADDRESS_BYTES;
+use crate::memory::{Memory, Role, at};
+use crate::program::abi::{MAX_ADDRESS_BYTES, header};
 use crate::values::bytes;
 use std::ops::Range;
 
@@ -71,14 +71,32 @@ pub(super) fn ends_with<R: Role>(
 /// The first index at which `part`, which is not empty, stands in `whole`.
 fn first(whole: &[u8], part: &[u8]) -> Option<usize> {
     let (byte, rest) = part.split_first()?;
+    if rest.is_empty() {
+        return first_byte(whole, *byte);
+    }
     let last = whole.len().checked_sub(part.len())?;
     let starts = whole.get(..=last)?.iter().enumerate();
     let mut starts = starts.filter(|(_, start)| *start == byte);
     let found = starts.find(|(index, _)| {
         let follows = whole.get(index + 1..index + part.len());
-        rest.is_empty() || follows == Some(rest)
+        follows == Some(rest)
     });
     found.map(|(index, _)| index)
+}
+
+/// The same for one byte. It looks at eight at a time.
+#[inline(always)]
+fn first_byte(whole: &[u8], byte: u8) -> Option<usize> {
+    let each = |byte: u8| u64::from_ne_bytes([byte; 8]);
+    let (words, rest) = whole.as_chunks::<8>();
+    for (index, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word) ^ each(byte);
+        let zeros = word.wrapping_sub(each(1)) & !word & each(0x80);
+        if zeros != 0 {
+            return Some(8 * index + zeros.trailing_zeros() as usize / 8);
+        }
+    }
+    Some(8 * words.len() + rest.iter().position(|it| *it == byte)?)
 }
 
 /// The index -1, which stands for none.
@@ -192,15 +210,32 @@ pub(super) fn trim<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Resul
 }
 
 pub(super) fn to_upper<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
-    let mut bytes = read(memory, a)?;
-    bytes.make_ascii_uppercase();
-    bytes::new(memory, &bytes)
+    with_case::<b'a'>(memory, a)
 }
 
 pub(super) fn to_lower<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
-    let mut bytes = read(memory, a)?;
-    bytes.make_ascii_lowercase();
-    bytes::new(memory, &bytes)
+    with_case::<b'A'>(memory, a)
+}
+
+/// A copy in which the 26 letters from `FIRST` on have the other case. It changes eight bytes at a time.
+#[inline(always)]
+fn with_case<const FIRST: u8>(memory: &mut Memory<impl Role>, string: u64) -> Result<u64, Stop> {
+    let each = |byte: u8| u64::from_ne_bytes([byte; 8]);
+    let length = bytes::len(memory, string)?;
+    if length == 0 {
+        return Ok(0);
+    }
+    let words = length.div_ceil(8);
+    memory.charge(words)?;
+    let (copy, _) = memory.take_arena(1 + words)?;
+    memory.write(copy, header(length, words))?;
+    for index in 1..1 + words {
+        let word = memory.read(at(string, index))?;
+        let at_least = |byte: u8| (word & each(0x7f)) + each(0x80 - byte);
+        let letters = at_least(FIRST) & !at_least(FIRST + 26) & !word & each(0x80);
+        memory.write(at(copy, index), word ^ letters >> 2)?;
+    }
+    Ok(copy)
 }
 
 pub(super) fn is_text<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {

@@ -1,9 +1,10 @@
-//! The native functions that tell a program how much memory its state takes, and let it reuse free memory.
+//! The native functions that tell a program how near it is to its limits, and let it reuse free memory.
 
 use super::Words;
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::state::TOP;
 use crate::memory::{Memory, Role, heap, merge};
+use crate::seam::touch;
 
 pub(super) fn state_bytes<R: Role>(
     memory: &mut Memory<'_, R>,
@@ -16,6 +17,24 @@ pub(super) fn state_bytes<R: Role>(
         _ => return Err(Stop::error(ErrorCode::BadArgument)),
     };
     Ok(words.wrapping_mul(8))
+}
+
+pub(super) fn remaining<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [which, ..]: Words,
+) -> Result<u64, Stop> {
+    touch(&memory.work.fuel);
+    let taken = memory.work.local.arena().len() as u64;
+    match which {
+        // `on upgrade` has more than an `int` can hold.
+        0 => Ok(memory.work.fuel.min(i64::MAX as u64)),
+        1 => Ok(memory
+            .limits()
+            .temporary_words
+            .saturating_sub(taken)
+            .wrapping_mul(8)),
+        _ => Err(Stop::error(ErrorCode::BadArgument)),
+    }
 }
 
 pub(super) fn merge_free_memory<R: Role>(
