@@ -26,7 +26,7 @@ pub struct Additions {
     pub http: Option<Http>,
 }
 
-/// How often in a simulated run the disks of nodes suffer.
+/// Further faults in a simulated run, mostly those of disks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -35,6 +35,8 @@ pub struct DiskFaults {
     pub power_cuts: Range<u32>,
     /// A block of one of a node's files is damaged.
     pub damaged_disks: Range<u32>,
+    /// Whether each pause is a slow handler, so that the peers are told that the node is busy.
+    pub slow_handlers: bool,
 }
 
 impl Default for DiskFaults {
@@ -42,6 +44,7 @@ impl Default for DiskFaults {
         DiskFaults {
             power_cuts: Range::One(0),
             damaged_disks: Range::One(0),
+            slow_handlers: false,
         }
     }
 }

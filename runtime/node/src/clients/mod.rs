@@ -37,6 +37,8 @@ use std::time::{Duration, Instant};
 pub(crate) const BUFFER_BYTES: usize = PREFIX_BYTES + READ_BYTES + SUFFIX_BYTES + READ_BYTES;
 /// A client is not read while more than this waits for it.
 const PAUSE_BYTES: usize = 1 << 20;
+/// Many libraries send a whole pipeline before they read. So this much may wait for a client that has read nothing for a second.
+const PIPELINE_BYTES: usize = MOST_UNSENT_BYTES / 4 * 3;
 /// While more than this waits for all clients together, only those are read for which nothing waits.
 const PAUSE_ALL_BYTES: usize = 256 << 20;
 /// A client that reads none of its answers for this long is cut off.
@@ -81,6 +83,12 @@ struct Connection {
     is_lingering: bool,
     /// Whether reading waits until the client has read its answers.
     is_behind: bool,
+    /// If it was behind at the last refresh, how many bytes had been written then.
+    written_at_refresh: Option<u64>,
+    /// Whether it seems to send everything before it reads.
+    sends_first: bool,
+    /// Whether it has gone on sending in this way since the last check for a stall.
+    has_sent_ahead: bool,
     /// Whether the process has asked not to read from it.
     is_paused: bool,
     /// Whether it has taken more than its share.
@@ -168,6 +176,9 @@ impl Clients {
             is_over: false,
             is_lingering: false,
             is_behind: false,
+            written_at_refresh: None,
+            sends_first: false,
+            has_sent_ahead: false,
             is_paused: false,
             is_resting: false,
             is_blocked: false,
@@ -184,8 +195,12 @@ impl Clients {
     }
 
     pub(crate) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
-        due_for_refresh(&mut self.connections, second)?
-            .try_for_each(|(index, it)| it.socket.refresh(Source::Client(index), poller))
+        due_for_refresh(&mut self.connections, second)?.try_for_each(|(index, it)| {
+            let written = it.is_behind.then(|| it.client.written_bytes());
+            it.sends_first =
+                written.is_some() && replace(&mut it.written_at_refresh, written) == written;
+            it.socket.refresh(Source::Client(index), poller)
+        })
     }
 
     pub(crate) fn is_open(&self, index: usize) -> bool {
@@ -254,8 +269,15 @@ impl Clients {
             return Ok(Received::Nothing);
         }
         let Connection { socket, client, .. } = connection;
-        if client.unsent_bytes() > pause_bytes {
-            connection.is_behind = true;
+        let is_spared = connection.sends_first && pause_bytes > 0;
+        if client.unsent_bytes()
+            > if is_spared {
+                PIPELINE_BYTES
+            } else {
+                pause_bytes
+            }
+        {
+            (connection.is_behind, connection.has_sent_ahead) = (true, false);
             return Ok(Received::Nothing);
         }
         if !client.is_intact() {
@@ -273,6 +295,7 @@ impl Clients {
                 Some(Ok([0, _]) | Err(_)) => return Ok(Received::End),
                 Some(Ok(counts)) => counts,
             };
+        connection.has_sent_ahead = is_spared;
         let frame = client.frame_request(buffer, count, processes[process].address())?;
         // The frame has its CRC by now, so the lanes notice any later flip.
         let head = frame[..frame.len() - SUFFIX_BYTES].strip_suffix(&witness[..witnessed]);
@@ -424,7 +447,7 @@ impl Clients {
                 && connection.has_unsent()
             {
                 let written = Some(connection.client.written_bytes());
-                if written == before {
+                if written == before && !take(&mut connection.has_sent_ahead) {
                     return Some(index);
                 }
                 connection.last_written = written;

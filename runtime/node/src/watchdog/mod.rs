@@ -34,7 +34,7 @@ const NANOSECONDS_PER_INSTRUCTION: u64 = 100;
 /// The system is asked about a thread after this many looks without a sign of life, and about a resting one after more.
 const QUIET_LOOKS: [u32; 2] = [1, 6];
 /// The loop is busy once a turn has lasted for this many looks.
-const BUSY_LOOKS: u32 = 2;
+const BUSY_LOOKS: u32 = 1;
 const NAME: &str = "watchdog";
 
 static SETTINGS: OnceLock<Settings> = OnceLock::new();

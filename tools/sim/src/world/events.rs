@@ -56,6 +56,11 @@ impl World<'_> {
                 Ok(())
             }
             Event::WallClock { node } => self.announce_wall_clock(node.into()),
+            Event::Busy {
+                node,
+                peer,
+                is_busy,
+            } => self.announce_busy(node.into(), peer.into(), is_busy),
             Event::Piece { from, to } => self.next_piece(from, to),
             Event::Restore { index, down } => {
                 self.restore(index, down);

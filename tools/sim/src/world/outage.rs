@@ -102,6 +102,16 @@ impl World<'_> {
             return;
         }
         self.nodes[node].is_impaired = is_on;
+        if kind == Outage::Pause && self.cluster.additions.faults.slow_handlers {
+            for other in (0..self.nodes.len()).filter(|other| *other != node) {
+                let event = Event::Busy {
+                    node: other as u16,
+                    peer: node as u16,
+                    is_busy: is_on,
+                };
+                self.queue.push(self.time, event);
+            }
+        }
         for (from, to) in self.cut_links(node, kind) {
             self.net.cut(from, to, is_on);
         }
@@ -169,6 +179,32 @@ impl World<'_> {
         self.start_due_faults()
     }
 
+    /// Tells the processes of a node that another node has become busy, or is no longer.
+    pub(super) fn announce_busy(
+        &mut self,
+        node: usize,
+        peer: usize,
+        is_busy: bool,
+    ) -> Result<(), String> {
+        if is_busy && self.net.is_cut(peer, node) {
+            return Ok(());
+        }
+        for member in self.members_of(node) {
+            for busy in self.members_of(peer) {
+                let [to, busy] = [member, busy].map(|it| self.cluster.address(it));
+                if let Some(input) = self
+                    .cluster
+                    .kind_of(member)
+                    .control
+                    .peer_busy(to, busy, is_busy)
+                {
+                    self.handle_from_host(member, &input)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Keeps an event for later if it is for a paused node, and returns whether it is.
     pub(super) fn defer(&mut self, event: Event) -> bool {
         let node = match event {
@@ -182,7 +218,10 @@ impl World<'_> {
             Event::Timer { member, .. }
             | Event::Copy { member, .. }
             | Event::Piece { to: member, .. } => self.homes[usize::from(member)],
-            Event::Flush { node } | Event::Synced { node, .. } | Event::WallClock { node } => node,
+            Event::Flush { node }
+            | Event::Synced { node, .. }
+            | Event::WallClock { node }
+            | Event::Busy { node, .. } => node,
             _ => return false,
         };
         let backlog = self.nodes[usize::from(node)].backlog.as_mut();

@@ -45,6 +45,8 @@ pub(super) enum Event {
     Synced { node: u16, life: u32 },
     /// A running node notices that its wall clock has stepped.
     WallClock { node: u16 },
+    /// A node learns whether a peer is busy.
+    Busy { node: u16, peer: u16, is_busy: bool },
     /// More of a client's bytes arrive.
     Piece { from: u16, to: u16 },
     /// The outage with this index in the schedule restores its backup.
