@@ -110,6 +110,9 @@ enum Command {
     Backup(node::backup::BackupArgs),
     /// Restore the data directory of a node from a backup
     Restore(node::backup::RestoreArgs),
+    /// Copy all data from Redis to SimpleKV, or back
+    #[cfg(feature = "redis")]
+    Simplekv(node::simplekv::SimplekvArgs),
     /// Check the files of Apache ZooKeeper, or export data for it
     Zookeeper(node::zookeeper::ZookeeperArgs),
     /// Show which handlers and source lines take the most time
@@ -191,6 +194,8 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Cert(args) => node::cert::cert(args),
         Command::Backup(args) => node::backup::backup(args),
         Command::Restore(args) => node::backup::restore(args),
+        #[cfg(feature = "redis")]
+        Command::Simplekv(args) => node::simplekv::simplekv(args),
         Command::Zookeeper(args) => node::zookeeper::zookeeper(args),
         #[cfg(feature = "inject")]
         Command::Profile(args) => run::profile::profile(args),

@@ -7,6 +7,8 @@ mod logging;
 pub(crate) mod members;
 pub(crate) mod send;
 pub(crate) mod serve;
+#[cfg(feature = "redis")]
+pub(crate) mod simplekv;
 pub(crate) mod status;
 pub(crate) mod up;
 pub(crate) mod zookeeper;

@@ -30,7 +30,7 @@ const SIMPLEKV: Server = Server {
     example: "simplekv",
     protocol: "redis",
     params: "{ slots = 64 }",
-    module: "simplekv/storage/value.pasc",
+    module: "simplekv/data/value.pasc",
     decision: "expires > now_ms",
 };
 

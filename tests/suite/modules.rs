@@ -3,7 +3,11 @@
 use crate::tidy::{assert_no_cycle, files};
 use std::collections::{BTreeMap, BTreeSet};
 
-const PROGRAMS: [&str; 2] = ["examples/paxos/", "examples/zookeeper/"];
+const PROGRAMS: [&str; 3] = [
+    "examples/paxos/",
+    "examples/simplekv/",
+    "examples/zookeeper/",
+];
 const CHANGING_METHODS: [&str; 8] = [
     "add", "clear", "extend", "insert", "pop", "push", "remove", "truncate",
 ];

@@ -49,6 +49,8 @@ fn clusters_keep_serving_while_faults_last() {
         "zookeeper/bad-day-slow",
         "simplekv/bad-day",
         "simplekv/sim-majority",
+        "simplekv/sim-large",
+        "simplekv/sim-busy",
     ] {
         let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "4"]);
         assert_eq!(ran.code, 0, "{name}: {}", ran.err);

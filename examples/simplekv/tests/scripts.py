@@ -73,6 +73,9 @@ math.randomseed(1) local a = math.random(5, 9) math.randomseed(1)
 
 SHEBANGS = ["#!lua\nerror('line')", "#!lua flags=no-writes\nredis.call('del', 'k')", "#!lua flags=x\n", "#!lua x\n", "#!js\n", "#!lua"]
 
+# With the defaults, a runaway script takes many seconds; `sizes.py` tests those.
+SMALL_LIMITS = ["params.script_steps=15000000", "limits.temporary_words=16777216", "limits.message_bytes=16777216"]
+
 RUNAWAY = {
     "a loop": "while true do end",
     "a loop in pcall": "while true do pcall(function() while true do end end) end",
@@ -95,7 +98,7 @@ RUNAWAY = {
 
 @pytest.fixture(scope="module")
 def single():
-    with serving([simplekv.SimpleKv()]) as (server,):
+    with serving([simplekv.SimpleKv(SMALL_LIMITS)]) as (server,):
         yield server
 
 
@@ -107,7 +110,7 @@ def node(single):
 @pytest.fixture(scope="module")
 def cluster():
     """No node counts as dead, however slow the machine is."""
-    with serving(simplekv.cluster(["params.writes=3", "params.silence=30000000"])) as nodes:
+    with serving(simplekv.cluster([*SMALL_LIMITS, "params.writes=3", "params.silence=30000000"])) as nodes:
         simplekv.wait_until_serving(nodes)
         yield nodes
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Upgrades three nodes from an older version, one at a time, under load from redis-py.
 
-In every mix of versions, each node must take writes, and receive those of the others: strings, deletions, counters and expiry."""
+In every mix of versions, each node must take writes, and receive those of the others: strings, deletions, counters, expiry,
+and the elements of large collections."""
 
 import argparse
 import contextlib
@@ -16,6 +17,8 @@ from harness.released import add_release, release
 from harness.simplekv import cluster
 
 EXPIRY_DATE = int(time.time()) + 86_400
+# Enough for shards.
+MANY = [f"{{tag}}{n}" for n in range(3000)]
 
 
 class Writer(threading.Thread):
@@ -25,6 +28,7 @@ class Writer(threading.Thread):
         super().__init__(name=node.name, daemon=True)
         self.client = node.client()
         self.values = {}  # None if the key was deleted or has to expire
+        self.elements = []
         self.tried = self.acknowledged = 0  # increments
         self.done = threading.Event()
 
@@ -45,6 +49,12 @@ class Writer(threading.Thread):
         self.client.set(f"{key}-deleted", key)
         self.client.delete(f"{key}-deleted")
         self.values[f"{key}-deleted"] = None
+        self.client.hset("hash", key, key)
+        self.client.zadd("sorted", {key: 1})
+        self.client.rpush("list", key)
+        self.client.set("{tag}" + key, key)
+        self.values["{tag}" + key] = key
+        self.elements.append(key)
         self.tried += 1
         self.client.incr("counter")
         self.acknowledged += 1
@@ -54,8 +64,12 @@ def check(writers):
     """Waits until every node has everything that was acknowledged so far."""
     values = {key: value for writer in writers for key, value in writer.values.copy().items()}
     increments = sum(writer.acknowledged for writer in writers)
+    elements = {element for writer in writers for element in writer.elements.copy()} | set(MANY)
+    values |= dict.fromkeys(MANY, "1")
 
     def is_complete(client):
+        if not all(elements <= set(found) for found in (client.hkeys("hash"), client.zrange("sorted", 0, -1), client.lrange("list", 0, -1))):
+            return False
         return int(client.get("counter") or 0) >= increments and client.mget(list(values)) == list(values.values())
 
     time.sleep(0.5)
@@ -65,6 +79,14 @@ def check(writers):
         sample = [key for key in values if key.endswith("0-long")]
         assert all(writer.client.expiretime(key) == EXPIRY_DATE for key in sample), "an expiry date changed"
     return len(values), increments
+
+
+def fill(client):
+    ones = dict.fromkeys(MANY, 1)
+    client.mset(ones)
+    client.hset("hash", mapping=ones)
+    client.zadd("sorted", ones)
+    client.rpush("list", *MANY)
 
 
 def work(writers, seconds):
@@ -86,6 +108,7 @@ def main():
     for node in nodes:
         node.install(*old)
     with serving(nodes):
+        fill(nodes[0].client())
         writers = [Writer(node) for node in nodes]
         for writer in writers:
             writer.start()
