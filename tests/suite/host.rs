@@ -1,4 +1,4 @@
-//! The example of a host, as a real process with real sockets and files: killed, restarted, damaged.
+//! The released example of a host, as a real process with real sockets and files: killed, restarted, damaged.
 
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{self, Frame, Header};

@@ -29,6 +29,20 @@ pub enum End {
     Stopped(String),
 }
 
+impl End {
+    /// What to tell the sender of an input that no handler completed.
+    #[doc(hidden)]
+    pub fn problem(&self) -> Option<String> {
+        match self {
+            End::Done => None,
+            End::Unhandled => Some("no handler accepts this message".to_owned()),
+            End::Refused(refusal) => Some(format!("the message was refused: {refusal}")),
+            End::Failed(error) => Some(error.to_string()),
+            End::Stopped(why) => Some(why.clone()),
+        }
+    }
+}
+
 /// A process.
 pub enum Machine {
     /// One copy of the state.

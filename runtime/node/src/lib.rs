@@ -55,7 +55,7 @@ pub use journal::{
 };
 pub use net::Channel;
 #[doc(hidden)]
-pub use node::Inlet;
+pub use node::{CallReceipt, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
 pub use processes::trace_file;

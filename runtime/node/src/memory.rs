@@ -4,6 +4,7 @@
 //! the rest of the node needs: the handler fails instead, and the node keeps serving.
 
 #![allow(unsafe_code, reason = "allocators have no safe interface")]
+#![cfg_attr(not(feature = "allocator"), allow(dead_code))]
 
 use nix::libc;
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -89,7 +90,6 @@ pub(crate) fn has_room(bytes: usize) -> bool {
     }
 }
 
-#[cfg_attr(not(feature = "allocator"), allow(dead_code))]
 struct Allocator;
 
 #[cfg(feature = "allocator")]

@@ -55,6 +55,10 @@ pub struct Extras {
     pub deferring: Vec<usize>,
     /// Whether other nodes have its data, so that it replaces damaged files at its start instead of refusing them.
     pub heals: bool,
+    /// Whether it runs inside somebody else's application. It then opens no port, and leaves that application's
+    /// limits and machine code alone.
+    #[doc(hidden)]
+    pub is_embedded: bool,
 }
 
 /// What a node does about damaged memory and files.
@@ -62,6 +66,7 @@ pub struct Extras {
 pub struct Scrubbing {
     pub(crate) repairs: bool,
     pub(crate) memory: Duration,
+    pub(crate) checks_code: bool,
     pub(crate) files: Duration,
     pub(crate) max_faults: usize,
 }
@@ -71,6 +76,7 @@ impl From<&Nodes> for Scrubbing {
         Scrubbing {
             repairs: nodes.repair,
             memory: Duration::from_micros(nodes.scrub.0),
+            checks_code: true,
             files: Duration::from_micros(nodes.scrub_files.0),
             max_faults: nodes.max_faults as usize,
         }

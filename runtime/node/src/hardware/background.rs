@@ -46,7 +46,7 @@ impl Background {
     ) -> io::Result<Background> {
         let findings = Arc::new(Findings::default());
         let (keeps_checking_code, stopped) = channel();
-        if cfg!(target_os = "linux") && !scrubbing.memory.is_zero() {
+        if cfg!(target_os = "linux") && scrubbing.checks_code && !scrubbing.memory.is_zero() {
             let period = scrubbing.memory.max(SHORTEST_CODE_PERIOD);
             let (findings, log) = (findings.clone(), log.clone());
             watchdog::spawn("scrub-code", move || {

@@ -282,6 +282,13 @@ impl Journal {
         }
     }
 
+    /// Waits until no thread writes to the directory any more, and only then unlocks it.
+    pub(crate) fn close(self) {
+        if let Some(disk) = self.disk {
+            disk.writer.join();
+        }
+    }
+
     /// Whether the disk is so full that the log uses its reserve, or waits.
     pub(crate) fn lacks_room(&self) -> bool {
         (self.disk.as_ref()).is_some_and(|disk| disk.writer.lacks_room())

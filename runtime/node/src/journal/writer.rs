@@ -153,6 +153,17 @@ impl Writer {
         let _ = self.jobs.send(None).map(|()| self.written.recv());
     }
 
+    /// Ends the thread after the batch that is under way, and waits for it and for a compaction.
+    pub(super) fn join(self) {
+        self.shared.needs.room.set_patience(false);
+        // Every thread that may change the files holds a reference.
+        let shared = self.shared();
+        drop(self);
+        while shared.strong_count() > 0 {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
+
     pub(super) fn lacks_room(&self) -> bool {
         self.shared.needs.room.is_lacking()
     }

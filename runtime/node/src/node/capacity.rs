@@ -13,7 +13,7 @@ const HTTP: [usize; 2] = [8, 64];
 const TOOLS: usize = 4;
 
 /// The number of open sockets at which new connections are refused.
-#[derive(Clone, Copy, Hash)]
+#[derive(Clone, Copy, Default, Hash)]
 pub(super) struct Capacity {
     pub(super) clients: usize,
     pub(super) guests: usize,

@@ -142,6 +142,9 @@ impl Node {
     pub(super) fn route(&self, frame: &[u8]) -> Option<Route> {
         let destination = header::destination(frame)?;
         self.network.routes.get(destination).or_else(|| {
+            if self.is_embedded {
+                return Some(Route::Front);
+            }
             // The address of a connection begins with the name of its node.
             let end = destination.iter().position(|byte| *byte == b'#')?;
             self.peers.find_link(&destination[..end]).map(Route::Link)
@@ -191,13 +194,20 @@ impl Node {
 
     /// Sends the outputs that the journal no longer holds back.
     pub(super) fn release(&mut self, outputs: &[u8]) {
-        for frame in Outputs::new(outputs) {
+        let mut frames = Outputs::new(outputs);
+        for frame in &mut frames {
             if let Some(route) = self.route(frame) {
                 if let Route::Client(client) = route {
                     self.clients.note_released(client, frame);
                 }
                 self.send(route, frame);
+            } else if self.is_embedded {
+                self.send(Route::Front, frame);
             }
+        }
+        // Calls have no timeout, so the application must see damaged outputs too.
+        if self.is_embedded {
+            self.send(Route::Front, frames.bytes());
         }
     }
 

@@ -94,6 +94,9 @@ impl Node {
             return Ok(());
         };
         let frames = std::mem::take(&mut *front.inlet.waiting());
+        if self.is_embedded {
+            return self.answer_calls(&frames);
+        }
         for frame in Outputs::new(&frames) {
             if let Some(Route::Process(process)) = self.route(frame) {
                 self.deliver(process, frame)?;

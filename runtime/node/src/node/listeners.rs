@@ -37,6 +37,7 @@ struct Listener {
     tls: Option<Arc<Watched>>,
 }
 
+#[derive(Default)]
 pub(super) struct Listeners {
     all: Vec<Listener>,
     /// When to accept connections again, after that failed.
@@ -45,6 +46,9 @@ pub(super) struct Listeners {
 
 impl Listeners {
     pub(super) fn bind(setup: &Setup, extras: &Extras, log: &Logbook) -> Result<Listeners, Failed> {
+        if extras.is_embedded {
+            return Ok(Listeners::default());
+        }
         let mut all = vec![bind(setup.listen, Purpose::Guests, "")?];
         for (index, port) in setup.ports.iter().enumerate() {
             let process = port.process;

@@ -11,6 +11,7 @@ mod capacity;
 mod copies;
 mod disk;
 mod dispatch;
+mod embedded;
 mod front;
 mod growth;
 mod handshakes;
@@ -34,6 +35,7 @@ use crate::status::{Monitor, ProcessStatus};
 use crate::watchdog::{self, Observer};
 use audit::Audit;
 use capacity::Capacity;
+pub use embedded::CallReceipt;
 use front::Front;
 pub use front::Inlet;
 use handshakes::Handshakes;
@@ -108,6 +110,8 @@ pub struct Node {
     journal: Journal,
     copies: Copies,
     front: Option<Front>,
+    /// Whether the front is an application that makes calls, and gets all messages that have no other route.
+    is_embedded: bool,
     monitor: Monitor,
     clock: Clock,
     log: Logbook,
@@ -423,6 +427,7 @@ impl Node {
             &self.processes,
             &self.peers,
             self.known_peers,
+            self.is_embedded,
             self.capacity,
         ))
     }

@@ -32,7 +32,11 @@ impl Node {
 
     /// Like [`Node::start`], with further settings.
     pub fn start_with(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
-        let capacity = Capacity::new(&setup)?;
+        let capacity = match extras.is_embedded {
+            true => Capacity::default(),
+            false => Capacity::new(&setup)?,
+        };
+        extras.scrubbing.checks_code = !extras.is_embedded;
         let poller = Poller::new().map_err(cannot_watch)?;
         let log = Logbook::new(std::mem::replace(&mut setup.report, Box::new(|_, _| ())));
         let trust = extras.tls.take().map(|tls| trust(tls, &setup.name, &log));
@@ -111,6 +115,7 @@ impl Node {
             journal,
             copies,
             front: None,
+            is_embedded: extras.is_embedded,
             monitor,
             clock,
             log,

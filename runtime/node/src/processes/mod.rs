@@ -73,6 +73,8 @@ pub(crate) struct Processes {
     all: Vec<Process>,
     queue: VecDeque<Input>,
     recorder: Option<Recorder>,
+    /// How the latest input ended that no handler completed.
+    rejection: Option<End>,
     log: Logbook,
 }
 
@@ -117,6 +119,7 @@ impl Processes {
             all: Vec::new(),
             queue: VecDeque::new(),
             recorder,
+            rejection: None,
             log: log.clone(),
         };
         for (hosted, resident) in hosted.into_iter().zip(residents) {
@@ -209,6 +212,9 @@ impl Processes {
         if memory::refusals() != refusals && is_lopsided(hosted.machine()) {
             return Err(out_of_memory(address));
         }
+        if !matches!(end, End::Done) {
+            self.rejection = Some(end.clone());
+        }
         let text = match end {
             End::Done if hosted.is_replica() => return Ok(true),
             End::Done => {
@@ -231,6 +237,11 @@ impl Processes {
         };
         self.log.frequent(Level::Warning, &text);
         Ok(false)
+    }
+
+    /// Why [`Processes::run`] has just returned `false`.
+    pub(crate) fn take_rejection(&mut self) -> Option<End> {
+        self.rejection.take()
     }
 
     /// Counts an output and checks its number, so that none gets lost. Returns that number, or `None` for a timer

@@ -1,0 +1,122 @@
+//! The thread that runs the node, and starts it again from its files after a trap.
+
+use super::exchange::Exchange;
+use crate::error::Error;
+use crate::program::Program;
+use pasc_host::config::{Durability, Nodes};
+use pasc_host::guard::Guarded;
+use pasc_node::{CallReceipt, Ended, Extras, Level, Node, Resident, Scrubbing, Setup};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+const STACK_BYTES: usize = 64 << 20;
+/// It gives up after this many runs in a row that were short and handled little.
+const MOST_FUTILE_RUNS: u32 = 10;
+const SHORT_RUN: Duration = Duration::from_secs(10);
+const PANIC: &str = "the program's thread panicked";
+
+pub(super) struct Supervisor {
+    pub(super) exchange: Arc<Exchange>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Supervisor {
+    pub(super) fn spawn(program: Program, directory: PathBuf) -> Result<Supervisor, Error> {
+        let settings = Guarded::new("a setting of the program", (program, directory));
+        let exchange = Arc::new(Exchange::new());
+        let shared = exchange.clone();
+        let builder = thread::Builder::new().name("pasc".to_owned());
+        let thread = builder.stack_size(STACK_BYTES).spawn(move || {
+            let result = catch_unwind(AssertUnwindSafe(|| supervise(&settings, &shared)));
+            let result = result.unwrap_or_else(|_| Err(PANIC.into()));
+            shared.end(result.map_err(|error| error.to_string()));
+        });
+        Ok(Supervisor {
+            exchange,
+            thread: Some(thread.map_err(Error::start)?),
+        })
+    }
+}
+
+impl Drop for Supervisor {
+    fn drop(&mut self) {
+        self.exchange.stop();
+        // Waking a task can drop it, and with it the last handle.
+        let other = self
+            .thread
+            .take_if(|it| it.thread().id() != thread::current().id());
+        let _ = other.map(JoinHandle::join);
+    }
+}
+
+type Fatal = Box<dyn std::error::Error>;
+
+fn supervise(
+    settings: &Guarded<(Program, PathBuf)>,
+    exchange: &Arc<Exchange>,
+) -> Result<(), Fatal> {
+    let mut futile_runs = 0;
+    loop {
+        let (program, directory) = settings.get().map_err(|damaged| damaged.to_string())?;
+        let mut node = start(program, directory)?;
+        let receiver = exchange.clone();
+        let inlet = node.attach(CallReceipt::ADDRESS, move |frames| {
+            receiver.receive(&frames)
+        });
+        exchange.connect(inlet, node.stopper());
+
+        let started = Instant::now();
+        let ended = catch_unwind(AssertUnwindSafe(|| node.run()));
+        let ended = ended.unwrap_or_else(|_| Ok(Ended::Corrupted(PANIC.to_owned())));
+        if let Ok(Ended::Corrupted(why)) = &ended {
+            exchange.disconnect(why);
+        }
+        let was_futile = !node.was_useful() && started.elapsed() < SHORT_RUN;
+        node.close();
+        let Ended::Corrupted(why) = ended? else {
+            return Ok(());
+        };
+        futile_runs = if was_futile { futile_runs + 1 } else { 0 };
+        if futile_runs == MOST_FUTILE_RUNS {
+            return Err(format!("{MOST_FUTILE_RUNS} traps in a row; the last was {why}").into());
+        }
+        // A restart must not silently begin with empty state.
+        if !pasc_node::has_state(directory)? {
+            return Err(format!("{} was deleted or moved", directory.display()).into());
+        }
+        log::error!("{why}; recovering from {}", directory.display());
+    }
+}
+
+fn start(program: &Program, directory: &Path) -> Result<Node, Fatal> {
+    let setup = Setup {
+        // As in a cluster file, so that `pasc restore` can work on the directory.
+        name: "n1".to_owned(),
+        // An embedded node does not listen.
+        listen: ([127, 0, 0, 1], 0).into(),
+        directory: directory.to_owned(),
+        residents: vec![Resident {
+            origin: program.origin(true)?,
+            durability: Durability::Synced,
+            anew: false,
+        }],
+        ports: Vec::new(),
+        peers: Vec::new(),
+        record: None,
+        report: Box::new(|level, text| match level {
+            Level::Info => log::info!("{text}"),
+            Level::Warning => log::warn!("{text}"),
+            Level::Error => log::error!("{text}"),
+        }),
+    };
+    let nodes = Nodes {
+        repair: program.repairs,
+        ..Nodes::default()
+    };
+    let mut extras = Extras::default();
+    (extras.is_embedded, extras.scrubbing) = (true, Scrubbing::from(&nodes));
+    Ok(Node::start_with(setup, extras)?)
+}

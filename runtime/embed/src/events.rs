@@ -1,0 +1,65 @@
+//! The messages that answer no call, until the application takes them.
+
+use crate::error::Error;
+use std::collections::VecDeque;
+
+const MOST_BYTES: usize = 32 << 20;
+
+/// A message that is not the reply to a call, such as one from a timer's handler.
+///
+/// Events wait in memory, so a crash can lose them, like any message. Beyond 32 MiB, the oldest are dropped, and
+/// [`Error::Lagged`] says how many.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Event<Reply> {
+    /// The address that the program sent it to.
+    pub to: String,
+    /// What the program sent.
+    pub message: Reply,
+}
+
+#[derive(Default)]
+pub(crate) struct Events {
+    frames: VecDeque<Vec<u8>>,
+    bytes: usize,
+    dropped: u64,
+}
+
+impl Events {
+    pub(crate) fn push(&mut self, frame: &[u8]) {
+        self.bytes += frame.len();
+        while self.bytes > MOST_BYTES && self.remove().is_some() {
+            self.dropped += 1;
+        }
+        self.frames.push_back(frame.to_vec());
+    }
+
+    pub(crate) fn pop(&mut self) -> Result<Option<Vec<u8>>, Error> {
+        match std::mem::take(&mut self.dropped) {
+            0 => Ok(self.remove()),
+            dropped => Err(Error::Lagged(dropped)),
+        }
+    }
+
+    fn remove(&mut self) -> Option<Vec<u8>> {
+        let frame = self.frames.pop_front()?;
+        self.bytes -= frame.len();
+        Some(frame)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_events_are_dropped_and_counted() {
+        let mut events = Events::default();
+        (0..4).for_each(|byte| events.push(&vec![byte; MOST_BYTES / 2]));
+        let taken = [(); 4].map(|()| events.pop().map(|frame| Some(frame?[0])));
+        assert_eq!(
+            taken,
+            [Err(Error::Lagged(2)), Ok(Some(2)), Ok(Some(3)), Ok(None)]
+        );
+    }
+}

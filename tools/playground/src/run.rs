@@ -1,0 +1,175 @@
+//! Runs a program on a trace as `pasc run` does, and flips a bit of its state on the way.
+
+use crate::state::{Variable, variables};
+use pasc_host::trace::{Host, Origin, Outcome, start_before};
+use pasc_traces::{Record, Whose, jsonl};
+use pasc_vm::process::{Failure, Location, Mode};
+use pasc_vm::{Lockstep, Options, Plain, Program};
+use serde::{Deserialize, Serialize};
+
+/// More output than this would make the page slow.
+const MOST_LINES: usize = 5_000;
+const MOST_BYTES: usize = 1 << 20;
+
+#[derive(Deserialize)]
+pub(crate) struct Settings {
+    trace: String,
+    mode: Protection,
+    /// After how many inputs the bit flips. A run without a flip reports its state there.
+    after: usize,
+    flip: Option<Flip>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "lowercase")]
+enum Protection {
+    Plain,
+    Trap,
+    Repair,
+}
+
+#[derive(Deserialize, Clone, Copy)]
+struct Flip {
+    copy: usize,
+    word: usize,
+    bit: u32,
+}
+
+#[derive(Serialize, Default)]
+pub(crate) struct Report {
+    inputs: usize,
+    lines: Vec<Line>,
+    state: Vec<Variable>,
+    #[serde(skip)]
+    bytes: usize,
+}
+
+#[derive(Serialize)]
+struct Line {
+    /// The input that caused it. The start is 0, and the final scrub follows the last input.
+    input: usize,
+    kind: Kind,
+    text: String,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Kind {
+    Output,
+    Error,
+    Repair,
+    Trap,
+}
+
+impl Settings {
+    /// The error is a sentence.
+    pub(crate) fn run(&self, program: &Program, own: &str) -> Result<Report, String> {
+        let whose = Whose { program, own };
+        match self.mode {
+            Protection::Plain => self.run_in::<Plain>(whose),
+            Protection::Trap | Protection::Repair => self.run_in::<Lockstep>(whose),
+        }
+    }
+
+    fn run_in<M: Mode>(&self, whose: Whose) -> Result<Report, String> {
+        let records = self.records(whose)?;
+        let options = &Options::reproducible(whose.own).sealed();
+        let mut host = Host::<M>::start(Origin { whose, options }).map_err(|it| it.to_string())?;
+        if self.mode == Protection::Repair {
+            host.process.enable_repair();
+        }
+        let mut report = Report {
+            inputs: records.len(),
+            ..Report::default()
+        };
+        let start = start_before(records.iter().find(|it| it.is_intact())).filter(|_| host.starts);
+        let inputs = [start].into_iter().chain(records.into_iter().map(Some));
+        for (input, record) in inputs.enumerate() {
+            let mut result = record.map_or(Ok(()), |it| report.handle(input, &mut host, it));
+            if input == self.after.min(report.inputs) {
+                result = result.and_then(|()| self.intervene(&mut host, &mut report));
+            }
+            if let Err(failure) = result {
+                report.add(input, Kind::Trap, failure.to_string());
+                return Ok(report);
+            }
+            if report.lines.len() > MOST_LINES || report.bytes > MOST_BYTES {
+                return Err(format!(
+                    "input {input}: too much output for this page; use `pasc run`"
+                ));
+            }
+        }
+        report.scrub(&mut host);
+        Ok(report)
+    }
+
+    fn records(&self, whose: Whose) -> Result<Vec<Record>, String> {
+        let (mut codec, mut records) = (jsonl::Codec::new(whose), Vec::new());
+        for (number, line) in (1..).zip(self.trace.lines()) {
+            let record = codec.read(line.as_bytes());
+            records.extend(record.map_err(|why| format!("trace.jsonl:{number}: {why}"))?);
+        }
+        Ok(records)
+    }
+
+    fn intervene<M: Mode>(&self, host: &mut Host<M>, report: &mut Report) -> Result<(), Failure> {
+        match self.flip {
+            Some(Flip { copy, word, bit }) => {
+                // A plain process has only one copy.
+                let copy = copy % host.process.copies().len();
+                host.process.flip(Location::State { copy, word }, bit);
+            }
+            None => report.state = variables(host.whose.program, &mut host.process)?,
+        }
+        Ok(())
+    }
+}
+
+impl Report {
+    fn add(&mut self, input: usize, kind: Kind, text: String) {
+        self.bytes += text.len();
+        self.lines.push(Line { input, kind, text });
+    }
+
+    fn handle<M: Mode>(
+        &mut self,
+        input: usize,
+        host: &mut Host<M>,
+        record: Record,
+    ) -> Result<(), Failure> {
+        let outcome = host.handle(&host.fired(record));
+        self.add_repairs(input, host);
+        match outcome? {
+            Outcome::Done(frames) => {
+                for frame in frames {
+                    let line = jsonl::output_line(host.whose, &frame, false);
+                    self.add(input, Kind::Output, line.trim_end().to_owned());
+                }
+            }
+            Outcome::Unhandled => {}
+            Outcome::Refused(why) => self.add(input, Kind::Error, format!("refused: {why}")),
+            Outcome::Failed(error) => self.add(input, Kind::Error, error.to_string()),
+        }
+        Ok(())
+    }
+
+    /// Finds damage that no handler has read, as a node does in the background.
+    fn scrub<M: Mode>(&mut self, host: &mut Host<M>) {
+        match host.process.scrub(0..usize::MAX) {
+            Ok(()) => self.add_repairs(self.inputs + 1, host),
+            Err(failure) => self.add(self.inputs + 1, Kind::Trap, failure.to_string()),
+        }
+    }
+
+    fn add_repairs<M: Mode>(&mut self, input: usize, host: &mut Host<M>) {
+        for damage in host.process.take_damage() {
+            let Some(copy) = damage.copy else { continue };
+            let place = match damage.in_checksum {
+                true => "a checksum".to_owned(),
+                false => format!("word {}, bit {}", damage.word, damage.bit),
+            };
+            let text = format!("repaired copy {}, {place}", ['A', 'B'][copy]);
+            self.add(input, Kind::Repair, text);
+        }
+    }
+}
