@@ -205,6 +205,9 @@ fn a_run_that_fails_is_made_smaller_drawn_and_fails_again() {
         page.contains("<svg") && page.contains("VIOLATION") && !page.contains("http"),
         "{page}"
     );
+    let first_view = page.split("<section").nth(1).unwrap();
+    assert!(page.contains("checked> Direct causes"), "{page}");
+    assert!(first_view.contains("explains this answer"), "{first_view}");
     assert!(read_to_string(chart).unwrap().contains("its node crashes"));
     let replay = read_to_string(toml).unwrap();
     let kept = replay.matches("[[schedule.planned]]").count();

@@ -2,6 +2,7 @@
 //!
 //! In: the log of a run. Out: a row for each thing that happened; [`text`] and [`html`] draw them.
 
+mod causes;
 mod html;
 mod text;
 
@@ -18,12 +19,12 @@ pub const MOST_ROWS: usize = 600;
 /// Something in a chart.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum What {
-    /// A message came: from a column to another, sent at a time, in a row if that is shown.
+    /// A message came: from a column to another, sent at a time, in a row.
     Message {
         from: usize,
         to: usize,
         sent: u64,
-        row: Option<usize>,
+        row: usize,
         label: String,
     },
     /// A message is lost: why.
@@ -32,13 +33,32 @@ enum What {
         to: Option<usize>,
         label: String,
         why: &'static str,
+        /// Where it was sent.
+        row: usize,
     },
     /// A message left.
-    Sent { from: usize },
+    Sent {
+        from: usize,
+        to: Option<usize>,
+        label: String,
+    },
     /// Something at one column.
     Mark { at: usize, sort: Sort, text: String },
     /// Something of all.
     Band { sort: Sort, text: String },
+}
+
+impl What {
+    /// The columns that it touches.
+    fn ends(&self) -> impl Iterator<Item = usize> {
+        let ends = match *self {
+            What::Message { from, to, .. } => [Some(from), Some(to)],
+            What::Lost { from, to, .. } | What::Sent { from, to, .. } => [Some(from), to],
+            What::Mark { at, .. } => [Some(at), None],
+            What::Band { .. } => [None, None],
+        };
+        ends.into_iter().flatten()
+    }
 }
 
 /// A row.
@@ -53,8 +73,6 @@ pub struct Chart {
     /// What is drawn at the top of each column.
     names: Vec<String>,
     rows: Vec<Row>,
-    /// Rows before the first that is shown.
-    left_out: usize,
 }
 
 /// Where a message was sent: time, row, from, to, label.
@@ -76,7 +94,11 @@ impl Chart {
                     label,
                 } => {
                     sendings.insert(*id, (*time, rows.len(), *from, *to, label.clone()));
-                    column(*from).map(|from| What::Sent { from })
+                    column(*from).map(|from| What::Sent {
+                        from,
+                        to: column(*to),
+                        label: label.clone(),
+                    })
                 }
                 Entry::Came { id, .. } => {
                     sendings.get(id).and_then(|(sent, row, from, to, label)| {
@@ -84,19 +106,22 @@ impl Chart {
                             from: column(*from)?,
                             to: column(*to)?,
                             sent: *sent,
-                            row: Some(*row),
+                            row: *row,
                             label: label.clone(),
                         })
                     })
                 }
-                Entry::Lost { id, why } => sendings.get(id).and_then(|(_, _, from, to, label)| {
-                    Some(What::Lost {
-                        from: column(*from)?,
-                        to: column(*to),
-                        label: label.clone(),
-                        why,
+                Entry::Lost { id, why } => {
+                    sendings.get(id).and_then(|(_, row, from, to, label)| {
+                        Some(What::Lost {
+                            from: column(*from)?,
+                            to: column(*to),
+                            label: label.clone(),
+                            why,
+                            row: *row,
+                        })
                     })
-                }),
+                }
                 Entry::At { who, sort, text } => column(*who).map(|at| What::Mark {
                     at,
                     sort: *sort,
@@ -111,20 +136,12 @@ impl Chart {
                 rows.push(Row { time: *time, what });
             }
         }
-        let left_out = rows.len().saturating_sub(MOST_ROWS);
-        let mut shown = rows.split_off(left_out);
-        for shown in &mut shown {
-            if let What::Message { row, .. } = &mut shown.what {
-                *row = row.and_then(|row| row.checked_sub(left_out));
-            }
-        }
         Chart {
             names: columns
                 .iter()
                 .map(|end| cluster.address(*end as usize).to_owned())
                 .collect(),
-            rows: shown,
-            left_out,
+            rows,
         }
     }
 }

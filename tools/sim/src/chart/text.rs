@@ -1,6 +1,6 @@
 //! A chart as text: a column for each process and client, time goes down.
 
-use super::{Chart, What};
+use super::{Chart, MOST_ROWS, What};
 use crate::log::Sort;
 use std::fmt::Write;
 
@@ -17,9 +17,10 @@ Time goes down. --> message  --x lost message  ? request  ! answer  t timer  L n
 /// Draws a chart.
 pub fn text(chart: &Chart) -> String {
     let mut out = String::new();
-    if chart.left_out > 0 {
+    let left_out = chart.rows.len().saturating_sub(MOST_ROWS);
+    if left_out > 0 {
         // Writing to a String cannot fail.
-        let _ = writeln!(out, "({} earlier rows are not shown)", chart.left_out);
+        let _ = writeln!(out, "({left_out} earlier rows are not shown)");
     }
     out += LEGEND;
     let heads: String = chart
@@ -29,7 +30,7 @@ pub fn text(chart: &Chart) -> String {
         .collect();
     let _ = writeln!(out, "{:>12} {}", "seconds", heads.trim_end());
     let mut down = vec![false; chart.names.len()];
-    for row in &chart.rows {
+    for row in &chart.rows[left_out..] {
         let seconds = row.time as f64 / 1e6;
         let (cells, note) = match &row.what {
             What::Sent { .. } => continue,
@@ -48,6 +49,7 @@ pub fn text(chart: &Chart) -> String {
                 to,
                 label,
                 why,
+                ..
             } => {
                 let to = to.unwrap_or(*from);
                 (

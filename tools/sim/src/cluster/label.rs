@@ -15,7 +15,11 @@ pub(crate) fn message(cluster: &Cluster, bytes: &[u8]) -> String {
     let Ok(frame) = Frame::parse(bytes) else {
         return "a damaged frame".to_owned();
     };
-    let find = |kind: &crate::cluster::KindOf| of_program(&kind.program, &frame);
+    of_frame(cluster, &frame)
+}
+
+pub(crate) fn of_frame(cluster: &Cluster, frame: &Frame) -> String {
+    let find = |kind: &crate::cluster::KindOf| of_program(&kind.program, frame);
     cluster
         .kinds
         .iter()

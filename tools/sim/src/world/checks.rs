@@ -72,6 +72,7 @@ impl World<'_> {
         let steps = self.cluster.config.checks.steps;
         let (found, undecided) = judge_histories(&self.outcome.history, steps);
         if let Some(text) = found {
+            self.blame_answer(&text);
             self.violate(Wrong::Linearizability, text);
         } else if self.outcome.undecided.is_none() {
             self.outcome.undecided = undecided;
@@ -215,6 +216,16 @@ impl World<'_> {
                     "{senders} different messages for {} {key}; the second is {}",
                     cluster.config.checks.agree_messages[index].key,
                     crate::cluster::label::message(cluster, bytes)
+                );
+                self.blame_messages(
+                    (
+                        first,
+                        Frame {
+                            body: &body,
+                            ..frame
+                        },
+                    ),
+                    (from, frame),
                 );
                 self.violate(Wrong::Agreement, text);
                 return;

@@ -3,6 +3,7 @@
 //! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
 //! the time of day.
 
+mod blame;
 mod checks;
 mod clients;
 mod clock;

@@ -52,7 +52,6 @@ impl World<'_> {
             return;
         };
         self.watch_leader(from, bytes);
-        self.watch_message(from, bytes, leaves);
         let (node, other) = (
             usize::from(self.homes[from]),
             usize::from(self.homes[usize::from(to)]),
@@ -62,6 +61,7 @@ impl World<'_> {
             true => self.sent(from, to, bytes),
             false => 0,
         };
+        self.watch_message(from, bytes, leaves);
         let life = self.hosts.get(from).map_or(0, |host| host.life);
         if fate.first.is_none() {
             self.count("lost");
