@@ -1,0 +1,15 @@
+// Prints the sources and traces of the examples as JSON, for the page.
+const fs = require("node:fs");
+const path = require("node:path");
+
+const root = path.join(__dirname, "../../examples");
+// SimpleKV needs the Lua extension, which is written in C.
+const names = fs.readdirSync(root).filter((name) => name !== "simplekv");
+const files = {};
+for (const name of names) {
+  for (const file of fs.readdirSync(path.join(root, name), { recursive: true })) {
+    const isSource = /\w\.pasc$/.test(file) && !/^tests\/|_test\.pasc$/.test(file);
+    if (isSource || file === "trace.jsonl") files[`${name}/${file}`] = fs.readFileSync(path.join(root, name, file), "utf8");
+  }
+}
+process.stdout.write(JSON.stringify({ names, files }));

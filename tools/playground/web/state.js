@@ -1,0 +1,42 @@
+// Shows both copies of each variable as bits that can be clicked.
+
+import { element } from "./dom.js";
+
+/** `onFlip` gets `{ copy, word, bit }`, or null when the same bit is clicked again. */
+export function showState(parent, variables, onFlip) {
+  let flipped = null;
+  const onClick = (button, flip) => {
+    if (flipped) invert(flipped);
+    flipped = flipped === button ? null : button;
+    if (flipped) invert(flipped);
+    onFlip(flipped && flip);
+  };
+  const show = ({ name, value, words }, index) => {
+    const details = element("details", {}, element("summary", {}, element("b", {}, name), ` = ${value}`));
+    const word = ({ address, copies }) => element("div", { class: "word" }, ...copies.map((bits, copy) => row(address, copy, bits, onClick)));
+    // A large state has too many bits to create them all at once.
+    details.ontoggle = () => details.children.length === 1 && details.append(...words.map(word));
+    details.open = index === 0;
+    if (details.open) details.ontoggle();
+    return details;
+  };
+  parent.replaceChildren(...variables.map(show));
+}
+
+function row(word, copy, digits, onClick) {
+  const buttons = [...digits].map((digit, index) => {
+    const bit = digits.length - 1 - index;
+    const title = `copy ${"AB"[copy]}, word ${word}, bit ${bit}`;
+    const attributes = { title, "aria-label": title, "aria-pressed": false, tabindex: bit === 0 ? 0 : -1, class: digit === "1" ? "one" : "" };
+    const button = element("button", attributes, digit);
+    button.onclick = () => onClick(button, { copy, word, bit });
+    button.onkeydown = ({ key }) => ({ ArrowLeft: button.previousSibling, ArrowRight: button.nextSibling })[key]?.focus();
+    return button;
+  });
+  return element("div", { class: "copy" }, element("span", {}, `${"AB"[copy]} word ${word}`), element("div", { class: "bits" }, ...buttons));
+}
+
+function invert(button) {
+  button.textContent = button.classList.toggle("one") ? "1" : "0";
+  button.ariaPressed = button.ariaPressed !== "true";
+}
