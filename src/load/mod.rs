@@ -1,6 +1,7 @@
 //! Reads what users name on the command line: programs, folders of programs, and cluster files.
 
 mod builtin;
+mod cache;
 pub(crate) mod cluster;
 mod directory;
 pub(crate) mod folders;

@@ -1,6 +1,7 @@
 //! Files to programs: source text is compiled, a built program is read; the first bytes tell which.
 
 use super::builtin;
+use super::cache::Entry;
 use super::sources;
 use super::unloaded::Unloaded;
 use pasc_console::exit::{Code, Failed};
@@ -129,7 +130,17 @@ fn program_and_source(path: &Path, build: Build) -> Result<(Program, Option<Sour
             intact(&program, path)?;
             Ok((*program, None))
         }
-        Loaded::Source(source) => compiled(path, source, build, true),
+        Loaded::Source(source) => {
+            let is_cached = build == Build::Optimised && builtin::is_builtin(path);
+            let Some(entry) = is_cached.then(|| Entry::of(&source.name)).flatten() else {
+                return compiled(path, source, build, true);
+            };
+            match entry.read() {
+                Some(program) => Ok((program, Some(source))),
+                None => compiled(path, source, build, true)
+                    .inspect(|(program, _)| drop(entry.write(program))),
+            }
+        }
     }
 }
 

@@ -2,8 +2,8 @@
 
 #![cfg(unix)]
 
-use crate::common::{file, folder, pasc, text};
-use std::os::unix::fs::symlink;
+use crate::common::{Ran, command, content, file, folder, pasc, text};
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -222,4 +222,34 @@ fn programs_modules_and_listings_may_be_saved_as_on_windows() {
         let ran = pasc(&["check", &program]);
         assert!(ran.code == 1 && ran.err.contains(said), "{}", ran.err);
     }
+}
+
+#[test]
+fn a_built_in_program_is_compiled_again_only_if_its_cached_copy_is_damaged() {
+    let cache = folder("cached_built_ins");
+    std::fs::set_permissions(&cache, PermissionsExt::from_mode(0o700)).unwrap();
+    let run = || {
+        let mut pasc = command(&[
+            "run",
+            "builtin:simplekv/simplekv.pasc",
+            "--trace",
+            "examples/simplekv/trace.jsonl",
+        ]);
+        let ran = Ran::of(pasc.env("CACHE_DIRECTORY", &cache).output().unwrap());
+        assert_eq!(
+            ran.out,
+            content("examples/simplekv/expected.jsonl"),
+            "{}",
+            ran.err
+        );
+        let saved = cache.read_dir().unwrap().next().unwrap().unwrap();
+        (saved.path(), saved.metadata().unwrap().modified().unwrap())
+    };
+    let first = run();
+    assert_eq!(run(), first);
+    let intact = std::fs::read(&first.0).unwrap();
+    let mut damaged = intact.clone();
+    damaged[intact.len() / 2] ^= 1;
+    std::fs::write(&first.0, damaged).unwrap();
+    assert!(std::fs::read(run().0).unwrap() == intact);
 }

@@ -511,3 +511,13 @@ fn the_upgrade_handlers_of_all_files_run_in_order() {
         "{error}"
     );
 }
+
+#[test]
+fn a_saved_none_replaces_the_initial_value() {
+    let old = "state { a: option<int> = some(1) }\non start { a = none }";
+    let new = "state { b: int = 2, a: option<int> = some(1) }";
+    let mut cluster = Cluster::default();
+    cluster.add("bank", &in_files(old, &[]).unwrap());
+    cluster.upgrade("bank", &in_files(new, &[]).unwrap());
+    assert_eq!(cluster.member("bank").variable("a"), "none");
+}

@@ -4,7 +4,7 @@ use crate::exercise::exercise;
 use crate::programs::{as_on_two_cores, frame, give, looping, reg, start};
 use pasc_vm::Program;
 use pasc_vm::instructions::{Immediate, Instruction, ROWS};
-use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain, Portable};
+use pasc_vm::process::{Failure, Hardened, Location, Mode, Plain, Portable};
 
 /// Answers to some messages, and the state after.
 type Run = (
@@ -37,9 +37,9 @@ fn each_opcode_gives_the_same_with_both_dispatchers() {
         let program = looping(9, &|types, code| exercise(row.opcode, types, code));
         let plain = same::<Plain>(&program, 1_000_000, None);
         assert!(plain.0.iter().all(Result::is_ok), "{row:?}: {plain:?}");
-        assert_eq!(same::<Lockstep>(&program, 1_000_000, None), plain);
+        assert_eq!(same::<Hardened>(&program, 1_000_000, None), plain);
         assert_eq!(
-            as_on_two_cores(|| run::<Lockstep>(&program, 1_000_000, None)),
+            as_on_two_cores(|| run::<Hardened>(&program, 1_000_000, None)),
             plain
         );
     }
@@ -70,9 +70,9 @@ fn errors_are_the_same_with_both_dispatchers() {
         let plain = same::<Plain>(&program, 10_000, None);
         let failed = |answer: &Result<_, Failure>| matches!(answer, Err(Failure::Error(_)));
         assert!(plain.0.iter().all(failed), "{plain:?}");
-        assert_eq!(same::<Lockstep>(&program, 10_000, None), plain);
+        assert_eq!(same::<Hardened>(&program, 10_000, None), plain);
         assert_eq!(
-            as_on_two_cores(|| run::<Lockstep>(&program, 10_000, None)),
+            as_on_two_cores(|| run::<Hardened>(&program, 10_000, None)),
             plain
         );
     }
@@ -85,7 +85,7 @@ fn every_flipped_bit_of_the_code_gives_the_same_with_both_dispatchers() {
             exercise(row.opcode, types, code);
         }
     });
-    let right = same::<Lockstep>(&program, 10_000, None);
+    let right = same::<Hardened>(&program, 10_000, None);
     let mut trapped = 0;
     // The short form flips every seventh bit of each word.
     let is_full = std::env::var_os("PASC_FULL").is_some_and(|value| value == "1");
@@ -95,8 +95,8 @@ fn every_flipped_bit_of_the_code_gives_the_same_with_both_dispatchers() {
             let fault = |lane| Some((Location::Code { lane, word }, bit));
             let _ = same::<Plain>(&program, 10_000, fault(0));
             for lane in 0..2 {
-                let damaged = same::<Lockstep>(&program, 10_000, fault(lane));
-                let on_two = as_on_two_cores(|| run::<Lockstep>(&program, 10_000, fault(lane)));
+                let damaged = same::<Hardened>(&program, 10_000, fault(lane));
+                let on_two = as_on_two_cores(|| run::<Hardened>(&program, 10_000, fault(lane)));
                 let trap = |answer: &Result<_, Failure>| matches!(answer, Err(Failure::Trap(_)));
                 assert!(
                     on_two.0.iter().any(trap) || on_two.0 == right.0,

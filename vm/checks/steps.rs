@@ -3,7 +3,7 @@
 use crate::exercise::exercise;
 use crate::programs::{as_on_two_cores, frame, give, looping, start};
 use pasc_vm::instructions::{Opcode, ROWS};
-use pasc_vm::process::{Lockstep, Mode, Plain};
+use pasc_vm::process::{Hardened, Mode, Plain};
 
 const STACK_BYTES: usize = 1 << 20;
 /// A call leaves 16 bytes or more, so that this many are too much for the stack.
@@ -33,8 +33,8 @@ fn each_opcode_runs_many_times_on_a_small_stack() {
     let all = small.spawn(|| {
         for row in ROWS {
             run::<Plain>(row.opcode);
-            run::<Lockstep>(row.opcode);
-            as_on_two_cores(|| run::<Lockstep>(row.opcode));
+            run::<Hardened>(row.opcode);
+            as_on_two_cores(|| run::<Hardened>(row.opcode));
         }
     });
     let joined = all.expect("a thread").join();

@@ -5,7 +5,7 @@
 //! | to | use |
 //! | --- | --- |
 //! | load a built program | [`file::read`], which gives a [`Program`] |
-//! | start it | [`Process::start`] with [`Options`], in the mode [`Lockstep`] or [`Plain`] |
+//! | start it | [`Process::start`] with [`Options`], in the mode [`Hardened`] or [`Plain`] |
 //! | build and read messages | [`frame`], and [`wire`] for their [`Value`]s |
 //! | handle them | [`Process::handle_batch`], which turns [`Input`]s into a [`Batch`] of frames and redo records |
 //! | fire timers | [`timer`] |
@@ -15,7 +15,7 @@
 //! | survive a restart | [`Process::snapshot`] and [`Recovery`] |
 //!
 //! A [`Failure`] is either a handler's mistake, after which the process continues, or detected corruption, which stops
-//! it. `docs/host.rs` in the repository is a complete host. Compilers start with [`program::assemble`].
+//! it. The crate `pasc-embed` is a ready-made host. Compilers start with [`program::assemble`].
 
 // The layers, from the bottom up. Each imports only from those above it in this list.
 mod base;
@@ -49,7 +49,7 @@ pub use pasc_extension as extension;
 #[doc(inline)]
 pub use process::recovery::{self, Recovery};
 #[doc(inline)]
-pub use process::{Batch, Failure, Input, Lockstep, Options, Plain, Process, Sequential};
+pub use process::{Batch, Failure, Hardened, Input, Lockstep, Options, Plain, Process, Sequential};
 #[doc(inline)]
 pub use program::{Program, file, float::Float, host_value::Value, types};
 pub use storage::upgrade;

@@ -101,6 +101,9 @@ impl Server {
         commands: impl IntoIterator<Item = Cmd>,
     ) -> Result<Vec<Value>, Failed> {
         let packed = Vec::from_iter(commands.into_iter().map(|it| it.get_packed_command()));
+        if packed.is_empty() {
+            return Ok(Vec::new());
+        }
         let sent = self.connection.send_packed_command(&packed.concat());
         let replies = sent.and_then(|()| {
             packed

@@ -47,7 +47,7 @@ pub(crate) type Fastest = super::stepped::Stepped;
 
 /// Runs one of two lanes from a position to the end of its region, without waiting for the other.
 #[cfg(not(pasc_threaded))]
-pub(super) use super::portable::whole as alone;
+pub(super) use super::portable::run_solo as alone;
 #[cfg(pasc_threaded)]
 pub(super) use super::threaded::alone;
 
@@ -56,28 +56,28 @@ pub(super) use super::threaded::alone;
 pub(super) const NOWHERE: u32 = u32::MAX;
 
 /// How one lane ended that ran for itself.
-pub(super) struct Whole {
+pub(super) struct SoloRun {
     pub(super) end: Result<Next, Stop>,
-    /// What sums up the blocks on its way.
-    pub(super) way: u64,
-    pub(super) ground: Ground,
+    /// The signature of the blocks that it ran.
+    pub(super) path: u64,
+    pub(super) addresses: LaneAddresses,
 }
 
-/// The end of both lanes, if it, their ways and their distances are as they should be.
-pub(super) fn agree_as_a_whole(a: Whole, b: Whole, apart: &Bases) -> Result<Next, Stop> {
-    if !lie_apart(&a.ground, &b.ground, apart) && keeps(Check::Bases) {
+/// The end of both lanes, if it, their paths and their distances are as they should be.
+pub(super) fn agree_on_runs(a: SoloRun, b: SoloRun, apart: &Bases) -> Result<Next, Stop> {
+    if !lie_apart(&a.addresses, &b.addresses, apart) && keeps(Check::Bases) {
         return Err(Trap::Base.into());
     }
     let end = agree(a.end, b.end, Trap::ControlFlow);
-    if a.way != b.way && !end.is_err_and(Stop::is_trap) && keeps(Check::Decision) {
+    if a.path != b.path && !end.is_err_and(Stop::is_trap) && keeps(Check::Decision) {
         return Err(Trap::ControlFlow.into());
     }
     end
 }
 
-/// Where a lane stands.
+/// The addresses of a lane's parts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Ground {
+pub(crate) struct LaneAddresses {
     bases: Bases,
     /// Where the memory lies that grows: arena, log, outbox. It moves when it grows, so there is no
     /// distance that must be kept; but the lanes never share it.
@@ -99,10 +99,10 @@ impl<R: Role> Cpu<'_, R> {
     /// Where the lane's parts lie. In a right run each lies at a fixed distance from the other
     /// lane's; a base that was taken from the other lane, or anything else, does not.
     #[inline]
-    pub(crate) fn ground(&self) -> Ground {
+    pub(crate) fn addresses(&self) -> LaneAddresses {
         let [work, own] = self.context.memory.bases();
         let lane = &*self.context.memory.work;
-        Ground {
+        LaneAddresses {
             bases: [
                 std::ptr::from_ref::<[u64; REGISTERS]>(self.registers).addr(),
                 self.context.code.start().addr(),
@@ -128,7 +128,7 @@ pub(crate) fn distances(a: &Bases, b: &Bases) -> Bases {
 /// Whether two lanes lie as far apart as they should and share no memory that grows, without a branch
 /// for each part.
 #[inline]
-pub(super) fn lie_apart(a: &Ground, b: &Ground, apart: &Bases) -> bool {
+pub(super) fn lie_apart(a: &LaneAddresses, b: &LaneAddresses, apart: &Bases) -> bool {
     let distances = distances(&a.bases, &b.bases).into_iter().zip(apart);
     let wrong = distances.fold(0, |wrong, (distance, apart)| wrong | distance ^ apart);
     let buffers = a.buffers.iter().zip(&b.buffers);
@@ -142,11 +142,11 @@ mod tests {
 
     #[test]
     fn lanes_that_lie_elsewhere_or_share_what_grows_are_noticed() {
-        let a = Ground {
+        let a = LaneAddresses {
             bases: [100, 200, 300, 400, 500],
             buffers: [1, 2, 3],
         };
-        let b = Ground {
+        let b = LaneAddresses {
             bases: [110, 220, 330, 440, 550],
             buffers: [4, 5, 6],
         };

@@ -12,9 +12,12 @@ pub enum Plain {}
 
 /// Two lanes that alternate by basic block: the default.
 #[derive(Debug)]
-pub enum Lockstep {}
+pub enum Hardened {}
 
-/// Runs exactly as [`Lockstep`] does. It is a type of its own so that a host can implement a trait for both.
+/// The earlier name of [`Hardened`].
+pub use Hardened as Lockstep;
+
+/// Runs exactly as [`Hardened`] does. It is a type of its own so that a host can implement a trait for both.
 #[derive(Debug)]
 pub enum Sequential {}
 
@@ -22,7 +25,7 @@ impl Mode for Plain {
     const NAME: &'static str = "plain";
 }
 
-impl Mode for Lockstep {
+impl Mode for Hardened {
     const NAME: &'static str = "lockstep";
 }
 
@@ -66,13 +69,13 @@ mod sealed {
         type PortableGate = PlainGate<Portable>;
     }
 
-    impl Mode for super::Lockstep {
-        type Gate = machines::Lockstep;
+    impl Mode for super::Hardened {
+        type Gate = machines::Hardened;
         type PortableGate = HardenedGate<Portable>;
     }
 
     impl Mode for super::Sequential {
-        type Gate = machines::Lockstep;
+        type Gate = machines::Hardened;
         type PortableGate = HardenedGate<Portable>;
     }
 }
@@ -150,6 +153,6 @@ mod machines {
     }
     machines! {
         Plain(PlainGate<Fastest>);
-        Lockstep(HardenedGate<Fastest>);
+        Hardened(HardenedGate<Fastest>);
     }
 }

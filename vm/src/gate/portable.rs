@@ -1,7 +1,7 @@
 //! The portable dispatcher: a `match` over the instruction table.
 
 use super::agree::agree;
-use super::dispatch::{Dispatcher, NOWHERE, Whole, lie_apart};
+use super::dispatch::{Dispatcher, NOWHERE, SoloRun, lie_apart};
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
 use crate::base::error::Cause;
@@ -15,7 +15,7 @@ use crate::program::instructions::{Word, instruction_table};
 use crate::program::signature;
 use crate::seam::{keeps, point, touch};
 
-/// Where a lane stands in a basic block.
+/// The addresses of a lane's parts in a basic block.
 pub(crate) struct Course {
     /// The position at which the block starts.
     start: u32,
@@ -167,24 +167,24 @@ impl<'m, R: Role> Cpu<'m, R> {
 pub enum Portable {}
 
 /// Runs one lane from `position` to the end of its region.
-pub(super) fn whole<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> Whole {
-    let mut way = 0;
+pub(super) fn run_solo<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> SoloRun {
+    let mut path = 0;
     let end = loop {
         let from = std::mem::replace(&mut position, black_box(NOWHERE));
         match cpu.block(from) {
             Ok(Next::Block(next)) => {
                 if R::HARDENED {
-                    way = signature::step(way, u64::from(next) << 32 | u64::from(from));
+                    path = signature::step(path, u64::from(next) << 32 | u64::from(from));
                 }
                 position = next;
             }
             end => break end,
         }
     };
-    Whole {
+    SoloRun {
         end,
-        way,
-        ground: cpu.ground(),
+        path,
+        addresses: cpu.addresses(),
     }
 }
 
@@ -192,7 +192,7 @@ pub(super) fn whole<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> Whole {
 impl Dispatcher for Portable {
     #[inline]
     fn plain(lane: &mut Lane, copy: &mut StateCopy, position: u32) -> Result<Next, Stop> {
-        whole(lane.cpu::<Single>(copy, copy), position).end
+        run_solo(lane.cpu::<Single>(copy, copy), position).end
     }
 
     #[inline]
@@ -214,7 +214,7 @@ impl Dispatcher for Portable {
                 (Ok(Next::Block(to_a)), Ok(Next::Block(to_b))) if to_a == to_b => {
                     positions = [to_a, black_box(to_b)];
                 }
-                _ if !lie_apart(&a.ground(), &b.ground(), apart) => {
+                _ if !lie_apart(&a.addresses(), &b.addresses(), apart) => {
                     return Err(Trap::Base.into());
                 }
                 _ => return agree(next_a, next_b, Trap::ControlFlow),

@@ -5,7 +5,7 @@
 //! Which lane's parts an instruction works on, a matter of base pointers elsewhere, is a number here.
 
 use super::agree::agree;
-use super::dispatch::{Dispatcher, Ground, NOWHERE, lie_apart};
+use super::dispatch::{Dispatcher, LaneAddresses, NOWHERE, lie_apart};
 use super::portable::Course;
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
@@ -185,9 +185,9 @@ fn block<R: Role>(
 }
 
 /// Whether the lanes' parts lie as far apart as they should, as their wires go.
-fn grounds(lanes: &mut [Lane; 2], copies: &[StateCopy; 2], held: &Held) -> [Ground; 2] {
-    let a = wired::<First>(lanes, copies, 0, held).ground();
-    let b = wired::<Second>(lanes, copies, 1, held).ground();
+fn addresses(lanes: &mut [Lane; 2], copies: &[StateCopy; 2], held: &Held) -> [LaneAddresses; 2] {
+    let a = wired::<First>(lanes, copies, 0, held).addresses();
+    let b = wired::<Second>(lanes, copies, 1, held).addresses();
     [a, b]
 }
 
@@ -252,7 +252,7 @@ fn after_block(lanes: &mut [Lane; 2], copies: &mut [StateCopy; 2], held: &mut He
             Ok(None)
         }
         [next_a, next_b] => {
-            let [a, b] = grounds(lanes, copies, held);
+            let [a, b] = addresses(lanes, copies, held);
             if !lie_apart(&a, &b, &held.apart) && keeps(Check::Bases) {
                 return Err(Trap::Base.into());
             }

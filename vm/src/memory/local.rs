@@ -108,6 +108,12 @@ impl LocalMemory {
         arena
     }
 
+    /// The number of these words.
+    pub(crate) fn taken(&self) -> u64 {
+        self.touch_bounds();
+        self.top.saturating_sub(self.arena) as u64
+    }
+
     /// The fixed area and what the arena holds.
     pub(crate) fn used(&self) -> &[u64] {
         &self.words[..self.top.min(self.words.len())]

@@ -107,14 +107,14 @@ impl<M: Mode> Process<M> {
 mod tests {
     use super::*;
     use crate::codec::timer::{Order, Setting};
-    use crate::process::Lockstep;
+    use crate::process::Hardened;
     use crate::process::tests::{options, program};
 
     /// What a message that sent one frame left to be handed over.
     fn append(frames: &[u8], record: &[u8]) -> (Result<(), Failure>, Batch) {
         let mut options = options();
         options.records = true;
-        let mut process = Process::<Lockstep>::start(&program(), &options).expect("it starts");
+        let mut process = Process::<Hardened>::start(&program(), &options).expect("it starts");
         let before = process.sent().wrapping_sub(1);
         process.out.frames.extend(frames);
         process.out.record.extend(record);

@@ -20,7 +20,7 @@ use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};
 use crate::base::trap::{Trap, TrapKind};
 pub use crate::codec::input::Input;
 use crate::codec::{frame, params};
-pub use crate::gate::mode::{Lockstep, Mode, Plain, Portable, Sequential};
+pub use crate::gate::mode::{Hardened, Lockstep, Mode, Plain, Portable, Sequential};
 pub use crate::gate::repair::Damage;
 use crate::gate::{Emission, Gate, Outcome};
 use crate::lane::LaneParts;

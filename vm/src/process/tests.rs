@@ -110,7 +110,7 @@ fn what_changed_since_is_refused<M: Mode>() {
 #[test]
 fn what_changed_since_it_was_sealed_is_refused_in_every_mode() {
     what_changed_since_is_refused::<Plain>();
-    what_changed_since_is_refused::<Lockstep>();
+    what_changed_since_is_refused::<Hardened>();
 }
 
 #[test]
@@ -142,31 +142,31 @@ fn bytes_that_go_from_one_part_to_the_next_change_the_digest() {
 fn the_heartbeat_is_not_sealed() {
     let mut options = options().sealed();
     options.heartbeat = Some(Arc::default());
-    assert!(start::<Lockstep>(&options).is_ok());
+    assert!(start::<Hardened>(&options).is_ok());
 }
 
 #[test]
 fn options_that_no_host_sealed_are_taken_as_they_are() {
-    let mut process = start::<Lockstep>(&options()).expect("it starts");
+    let mut process = start::<Hardened>(&options()).expect("it starts");
     let snapshot = process.snapshot().expect("its copies are equal");
-    assert!(recover::<Lockstep>(&options(), &snapshot).is_ok());
+    assert!(recover::<Hardened>(&options(), &snapshot).is_ok());
 }
 
 /// Key and seed are of the state: a recovery has them from the snapshot, each copy its own.
 #[test]
 fn a_snapshot_goes_on_under_other_options_with_its_own_key_and_seed() {
-    let words = |mut process: Process<Lockstep>| {
+    let words = |mut process: Process<Hardened>| {
         let copies = process.copies();
         copies.into_iter().map(<[u64]>::to_vec).collect::<Vec<_>>()
     };
-    let before = start::<Lockstep>(&options().sealed()).expect("it starts");
-    let snapshot = snapshot::<Lockstep>(&options().sealed());
+    let before = start::<Hardened>(&options().sealed()).expect("it starts");
+    let snapshot = snapshot::<Hardened>(&options().sealed());
     let mut other = options();
     other.params[0].1 = Value::Int(4);
     other.hash_key = [1, 2];
     other.random_seed = 3;
     let other = other.sealed();
-    let after = recover::<Lockstep>(&other, &snapshot).expect("it goes on");
+    let after = recover::<Hardened>(&other, &snapshot).expect("it goes on");
     assert_eq!(words(after), words(before));
 }
 
@@ -177,7 +177,7 @@ fn fail<M: Mode>(code: ErrorCode) -> Failure {
 
 #[test]
 fn a_new_kind_of_trap_is_reported_as_a_released_one_and_named_exactly() {
-    let mut process = Process::<Lockstep>::start(&program(), &options()).expect("it starts");
+    let mut process = Process::<Hardened>::start(&program(), &options()).expect("it starts");
     assert_eq!(process.trap(), None);
     let failure = process.fail(TrapKind::Sample.into());
     assert_eq!(failure, Failure::Trap(Trap::Heap));
@@ -188,10 +188,10 @@ fn a_new_kind_of_trap_is_reported_as_a_released_one_and_named_exactly() {
 #[test]
 fn an_error_that_the_code_cannot_raise_is_a_trap() {
     let trap = Failure::Trap(Trap::Error);
-    assert_eq!(fail::<Lockstep>(ErrorCode::BadBound), trap);
-    assert_eq!(fail::<Lockstep>(ErrorCode::DivisionByZero), trap);
+    assert_eq!(fail::<Hardened>(ErrorCode::BadBound), trap);
+    assert_eq!(fail::<Hardened>(ErrorCode::DivisionByZero), trap);
     assert!(matches!(
-        fail::<Lockstep>(ErrorCode::OutOfMemory),
+        fail::<Hardened>(ErrorCode::OutOfMemory),
         Failure::Error(_)
     ));
     assert!(matches!(

@@ -119,7 +119,7 @@ fn of_string(base: &Value, name: &str, arguments: &[Value]) -> Result {
             Value::option(bytes.chunks(2).map(byte).collect::<Option<_>>().map(Bytes))
         }
         ("counted", [marker]) => {
-            let marker = u8::try_from(marker.int()).or(Err(ErrorCode::DoesNotFit))?;
+            let marker = u8::try_from(marker.int()).or(Err(DoesNotFit))?;
             let length = format!("{}\r\n", bytes.len());
             Value::Bytes(
                 [&[marker], length.as_bytes(), bytes, b"\r\n"]
@@ -134,7 +134,7 @@ fn of_string(base: &Value, name: &str, arguments: &[Value]) -> Result {
             _ => Value::Int(-1),
         },
         ("counted_at", [at]) => {
-            Value::Bytes(bytes[counted(bytes, at.int()).ok_or(ErrorCode::BadArgument)?].into())
+            Value::Bytes(bytes[counted(bytes, at.int()).ok_or(BadArgument)?].into())
         }
         ("to_hex", []) => Value::text(String::from_iter(bytes.iter().map(|b| format!("{b:02x}")))),
         ("to_bytes", []) => Bytes(bytes.into()),

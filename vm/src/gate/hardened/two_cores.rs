@@ -13,7 +13,7 @@ use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
 use crate::gate::agree::agree;
-use crate::gate::dispatch::{Dispatcher, agree_as_a_whole, alone};
+use crate::gate::dispatch::{Dispatcher, agree_on_runs, alone};
 use crate::gate::{Emission, Outcome, append_with_crc, record};
 use crate::lane::Lane;
 use crate::lane::choice::{handler, next_handler};
@@ -30,16 +30,16 @@ struct Side<'s> {
     own: &'s StateCopy,
     other: &'s StateCopy,
     /// Sums up the blocks that the lane has run, and the errors that it has met.
-    way: u64,
+    path: u64,
 }
 
-/// Whether a handler ran, and the lane's way.
+/// Whether a handler ran, and the lane's path.
 type Run = (Result<bool, Stop>, u64);
 
 impl Side<'_> {
     /// The lane has the role `First`, which differs from `Second` only in what fault injection calls it.
     fn run(mut self, input: &Input) -> Run {
-        (self.handle(black_box(input)), self.way)
+        (self.handle(black_box(input)), self.path)
     }
 
     fn handle(&mut self, input: &Input) -> Result<bool, Stop> {
@@ -90,12 +90,12 @@ impl Side<'_> {
         let mut start = region.start.0;
         loop {
             self.lane.begin_region();
-            let whole = alone(self.lane.cpu::<First>(self.own, self.other), start);
-            self.way = signature::step(self.way, whole.way);
-            match whole.end {
+            let run = alone(self.lane.cpu::<First>(self.own, self.other), start);
+            self.path = signature::step(self.path, run.path);
+            match run.end {
                 Err(stop) if stop.is_error() => {
                     let position = self.lane.work.error_place.position;
-                    self.way = signature::step(self.way, u64::from(position) << 32 | stop.word());
+                    self.path = signature::step(self.path, u64::from(position) << 32 | stop.word());
                     start = self.lane.undo_failed_attempt()?.ok_or(stop)?;
                 }
                 end => return end.map(drop),
@@ -139,7 +139,7 @@ pub(super) fn run_region(
         || alone(lane_a.cpu::<First>(copy_a, copy_b), start_a),
         || alone(lane_b.cpu::<Second>(copy_b, copy_a), start_b),
     );
-    agree_as_a_whole(a, b, apart)
+    agree_on_runs(a, b, apart)
 }
 
 impl<D: Dispatcher> HardenedGate<D> {
@@ -154,7 +154,7 @@ impl<D: Dispatcher> HardenedGate<D> {
             lane,
             own,
             other,
-            way: 0,
+            path: 0,
         };
         let (a, b) = (side(a, copy_a, copy_b), side(b, copy_b, copy_a));
         let (a, b) = on_each(|| a.run(input), || b.run(input));

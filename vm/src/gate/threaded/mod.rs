@@ -48,7 +48,7 @@ mod quick;
 mod turn;
 
 use super::agree::agree;
-use super::dispatch::{Dispatcher, Whole, lie_apart};
+use super::dispatch::{Dispatcher, SoloRun, lie_apart};
 use crate::base::barrier::{black_box, by_branch};
 use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Stop};
@@ -302,13 +302,13 @@ unsafe fn run<L: Turn>(machine: *mut (), entry: Entry) {
 pub enum Threaded {}
 
 /// Runs a lane alone, from `position` to the end of its region.
-fn whole<R: Role>(cpu: Cpu<R>, position: u32) -> Whole
+fn run_solo<R: Role>(cpu: Cpu<R>, position: u32) -> SoloRun
 where
     Alone<R>: Turn<Role = R>,
 {
     let mut solo = Solo {
         cpu,
-        way: 0,
+        path: 0,
         end: NO_END,
     };
     match Entry::new(&mut solo.cpu, position, NOWHERE) {
@@ -316,23 +316,23 @@ where
         Some(entry) => unsafe { run::<Alone<R>>((&raw mut solo).cast(), entry) },
         None => solo.end = Err(Trap::Code.into()),
     }
-    Whole {
+    SoloRun {
         end: solo.end,
-        way: solo.way,
-        ground: solo.cpu.ground(),
+        path: solo.path,
+        addresses: solo.cpu.addresses(),
     }
 }
 
-/// [`whole`] for one of two lanes.
+/// [`run_solo`] for one of two lanes.
 #[inline(never)]
-pub(super) fn alone(cpu: Cpu<Paired>, position: u32) -> Whole {
-    whole(cpu, position)
+pub(super) fn alone(cpu: Cpu<Paired>, position: u32) -> SoloRun {
+    run_solo(cpu, position)
 }
 
 impl Dispatcher for Threaded {
     #[inline(never)]
     fn plain(lane: &mut Lane, copy: &mut StateCopy, position: u32) -> Result<Next, Stop> {
-        whole(lane.cpu::<Single>(copy, copy), position).end
+        run_solo(lane.cpu::<Single>(copy, copy), position).end
     }
 
     #[inline(never)]
@@ -355,7 +355,7 @@ impl Dispatcher for Threaded {
             None => pair.ends[0] = Err(Trap::Code.into()),
         }
         let [end_a, end_b] = pair.ends;
-        if !lie_apart(&pair.ahead.ground(), &pair.behind.ground(), apart) {
+        if !lie_apart(&pair.ahead.addresses(), &pair.behind.addresses(), apart) {
             return Err(Trap::Base.into());
         }
         agree(end_a, end_b, Trap::ControlFlow)

@@ -12,8 +12,8 @@ use std::marker::PhantomData;
 /// A lane that runs without waiting for another.
 pub(super) struct Solo<'m, R: Role> {
     pub(super) cpu: Cpu<'m, R>,
-    /// What sums up the blocks on the way.
-    pub(super) way: u64,
+    /// The signature of the blocks that it ran.
+    pub(super) path: u64,
     pub(super) end: Result<Next, Stop>,
 }
 
@@ -131,7 +131,7 @@ macro_rules! alone {
                 let solo = unsafe { &mut *machine.cast::<Solo<$role>>() };
                 if <$role>::HARDENED {
                     let hop = u64::from(to) << 32 | places >> 32;
-                    solo.way = signature::step(solo.way, hop);
+                    solo.path = signature::step(solo.path, hop);
                 }
                 Entry::new(&mut solo.cpu, to, NOWHERE).or_else(|| {
                     solo.end = Err(Trap::Code.into());
@@ -183,7 +183,7 @@ alone! {
         }
     }
     Paired paired {
-        /// A jump stays in the lane, and what follows is behind `ip`; the lane's way is summed up.
+        /// A jump stays in the lane, and what follows is behind `ip`; the lane's path is summed up.
         #[inline(always)]
         unsafe fn branch(
             machine: *mut (),
@@ -207,7 +207,7 @@ alone! {
                 None => (ip.wrapping_add(2), code.position(ip).wrapping_add(2)),
             };
             let hop = u64::from(to) << 32 | places >> 32;
-            solo.way = signature::step(solo.way, hop);
+            solo.path = signature::step(solo.path, hop);
             Some(Entry {
                 ip: place,
                 registers,

@@ -24,7 +24,7 @@ pub(super) fn remaining<R: Role>(
     [which, ..]: Words,
 ) -> Result<u64, Stop> {
     touch(&memory.work.fuel);
-    let taken = memory.work.local.arena().len() as u64;
+    let taken = memory.work.local.taken();
     match which {
         // `on upgrade` has more than an `int` can hold.
         0 => Ok(memory.work.fuel.min(i64::MAX as u64)),
