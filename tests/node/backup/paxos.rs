@@ -37,7 +37,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
     cluster.expect(
         "backup none --wait 100ms",
         6,
-        "n2: no leader with a majority",
+        "n1: no leader with a majority",
     );
     assert!(!cluster.folder.join("none").exists());
     cluster.expect("backup forced --wait 100ms --force", 0, "may be missing");
