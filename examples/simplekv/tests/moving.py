@@ -46,13 +46,21 @@ def round_trip(first, second, nodes, keys):
 
 def losses(source, node):
     client = source.client()
-    for command in ["FLUSHALL", "SETRANGE long 9000000 x", "PFADD visitors a", "XADD jobs MAXLEN 0 7-7 a b", "XGROUP CREATE jobs workers 0"]:
+    for command in ["FLUSHALL", "SETRANGE long 9000000 x", "PFADD guests a", "XADD jobs MAXLEN 0 7-7 a b", "XGROUP CREATE jobs workers 0"]:
         client.execute_command(*command.split())
     assert run("import", source, node)[0] == run("export", source, node, "--replace")[0] == 2
     assert node.client().dbsize() > 3
     code, output = run("import", source, node, "--replace")
     assert code == 1 and all(word in output for word in ['"long"', "8 MiB", "HyperLogLog", "consumer groups", "verified 2 keys"]), output
     assert node.call(b"XADD jobs 7-* a b") == b"$3\r\n7-8\r\n"
+
+
+def conflict(first, second, node):
+    for value, source in enumerate([first, second]):
+        source.client().flushall()
+        source.client().mset({"same": 1, "other": value})
+    code, output = run("import", first, node, "--replace", "--from", second.address)
+    assert code == 1 and '"other" of database 0 differs' in output and "verified 1 key" in output, output
 
 
 def main():
@@ -64,6 +72,7 @@ def main():
         wait_until_serving(nodes)
         round_trip(first, second, nodes, options.keys)
         losses(first, nodes[0])
+        conflict(first, second, nodes[0])
         assert not failures(nodes), failures(nodes)
     verdict(True, f"{options.keys:,} keys have come back as they were")
 

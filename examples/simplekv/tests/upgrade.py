@@ -68,7 +68,9 @@ def check(writers):
     values |= dict.fromkeys(MANY, "1")
 
     def is_complete(client):
-        if not all(elements <= set(found) for found in (client.hkeys("hash"), client.zrange("sorted", 0, -1), client.lrange("list", 0, -1))):
+        if not all(
+            elements <= set(found) for found in (client.hkeys("hash"), client.zrange("sorted", 0, -1), client.lrange("list", 0, -1))
+        ):
             return False
         return int(client.get("counter") or 0) >= increments and client.mget(list(values)) == list(values.values())
 

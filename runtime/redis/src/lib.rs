@@ -13,7 +13,7 @@ use pasc_console::exit::Failed;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count, is_terminal, say};
 use redis::{Value, cmd};
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 /// Without a terminal, progress is a line this often.
@@ -47,6 +47,7 @@ pub fn copy(sources: &mut [Server], target: &mut Server, replace: bool) -> Resul
         sources,
         target,
         "copying",
+        false,
         |database, source, target, names| {
             let keys = read::describe(source, names)?;
             let losses = write::copy(source, target, &keys)?;
@@ -67,17 +68,18 @@ pub fn copy(sources: &mut [Server], target: &mut Server, replace: bool) -> Resul
         sources,
         target,
         "verifying",
+        true,
         |database, source, target, names| {
             let mut names = names.to_vec();
             names.retain(|name| !skipped.contains(&(database, name.clone())));
-            let differing = compare::differing(source, target, &names)?;
-            outcome.verified += names.len() - differing.len();
-            differing
-                .iter()
-                .for_each(|name| outcome.differ(database, name));
+            for name in compare::differing(source, target, &names)? {
+                outcome.differ(database, &name);
+                skipped.insert((database, name.to_vec()));
+            }
             Ok(())
         },
     )?;
+    outcome.verified = seen.difference(&skipped).count();
     target.read_info()?;
     for database in target.databases("keys").into_keys() {
         target.select(database)?;
@@ -97,6 +99,9 @@ fn check(sources: &mut [Server], target: &mut Server, replace: bool) -> Result<(
     let refuse = |server: &Server, why: &str| Err(Failed::usage(format!("{} {why}", server.name)));
     let given = BTreeSet::from_iter(sources.iter().map(|it| &it.name)).len();
     for source in sources {
+        // A missing permission should show before the target is emptied.
+        source.date_ms()?;
+        source.ask::<Value>(cmd("SCAN").arg(0))?;
         let needed = holders(source)?;
         if given < needed {
             return refuse(
@@ -175,11 +180,12 @@ fn name_other_losses(source: &mut Server, outcome: &mut Outcome) -> Result<(), F
     Ok(())
 }
 
-/// Visits each key of the sources once, with its database selected on both sides. Returns all of them.
+/// Visits each key once, or once in each source that has it, with its database selected on both sides. Returns all of them.
 fn each_batch(
     sources: &mut [Server],
     target: &mut Server,
     activity: &str,
+    in_each_source: bool,
     mut visit: impl FnMut(u32, &mut Server, &mut Server, &[Vec<u8>]) -> Result<(), Failed>,
 ) -> Result<HashSet<(u32, Vec<u8>)>, Failed> {
     sources.iter_mut().try_for_each(Server::read_info)?;
@@ -188,8 +194,8 @@ fn each_batch(
         .flat_map(|it| it.databases("keys").into_values())
         .sum();
     let (progress, mut logged, mut done) = (Shared::new(), Instant::now(), 0);
-    let mut seen = HashSet::new();
-    for source in sources {
+    let mut seen = HashMap::new();
+    for (index, source) in sources.iter_mut().enumerate() {
         for database in source.databases("keys").into_keys() {
             if !source.select(database)? || !target.select(database)? {
                 return Err(Failed::io(format!(
@@ -198,7 +204,10 @@ fn each_batch(
             }
             source.scan(|source, mut names| {
                 done += names.len();
-                names.retain(|name| seen.insert((database, name.clone())));
+                names.retain(|name| {
+                    let previous = seen.insert((database, name.clone()), index);
+                    previous.is_none_or(|other| in_each_source && other != index)
+                });
                 visit(database, source, target, &names)?;
                 let line = format!(
                     "{activity}: {} % of {}",
@@ -214,7 +223,7 @@ fn each_batch(
             })?;
         }
     }
-    Ok(seen)
+    Ok(seen.into_keys().collect())
 }
 
 fn shown(database: u32, name: &[u8]) -> String {

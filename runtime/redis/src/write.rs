@@ -123,8 +123,10 @@ impl Writer<'_> {
         last_entry: Option<Vec<u8>>,
     ) -> Result<(), Failed> {
         let mut last = last_entry.clone();
-        if let [reply @ Value::Array(_)] =
-            &source.ask_all([cmd("XINFO").arg("STREAM").arg(&key.name).clone()])?[..]
+        // SimpleKV has no XINFO, and its error quotes the key, which may not be text.
+        if !source.is_simplekv()
+            && let [reply @ Value::Array(_)] =
+                &source.ask_all([cmd("XINFO").arg("STREAM").arg(&key.name).clone()])?[..]
         {
             let mut info: HashMap<String, Value> = source.parse(reply.clone())?;
             last = info

@@ -149,7 +149,7 @@ fn words_after<'t>(text: &'t str, before: &str) -> BTreeSet<&'t str> {
 #[test]
 fn the_generator_uses_every_construct_and_method() {
     let (mut texts, mut words) = (String::new(), BTreeSet::new());
-    let cases = (0..300).map(|seed| generate(seed, false));
+    let cases = (0..1000).map(|seed| generate(seed, false));
     for (number, text) in cases.flat_map(|case| [case.main, case.lib]).enumerate() {
         if number < 60 {
             let tree = format!(
