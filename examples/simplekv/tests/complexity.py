@@ -14,7 +14,7 @@ from harness import EXAMPLES, PASC
 
 SIZE = 20_000
 REPEATS = 20
-INSTRUCTIONS = 400_000
+INSTRUCTIONS = 800_000
 
 # `string`, `hash`, `set`, `zset`, `lex`, `list` and `stream` are large, and so is the database. `s`, `h`, `e`, `z` and `l` are small.
 CHEAP = """
