@@ -18,7 +18,7 @@ from harness import EXAMPLES, ROOT, argument_parser, free_ports, isolate, new_di
 from harness.sandbox import process_group
 from harness.simplekv import Redis, cluster
 
-DEADLINE_SECONDS = 900
+DEADLINE_SECONDS = 300
 
 PROGRAMS = EXAMPLES / "simplekv/tests/queues"
 TOOLS = ROOT / "target/tools/queues"
@@ -41,6 +41,7 @@ COMMANDS |= WITH_DEFAULTS
 
 def run(name, uses_redis):
     quorums = [] if name in WITH_DEFAULTS else ["params.reads=2", "params.writes=2"]
+    deadline = DEADLINE_SECONDS * (3 if name in WITH_DEFAULTS else 1)
     stores = [Redis("--appendonly", "yes", "--appendfsync", "no")] if uses_redis else cluster(quorums)
     folder, first = new_directory(name), free_ports()
     for n in range(3):
@@ -50,13 +51,13 @@ def run(name, uses_redis):
     environment = os.environ | {"NODE_PATH": str(TOOLS / "node_modules"), "PYTHONPATH": str(ROOT / "tests")}
     with serving(stores), process_group(command, cwd=folder, env=environment) as process:
         halfway = folder / "halfway"
-        wait_for("half of the work", lambda: halfway.exists() or process.poll() is not None, DEADLINE_SECONDS)
+        wait_for("half of the work", lambda: halfway.exists() or process.poll() is not None, deadline)
         if halfway.exists():
             stores[0].wait().kill()
             if uses_redis:
                 stores[0].start().wait()
             (folder / "killed").touch()
-        wait_for("the rest of the work", lambda: process.poll() is not None, DEADLINE_SECONDS)
+        wait_for("the rest of the work", lambda: process.poll() is not None, deadline)
         assert process.returncode == 0, f"the program has exited with {process.returncode}"
         assert all(store.process.poll() is None for store in stores if store.process), "a node has exited by itself"
 
