@@ -33,7 +33,10 @@ class Client:
         line = self.stream.readline()
         if not line.endswith("\n"):
             raise ConnectionError("the service has ended")
-        return None if "outcome of the call is unknown" in line else json.loads(line)["Ok"]["Balance"]["amount"]
+        if "outcome of the call is unknown" in line:
+            return None
+        assert "Ok" in json.loads(line), line
+        return json.loads(line)["Ok"]["Balance"]["amount"]
 
     def deposit(self, account, amount):
         self.send("Deposit", account=account, amount=amount)
