@@ -365,14 +365,15 @@ impl Log {
         epochs.get(index).copied()
     }
 
-    /// The epoch that each of these processes has reached, or 0 if the log does not tell.
-    pub(crate) fn epochs(&self, processes: &[String]) -> Vec<u64> {
+    /// The epoch that each of these processes had reached after the batch `last`, or 0 if the log does not tell.
+    pub(crate) fn epochs(&self, processes: &[String], last: u64) -> Vec<u64> {
         let mut reached = BTreeMap::<&String, u64>::new();
         for segment in &self.segments {
             let addresses = &segment.header.processes;
             reached.retain(|address, _| addresses.contains(address));
             reached.extend(addresses.iter().zip(segment.epochs.iter().copied()));
-            for (of, entry) in segment.batches().flat_map(|batch| batch.entries()) {
+            let batches = segment.batches().filter(|batch| batch.number <= last);
+            for (of, entry) in batches.flat_map(|batch| batch.entries()) {
                 reached.extend(addresses.get(of).zip(entry.epoch()));
             }
         }

@@ -94,10 +94,11 @@ impl<D: Disk> Store<D> {
         };
         let name = name(header.file);
         let failed = |error| Unusable::Io(name.clone(), error);
-        let epochs = log.epochs(&header.processes);
+        let epochs = log.epochs(&header.processes, last);
         let stored = Stored {
             header: header.clone(),
-            epochs,
+            // The later batches are repeated in this file, so the earlier files need not have them.
+            epochs: log.epochs(&header.processes, synced),
         };
         let mut bytes = stored.to_bytes().map_err(failed)?;
         let mut repeated = synced;
@@ -129,7 +130,7 @@ impl<D: Disk> Store<D> {
             disk,
             connections: header.connections.iter().copied().collect(),
             header: Guarded::new("the header of the log", header),
-            epochs: Guarded::new("an epoch in the log", stored.epochs),
+            epochs: Guarded::new("an epoch in the log", epochs),
             last,
             before: !last,
             length: bytes.len() as u64,

@@ -484,3 +484,16 @@ fn the_log_stays_if_a_snapshot_was_not_really_replaced() {
     assert!(rewrite(&disk, &[], before).is_err());
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
 }
+
+#[test]
+fn a_log_is_compacted_right_after_a_start_that_repeats_a_batch() {
+    let (origin, disk, answered) = used();
+    let mut host = Host::start(&disk, &origin).unwrap();
+    // The host dies between writing a batch and marking it.
+    let mark = disk.read(MARK).unwrap();
+    host.add(&origin).unwrap();
+    disk.replace(MARK, &mark).unwrap();
+    let file = Host::start(&disk, &origin).unwrap().store.file();
+    compact(&disk, std::slice::from_ref(&origin), file).unwrap();
+    assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered + 1);
+}
