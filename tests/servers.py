@@ -37,6 +37,7 @@ SHORT = {
     ],
     "moving": [
         f"{SIMPLEKV}/moving.py --keys 2000",
+        f"{SIMPLEKV}/order.py --rounds 3 --fields 3000 --set params.max_edit_bytes=500000",
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services.py counter growth"],
@@ -80,6 +81,7 @@ LONG = {
         f"{SIMPLEKV}/chaos.py --seconds 30 --majority",
         f"{SIMPLEKV}/resize.py",
         f"{SIMPLEKV}/moving.py",
+        f"{SIMPLEKV}/order.py",
         f"{SIMPLEKV}/sizes.py",
         f"{SIMPLEKV}/sizes.py --set limits.temporary_words=16777216 --set limits.instructions=500000000",
         f"{SIMPLEKV}/large.py --elements 10000",

@@ -50,6 +50,7 @@ fn clusters_keep_serving_while_faults_last() {
         "simplekv/bad-day",
         "simplekv/sim-majority",
         "simplekv/sim-large",
+        "simplekv/sim-links",
         "simplekv/sim-busy",
     ] {
         let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "4"]);

@@ -20,6 +20,7 @@ for n = tonumber(ARGV[1]), ARGV[2] - 1 do
         elseif kind == 4 then redis.call('XADD', key, n .. '-' .. i, 'a', i, 'a', '')
         else redis.call('SET', key, ('x'):rep(n % 100)) end
     end
+    if n % 30 == 14 then redis.call('XDEL', key, n .. '-2') end
     if n % 13 == 0 then redis.call('PEXPIREAT', key, 4000000000000 + n) end
 end"""
 DEADLINES = "local sum = 0 for _, key in ipairs(redis.call('KEYS', '*')) do sum = sum + redis.call('PEXPIRETIME', key) % 1e9 end return sum"
@@ -42,6 +43,7 @@ def round_trip(first, second, nodes, keys):
         wait_for("all nodes to have all keys", lambda: len({node.call(b"INFO keyspace") for node in nodes}) == 1)
     assert first.call(b"DEBUG DIGEST") == second.call(b"DEBUG DIGEST") and first.call(b"DEBUG DIGEST").startswith(b"+")
     assert first.client().eval(DEADLINES, 0) == second.client().eval(DEADLINES, 0)
+    assert second.client().execute_command("XADD", b"key\0\xff\r\n44", "44-*", "a", "b") == "44-3", "a stream has lost its last ID"
 
 
 def losses(source, node):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares one node of SimpleKV with redis-server.
 
-    versus.py speed     redis-benchmark, both in memory only
+    versus.py speed     redis-benchmark, both in memory only; also three nodes, through the first
     versus.py scripts   a rate limiter without pipelining, and the time of a script by its number of calls
     versus.py memory    10,000,000 keys of 16 bytes with values of 64 bytes
     versus.py faults    1,000 flipped bits, while both sync every write to disk
@@ -13,29 +13,36 @@ import itertools
 import statistics
 import subprocess
 
-from harness import argument_parser, heading, isolate, row, serving, verdict
+from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for
 from harness.faults import OUTCOMES, flip_bits
-from harness.simplekv import Redis, SimpleKv
+from harness.simplekv import Redis, SimpleKv, cluster, wait_until_serving
 
 # RPOP takes what LPUSH has added.
 COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "RPOP", "ZADD"]
 # The number of requests for each pipeline length
-PIPELINES = {1: 20_000, 16: 50_000}
+PIPELINES = {1: 50_000, 16: 300_000}
 
 
 def speed(options):
     rates = collections.defaultdict(list)
     keys = ["-r", str(options.keys)] if options.keys else []
-    with serving([SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]) as servers:
-        ports = [server.port for server in servers]
-        for _, pipeline, name, port in itertools.product(range(options.rounds), PIPELINES, COMMANDS, ports):
-            command = f"redis-benchmark --csv -p {port} -t {name} -P {pipeline} -n {PIPELINES[pipeline]}".split()
-            (result,) = csv.DictReader(subprocess.check_output(command + keys, text=True).splitlines())
-            rates[name, pipeline, port].append(float(result["rps"]))
-    heading("command", "pipeline", "SimpleKV, per second", "plain", "Redis", "SimpleKV to Redis")
-    for pipeline, name in itertools.product(PIPELINES, COMMANDS):
-        medians = [round(statistics.median(rates[name, pipeline, port])) for port in ports]
-        row(name, pipeline, *medians, f"{medians[0] / medians[2]:.2f}")
+    singles = [SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]
+    with serving(singles), serving(cluster(["durability=none"])) as nodes:
+        for _, pipeline, name in itertools.product(range(options.rounds), PIPELINES, COMMANDS):
+            wait_until_serving(nodes)
+            for number, server in enumerate([*singles, nodes[0]]):
+                command = f"redis-benchmark --csv -p {server.port} -t {name} -P {pipeline} -n {PIPELINES[pipeline]}".split()
+                (result,) = csv.DictReader(subprocess.check_output(command + keys, text=True).splitlines())
+                rates[name, pipeline, number].append(float(result["rps"]))
+            # The other nodes must not be at work during the next measurement.
+            mark = str(nodes[0].client().incr("mark"))
+            wait_for("all nodes to have all writes", lambda mark=mark: all(node.client().get("mark") == mark for node in nodes))
+    heading("command", "pipeline", "SimpleKV, per second", "plain", "Redis", "three nodes", "SimpleKV to Redis")
+    for pipeline in PIPELINES:
+        table = {name: [statistics.median(rates[name, pipeline, number]) for number in range(4)] for name in COMMANDS}
+        table["geometric mean"] = [statistics.geometric_mean(column) for column in zip(*table.values(), strict=True)]
+        for name, medians in table.items():
+            row(name, pipeline, *map(round, medians), f"{medians[0] / medians[2]:.2f}")
 
 
 LIMITER = """
