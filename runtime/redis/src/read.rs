@@ -3,6 +3,7 @@
 use crate::server::Server;
 use pasc_console::exit::Failed;
 use redis::{Cmd, Value, cmd};
+use std::collections::HashMap;
 
 /// The most elements in one request. A page starts small, and grows as long as it stays below `PAGE_BYTES`.
 const PAGE_ELEMENTS: [usize; 2] = [16, 1000];
@@ -216,4 +217,49 @@ pub(crate) fn pages(
         visit(pages)?;
     }
     Ok(())
+}
+
+/// What a stream has besides its entries.
+pub(crate) struct Stream {
+    /// `None` if it never had an entry, or the server does not tell.
+    pub(crate) last_id: Option<Vec<u8>>,
+    pub(crate) has_groups: bool,
+}
+
+/// The streams among the keys, each with its index.
+pub(crate) fn streams(server: &mut Server, keys: &[Key]) -> Result<Vec<(usize, Stream)>, Failed> {
+    let indices =
+        Vec::from_iter((0..keys.len()).filter(|&it| keys[it].kind() == Some(Kind::Stream)));
+    let (name, topic) = match server.is_simplekv() {
+        true => ("INFO", "last-id"),
+        false => ("XINFO", "STREAM"),
+    };
+    let replies = server.ask_all(
+        indices
+            .iter()
+            .map(|&it| cmd(name).arg(topic).arg(&keys[it].name).clone()),
+    )?;
+    let describe = |(index, reply)| {
+        let (last_id, has_groups) = match reply {
+            Value::Array(_) => {
+                let mut info: HashMap<String, Value> = server.parse(reply)?;
+                let id = info.remove("last-generated-id").unwrap_or(Value::Nil);
+                (
+                    server.parse(id)?,
+                    info.get("groups") != Some(&Value::Int(0)),
+                )
+            }
+            Value::BulkString(id) => (Some(id), false),
+            _ => (None, false),
+        };
+        let last_id = last_id.filter(|id| stream_id(id) > Some(0));
+        Ok((
+            index,
+            Stream {
+                last_id,
+                has_groups,
+            },
+        ))
+    };
+    indices.into_iter().zip(replies).map(describe).collect()
 }

@@ -46,7 +46,15 @@ impl Server {
                 .set_write_timeout(Some(REPLY_TIMEOUT))
                 .map(|()| connection)
         };
-        let connection = connect().map_err(|error| Failed::file(&name, error))?;
+        let connection = connect().map_err(|error| {
+            match address.starts_with("rediss:") && error.is_timeout() {
+                true => Failed::file(
+                    &name,
+                    "no answer over TLS; if the server does not use TLS, write `redis://`",
+                ),
+                false => Failed::file(&name, error),
+            }
+        })?;
         let mut server = Server {
             name,
             connection,

@@ -1,9 +1,9 @@
 //! Copies keys with ordinary commands. A key that the target refuses is removed there, so no half of it stays.
 
-use crate::read::{self, Element, Key, Kind};
+use crate::read::{self, Element, Key, Kind, Stream};
 use crate::server::Server;
 use pasc_console::exit::Failed;
-use redis::{Cmd, Value, cmd};
+use redis::{Cmd, Value};
 use std::collections::{BTreeMap, HashMap};
 
 /// The longest string that SimpleKV takes.
@@ -69,10 +69,10 @@ pub(crate) fn copy(
         }
         writer.flush()
     })?;
+    for (index, stream) in read::streams(source, keys)? {
+        writer.finish_stream(index, &keys[index], stream, last_ids.remove(&index));
+    }
     for (index, key) in keys.iter().enumerate() {
-        if key.kind() == Some(Kind::Stream) {
-            writer.finish_stream(source, index, key, last_ids.remove(&index))?;
-        }
         if let Some(date) = key.expires {
             writer.add(index, key.command("PEXPIREAT").arg(date));
         }
@@ -117,34 +117,24 @@ impl Writer<'_> {
     /// A stream remembers its last ID even without that entry. Adding an entry and removing it again carries that over.
     fn finish_stream(
         &mut self,
-        source: &mut Server,
         index: usize,
         key: &Key,
+        stream: Stream,
         last_entry: Option<Vec<u8>>,
-    ) -> Result<(), Failed> {
-        let mut last = last_entry.clone();
-        // SimpleKV has no XINFO, and its error quotes the key, which may not be text.
-        if !source.is_simplekv()
-            && let [reply @ Value::Array(_)] =
-                &source.ask_all([cmd("XINFO").arg("STREAM").arg(&key.name).clone()])?[..]
-        {
-            let mut info: HashMap<String, Value> = source.parse(reply.clone())?;
-            last = info
-                .remove("last-generated-id")
-                .map(|id| source.parse(id))
-                .transpose()?;
-            if info.get("groups") != Some(&Value::Int(0)) {
-                self.losses
-                    .partial
-                    .push((index, "its entries are copied, but not its consumer groups"));
-            }
+    ) {
+        if stream.has_groups {
+            self.losses
+                .partial
+                .push((index, "its entries are copied, but not its consumer groups"));
         }
-        let last = last.filter(|id| id != b"0-0").unwrap_or(b"0-1".into());
+        let last = stream
+            .last_id
+            .or(last_entry.clone())
+            .unwrap_or(b"0-1".into());
         if Some(&last) != last_entry.as_ref() {
             self.add(index, key.command("XADD").arg((&last, "", "")));
             self.add(index, key.command("XDEL").arg(&last));
         }
-        Ok(())
     }
 
     fn flush(&mut self) -> Result<(), Failed> {
@@ -153,7 +143,10 @@ impl Writer<'_> {
             let Value::ServerError(error) = reply else {
                 continue;
             };
-            let details = error.details().unwrap_or_default().escape_debug();
+            let details = error
+                .details()
+                .unwrap_or_default()
+                .replace(char::is_control, " ");
             // Other errors, such as a full memory, would hit all further keys too.
             match error.code() {
                 "ERR" | "WRONGTYPE" => self.give_up(index, &format!("the target says: {details}")),
