@@ -65,3 +65,15 @@ pub(crate) fn by_branch(number: u32) -> u32 {
 pub(crate) fn keep_loop() {
     std::sync::atomic::compiler_fence(std::sync::atomic::Ordering::SeqCst);
 }
+
+/// Asks the processor to bring a word into its cache. The index may be out of range.
+#[inline(always)]
+#[cfg_attr(not(pasc_threaded), expect(unused_variables, reason = "only a hint"))]
+pub(crate) fn prefetch(words: &[u64], index: u64) {
+    // SAFETY: a prefetch never faults and changes nothing, whatever its address.
+    #[cfg(pasc_threaded)]
+    unsafe {
+        use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
+        _mm_prefetch::<_MM_HINT_T0>(words.as_ptr().wrapping_add(index as usize).cast());
+    }
+}

@@ -135,27 +135,25 @@ impl CallStack {
         (base, arguments): (u8, u8),
         after: u32,
     ) -> Result<(), Stop> {
-        let (base, arguments) = (usize::from(base), usize::from(arguments));
-        let end = self.end.wrapping_add(base);
-        let Some(entry) = self.words.get_mut(self.end..end.wrapping_add(1)) else {
+        let count = usize::from(base);
+        let free = self.words.get_mut(self.end..).ok_or(Trap::Address)?;
+        let Some((saved, [mark, ..])) = free.split_at_mut_checked(count) else {
             return Err(Trap::Address.into());
         };
-        touch(&registers[..base]);
-        touch(&*entry);
-        copy_registers(entry, &registers[..base]);
-        if let Some(mark) = entry.last_mut() {
-            *mark = u64::from(after) | (base as u64) << 32;
-        }
+        touch(&registers[..count]);
+        touch(&*saved);
+        touch(mark);
+        *mark = u64::from(after) | u64::from(base) << 32;
         touch(&self.most);
-        self.end = end.wrapping_add(1);
+        self.end = self.end.wrapping_add(count + 1);
         self.depth = self.depth.wrapping_add(1);
         self.most = self.most.max(self.end);
+        copy_registers(saved, &registers[..count]);
+        // The verifier keeps the arguments within the registers.
         for index in 0..arguments {
-            let Some(argument) = registers.get(base + index) else {
-                return Err(Trap::Code.into());
-            };
+            let argument = &registers[usize::from(base.wrapping_add(index))];
             touch(argument);
-            registers[index] = opaque(*argument);
+            registers[usize::from(index)] = opaque(*argument);
         }
         Ok(())
     }

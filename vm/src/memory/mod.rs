@@ -26,7 +26,7 @@ pub use crate::program::abi::LANE;
 pub(crate) use role::Paired;
 pub(crate) use role::{First, Role, Second, Single, Survey};
 
-use crate::base::barrier::{keep_loop, opaque};
+use crate::base::barrier::{keep_loop, opaque, prefetch};
 use crate::base::check::Check;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{copy_words, fill_words};
@@ -132,6 +132,18 @@ impl<'m, R: Role> Memory<'m, R> {
             }
         }
         Ok(own)
+    }
+
+    /// Starts fetching a word that will soon be needed, in both copies, so that several cache misses overlap.
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, address: u64) {
+        if address & LANE != 0 {
+            return prefetch(&self.work.local.words, address ^ LANE);
+        }
+        prefetch(self.own, address);
+        if R::HARDENED {
+            prefetch(self.other, address);
+        }
     }
 
     /// Changes the word at an address: of the state in the log, of the lane at once.
@@ -337,6 +349,9 @@ impl<R: Role> Memory<'_, R> {
 /// What writing a word to the state costs in instructions: it is logged, compared and applied, and with a large
 /// state it is seldom in the processor's cache.
 const WRITE_FUEL: u64 = 8;
+
+/// The words in a line of the processor's cache.
+pub(crate) const LINE_WORDS: u64 = 8;
 
 /// How many words [`Memory::move_words`] takes at once.
 const RUN: usize = 32;

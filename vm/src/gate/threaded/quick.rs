@@ -70,7 +70,10 @@ impl<R: Role> Step<'_, '_, R> {
 
     #[inline(always)]
     pub(super) fn quick_list_len(self, word: Word) -> Option<()> {
-        let counts = self.context.memory.peek(self.get(word.b()))?;
+        let counts = match self.get(word.b()) {
+            0 => 0,
+            list => self.context.memory.peek(list)?,
+        };
         self.put(word, counts & 0xffff_ffff)
     }
 

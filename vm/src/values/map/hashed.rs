@@ -26,6 +26,8 @@ use crate::values::{self, bytes};
 pub(super) const SEGMENT: u64 = 512;
 /// How many entries a map may have before it gets a second bucket.
 const ONE_BUCKET: u64 = 8;
+/// The entries of a map with more buckets take over a megabyte, so most are not in the cache of a core.
+const CACHED_BUCKETS: u64 = 32_768;
 
 /// What it costs in instructions to find a key. Large maps are not in the processor's cache.
 const FIND_FUEL: u64 = 16;
@@ -375,6 +377,9 @@ fn grow(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop> {
     let block = memory.read(at(map, 2))?;
     let from = bucket_place(memory, map, block, buckets + 1, buckets & (mask >> 1))?;
     let to = bucket_place(memory, map, block, buckets + 1, buckets)?;
+    if buckets > CACHED_BUCKETS {
+        prefetch_chains(memory, map, block, buckets, buckets & (mask >> 1))?;
+    }
     touch(&memory.work.fuel);
     let fuel = memory.work.fuel;
     let mut chains = [0, 0];
@@ -395,6 +400,28 @@ fn grow(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop> {
     set_bucket(memory, from, chains[0])?;
     set_bucket(memory, to, chains[1])?;
     memory.write(map, pair(counts, buckets + 1))
+}
+
+/// Buckets split in order, so the chains of the next ones can be fetched: the nearer, the further along.
+#[inline(never)]
+fn prefetch_chains(
+    memory: &Memory<impl Role>,
+    map: u64,
+    block: u64,
+    buckets: u64,
+    current: u64,
+) -> Result<(), Stop> {
+    for (links, distance) in [9, 6, 3].into_iter().enumerate() {
+        let place = bucket_place(memory, map, block, buckets, current + distance)?;
+        let mut entry = low(memory.read(place.word)? >> place.shift);
+        for _ in 0..links {
+            if entry != 0 {
+                entry = low(memory.read(entry | space(map))?);
+            }
+        }
+        memory.prefetch(entry | space(map));
+    }
+    Ok(())
 }
 
 /// Makes the bucket array large enough for bucket number `buckets`.

@@ -17,7 +17,7 @@
 use super::entry::{MapType, first_entry, len, link_after, next_entry, nth_by_walking};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
-use crate::memory::{Memory, Role, at, heap};
+use crate::memory::{LINE_WORDS, Memory, Role, at, heap};
 use crate::program::types::Kind;
 use crate::seam::touch;
 use crate::values::bytes;
@@ -37,6 +37,8 @@ const NODE_WORDS: u64 = 1 + FAN * SPAN_WORDS;
 const MAX_DEPTH: usize = 30;
 /// What it costs in instructions to compare with a key. Large maps are not in the processor's cache.
 const STEP_FUEL: u64 = 4;
+/// The nodes of spans with less than this share of all entries are seldom in the cache.
+const COLD_SHARE: u64 = 256;
 
 /// The address of a node's span.
 fn span_at(node: u64, index: u64) -> u64 {
@@ -95,6 +97,18 @@ fn compare(
     }
     let known = ty.key_at(memory, entry)?;
     ty.compare_keys(memory, known, key)
+}
+
+/// Fetches a node and the first entries of its spans at once. A binary search would wait for one after the other.
+#[inline(never)]
+fn prefetch_keys(memory: &Memory<impl Role>, node: u64) -> Result<(), Stop> {
+    for line in 1..=NODE_WORDS / LINE_WORDS {
+        memory.prefetch(at(node, line * LINE_WORDS));
+    }
+    for index in 0..spans_in(memory, node)? {
+        memory.prefetch(low(memory.read_inline(at(span_at(node, index), 1))?) | space(node));
+    }
+    Ok(())
 }
 
 /// The way from the header to the run where a key is or belongs.
@@ -182,6 +196,7 @@ impl Search {
         if node_of(memory, map)? != 0 && self.try_ends(memory, ty, map, (key, wanted))? {
             return Ok(());
         }
+        let cold_below = len(memory, map)? / COLD_SHARE;
         let mut span = map;
         loop {
             *self.spans.get_mut(self.depth).ok_or(Trap::Heap)? = span;
@@ -189,6 +204,9 @@ impl Search {
             let node = node_of(memory, span)?;
             if node == 0 {
                 break;
+            }
+            if len(memory, span)? < cold_below {
+                prefetch_keys(memory, node)?;
             }
             let (mut from, mut to) = (0, spans_in(memory, node)?);
             while from + 1 < to {
