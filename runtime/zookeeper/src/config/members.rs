@@ -8,7 +8,7 @@ use std::fmt;
 use std::net::Ipv6Addr;
 use std::path::Path;
 
-const MOST_MEMBERS: usize = 32;
+const MOST_MEMBERS: usize = 64;
 /// The number of different ids that Paxos servers can have.
 const PAXOS_IDS: u32 = 1024;
 const FORM: &str = "HOST:PORT:PORT[:participant|:observer][;[HOST:]CLIENTPORT]";
