@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the figures that the documentation quotes, and prints them as Markdown tables.
+"""Measures the figures that the documentation quotes, and prints them as Markdown tables. `benches/plots` measures throughput.
 
 Needs Linux on x86-64, and Debian's packages redis-server, zookeeper and default-jdk-headless. Builds `pasc` in release mode,
 unless the variable PASC names a binary. Exits 1 if a part fails, or if a fault within the fault model gets through."""
@@ -234,27 +234,24 @@ def seconds(program: pathlib.Path, trace: pathlib.Path, *options: str) -> float:
     return time.monotonic() - start
 
 
-def speed() -> None:
-    """throughput next to Redis and ZooKeeper; needs an idle machine"""
-    script(f"{SIMPLEKV}/versus.py speed --keys 100000 --rounds 3")
-    script(f"{ZOOKEEPER}/shares.py --shares 0,50,100 --rounds 3 --seconds 3 --warmup 60")
-
-
-PARTS = {part.__name__: part for part in [machine, processor, servers, repair, memory, cost, hardware, speed]}
+PARTS = {part.__name__: part for part in [machine, processor, servers, repair, memory, cost, hardware]}
 
 
 def choose_binary() -> str:
     """Sets PASC for this script and those that it starts. Returns where the binary comes from."""
     if given := os.environ.get("PASC"):
         os.environ["PASC"] = os.path.abspath(given) if os.sep in given else given
-        return f"the binary {given}"
+        return "the binary in PASC"
     subprocess.run(["cargo", "build", "--release", "--target-dir", "target"], cwd=ROOT, check=True)
     os.environ["PASC"] = str(ROOT / "target/release/pasc")
     return "a release build"
 
 
 def describe_conditions(binary: str) -> str:
-    commit = subprocess.run(["git", "describe", "--always", "--dirty"], capture_output=True, text=True, check=False).stdout.strip()
+    commit = subprocess.run(["git", "describe", "--always"], capture_output=True, text=True, check=False).stdout.strip()
+    # Results go into the documentation, so changes there do not count.
+    if commit and subprocess.run(["git", "diff", "--quiet", "HEAD", "--", ":!docs", ":!*.md"], check=False).returncode:
+        commit += "-dirty"
     models = re.findall(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     memory_gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
     cores = f"{len(os.sched_getaffinity(0))} of {len(models)} cores of {models[0] if models else platform.machine()}"

@@ -92,7 +92,7 @@ LONG = {
         f"{ZOOKEEPER}/shares.py --only internal --shares 100 --rounds 1 --seconds 1 --warmup 1",
         f"{ZOOKEEPER}/versus.py memory --nodes 5000 --only internal --only 'ZooKeeper 3.8'",
         f"{ZOOKEEPER}/versus.py faults --faults 3 --only internal",
-        f"{SIMPLEKV}/versus.py speed --rounds 1",
+        f"{SIMPLEKV}/versus.py speed --rounds 1 --requests 1000",
         f"{SIMPLEKV}/versus.py scripts --rounds 1",
         f"{SIMPLEKV}/versus.py memory --keys 20000",
         f"{SIMPLEKV}/versus.py faults --faults 3",
@@ -102,6 +102,7 @@ LONG = {
         "benches/repairs.py simplekv --keys 20000 --flips 50",
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
         "benches/figures.py cost",
+        "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2",
         f"docs/demo/record.py {shlex.quote(PASC)}",
     ],
@@ -111,6 +112,7 @@ STEPS = SHORT | LONG
 # Scripts that something else starts, and what does.
 RUN_ELSEWHERE = {
     "tests/servers.py": ".ci/servers",
+    "benches/scaling.py": "benches/plots.py",
     "examples/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
     "tests/node/bank/client.py": "the Rust tests of `std.service`",
     **{f"{SIMPLEKV}/queues/{name}.py": f"{SIMPLEKV}/queues.py" for name in ("locks", "rate_limits", "rq_jobs")},

@@ -11,7 +11,6 @@ pub struct Args {
     pub clients: Vec<usize>,
     pub directory: PathBuf,
     pub json: Option<PathBuf>,
-    pub svg: Option<PathBuf>,
 }
 
 impl Args {
@@ -22,7 +21,6 @@ impl Args {
             clients: Vec::new(),
             directory: Path::new(env!("CARGO_MANIFEST_DIR")).join(".pasc"),
             json: None,
-            svg: None,
         };
         for pair in given.chunks(2) {
             let [option, value] = pair else {
@@ -36,11 +34,20 @@ impl Args {
                 }
                 "--directory" => args.directory = value.into(),
                 "--json" => args.json = Some(value.into()),
-                "--svg" => args.svg = Some(value.into()),
                 _ => return Err(format!("there is no option `{option}`").into()),
             }
         }
         Ok(args)
+    }
+
+    /// Writes the samples to the file of `--json`, or else to the standard output.
+    pub fn save(&self, samples: &[serde_json::Value]) -> Result<(), Failed> {
+        let text = serde_json::to_string_pretty(samples)? + "\n";
+        match &self.json {
+            Some(file) => std::fs::write(file, text)?,
+            None => print!("{text}"),
+        }
+        Ok(())
     }
 
     /// How long to send requests before the measurement starts.

@@ -1,8 +1,8 @@
 //! Measures clusters on this machine, each command in several short rounds in which all contenders take turns.
 //!
-//! `cluster latency` plots latency over throughput for Paxos, hardened and plain, and for PBFT. `cluster writes` compares
+//! `cluster latency` measures latency over throughput for Paxos, hardened and plain, and for PBFT. `cluster writes` compares
 //! durable writes with etcd and with a small server built on OmniPaxos. `cluster failover` kills leaders. All need `pasc` in
-//! the PATH.
+//! the PATH. The first two write raw samples, which `benches/plots` draws.
 
 mod args;
 mod etcd;
@@ -11,7 +11,6 @@ mod latency;
 mod load;
 mod omni;
 mod pasc;
-mod picture;
 mod processes;
 mod sample;
 mod writes;
@@ -31,8 +30,7 @@ usage: cluster latency [OPTIONS]    latency over throughput: Paxos, hardened and
   --seconds N        how long a measurement takes [default: 2]
   --clients N,N…     the numbers of clients [default: 1 to 256 for latency, 128 for writes]
   --directory DIR    where the servers keep their files [default: benches/cluster/.pasc]
-  --json FILE        write all results
-  --svg FILE         write the plot";
+  --json FILE        write the samples to this file";
 
 fn main() -> ExitCode {
     let given: Vec<String> = std::env::args().skip(1).collect();

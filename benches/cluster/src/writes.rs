@@ -4,9 +4,8 @@ use crate::args::Args;
 use crate::load::{Client, load};
 use crate::pasc::Cluster;
 use crate::processes::Processes;
-use crate::sample::{Sample, median, verdict};
+use crate::sample::{Sample, median};
 use crate::{Failed, etcd, omni};
-use serde_json::json;
 use std::fs::File;
 use std::io::Write;
 use std::path::Path;
@@ -15,59 +14,32 @@ use tokio::runtime::{Builder, Runtime};
 
 const SIZE: usize = 100;
 const KEYS: usize = 1000;
-const NAMES: [&str; 3] = ["pasc", "etcd", "OmniPaxos"];
-/// The least ratio of pasc to etcd.
-const TO_ETCD: f64 = 1.5;
+const NAMES: [&str; 3] = ["hardened Paxos", "etcd", "OmniPaxos"];
 const PORT: usize = 24_500;
 /// How long the clusters may take to start.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 pub fn run(args: &Args) -> Result<(), Failed> {
     let contenders = Contenders::start(&args.directory)?;
-    let mut results = Vec::new();
-    for &clients in if args.clients.is_empty() {
-        &[128][..]
-    } else {
-        &args.clients
-    } {
-        let mut samples = NAMES.map(|_| Vec::new());
-        let mut syncs = Vec::new();
+    let counts = match args.clients.as_slice() {
+        [] => &[128],
+        given => given,
+    };
+    let mut samples = Vec::new();
+    for &clients in counts {
         for round in 0..args.rounds {
-            syncs.push(sync_ms(&args.directory)?);
+            let sync_ms = sync_ms(&args.directory)?;
             for turn in 0..NAMES.len() {
                 let index = (turn + round) % NAMES.len();
-                samples[index].push(contenders.measure(index, clients, args)?);
+                let sample = contenders.measure(index, clients, args)?;
+                let mut sample = sample.json("on disk", NAMES[index], clients);
+                sample["sync_ms"] = sync_ms.into();
+                samples.push(sample);
             }
             eprintln!("{clients} clients: round {} of {}", round + 1, args.rounds);
         }
-        let sync_ms = median(syncs);
-        println!("\n{clients} clients; one sync takes {sync_ms:.2} ms\n");
-        println!("| | writes per second | median latency | processor time per write |");
-        println!("| --- | --- | --- | --- |");
-        let middle = samples.each_ref().map(|samples| Sample::middle(samples));
-        for (name, sample) in NAMES.iter().zip(&middle) {
-            let Sample {
-                per_second,
-                latency_ms,
-                cpu_us,
-            } = sample;
-            println!("| {name} | {per_second:.0} | {latency_ms:.1} ms | {cpu_us:.0} µs |");
-        }
-        println!();
-        verdict(
-            "pasc to etcd",
-            middle[0].per_second / middle[1].per_second,
-            TO_ETCD,
-        );
-        for (name, samples) in NAMES.iter().zip(&samples) {
-            let samples: Vec<_> = samples.iter().map(Sample::json).collect();
-            results.push(json!({ "servers": name, "clients": clients, "sync_ms": sync_ms, "samples": samples }));
-        }
     }
-    if let Some(file) = &args.json {
-        std::fs::write(file, serde_json::to_string_pretty(&results)? + "\n")?;
-    }
-    Ok(())
+    args.save(&samples)
 }
 
 /// All clusters run at the same time, but only one of them has clients.

@@ -1,17 +1,20 @@
 //! Compares the machine with Lua 5.4 and wasmi on the programs in `benches/programs`.
 //!
-//! `interpreters [PROGRAM…]` prints each interpreter's median processor time, and fails if their results differ. The
-//! interpreters take turns, so a change in the computer's load affects all of them.
+//! `interpreters [--json FILE] [PROGRAM…]` prints each interpreter's median processor time, and fails if their results
+//! differ. The interpreters take turns, so a change in the computer's load affects all of them. FILE gets the samples that
+//! `benches/plots` draws.
 
 use cpu_time::ThreadTime;
 use pasc_benches::machine::{Machine, result};
 use pasc_benches::works::{PROGRAMS, ProgramWork, options, parse_input};
 use pasc_vm::process::{Lockstep, Mode, Plain};
+use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
 
 /// Measured rounds, after one that warms up.
 const ROUNDS: usize = 5;
+const SYSTEMS: [&str; 4] = ["plain", "hardened", "Lua 5.4", "wasmi"];
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
@@ -28,7 +31,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn compare_all(names: &[String]) -> Result<()> {
+fn compare_all(args: &[String]) -> Result<()> {
+    let (file, names) = match args {
+        [option, file, names @ ..] if option == "--json" => (Some(file), names),
+        names => (None, names),
+    };
     let known: Vec<&str> = PROGRAMS.iter().map(|work| work.name).collect();
     if let Some(name) = names.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!(
@@ -37,20 +44,25 @@ fn compare_all(names: &[String]) -> Result<()> {
         )
         .into());
     }
-    println!("| milliseconds | plain | hardened | Lua 5.4 | wasmi |");
+    let mut samples = Vec::new();
+    println!("| milliseconds | {} |", SYSTEMS.join(" | "));
     println!("| --- | --- | --- | --- | --- |");
     for work in PROGRAMS {
         if names.is_empty() || names.iter().any(|name| name == work.name) {
-            let mut cells = compare(work).map_err(|error| format!("{}: {error}", work.name))?;
-            cells.resize(4, "–".to_owned());
+            let mut cells =
+                compare(work, &mut samples).map_err(|error| format!("{}: {error}", work.name))?;
+            cells.resize(SYSTEMS.len(), "–".to_owned());
             println!("| {} | {} |", work.name, cells.join(" | "));
         }
+    }
+    if let Some(file) = file {
+        std::fs::write(file, serde_json::to_string_pretty(&samples)? + "\n")?;
     }
     Ok(())
 }
 
 /// The median time of each interpreter that has a version of the program.
-fn compare(work: &ProgramWork) -> Result<Vec<String>> {
+fn compare(work: &ProgramWork, samples: &mut Vec<Value>) -> Result<Vec<String>> {
     let mut runs = vec![pasc::<Plain>(work), pasc::<Lockstep>(work), lua(work)?];
     if work.folder().join("program.wasm").exists() {
         runs.push(wasm(work)?);
@@ -66,6 +78,12 @@ fn compare(work: &ProgramWork) -> Result<Vec<String>> {
         if results.iter().any(|result| *result != results[0]) {
             return Err(format!("the results differ: {results:?}").into());
         }
+    }
+    for (system, times) in SYSTEMS.iter().zip(&times) {
+        samples.extend(times[1..].iter().map(|time| {
+            let time_ms = time.as_secs_f64() * 1e3;
+            json!({ "group": "one run", "system": system, "x": work.name, "time_ms": time_ms })
+        }));
     }
     let median = |mut times: Vec<Duration>| {
         let measured = &mut times[1..];

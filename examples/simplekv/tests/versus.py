@@ -10,6 +10,8 @@
 import collections
 import csv
 import itertools
+import json
+import pathlib
 import statistics
 import subprocess
 
@@ -19,24 +21,40 @@ from harness.simplekv import Redis, SimpleKv, cluster, wait_until_serving
 
 # RPOP takes what LPUSH has added.
 COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "RPOP", "ZADD"]
-# The number of requests for each pipeline length
-PIPELINES = {1: 50_000, 16: 300_000}
+# For each pipeline length, the number of requests as a multiple of `--requests`
+PIPELINES = {1: 1, 16: 6}
+SYSTEMS = ["hardened", "plain", "Redis", "hardened, three nodes"]
+
+
+def benchmark(server, name, pipeline, requests, keys):
+    command = f"redis-benchmark --csv -p {server.port} -t {name} -P {pipeline} -n {requests}" + (f" -r {keys}" if keys else "")
+    (result,) = csv.DictReader(subprocess.check_output(command.split(), text=True).splitlines())
+    return float(result["rps"])
 
 
 def speed(options):
     rates = collections.defaultdict(list)
-    keys = ["-r", str(options.keys)] if options.keys else []
     singles = [SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]
     with serving(singles), serving(cluster(["durability=none"])) as nodes:
+        servers = [*singles, nodes[0]]
+        wait_until_serving(nodes)
+        # Otherwise, GET would find no keys in the first round.
+        for server in servers:
+            benchmark(server, "SET", 16, 15 * options.requests, options.keys)
         for _, pipeline, name in itertools.product(range(options.rounds), PIPELINES, COMMANDS):
-            wait_until_serving(nodes)
-            for number, server in enumerate([*singles, nodes[0]]):
-                command = f"redis-benchmark --csv -p {server.port} -t {name} -P {pipeline} -n {PIPELINES[pipeline]}".split()
-                (result,) = csv.DictReader(subprocess.check_output(command + keys, text=True).splitlines())
-                rates[name, pipeline, number].append(float(result["rps"]))
             # The other nodes must not be at work during the next measurement.
             mark = str(nodes[0].client().incr("mark"))
             wait_for("all nodes to have all writes", lambda mark=mark: all(node.client().get("mark") == mark for node in nodes))
+            wait_until_serving(nodes)
+            for number, server in enumerate(servers):
+                rates[name, pipeline, number].append(benchmark(server, name, pipeline, PIPELINES[pipeline] * options.requests, options.keys))
+    if options.json:
+        samples = [
+            {"group": f"pipeline {pipeline}", "system": SYSTEMS[number], "x": name, "per_second": rate}
+            for (name, pipeline, number), rounds in rates.items()
+            for rate in rounds
+        ]
+        pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
     heading("command", "pipeline", "SimpleKV, per second", "plain", "Redis", "three nodes", "SimpleKV to Redis")
     for pipeline in PIPELINES:
         table = {name: [statistics.median(rates[name, pipeline, number]) for number in range(4)] for name in COMMANDS}
@@ -108,6 +126,8 @@ if __name__ == "__main__":
     parser.add_argument("test", choices=tests)
     parser.add_argument("--keys", type=int, help="how many keys to use [default: one for speed, like redis-benchmark]")
     parser.add_argument("--rounds", type=int, default=11, help="how often to measure the speed; the median counts [default: 11]")
+    parser.add_argument("--requests", type=int, default=50_000, help="requests per sample of speed without pipelining [default: 50000]")
+    parser.add_argument("--json", help="write the samples of speed to this file")
     parser.add_argument("--faults", type=int, default=1000, help="how many bits to flip in each server [default: 1000]")
     parser.add_argument("--load", choices=["redis", "lua"], default="redis", help="during faults, send commands or scripts")
     options = parser.parse_args()

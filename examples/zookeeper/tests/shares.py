@@ -39,7 +39,7 @@ def main():
     samples = {name: {share: [] for share in shares} for name in running}
     with serving(sum(running.values(), [])):
         for name, servers in running.items():
-            sample(options, servers, 50, options.warmup if name == DEBIAN else 5)
+            sample(options, servers, 50, options.warmup if name == DEBIAN else min(options.warmup, 3))
         for turn in range(options.rounds):
             print(f"round {turn + 1} of {options.rounds}", file=sys.stderr)
             for share in shares:
@@ -55,7 +55,15 @@ def main():
         writes = sum(per_second * options.seconds + options.clients * options.keys for per_second, *_ in samples[name][100])
         print(f"\n{name}: a server writes {written[name] / writes:,.0f} bytes to disk for each write")
     if options.json:
-        pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
+        pathlib.Path(options.json).write_text(json.dumps(list(records(samples)), indent=1) + "\n")
+
+
+def records(samples):
+    """The format that `benches/plots` reads."""
+    for name, by_share in samples.items():
+        for share, taken in by_share.items():
+            for rate, p50, p99 in taken:
+                yield {"group": "three servers", "system": name, "x": share, "per_second": rate, "latency_ms": p50, "p99_ms": p99}
 
 
 def sample(options, servers, share, seconds, attempts=3):
