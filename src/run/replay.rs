@@ -8,6 +8,7 @@ use crate::load;
 use clap::Args;
 use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
+use pasc_console::report::say;
 use pasc_run::process::{Subject, TimersBy};
 use pasc_run::run::{OutputForm, Settings, StateForm, StatsForm, find_process};
 use pasc_vm::process::Options;
@@ -39,9 +40,9 @@ pub(crate) struct RunArgs {
     /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
     #[arg(long, value_name = "FILE")]
     trace: PathBuf,
-    /// Whether to detect corruption
+    /// Whether to detect corruption; repeat the option to run the trace in each mode
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
-    mode: ModeName,
+    mode: Vec<ModeName>,
     /// Compare the output with this file instead of printing it; exit 1 if they differ
     #[arg(long, value_name = "FILE", conflicts_with = "output")]
     expect: Option<PathBuf>,
@@ -116,20 +117,40 @@ pub(crate) struct RunArgs {
 }
 
 pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
-    if args.mode == ModeName::Plain && (args.repair || args.two_cores) {
+    if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
         let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
         return Err(Failed::usage(text));
     }
     if args.two_cores {
         crate::cli::use_two_cores()?;
     }
+    if let [mode] = args.mode[..] {
+        return run_in(mode, args);
+    }
+    if args.trace.as_os_str() == "-" || args.trace.metadata().is_ok_and(|it| !it.is_file()) {
+        return Err(Failed::usage(
+            "each `--mode` reads the trace again, so it must be a regular file",
+        ));
+    }
+    let mut result = Code::Done;
+    for &mode in &args.mode {
+        say(format!("== {}", mode.label()));
+        let code = run_in(mode, args)?;
+        if result == Code::Done {
+            result = code;
+        }
+    }
+    Ok(result)
+}
+
+fn run_in(mode: ModeName, args: &RunArgs) -> Result<Code, Failed> {
     let settings = Settings {
-        mode: args.mode,
+        mode,
         timers: args.timers,
         until: args.until,
         skips_malformed: args.skip_malformed || args.malformed.as_deref() == Some("skip"),
         checks_invariants: args.check,
-        repairs: args.repair,
+        repairs: args.repair && mode != ModeName::Plain,
         flips: &args.flip,
         output: args.output,
         expect: args.expect.as_deref(),

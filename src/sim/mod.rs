@@ -73,7 +73,7 @@ pub(crate) struct SimArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["cluster", "seed", "seeds", "shrink", "set", "until"])]
     pub(crate) replay: Option<PathBuf>,
     /// Record all inputs of the process ADDRESS during the first run in FILE, as a trace for `pasc run`
-    #[arg(long, value_name = "ADDRESS=FILE", value_parser = crate::cli::placement)]
+    #[arg(long, value_name = "ADDRESS=FILE", value_parser = |it: &str| crate::cli::placement(it).or(Err("expected ADDRESS=FILE")))]
     pub(crate) record: Option<(String, String)>,
     /// With `--record`: also write the messages sent by the recorded process to FILE, for `pasc run --expect`
     #[arg(long, value_name = "FILE", requires = "record")]

@@ -1,5 +1,4 @@
 //! Multi-Paxos and PBFT as whole clusters: what must hold does, and what is wrong on purpose is noticed.
-//! The long form stands in `examples/paxos/README.md`.
 
 use crate::common::{MODES, content, folder, pasc, text};
 use serde_json::Value;

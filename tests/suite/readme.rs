@@ -89,6 +89,28 @@ fn commands_in_documents_run() {
 }
 
 #[test]
+fn the_readme_shows_its_first_program_and_what_it_prints() {
+    let readme = content("README.md");
+    assert_eq!(
+        blocks(&readme, "pasc")[0],
+        content("docs/first/counter.pasc")
+    );
+    let command = &blocks(&readme, "sh")[0];
+    let args = command.split_once(" -- ").unwrap().1;
+    assert_session(
+        &format!("$ pasc {args}{}", blocks(&readme, "text")[0]),
+        &root(),
+    );
+    let piped = args.replace("docs/first/trace.jsonl", "-");
+    let ran = pasc(&Vec::from_iter(piped.split_whitespace()));
+    assert!(
+        ran.code == 2 && ran.err.contains("regular file"),
+        "{}",
+        ran.err
+    );
+}
+
+#[test]
 fn the_sessions_in_the_guide_to_the_command_print_what_they_show() {
     let sessions = blocks(&content("docs/command.md"), "console");
     assert!(sessions.len() >= 3, "{sessions:?}");
