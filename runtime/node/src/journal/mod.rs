@@ -264,6 +264,11 @@ impl Journal {
         self.group.is_syncing()
     }
 
+    /// The number of the sync that is under way.
+    pub(crate) fn running_sync(&self) -> Option<u64> {
+        self.is_syncing().then_some(self.syncs)
+    }
+
     fn is_due(&self, clock: &Clock) -> bool {
         let bytes = match self.lacks_room() {
             true => self.batch.length().saturating_sub(MOST_LAZY_BYTES),

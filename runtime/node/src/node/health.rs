@@ -9,7 +9,7 @@ impl Node {
     /// Called every second.
     pub(super) fn check_health(&mut self) -> Result<(), Halt> {
         self.observer
-            .tick(self.journal.is_syncing().then_some("log"));
+            .tick(self.journal.running_sync().map(|number| ("log", number)));
         if let Some(time) = self.observer.take_busy_time() {
             let text = format!(
                 "the node was busy for {:.1} s, and could not answer; send smaller requests, or give it more processor time",

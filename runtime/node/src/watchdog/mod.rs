@@ -23,7 +23,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use system::{Activity, Sample};
 use threads::Watched;
-use verdict::{PERIOD, Stall, State};
+use verdict::{PERIOD, Stall, State, Wait};
 
 /// The processor time that a thread may use without a sign of progress: this much,
 const LEAST_ALLOWANCE: Duration = Duration::from_secs(3);
@@ -90,8 +90,7 @@ pub(crate) fn busy_time() -> Duration {
 #[derive(Default)]
 pub(crate) struct Observer {
     histories: Vec<History>,
-    /// How often the thread that owes the loop an answer had found its queue empty when the loop began to wait.
-    first_empty_rests: Option<u64>,
+    wait: Wait,
     busy_time: Duration,
 }
 
@@ -107,25 +106,20 @@ struct History {
 }
 
 impl Observer {
-    /// The loop's share, once a second. `awaited` names a thread that owes the loop an answer.
-    pub(crate) fn tick(&mut self, awaited: Option<&str>) {
+    /// The loop's share, once a second. `awaited` names a thread that owes the loop an answer, and numbers that job.
+    pub(crate) fn tick(&mut self, awaited: Option<(&str, u64)>) {
         let Some(settings) = SETTINGS.get().filter(|_| threads::is_main()) else {
             return;
         };
         for _ in 0..LONGEST_REST.div_duration_f32(PERIOD) as u32 {
             self.look(|thread| thread.name == NAME);
         }
-        let mut all = threads::all().into_iter();
-        let Some(thread) = all.find(|thread| Some(&*thread.name) == awaited) else {
-            self.first_empty_rests = None;
-            return;
-        };
-        let rests = thread.empty_rests.load(Relaxed);
-        let first = self
-            .first_empty_rests
-            .map_or(rests, |first| first.min(rests));
-        self.first_empty_rests = Some(first);
-        if rests - first > verdict::MOST_SECONDS.into() {
+        if let Some((name, job)) = awaited
+            && let Some(thread) = threads::all()
+                .into_iter()
+                .find(|thread| thread.name == name)
+            && self.wait.is_in_vain(job, thread.empty_rests.load(Relaxed))
+        {
             (settings.on_hang)(&format!("the thread `{}` never got its work", thread.name));
         }
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 /// The time between two looks.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
 /// For how long a thread with work may sleep, and how many looks that takes.
-pub(super) const MOST_SECONDS: u32 = 10;
+const MOST_SECONDS: u32 = 10;
 const MOST_SLEEPS: u32 = MOST_SECONDS * 1000 / PERIOD.as_millis() as u32;
 /// A thread that has used this much between two looks was not asleep all the time.
 const AWAKE_TIME: Duration = Duration::from_millis(100);
@@ -102,9 +102,40 @@ impl Stall {
     }
 }
 
+/// The loop's wait for a job that it has given to another thread.
+#[derive(Default)]
+pub(super) struct Wait {
+    job: u64,
+    empty_rests: u64,
+    idle_ticks: u32,
+}
+
+impl Wait {
+    /// Whether the thread keeps finding its queue empty. Only the loop's own ticks count: during a long handler, the thread
+    /// is idle because it has done the job, and its answer is still unread.
+    pub(super) fn is_in_vain(&mut self, job: u64, empty_rests: u64) -> bool {
+        self.idle_ticks = match job == self.job {
+            true => self.idle_ticks + u32::from(empty_rests > self.empty_rests),
+            false => 0,
+        };
+        (self.job, self.empty_rests) = (job, empty_rests);
+        self.idle_ticks > MOST_SECONDS
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lost_job_is_a_hang_but_long_handlers_and_slow_jobs_are_not() {
+        let mut wait = Wait::default();
+        for job in 0..50 {
+            assert!(!wait.is_in_vain(job, 0) && !wait.is_in_vain(job, 60));
+        }
+        assert!((0..50).all(|_| !wait.is_in_vain(50, 0)));
+        assert_eq!((0..50).find(|&rests| wait.is_in_vain(51, rests)), Some(11));
+    }
 
     /// After how many looks a thread hangs that repeats these states, each with its milliseconds on a processor.
     fn looks_until_hang(pattern: &[(State, u64)], bytes_per_look: u64) -> Option<usize> {
