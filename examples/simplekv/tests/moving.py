@@ -35,7 +35,7 @@ def run(action, source, target, *options):
 def round_trip(first, second, nodes, keys):
     for start in range(0, keys, 10_000):
         first.client().eval(FILL, 0, start, min(start + 10_000, keys), max(keys // 10, 2500))
-    for action, source, target in [("import", first, nodes[0]), ("export", nodes[2], second)]:
+    for action, source, target in [("import", first, nodes[1]), ("export", nodes[2], second)]:
         start = time.monotonic()
         code, output = run(action, source, target)
         assert code == 0 and f"verified {keys} keys" in output, output

@@ -3,11 +3,12 @@
 use crate::read::{self, Element, Key, Kind, Stream};
 use crate::server::Server;
 use pasc_console::exit::Failed;
-use redis::{Cmd, Value};
+use redis::{Cmd, Value, cmd};
 use std::collections::{BTreeMap, HashMap};
 
 /// The longest string that SimpleKV takes.
 const MOST_BYTES: usize = 8 << 20;
+const TRANSACTION_BYTES: usize = 64 << 10;
 
 /// What could not be carried, by the index of each key.
 #[derive(Default)]
@@ -139,7 +140,7 @@ impl Writer<'_> {
 
     fn flush(&mut self) -> Result<(), Failed> {
         let (indices, commands): (Vec<_>, Vec<_>) = self.commands.drain(..).unzip();
-        for (index, reply) in indices.into_iter().zip(self.target.ask_all(commands)?) {
+        for (index, reply) in indices.into_iter().zip(run(self.target, commands)?) {
             let Value::ServerError(error) = reply else {
                 continue;
             };
@@ -159,4 +160,34 @@ impl Writer<'_> {
         }
         Ok(())
     }
+}
+
+/// Runs commands in order. A node of SimpleKV passes each atomic one to another node and waits, but a transaction goes as a whole.
+fn run(target: &mut Server, commands: Vec<Cmd>) -> Result<Vec<Value>, Failed> {
+    // If nodes have different keys, a transaction cannot span them.
+    if target.field("nodes_to_scan") != "1" {
+        return target.ask_all(commands);
+    }
+    let mut replies = Vec::new();
+    let mut rest = &commands[..];
+    while !rest.is_empty() {
+        let mut bytes = 0;
+        let fitting = rest.iter().take_while(|it| {
+            bytes += it.get_packed_command().len();
+            bytes < TRANSACTION_BYTES
+        });
+        let group;
+        (group, rest) = rest.split_at(fitting.count().max(1));
+        let transaction = [&[cmd("MULTI")], group, &[cmd("EXEC")]].concat();
+        match target.ask_all(transaction)?.pop() {
+            Some(Value::Array(results)) => replies.extend(results),
+            // Nothing has run. One by one, each command gets its own error.
+            Some(Value::ServerError(error)) if error.code() == "EXECABORT" => {
+                replies.extend(target.ask_all(group.to_vec())?)
+            }
+            Some(error @ Value::ServerError(_)) => replies.extend(vec![error; group.len()]),
+            _ => return Err(target.failure("EXEC gave no results. The copy is incomplete.")),
+        }
+    }
+    Ok(replies)
 }
