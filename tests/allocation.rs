@@ -1,4 +1,4 @@
-//! In the steady state a message allocates nothing on the heap.
+//! What a process allocates on the heap: nothing for a message in the steady state, and a few copies of its state for an upgrade.
 
 #![allow(clippy::unwrap_used)]
 #![allow(unsafe_code)]
@@ -6,6 +6,7 @@
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{self, Header};
 use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process};
+use pasc_vm::recovery::{Recovery, Released};
 use pasc_vm::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -15,23 +16,33 @@ struct Counting;
 
 thread_local! {
     static ALLOCATIONS: Cell<u64> = const { Cell::new(0) };
+    static BYTES: Cell<isize> = const { Cell::new(0) };
+    static PEAK_BYTES: Cell<isize> = const { Cell::new(0) };
+}
+
+fn note_resize(from: usize, to: usize) {
+    BYTES.set(BYTES.get() + to as isize - from as isize);
+    PEAK_BYTES.set(PEAK_BYTES.get().max(BYTES.get()));
 }
 
 // SAFETY: every call goes on to the system's allocator with the same arguments.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         ALLOCATIONS.set(ALLOCATIONS.get() + 1);
+        note_resize(0, layout.size());
         // SAFETY: the caller's promises are the system allocator's.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        note_resize(layout.size(), 0);
         // SAFETY: as above.
         unsafe { System.dealloc(pointer, layout) }
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         ALLOCATIONS.set(ALLOCATIONS.get() + 1);
+        note_resize(layout.size(), size);
         // SAFETY: as above.
         unsafe { System.realloc(pointer, layout, size) }
     }
@@ -113,4 +124,32 @@ fn an_acceptor_whose_keys_exist_allocates_nothing_in_any_mode() {
     let frames = frames(&program);
     steady_state_allocates_nothing::<Plain>(&program, &frames);
     steady_state_allocates_nothing::<Lockstep>(&program, &frames);
+}
+
+#[test]
+fn an_upgrade_frees_the_old_state_before_its_handler_rewrites_the_new_one() {
+    let compile = |text: &str| {
+        let source = SourceFile::new("rows.pasc", text.to_owned());
+        pasc_lang::compile(&source).unwrap().program
+    };
+    let old = compile("state { rows: list<list<int>> = [[n for n in 0..64] for _ in 0..12_000] }");
+    let new = compile(
+        "state { rows: list<list<int>>, step: int = 1 }
+        record Old { step: int = 0 }
+        on upgrade(_old: Old) { for row in 0..rows.len() { for n in 0..64 { rows[row][n] += step } } }",
+    );
+    let mut options = Options::reproducible("self");
+    options.limits.instructions = 1 << 30;
+    let snapshot = Process::<Plain>::start(&old, &options)
+        .unwrap()
+        .snapshot()
+        .unwrap();
+    BYTES.set(0);
+    PEAK_BYTES.set(0);
+    let recovery = Recovery::<Lockstep>::new(&new, &options, &snapshot).unwrap();
+    assert!(recovery.is_upgrade());
+    recovery.finish(Released::Lost).unwrap();
+    // Each lane needs its new copy and a log, both with room to grow. With the old copies, there would be more than six.
+    let copies = PEAK_BYTES.get() as f64 / snapshot.len() as f64;
+    assert!(copies < 6.0, "{copies}");
 }

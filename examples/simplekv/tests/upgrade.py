@@ -9,6 +9,7 @@ import contextlib
 import itertools
 import threading
 import time
+import zlib
 
 import redis
 
@@ -19,6 +20,8 @@ from harness.simplekv import cluster
 EXPIRY_DATE = int(time.time()) + 86_400
 # Enough for shards.
 MANY = [f"{{tag}}{n}" for n in range(3000)]
+# The last release stores a key with its CRC in front, so each of these looks like another stored key.
+LOOKALIKES = {zlib.crc32(key.encode()).to_bytes(4) + key.encode(): "2" for key in MANY[:20]}
 
 
 class Writer(threading.Thread):
@@ -65,7 +68,7 @@ def check(writers):
     values = {key: value for writer in writers for key, value in writer.values.copy().items()}
     increments = sum(writer.acknowledged for writer in writers)
     elements = {element for writer in writers for element in writer.elements.copy()} | set(MANY)
-    values |= dict.fromkeys(MANY, "1")
+    values |= dict.fromkeys(MANY, "1") | LOOKALIKES
 
     def is_complete(client):
         if not all(
@@ -78,14 +81,14 @@ def check(writers):
     wait_for("all nodes to have all writes", lambda: all(is_complete(writer.client) for writer in writers))
     for writer in writers:
         assert int(writer.client.get("counter")) <= sum(other.tried for other in writers), "an increment happened twice"
-        sample = [key for key in values if key.endswith("0-long")]
+        sample = [key for key in values if key[-6:] == "0-long"]
         assert all(writer.client.expiretime(key) == EXPIRY_DATE for key in sample), "an expiry date changed"
     return len(values), increments
 
 
 def fill(client):
     ones = dict.fromkeys(MANY, 1)
-    client.mset(ones)
+    client.mset(ones | LOOKALIKES)
     client.hset("hash", mapping=ones)
     client.zadd("sorted", ones)
     client.rpush("list", *MANY)

@@ -16,6 +16,7 @@ use crate::storage::legacy::state::LayoutCheck;
 use crate::storage::snapshot::{self, Schema};
 use crate::storage::upgrade::{self, Plan};
 use crate::storage::{legacy, redo};
+use std::cell::Cell;
 
 /// What the host knows of the outputs that left before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -206,9 +207,9 @@ impl Upgrade {
         Process::without_state(program, options).map_err(RecoverError::Start)
     }
 
-    fn convert_copies<B: Gate>(&self, new: &mut B, old: &[StateCopy]) -> Result<(), Stop> {
+    fn convert_copies<B: Gate>(&self, new: &mut B, old: &mut [StateCopy]) -> Result<(), Stop> {
         let types = || black_box(self.types.as_slice());
-        for (copy, old) in new.parts_mut().1.iter_mut().zip(old) {
+        for (copy, old) in new.parts_mut().1.iter_mut().zip(&*old) {
             upgrade::carry(old, copy);
         }
         new.run_alone(HandlerKind::Init, 0, &|_, _, _| Ok(()))?;
@@ -218,14 +219,19 @@ impl Upgrade {
         })?;
         let time = old.first().and_then(|copy| copy.words().get(TIME as usize));
         let time = time.copied().unwrap_or(0);
+        let epochs: Vec<u64> = old.iter().map(StateCopy::epoch).collect();
+        let old = Cell::from_mut(old).as_slice_of_cells();
         new.run_alone(HandlerKind::Upgrade, time, &|lane, copy, side| {
+            // The old copy is freed here, because the handler's log can grow as large as the state.
             let old = old.get(side).ok_or(Trap::State)?;
-            upgrade::pass_old_state(lane, copy, old, types())
+            let old = old.replace(StateCopy::of(Vec::new()));
+            upgrade::pass_old_state(lane, copy, &old, types())
         })?;
         // The conversion is the commit after the last one of the old version.
-        for (copy, old) in new.parts_mut().1.iter_mut().zip(old) {
-            copy.set_epoch(old.epoch().wrapping_add(1));
+        for (copy, epoch) in new.parts_mut().1.iter_mut().zip(epochs) {
+            copy.set_epoch(epoch.wrapping_add(1));
         }
+        new.abandon();
         Ok(())
     }
 }
