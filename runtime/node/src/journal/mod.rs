@@ -331,7 +331,7 @@ impl Journal {
 
     /// Tells the operator if the log waits for the disk.
     pub(crate) fn problem(&self) -> Option<String> {
-        let is_hung = self.is_syncing() && self.sync_started.elapsed() > HUNG;
+        let is_hung = self.busy_disk()?.writer.has_job() && self.sync_started.elapsed() > HUNG;
         let seconds = HUNG.as_secs();
         is_hung.then(|| match self.lacks_room() {
             true => "the disk is full, and answers wait until it has room".to_owned(),

@@ -91,6 +91,7 @@ pub(super) struct Shared {
     needs: Needs,
     pub(super) adoptions: Adoptions,
     is_damaged: AtomicBool,
+    has_job: AtomicBool,
     latency: Histogram,
 }
 
@@ -111,6 +112,7 @@ impl Writer {
             needs,
             adoptions: Adoptions::default(),
             is_damaged: AtomicBool::new(false),
+            has_job: AtomicBool::new(false),
             latency,
         });
         let worker = Worker {
@@ -134,6 +136,7 @@ impl Writer {
 
     /// Hands a batch over. There must be none under way.
     pub(super) fn commit(&self, job: Job) {
+        self.shared.has_job.store(true, Ordering::Relaxed);
         // If the thread is gone, `written` says so.
         let _ = self.jobs.send(Some(job));
     }
@@ -162,6 +165,11 @@ impl Writer {
         while shared.strong_count() > 0 {
             std::thread::sleep(Duration::from_millis(1));
         }
+    }
+
+    /// False once the batch is written, even if the node has been too busy to read the answer.
+    pub(super) fn has_job(&self) -> bool {
+        self.shared.has_job.load(Ordering::Relaxed)
     }
 
     pub(super) fn lacks_room(&self) -> bool {
@@ -240,6 +248,7 @@ impl Worker {
                 Err(error) => Err(error),
             };
             let failed = written.is_err();
+            self.shared.has_job.store(false, Ordering::Relaxed);
             if done.send(written).is_err() || self.shared.needs.waker.wake().is_err() || failed {
                 return;
             }
