@@ -15,7 +15,7 @@ pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
   0  success
   1  a problem was found, such as an error in a program, a failed test or a violated invariant
-  2  wrong arguments
+  2  wrong arguments or settings
   3  runtime error in a handler
   4  trap: corruption was detected
   5  a file cannot be read or written, or is malformed
