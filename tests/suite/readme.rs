@@ -97,10 +97,16 @@ fn the_readme_shows_its_first_program_and_what_it_prints() {
     );
     let command = &blocks(&readme, "sh")[0];
     let args = command.split_once(" -- ").unwrap().1;
-    assert_session(
-        &format!("$ pasc {args}{}", blocks(&readme, "text")[0]),
-        &root(),
-    );
+    // As on a terminal, both streams go to one place.
+    let (printed, terminal) = std::io::pipe().unwrap();
+    let status = crate::common::command(&Vec::from_iter(args.split_whitespace()))
+        .current_dir(root())
+        .stdout(terminal.try_clone().unwrap())
+        .stderr(terminal)
+        .status();
+    assert!(status.unwrap().success());
+    let printed = std::io::read_to_string(printed).unwrap();
+    assert_eq!(printed, blocks(&readme, "text")[0]);
     let piped = args.replace("docs/first/trace.jsonl", "-");
     let ran = pasc(&Vec::from_iter(piped.split_whitespace()));
     assert!(

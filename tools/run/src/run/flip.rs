@@ -59,6 +59,10 @@ impl Flips {
         Ok(Flips { all })
     }
 
+    pub(super) fn is_due(&self, input: u64) -> bool {
+        self.all.iter().any(|flip| flip.input == input)
+    }
+
     /// Flips the bits that are due before this input of this process.
     pub(super) fn apply(
         &mut self,

@@ -105,7 +105,7 @@ impl<'a> World<'a> {
             let next = match trace.read_for() {
                 Ok(next) => next,
                 Err(Problem::Malformed(text)) if self.settings.skips_malformed => {
-                    say(format!("warning: {text}"));
+                    self.tell(format!("warning: {text}"))?;
                     self.malformed += 1;
                     continue;
                 }
@@ -258,6 +258,9 @@ impl<'a> World<'a> {
             true => format!("{place}: {}", member.whose().own),
             false => place.to_owned(),
         };
+        if self.flips.is_due(self.inputs) {
+            self.sink.flush()?;
+        }
         self.flips
             .apply(self.inputs, index, member.as_mut(), &mut record)?;
         if self.assigns_ordinals() {
@@ -266,7 +269,7 @@ impl<'a> World<'a> {
         self.compare(index, &record, &place)?;
         let handled = self.members[index].handle(&record);
         for repair in self.members[index].take_repairs() {
-            say(format!("warning: {place}: {repair}"));
+            self.tell(format!("warning: {place}: {repair}"))?;
         }
         let handled = match handled {
             Ok(handled) => handled,
@@ -277,15 +280,22 @@ impl<'a> World<'a> {
             Outcome::Unhandled => {}
             Outcome::Refused(refusal) => {
                 let code = refusal.code();
-                say(format!("warning: {place}: refused {code}: {refusal}"));
+                self.tell(format!("warning: {place}: refused {code}: {refusal}"))?;
             }
             Outcome::Failed(error) => {
-                say(format!("error: {place}: {error}"));
+                self.tell(format!("error: {place}: {error}"))?;
                 self.code = self.code.max(Code::Runtime);
             }
         }
         self.show_changes()?;
         self.check_invariants(index, &place)
+    }
+
+    /// Prints a line for people, after the outputs that came before it.
+    fn tell(&mut self, text: String) -> Result<(), Failed> {
+        let flushed = self.sink.flush();
+        say(text);
+        flushed
     }
 
     /// Compares the builds on the input that a process gets next, if that was asked for.
@@ -304,6 +314,7 @@ impl<'a> World<'a> {
         if self.stopped.iter().all(|stopped| *stopped) {
             return Err(failed);
         }
+        self.sink.flush()?;
         let own = self.members[index].whose().own;
         self.code = self.code.max(failed.report());
         say(format!(
