@@ -82,8 +82,8 @@ const COUNTS: [(&str, &str); 42] = [
         "- not compared: that build reached a limit",
     ),
 ];
-/// How many of these are injected faults.
-const INJECTED: usize = 15;
+/// The first count that is a consequence, and not an injected fault.
+const FIRST_CONSEQUENCE: &str = "stopped";
 
 /// The report as JSON.
 pub(super) fn json(report: &Report) -> String {
@@ -154,7 +154,11 @@ pub(super) fn verdict(report: &Report, next: impl FnOnce(u64) -> String) -> Stri
         let which = format!("{undecided} of {seeds}, first seed {seed}: {why}");
         return Verdict::Undecided.line(&which);
     }
-    let injected = COUNTS.iter().take(INJECTED);
+    let injected = COUNTS
+        .iter()
+        .take_while(|(key, _)| *key != FIRST_CONSEQUENCE);
+    // A row that begins with a dash is a part of the one above. TCP splits bytes without any fault.
+    let injected = injected.filter(|(key, label)| !label.starts_with('-') && *key != "split");
     let injected = injected.map(|(key, _)| report.faults.get(key).copied().unwrap_or(0));
     Verdict::Pass.line(&format!(
         "{seeds}, {}, {}: no violations",

@@ -172,6 +172,12 @@ fn the_report_counts_what_happened() {
             "{kind}: {report:#}"
         );
     }
+    let kinds = ["crashes", "partitions", "asc", "lost", "duplicated", "disk"];
+    let counts = kinds.map(|kind| report["faults"][kind].as_u64().unwrap_or(0));
+    let total = format!(" {} injected faults", counts.iter().sum::<u64>());
+    let ran = sim("commit", &["--seeds", "10"]);
+    let printed = (ran.out + &ran.err).replace(',', "");
+    assert!(printed.contains(&total), "{total}: {printed}");
     assert!(
         report["sent"]["Prepare"].as_u64().unwrap() >= 2000,
         "{report:#}"
