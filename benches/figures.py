@@ -133,7 +133,7 @@ def processor() -> None:
 
 def servers() -> None:
     """bit flips in running servers"""
-    script(f"{SIMPLEKV}/versus.py faults --faults 500")
+    script(f"{SIMPLEKV}/versus.py faults --faults 3000")
     script(f"{ZOOKEEPER}/versus.py faults --faults 300 --only internal --only 'internal, plain'")
 
 
