@@ -7,6 +7,8 @@ const { Queue, Worker } = require("bullmq");
 const JOBS = 50_000;
 const BATCH = 1000;
 const NAME = "backlog";
+// Each of the first 50 fetches also moves 1,000 due jobs. On a busy machine, that outlasts the default lock of 30 s on the first jobs.
+const LOCK = process.env.PASC_TIMINGS === "ignore" ? { lockDuration: 3_600_000 } : {};
 
 const nodes = process.argv.slice(2).map((port) => ({ connection: { host: "127.0.0.1", port: Number(port) } }));
 const failOnErrors = (emitter) => emitter.on("error", assert.ifError);
@@ -26,9 +28,13 @@ async function add(opts) {
 
 async function work() {
   const runs = new Uint8Array(JOBS);
-  const workers = nodes.map((node) => failOnErrors(new Worker(NAME, async (job) => (runs[job.data] += 1), { ...node, concurrency: 20 })));
+  const run = async (job) => (runs[job.data] += 1);
+  const workers = nodes.map((node) => failOnErrors(new Worker(NAME, run, { ...node, ...LOCK, concurrency: 20 })));
+  let longestMs = 0;
+  for (const worker of workers) worker.on("completed", (job) => (longestMs = Math.max(longestMs, Date.now() - job.processedOn)));
   while ((await queues[0].getCompletedCount()) < JOBS) await sleep(500);
   await Promise.all(workers.map((worker) => worker.close()));
+  console.log(`longest time from fetching a job to completing it: ${(longestMs / 1000).toFixed(1)} s`);
   assert(runs.every((count) => count === 1), "each job has to run once");
 }
 
