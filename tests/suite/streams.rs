@@ -10,8 +10,11 @@ const TRACE: &str = "examples/acceptor/trace.jsonl";
 #[test]
 fn a_full_disk_ends_with_5() {
     let run = ["run", ACCEPTOR, "--trace", TRACE];
-    let cases: [&[&str]; 4] = [
+    let counter = ["run", COUNTER, "--trace", "examples/counter/trace.jsonl"];
+    let flipped = [&counter[..], &["--repair", "--flip", "2:state.total:1"]].concat();
+    let cases: [&[&str]; 5] = [
         &run,
+        &flipped,
         &["disasm", ACCEPTOR],
         &["--help"],
         &["build", ACCEPTOR, "-o", "-"],
@@ -27,6 +30,7 @@ fn a_full_disk_ends_with_5() {
             .expect("the command starts");
         let err = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(5), "{args:?}: {err}");
+        assert_eq!(err.matches("error: ").count(), 1, "{args:?}: {err}");
         assert!(
             err.contains("cannot be written: no space left"),
             "{args:?}: {err}"
@@ -57,6 +61,14 @@ fn a_reader_that_goes_ends_the_command_quietly() {
     let trace = crate::common::file(&folder, "trace.jsonl", line.repeat(20_000));
     for args in [
         &["run", COUNTER, "--trace", &trace][..],
+        &[
+            "run",
+            COUNTER,
+            "--trace",
+            &trace,
+            "--flip",
+            "19999:state.total:1",
+        ],
         &["disasm", ACCEPTOR],
         &["--help"],
     ] {

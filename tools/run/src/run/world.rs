@@ -383,28 +383,31 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    /// Ends the run: states, differences and counts are told. The greatest code counts.
+    /// Prints the final states, failures and counts. Returns the highest exit code.
     pub(super) fn finish(mut self, ended: Result<(), Failed>) -> Code {
         clear_progress();
-        let mut code = self.code;
         let broken = ended.is_err();
+        let mut failures = Vec::from_iter(ended.err());
         if self.settings.state == Some(StateForm::Final) {
-            code = code.max(self.show_states(broken));
+            failures.extend(self.show_states(broken).err());
         }
         if let Some(form) = self.settings.stats
             && !self.sink.is_closed()
         {
-            code = code.max(self.show_stats(form));
+            failures.extend(self.show_stats(form).err());
         }
         // What was sent before a failure has been sent.
-        let flushed = self.sink.finish(broken);
-        for failed in [
-            ended.err(),
-            flushed.err(),
-            self.flips.unused(self.inputs).err(),
-        ] {
-            code = code.max(failed.as_ref().map_or(Code::Done, Failed::report));
+        failures.extend(self.sink.finish(broken).err());
+        // If a file or pipe cut the run short, a flip that it never reached is not the user's mistake.
+        if !self.sink.is_closed() && failures.iter().all(|failed| failed.code != Code::Io) {
+            failures.extend(self.flips.unused(self.inputs).err());
         }
+        // Each write to a full disk fails in the same way.
+        failures.dedup();
+        let code = failures
+            .iter()
+            .map(Failed::report)
+            .fold(self.code, Code::max);
         if !self.sink.is_closed() {
             self.tally.notes().for_each(|it| say(format!("note: {it}")));
             say(self.summary());
@@ -412,34 +415,30 @@ impl<'a> World<'a> {
         code
     }
 
-    fn show_states(&mut self, broken: bool) -> Code {
+    fn show_states(&mut self, broken: bool) -> Result<(), Failed> {
         let several = self.members.len() > 1;
         let members = self.members.iter_mut().zip(&self.stopped);
         for (member, stopped) in members {
-            let written = match member.state() {
+            match member.state() {
                 Ok(state) => self
                     .sink
                     .note(&stats::state(member.whose(), &state, several)),
                 // A process that has stopped says so already.
                 Err(_) if broken || *stopped => Ok(()),
                 Err(failure) => Err(ended(member.whose().own, &failure)),
-            };
-            if let Err(failed) = written {
-                return failed.report();
-            }
+            }?;
         }
-        Code::Done
+        Ok(())
     }
 
-    fn show_stats(&mut self, form: StatsForm) -> Code {
+    fn show_stats(&mut self, form: StatsForm) -> Result<(), Failed> {
         if form == StatsForm::Json {
             let line = stats::object(&mut self.members, self.inputs);
-            let written = self.sink.note(&line);
-            return written.err().as_ref().map_or(Code::Done, Failed::report);
+            return self.sink.note(&line);
         }
         let seconds = self.since.elapsed().as_secs_f64();
         say(stats::table(&mut self.members, self.inputs, seconds));
-        Code::Done
+        Ok(())
     }
 
     /// The closing line of counts.
