@@ -55,6 +55,18 @@ fn a_write_waits_for_room_on_the_disk() {
 }
 
 #[test]
+fn a_deleted_reserve_comes_back() {
+    let cluster = Cluster::new("deleted_reserve", 1);
+    let node = cluster.start(1, &[]);
+    let reserve = cluster.data("p1/reserve");
+    fs::remove_file(&reserve).unwrap();
+    node.ask("add");
+    until("a whole reserve", || {
+        fs::metadata(&reserve).is_ok_and(|file| file.len() == 4 << 20)
+    });
+}
+
+#[test]
 fn a_start_removes_half_written_files() {
     let cluster = Cluster::new("half_written", 1);
     cluster.start(1, &[]).stop();

@@ -271,9 +271,8 @@ impl Worker {
             if std::mem::take(&mut self.is_mark_behind) {
                 self.store.sync_mark()?;
             }
-            if room.is_lacking() {
-                room.refill();
-            }
+            // Somebody may also have deleted the reserve.
+            room.refill();
             self.next_upkeep = now + (now.elapsed() * UPKEEP_RATIO).clamp(UPKEEP, 30 * UPKEEP);
         }
         Ok(watchdog::receive(jobs).ok().flatten())
