@@ -124,20 +124,36 @@ def check_silent(server):
         connection.close()
 
 
+def leader_first(servers):
+    """Waits until one server leads all the others. A busy machine can cause an election at any time."""
+
+    def find_leader():
+        return next((server for server in servers if metrics(server).get("synced_followers") == str(len(servers) - 1)), None)
+
+    leader = wait_for(f"a leader of {len(servers)} servers", find_leader)
+    return sorted(servers, key=lambda server: server is not leader)
+
+
+def observe_roles(servers, seen):
+    """Returns the type of each metric, or None if the leader has changed meanwhile."""
+    leader, follower, _ = leader_first(servers)
+    types = observe_server(leader, seen, "leader")
+    observe_server(follower, seen, "follower")
+    return types if leader_first(servers)[0] is leader else None
+
+
 def observe(servers):
     """What tools see, and the type of each metric."""
     seen = {}
     with serving(servers):
-        wait_for("a leader", lambda: [metrics(server).get("synced_followers") for server in servers].count("2") == 1)
-        leader, follower, other = sorted(servers, key=lambda server: metrics(server)["server_state"] != "leader")
-        types = observe_server(leader, seen, "leader")
-        observe_server(follower, seen, "follower")
+        types = wait_for("a stable leader", lambda: observe_roles(servers, seen))
+        leader, follower, other = leader_first(servers)
         for method, path in [("GET", "/commands/ruok"), ("HEAD", "/commands/ruok"), ("POST", "/commands/ruok"), ("GET", "/commands/x"),
                              ("GET", "/commands"), ("GET", "/")]:  # fmt: skip
             seen[f"{method} {path}"] = admin(leader, path, method)
         check_silent(follower)
         other.kill()
-        wait_for("one follower", lambda: metrics(leader).get("synced_followers") == "1")
+        leader, follower = leader_first([leader, follower])
         follower.kill()
         wait_for("the loss of the quorum", lambda: not metrics(leader))
         for word in WHITELIST[:-1]:
