@@ -458,6 +458,18 @@ fn mistakes_are_refused() {
 }
 
 #[test]
+fn an_ensemble_can_have_64_servers() {
+    let folder = folder("zoo_cfg_most_servers");
+    let check = |count: u32| {
+        let line = |id| format!("server.{id}=127.0.0.{id}:2888:3888\n");
+        let lines: String = (1..=count).map(line).collect();
+        check(&folder, &format!("dataDir=HERE\nclientPort=2181\n{lines}"))
+    };
+    check(64).unwrap();
+    assert!(check(65).unwrap_err().contains("up to 64 members"));
+}
+
+#[test]
 fn security_settings_are_honoured_or_refused() {
     let folder = folder("zoo_cfg_security");
     let check = |lines: &str| {
