@@ -7,9 +7,7 @@ use crate::program::{ADDRESS, Program};
 use pasc_host::control::{Control, HOST};
 use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
-use pasc_host::timers::Timers;
-use pasc_vm::frame::Frame;
-use pasc_vm::process::{Batch, Outputs};
+use pasc_vm::process::Batch;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
@@ -161,11 +159,9 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
             return Err(Error::Rejected(problem));
         }
         let mut reply = None;
-        for output in Outputs::new(&results.frames).filter(|it| !Timers::is_order(it)) {
-            match Frame::parse(output)
-                .map_err(|_| Error::damaged())?
-                .destination
-            {
+        let messages = pasc_host::outputs::verify(&results.frames);
+        for (frame, output) in messages.map_err(|_| Error::damaged())? {
+            match frame.destination {
                 ADDRESS => self.queue.push_back(output.to_vec()),
                 HOST => {
                     _ = self

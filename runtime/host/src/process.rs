@@ -5,9 +5,11 @@
 use crate::compact::Origin;
 use crate::guard::Guarded;
 use crate::machine::{End, Machine};
+use crate::outputs;
 use crate::replica::{Replica, is_replicated};
 use crate::timers::Timers;
-use pasc_vm::process::{Batch, Failure, Input, Outputs};
+use pasc_vm::process::{Batch, Failure, Input};
+use pasc_vm::trap::Trap;
 
 /// How often in a row a timer may be refused that is set. A fault can do it once.
 const MOST_REFUSED: u32 = 3;
@@ -23,11 +25,18 @@ pub struct Hosted {
     replica: Option<Box<Replica>>,
 }
 
+fn armed_timers(machine: &mut Machine) -> Result<Timers, Failure> {
+    let orders = machine.armed_timers()?;
+    let timers = Timers::new(&orders);
+    outputs::verify(&orders).map_err(|_| Failure::Trap(Trap::Output))?;
+    Ok(timers)
+}
+
 impl Hosted {
     /// A process that has just started, or that came back.
     pub fn new(mut machine: Machine) -> Result<Hosted, Failure> {
         let last = Guarded::new("the time or number of the last input", machine.last_input());
-        let timers = Timers::new(&machine.armed_timers()?);
+        let timers = armed_timers(&mut machine)?;
         Ok(Hosted {
             machine,
             timers,
@@ -75,8 +84,8 @@ impl Hosted {
         let end = self.machine.handle(input, given);
         if end == End::Done {
             self.refused = 0;
-            for order in Outputs::new(&given.frames).filter(|output| Timers::is_order(output)) {
-                self.timers.take(order);
+            if let Err(damaged) = outputs::set_timers(&mut self.timers, &given.frames) {
+                return End::Stopped(damaged.to_string());
             }
         }
         match end {
@@ -94,8 +103,8 @@ impl Hosted {
         if self.refused > MOST_REFUSED {
             return End::Stopped(format!("a timer was refused {MOST_REFUSED} times in a row"));
         }
-        match self.machine.armed_timers() {
-            Ok(orders) => self.timers = Timers::new(&orders),
+        match armed_timers(&mut self.machine) {
+            Ok(timers) => self.timers = timers,
             Err(failure) => return End::Stopped(failure.to_string()),
         }
         end

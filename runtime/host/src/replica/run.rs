@@ -167,6 +167,8 @@ impl Replica {
     ) -> Result<Replica, String> {
         machine.set_limits(&unlimited());
         let armed = machine.armed_timers().map_err(|it| it.to_string())?;
+        let schedule = Schedule::new(&armed);
+        crate::outputs::verify(&armed).map_err(|it| it.to_string())?;
         let (sent, program) = (machine.sent(), machine.program());
         let find = |name| {
             let message = program.find_message(name);
@@ -197,7 +199,7 @@ impl Replica {
             unlimited: unlimited(),
             candidate: (0, Vec::new()),
             control,
-            schedule: Schedule::new(&armed),
+            schedule,
             sent,
             step: Batch::default(),
         })

@@ -81,11 +81,18 @@ impl Node {
         // The receipt is built twice, because a wrong number would give a caller somebody else's reply.
         let receipt = || {
             let call = Frame::parse(std::hint::black_box(call)).ok()?;
-            let mut outputs = Outputs::new(&self.results.frames).flat_map(Frame::parse);
-            let reply = outputs.find(|output| is_handled && output.destination == call.sender);
+            let outputs = if is_handled {
+                &self.results.frames[..]
+            } else {
+                &[]
+            };
+            let messages = pasc_host::outputs::verify(outputs).ok()?;
+            let reply = messages
+                .iter()
+                .find(|(frame, _)| frame.destination == call.sender);
             let receipt = CallReceipt {
                 call: call.number,
-                reply: reply.map(|reply| reply.number),
+                reply: reply.map(|(frame, _)| frame.number),
                 problem: problem.as_deref(),
             };
             receipt.to_frame()
