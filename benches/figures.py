@@ -134,7 +134,7 @@ def processor() -> None:
 def servers() -> None:
     """bit flips in running servers"""
     script(f"{SIMPLEKV}/versus.py faults --faults 3000")
-    script(f"{ZOOKEEPER}/versus.py faults --faults 300 --only internal --only 'internal, plain'")
+    script(f"{ZOOKEEPER}/versus.py faults --faults 3000 --only internal --only 'internal, plain'")
 
 
 def memory() -> None:
