@@ -1,4 +1,4 @@
-//! Reads a handler's outputs where none may get lost.
+//! Checks a handler's outputs, for hosts that must not lose any.
 //!
 //! A damaged message to another process is simply dropped. But a skipped timer command would stop that timer for good, and
 //! a skipped reply would make the next message pass for it.
