@@ -97,21 +97,23 @@ pub(crate) fn file(folder: &Path, name: &str, content: impl AsRef<[u8]>) -> Stri
     text(&path)
 }
 
-/// Copies an example into a folder, without the data that running it has left.
-pub(crate) fn copy_example(name: &str, folder: &Path) {
-    fn copy(from: &Path, to: &Path) {
-        std::fs::create_dir_all(to).expect("the folder can be made");
-        for entry in std::fs::read_dir(from).expect("the example is there") {
-            let name = entry.expect("an entry").file_name();
-            let (from, to) = (from.join(&name), to.join(&name));
-            if from.is_file() {
-                std::fs::copy(from, to).expect("the file can be copied");
-            } else if !name.to_string_lossy().starts_with('.') {
-                copy(&from, &to);
-            }
+/// Copies a folder, without its hidden subfolders.
+pub(crate) fn copy_folder(from: &Path, to: &Path) {
+    std::fs::create_dir_all(to).expect("the folder can be made");
+    for entry in std::fs::read_dir(from).expect("the example is there") {
+        let name = entry.expect("an entry").file_name();
+        let (from, to) = (from.join(&name), to.join(&name));
+        if from.is_file() {
+            std::fs::copy(from, to).expect("the file can be copied");
+        } else if !name.to_string_lossy().starts_with('.') {
+            copy_folder(&from, &to);
         }
     }
-    copy(&root().join("examples").join(name), &folder.join(name));
+}
+
+/// Copies an example into a folder, without the data that running it has left.
+pub(crate) fn copy_example(name: &str, folder: &Path) {
+    copy_folder(&root().join("examples").join(name), &folder.join(name));
 }
 
 /// A text as `>` writes it in Windows PowerShell: UTF-16 with a byte order mark and `\r\n`.

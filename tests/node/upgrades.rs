@@ -1,8 +1,10 @@
 //! A cluster whose program changes: one node after the other, while the others go on.
 
-use super::{Running, free_ports};
-use crate::common::{content, file, folder, pasc, root};
+use super::{Running, connect, free_ports};
+use crate::common::{command, content, copy_folder, file, folder, pasc, root, text};
+use std::io::{Read, Write};
 use std::path::Path;
+use std::process::Command;
 
 const FIRST: &str = "param peers: list<address> = [\"p1\", \"p2\"]
 message Add { by: int }
@@ -121,16 +123,11 @@ fn assert_has_the_released_notes(cluster: &str) {
 
 #[test]
 fn a_node_opens_the_directory_that_a_released_version_left() {
-    for release in ["02bbb64", "f4d0b75"] {
+    for release in ["02bbb64", "f4d0b75", "f147907"] {
         for program in ["notes.pascb", "../notes.pasc"] {
             let folder = folder("node_released");
-            let directory = folder.join("data/notes");
-            std::fs::create_dir_all(&directory).unwrap();
             let left = root().join("tests/released").join(release).join("node");
-            for entry in std::fs::read_dir(left).unwrap() {
-                let entry = entry.unwrap();
-                std::fs::copy(entry.path(), directory.join(entry.file_name())).unwrap();
-            }
+            copy_folder(&left, &folder.join("data/notes"));
             assert_has_the_released_notes(&released_cluster(&folder, release, program));
         }
     }
@@ -138,9 +135,78 @@ fn a_node_opens_the_directory_that_a_released_version_left() {
 
 #[test]
 fn the_backup_of_a_released_version_is_restored() {
-    let folder = folder("backup_released");
-    let cluster = released_cluster(&folder, "f4d0b75", "../notes.pasc");
-    let ran = pasc(&["restore", &cluster, "tests/released/f4d0b75/notes.backup"]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
-    assert_has_the_released_notes(&cluster);
+    for release in ["f4d0b75", "f147907"] {
+        let folder = folder("backup_released");
+        let cluster = released_cluster(&folder, release, "../notes.pasc");
+        let backup = format!("tests/released/{release}/notes.backup");
+        let ran = pasc(&["restore", &cluster, &backup]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert_has_the_released_notes(&cluster);
+    }
+}
+
+const TOKEN: &str = "token-of-the-released-notes";
+
+/// Repeats a call until its response contains this text.
+fn await_response(address: &str, route: &str, headers: &str, body: &str, expected: &str) {
+    let request = format!(
+        "POST /{route} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nAuthorization: Bearer {TOKEN}\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n{headers}\r\n{body}",
+        body.len()
+    );
+    let since = std::time::Instant::now();
+    loop {
+        let (mut stream, mut response) = (connect(address), String::new());
+        stream.write_all(request.as_bytes()).unwrap();
+        stream.read_to_string(&mut response).unwrap();
+        if response.contains(expected) {
+            return;
+        }
+        assert!(since.elapsed() < super::PATIENCE, "{response}");
+        std::thread::sleep(std::time::Duration::from_millis(50));
+    }
+}
+
+fn serve_notes(folder: &Path) -> Command {
+    file(folder, "notes.pasc", content("tests/released/notes.pasc"));
+    file(folder, "tokens", format!("pasc-send {TOKEN}\n"));
+    let mut serve = command(&["serve", "notes.pasc", "--token-file", "tokens"]);
+    for option in ["--port", "--node-port"] {
+        serve.args([option, &free_ports(1).to_string()]);
+    }
+    serve.current_dir(folder);
+    serve
+}
+
+fn assert_serves_the_released_notes(folder: &Path) {
+    let notes = content("tests/released/node.json");
+    // The second start reads what the first one added.
+    for _ in 0..2 {
+        let server = Running::spawn(serve_notes(folder));
+        let address = server.wait_for("listens on http://");
+        // The pending timer has to remove a note first.
+        await_response(&address, "Dump", "", "{}", notes.trim_end());
+        // Without its stored key, this call would run again and change the history.
+        let put = r#"{"name": "due", "value": "1", "keep": 15000000}"#;
+        let key = "Idempotency-Key: due\r\n";
+        await_response(&address, "Put", key, put, r#"{"notes": 5}"#);
+        await_response(&address, "Dump", "", "{}", notes.trim_end());
+    }
+}
+
+#[test]
+fn a_released_service_keeps_its_state_timers_and_idempotency_keys() {
+    let folder = folder("served_released");
+    let left = root().join("tests/released/f147907/served");
+    copy_folder(&left, &folder.join("notes-data"));
+    assert_serves_the_released_notes(&folder);
+}
+
+#[test]
+fn the_backup_of_a_released_service_is_restored() {
+    let backup = text(&root().join("tests/released/f147907/served.backup"));
+    let folder = folder("served_backup_released");
+    let restored = serve_notes(&folder).args(["--restore", &backup]).status();
+    assert!(restored.unwrap().success());
+    assert_serves_the_released_notes(&folder);
 }

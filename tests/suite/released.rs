@@ -8,7 +8,7 @@ use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::timer::Order;
 use pasc_vm::{Program, frame};
 
-const RELEASES: [&str; 3] = ["c1da7af", "02bbb64", "f4d0b75"];
+const RELEASES: [&str; 4] = ["c1da7af", "02bbb64", "f4d0b75", "f147907"];
 const SOURCE: &str = "tests/released/notes.pasc";
 const TRACE: &str = "tests/released/trace.jsonl";
 /// The number of commits in `state/`, the initial values included.
@@ -92,7 +92,7 @@ fn a_built_program_holds_what_its_release_listed() {
         .replace(", is_int", ", is_whole_int")
         .replace(", parse_int", ", parse_whole_int");
     let listed = |release| content(&path(release, "notes.pascb.listing"));
-    let listings = [old, listed("02bbb64"), listed("f4d0b75")];
+    let listings = [old, listed("02bbb64"), listed("f4d0b75"), listed("f147907")];
     for (release, kept) in RELEASES.into_iter().zip(listings) {
         let program = built(release);
         assert_eq!(program.digest, Some(program.identity()));
