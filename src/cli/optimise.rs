@@ -1,7 +1,8 @@
 //! `--no-optimise`, for every command that compiles a program to run or ship it.
 
-use crate::load::{Build, cluster};
+use crate::load::Build;
 use clap::Args;
+use pasc_host::cluster_file::schema;
 
 #[derive(Args, Clone, Copy, Default)]
 pub(crate) struct OptimiseArgs {
@@ -22,7 +23,7 @@ impl OptimiseArgs {
     pub(crate) fn settings(self, set: &[String]) -> Vec<String> {
         let own = self
             .no_optimise
-            .then(|| format!("{}=false", cluster::OPTIMISE));
+            .then(|| format!("{}=false", schema::OPTIMISE));
         set.iter().cloned().chain(own).collect()
     }
 }

@@ -7,7 +7,8 @@ use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::cluster_file::merge::{merge, set};
-use pasc_host::cluster_file::{self, Additions, Config, Tls};
+use pasc_host::cluster_file::schema::{self, DIRECTORY_PER_FILE, EXTENDS, REPLICATED};
+use pasc_host::cluster_file::{Additions, Config, Tls};
 use pasc_host::members::Members;
 use pasc_traces::bounded;
 use pasc_vm::Program;
@@ -18,8 +19,15 @@ use toml::{Table, Value};
 const MOST_FILES: u32 = 8;
 const MOST_BYTES: usize = 1 << 20;
 
-/// The key that says whether the programs are compiled with optimisations.
-pub(crate) const OPTIMISE: &str = "optimise";
+/// A checked cluster file whose programs have not been read yet.
+struct Parsed {
+    config: Config,
+    additions: Additions,
+    build: Build,
+    directory_per_file: bool,
+    /// The names of the replicated processes.
+    replicated: Vec<String>,
+}
 
 /// A cluster file, and the program of each kind of process.
 type Loaded = (Config, Additions, Vec<Program>);
@@ -54,10 +62,29 @@ pub(crate) fn plan_unsaved(
     content: Table,
     settings: &[String],
 ) -> Result<Plan, Failed> {
-    plan_of(
-        path,
-        compile(path, extended(path, content, MOST_FILES)?, settings)?,
-    )
+    plan_of(path, load_unsaved(path, content, settings)?)
+}
+
+/// Like [`load`], for the content of a file that has not been written.
+pub(crate) fn load_unsaved(
+    path: &Path,
+    content: Table,
+    settings: &[String],
+) -> Result<Loaded, Failed> {
+    let table = extended(path, content, MOST_FILES)?;
+    compile(path, parse(path, table, settings)?)
+}
+
+/// Like [`load_unsaved`], but reads no program. So it checks neither parameters nor addresses, and `nodes.directory` gets
+/// no default.
+#[expect(dead_code, reason = "no command calls it yet")]
+pub(crate) fn parse_unsaved(
+    path: &Path,
+    content: Table,
+    settings: &[String],
+) -> Result<(Config, Additions), Failed> {
+    let parsed = parse(path, extended(path, content, MOST_FILES)?, settings)?;
+    Ok((parsed.config, parsed.additions))
 }
 
 fn plan_of(path: &Path, (config, additions, programs): Loaded) -> Result<Plan, Failed> {
@@ -103,10 +130,10 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<Loaded, Failed> {
         let text = format!("this is a directory; did you mean {}?", inside.display());
         return Err(Failed::file(path.display(), text));
     }
-    compile(path, table(path, MOST_FILES)?, settings)
+    compile(path, parse(path, table(path, MOST_FILES)?, settings)?)
 }
 
-fn compile(path: &Path, mut table: Table, settings: &[String]) -> Result<Loaded, Failed> {
+fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, Failed> {
     if table.is_empty() {
         let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
         return Err(Failed::in_file(path, error));
@@ -119,14 +146,42 @@ fn compile(path: &Path, mut table: Table, settings: &[String]) -> Result<Loaded,
     for assignment in later {
         set(&mut table, &assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
     }
-    let is_per_file = directory::take_per_file(&mut table).map_err(invalid)?;
-    let build = match table.remove(OPTIMISE) {
-        None | Some(Value::Boolean(true)) => Build::Optimised,
-        Some(Value::Boolean(false)) => Build::Unoptimised,
-        Some(_) => return Err(invalid(format!("`{OPTIMISE}` is `true` or `false`"))),
-    };
-    let (mut config, additions) = cluster_file::parse_all(table).map_err(invalid)?;
+    let (mut config, additions, loader) = schema::parse(table).map_err(invalid)?;
+    // Files are merged and services expanded by now, so these two would have no effect.
+    if loader.extends.is_some() {
+        return Err(invalid(format!("`--set` cannot change `{EXTENDS}`")));
+    }
+    for (kind, is_replicated) in config.process.iter().zip(loader.replicated) {
+        if is_replicated == Some(true) && !replicated.contains(&kind.name) {
+            return Err(invalid(format!("`{}` cannot be `{REPLICATED}`", kind.name)));
+        }
+    }
     config.check().map_err(invalid)?;
+    if let Some(tls) = &mut config.tls {
+        let default = || beside(path, Tls::DIRECTORY).to_string_lossy().into_owned();
+        tls.directory.get_or_insert_with(default);
+    }
+    Ok(Parsed {
+        config,
+        additions,
+        build: match loader.optimise {
+            None | Some(true) => Build::Optimised,
+            Some(false) => Build::Unoptimised,
+        },
+        directory_per_file: loader.directory_per_file.unwrap_or(false),
+        replicated,
+    })
+}
+
+fn compile(path: &Path, parsed: Parsed) -> Result<Loaded, Failed> {
+    let Parsed {
+        mut config,
+        additions,
+        build,
+        directory_per_file,
+        replicated,
+    } = parsed;
+    let invalid = |error: String| Failed::in_file(path, error);
     let programs = config.process.iter().map(|kind| {
         let program = Path::new(&kind.program);
         if is_builtin(program) {
@@ -145,12 +200,8 @@ fn compile(path: &Path, mut table: Table, settings: &[String]) -> Result<Loaded,
     let sockets = config.nodes.check(&members, &config.process, &config.port);
     sockets.map_err(invalid)?;
     if config.nodes.directory.is_none() {
-        let directory = directory::default(path, &config, &members, is_per_file);
+        let directory = directory::default(path, &config, &members, directory_per_file);
         config.nodes.directory = Some(directory.to_string_lossy().into_owned());
-    }
-    if let Some(tls) = &mut config.tls {
-        let default = || beside(path, Tls::DIRECTORY).to_string_lossy().into_owned();
-        tls.directory.get_or_insert_with(default);
     }
     Ok((config, additions, programs))
 }
@@ -179,16 +230,15 @@ fn table(path: &Path, files: u32) -> Result<Table, Failed> {
 
 fn extended(path: &Path, mut table: Table, files: u32) -> Result<Table, Failed> {
     resolve_paths(path, &mut table);
-    match table.remove("extends") {
+    match table.remove(EXTENDS) {
         None => Ok(table),
         Some(Value::String(base)) => {
             let base_path = beside(path, &base);
             check_ending(&base_path, &["toml"])?;
             let mut base = self::table(&base_path, files)?;
             if base_path.parent() != path.parent() {
-                // It is a rule for the files of one folder.
-                directory::take_per_file(&mut base)
-                    .map_err(|error| Failed::in_file(&base_path, error))?;
+                // It is a rule for the files of one folder. A wrong value stays, for the schema to refuse.
+                base.retain(|key, value| key != DIRECTORY_PER_FILE || !value.is_bool());
             }
             merge(&mut base, table);
             Ok(base)
@@ -205,13 +255,7 @@ fn resolve_paths(file: &Path, table: &mut Table) {
         }
     };
     for (name, value) in table.iter_mut() {
-        let keys = match name.as_str() {
-            "process" => &["program", "secrets"][..],
-            "nodes" => &["directory"],
-            "tls" | "port" => &Tls::PATHS,
-            "http" => &cluster_file::Http::PATHS,
-            _ => continue,
-        };
+        let keys = schema::path_keys(name);
         let items = match value {
             Value::Array(items) => items.as_mut_slice(),
             value => std::slice::from_mut(value),

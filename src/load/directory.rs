@@ -7,16 +7,6 @@ use pasc_host::config::Durability;
 use pasc_host::members::Members;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use toml::{Table, Value};
-
-/// Removes the key `directory_per_file`, and returns its value. The error is a sentence.
-pub(super) fn take_per_file(table: &mut Table) -> Result<bool, String> {
-    match table.remove("directory_per_file") {
-        None => Ok(false),
-        Some(Value::Boolean(value)) => Ok(value),
-        Some(_) => Err("`directory_per_file` is `true` or `false`".to_owned()),
-    }
-}
 
 /// `.pasc/NAME` beside the file, or `.pasc/NAME-FILE` if each file has its own. State that a file has already saved in
 /// the shared directory stays in use.

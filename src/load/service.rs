@@ -3,13 +3,13 @@
 use super::builtin;
 use super::program::{self, Build, Loaded};
 use pasc_console::exit::{Code, Failed};
+use pasc_host::cluster_file::schema::REPLICATED;
 use pasc_host::replica;
 use pasc_lang::SourceFile;
 use pasc_vm::Program;
 use std::path::Path;
 use toml::{Table, Value, toml};
 
-const KEY: &str = "replicated";
 /// The module that joins the program, and the one that it uses.
 const MODULES: [&str; 2] = ["pasc_service.pasc", "pasc_calls.pasc"];
 /// With the member's number and `-gateway`, a name must still be an address.
@@ -22,10 +22,8 @@ pub(super) fn expand(table: &mut Table) -> Result<Vec<String>, String> {
     };
     let (mut names, mut companions) = (Vec::new(), Vec::new());
     for kind in kinds.iter_mut().filter_map(Value::as_table_mut) {
-        match kind.remove(KEY) {
-            None | Some(Value::Boolean(false)) => continue,
-            Some(Value::Boolean(true)) => {}
-            Some(_) => return Err(format!("`{KEY}` is `true` or `false`")),
+        if kind.get(REPLICATED) != Some(&Value::Boolean(true)) {
+            continue;
         }
         let name = kind
             .get("name")

@@ -5,17 +5,9 @@
 
 use super::limits::MOST_FAULTS;
 use super::{Config, Http, Range};
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use toml::{Table, Value};
 
-/// The tables of [`Config`]. It shares them with [`Additions`].
-const SHARED_TABLES: [&str; 13] = [
-    "process", "nodes", "tls", "port", "network", "disk", "clocks", "faults", "clients", "checks",
-    "leader", "named", "model",
-];
-
-/// The keys of a cluster file that are newer than [`Config`]. A table that both have must ignore unknown keys here.
+/// The keys of a cluster file that are newer than [`Config`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -37,6 +29,21 @@ pub struct DiskFaults {
     pub damaged_disks: Range<u32>,
     /// Whether each pause is a slow handler, so that the peers are told that the node is busy.
     pub slow_handlers: bool,
+    /// A node is stopped cleanly or killed, and starts again.
+    #[doc(hidden)]
+    pub restarts: Range<u32>,
+    /// Some calls of a node's disk fail, once or for a while.
+    #[doc(hidden)]
+    pub disk_errors: Range<u32>,
+    /// A node's disk has little or no space for a while.
+    #[doc(hidden)]
+    pub full_disks: Range<u32>,
+    /// A node gets little or no more memory for a while.
+    #[doc(hidden)]
+    pub memory_shortages: Range<u32>,
+    /// A node is killed or loses power between two calls of its disk, often during a start.
+    #[doc(hidden)]
+    pub interruptions: Range<u32>,
 }
 
 impl Default for DiskFaults {
@@ -45,6 +52,11 @@ impl Default for DiskFaults {
             power_cuts: Range::One(0),
             damaged_disks: Range::One(0),
             slow_handlers: false,
+            restarts: Range::One(0),
+            disk_errors: Range::One(0),
+            full_disks: Range::One(0),
+            memory_shortages: Range::One(0),
+            interruptions: Range::One(0),
         }
     }
 }
@@ -52,113 +64,35 @@ impl Default for DiskFaults {
 impl DiskFaults {
     /// Whether any of them can happen.
     pub fn has_any(&self) -> bool {
-        self.power_cuts.ends()[1] > 0 || self.damaged_disks.ends()[1] > 0
+        self.counts().iter().any(|(_, count)| count.ends()[1] > 0)
+    }
+
+    fn counts(&self) -> [(&'static str, Range<u32>); 7] {
+        [
+            ("power_cuts", self.power_cuts),
+            ("damaged_disks", self.damaged_disks),
+            ("restarts", self.restarts),
+            ("disk_errors", self.disk_errors),
+            ("full_disks", self.full_disks),
+            ("memory_shortages", self.memory_shortages),
+            ("interruptions", self.interruptions),
+        ]
     }
 }
 
-/// Reads the table of a cluster file, with all its keys. The error is a sentence.
-pub fn parse_all(table: Table) -> Result<(Config, Additions), String> {
-    let (config, additions) = split::<Additions>(table)?;
-    let faults = &additions.faults;
-    for (name, count) in [
-        ("power_cuts", faults.power_cuts),
-        ("damaged_disks", faults.damaged_disks),
-    ] {
-        let [least, most] = count.ends();
-        if least > most || u64::from(most) > MOST_FAULTS {
-            return Err(format!(
-                "`faults.{name}` is a number up to {MOST_FAULTS}, or a list of two with the smaller one first"
-            ));
-        }
-    }
-    if let Some(http) = &additions.http {
-        http.check(&config)
-            .map_err(|why| format!("[http]: {why}"))?;
-    }
-    Ok((config, additions))
-}
-
-/// Reads `A` first, and removes the keys that it knows. `Config` then refuses any key that neither knows.
-fn split<A: Serialize + DeserializeOwned>(mut table: Table) -> Result<(Config, A), String> {
-    let additions: A = table.clone().try_into().map_err(super::sentence)?;
-    for (key, known) in Table::try_from(&additions).map_err(|error| error.to_string())? {
-        if !SHARED_TABLES.contains(&key.as_str()) {
-            table.remove(&key);
-        } else if let Some(shared) = table.get_mut(&key) {
-            remove_keys(shared, &known);
-        }
-    }
-    Ok((super::parse(table)?, additions))
-}
-
-fn remove_keys(shared: &mut Value, known: &Value) {
-    match (shared, known) {
-        (Value::Table(shared), Value::Table(known)) => {
-            shared.retain(|key, _| !known.contains_key(key));
-        }
-        (Value::Array(shared), Value::Array(known)) => {
-            for (shared, known) in shared.iter_mut().zip(known) {
-                remove_keys(shared, known);
+impl Additions {
+    pub(super) fn check(&self, config: &Config) -> Result<(), String> {
+        for (name, count) in self.faults.counts() {
+            let [least, most] = count.ends();
+            if least > most || u64::from(most) > MOST_FAULTS {
+                return Err(format!(
+                    "`faults.{name}` is a number up to {MOST_FAULTS}, or a list of two with the smaller one first"
+                ));
             }
         }
-        _ => {}
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    /// Additions with a key in `[nodes]`, one in each `[[process]]`, and a new table.
-    #[derive(Debug, Default, Serialize, Deserialize)]
-    #[serde(default)]
-    struct Sample {
-        nodes: Weight,
-        process: Vec<Weight>,
-        audit: Audit,
-    }
-
-    #[derive(Debug, Default, Serialize, Deserialize)]
-    struct Weight {
-        weight: Option<u32>,
-    }
-
-    #[derive(Debug, Default, Serialize, Deserialize)]
-    #[serde(default, deny_unknown_fields)]
-    struct Audit {
-        file: String,
-    }
-
-    const FILE: &str = "
-        name = 'bank'
-        nodes = { port = 9000, weight = 3 }
-        audit = { file = 'log' }
-        process = [{ name = 'a', program = 'a.pasc' }, { name = 'b', program = 'b.pasc', weight = 5 }]
-    ";
-
-    #[test]
-    fn new_keys_stand_beside_the_released_ones() {
-        let (config, sample) = split::<Sample>(FILE.parse().unwrap()).unwrap();
-        assert_eq!((config.nodes.port, config.process.len()), (9000, 2));
-        assert_eq!(sample.nodes.weight, Some(3));
-        let weights: Vec<_> = sample.process.iter().map(|kind| kind.weight).collect();
-        assert_eq!(weights, [None, Some(5)]);
-        assert_eq!(sample.audit.file, "log");
-    }
-
-    #[test]
-    fn a_misspelt_key_or_a_wrong_value_is_still_refused() {
-        for (right, wrong, named) in [
-            ("weight = 3", "wieght = 3", "wieght"),
-            ("weight = 5", "wieght = 5", "wieght"),
-            ("weight = 3", "weight = 'x'", "nodes.weight"),
-            ("audit", "adit", "adit"),
-            ("file", "fiel", "fiel"),
-        ] {
-            let table = FILE.replace(right, wrong).parse().unwrap();
-            let error = split::<Sample>(table).unwrap_err();
-            assert!(error.contains(named), "{error}");
+        match &self.http {
+            Some(http) => http.check(config).map_err(|why| format!("[http]: {why}")),
+            None => Ok(()),
         }
     }
 }

@@ -1,16 +1,19 @@
-//! A whole cluster file as it is written. `docs/simulator.md` explains each key.
+//! A whole cluster file as it is written. `docs/cluster-files.md` explains each key.
 //!
 //! Real nodes use only some tables, but they parse all of them, so that one file serves every command.
 
 mod additions;
 mod clients;
 mod http;
+mod joined;
 mod limits;
 pub mod merge;
 mod range;
+#[doc(hidden)]
+pub mod schema;
 mod tls;
 
-pub use additions::{Additions, DiskFaults, parse_all};
+pub use additions::{Additions, DiskFaults};
 pub use clients::{Ask, Busy, Clients, Meaning, Operation, Redirect, Reply, Suspect};
 pub use http::Http;
 pub use limits::{MAX_ENDPOINTS, MOST_OPERATIONS};
@@ -68,6 +71,19 @@ pub struct Config {
 /// Reads the table of a cluster file that has no [`Additions`]. The error is a sentence.
 pub fn parse(table: toml::Table) -> Result<Config, String> {
     table.try_into().map_err(sentence)
+}
+
+/// Reads the table of a cluster file, with its [`Additions`]. The error is a sentence.
+///
+/// It refuses the keys that only the `pasc` command can act on, such as `extends` and `replicated`.
+pub fn parse_all(table: toml::Table) -> Result<(Config, Additions), String> {
+    let (config, additions, loader) = schema::parse(table)?;
+    match loader.first() {
+        Some(key) => Err(format!(
+            "unknown field `{key}`; only the `pasc` command supports it"
+        )),
+        None => Ok((config, additions)),
+    }
 }
 
 fn sentence(error: toml::de::Error) -> String {
