@@ -32,14 +32,16 @@ pub(super) fn expand(table: &mut Table) -> Result<Vec<String>, String> {
             .to_owned();
         check(&name, kind).map_err(|error| format!("{name}: {error}"))?;
         let count = kind.get("count").cloned().unwrap_or(1.into());
-        // With several members, a decision proves that the log has reached the disks. A single one has to wait for its own.
-        let durability = if count == 1.into() { "synced" } else { "early" };
+        // Either is safe with any number of voters, because the Paxos server knows which one applies.
+        // A single member is faster if it executes during the sync, and holds its answers back.
+        let holds_answers = count == 1.into();
+        let durability = if holds_answers { "synced" } else { "early" };
         let node = kind.entry("node").or_insert("n{n}".into()).clone();
         kind.extend(toml! {
             address = (format!("{name}{{n}}"))
             durability = durability
         });
-        companions.extend(companions_of(&name, count, node));
+        companions.extend(companions_of(&name, count, node, holds_answers));
         names.push(name);
     }
     if names.is_empty() {
@@ -89,7 +91,7 @@ fn check(name: &str, kind: &Table) -> Result<(), String> {
 }
 
 /// The Paxos servers and the gateways.
-fn companions_of(name: &str, count: Value, node: Value) -> [Table; 2] {
+fn companions_of(name: &str, count: Value, node: Value, holds_answers: bool) -> [Table; 2] {
     let (servers, gateway) = (format!("{name}-paxos"), format!("{name}{{n}}-gateway"));
     let params = toml! {
         id = "{n}"
@@ -98,6 +100,7 @@ fn companions_of(name: &str, count: Value, node: Value) -> [Table; 2] {
         interval = 1
         linger = 0
         lease = 0
+        holds_answers = holds_answers
     };
     [
         toml! {

@@ -109,6 +109,24 @@ fn a_single_member_loses_nothing() {
 }
 
 #[test]
+fn the_only_voter_among_three_members_loses_nothing() {
+    let settings = [
+        "process.counter-paxos.params.members=['counter1-paxos']",
+        "clients.to=['counter1']",
+        "faults={ nodes=['n1'], crashes=5, partitions=0, lost_disks=0 }",
+        "disk.sync=50ms",
+        "checks.agree=[]",
+    ];
+    simulate(COUNTER, "6", &settings);
+}
+
+#[test]
+fn the_server_of_a_service_passes_its_tests() {
+    let ran = pasc(&["test", "examples/paxos/tests/service_test.pasc"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
 fn a_member_whose_data_differs_is_rebuilt() {
     let corruption = format!("faults={{ {NO_FAULTS}, corrupt=1, corrupt_in=['counter'] }}");
     let faults = simulate(COUNTER, "3", &[&corruption]);
