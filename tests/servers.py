@@ -40,7 +40,7 @@ SHORT = {
         f"{SIMPLEKV}/order.py --rounds 3 --fields 3000 --set params.max_edit_bytes=500000",
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
-    "services": ["tests/services.py counter growth"],
+    "services": ["tests/services.py counter growth removal"],
     "metrics": ["tests/metrics.py"],
     "http": ["tests/http_service.py"],
 }

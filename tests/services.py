@@ -289,7 +289,27 @@ def growth(options):
     return f"{options.entries:,} entries and {len(answers)} writes are kept; the longest wait was {max(waits):.1f} s"
 
 
-SCENARIOS = {scenario.__name__: scenario for scenario in (counter, ledger, lease, growth)}
+def removal(_options):
+    """Removes the wrong member while another one hangs, and then the right one."""
+    service = Service(EXAMPLES / "counter/counter.pasc")
+    first, _, third = service.members
+    with serving(service.members):
+        third.pause()
+        command = [PASC, "members", first.data / "cluster.toml", "remove", "2"]
+        refused = subprocess.run(command, capture_output=True, text=True, check=False)
+        third.resume()
+        assert refused.returncode == 2 and "no working majority" in refused.stderr, refused
+        third.wait()
+        time.sleep(1)
+        assert first.metric("program_members") == 3, "the refused change took effect later"
+        third.kill()
+        service.change_members("remove", 3)
+        service.members.pop().remove()
+        assert service.write("Increment", by=1)["body"]["total"] == 1
+    return "only the member that was down could leave"
+
+
+SCENARIOS = {scenario.__name__: scenario for scenario in (counter, ledger, lease, growth, removal)}
 
 
 def main():

@@ -25,8 +25,13 @@ Examples:
 
 const PATIENCE: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(100);
+/// A gateway that has not answered is skipped for this many times as long as it took.
+/// The others report a refusal only briefly, so they must be asked often.
+const BACKOFF: u32 = 5;
 /// How the answers of a gateway begin that are worth another attempt.
 const PENDING: &str = "waiting";
+/// Gateways of all releases answer this and change nothing, because no member has the number 0.
+const PROBE: &str = r#"{"type": "Leave", "body": {"member": 0}}"#;
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -96,18 +101,25 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
     }
     let until = Instant::now() + Duration::from_micros(args.wait.0);
     let mut last = "no member answers".to_owned();
-    for gateway in gateways
-        .iter()
+    let mut skipped_until = vec![Instant::now(); gateways.len()];
+    for turn in (0..gateways.len())
         .cycle()
         .take_while(|_| Instant::now() < until)
     {
-        match ask(&plan, gateway, &message.to_string())? {
+        let asked = Instant::now();
+        if asked < skipped_until[turn] && skipped_until.iter().any(|&time| time <= asked) {
+            continue;
+        }
+        match ask(&plan, gateways[turn], &message.to_string())? {
             Some(result) if result == "ok" => {
                 say(format!("n{number} {done}"));
                 return Ok(Code::Done);
             }
             Some(result) if !result.starts_with(PENDING) => return Err(Failed::usage(result)),
-            result => last = result.unwrap_or(last),
+            Some(result) => last = result,
+            None => {
+                skipped_until[turn] = Instant::now() + (asked.elapsed() + PAUSE) * BACKOFF;
+            }
         }
         std::thread::sleep(PAUSE);
     }
@@ -119,13 +131,14 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
 
 /// The answer of a gateway, unless it cannot be reached.
 fn ask(plan: &Plan, gateway: &Member, message: &str) -> Result<Option<String>, Failed> {
-    let frame = from_json(
-        &plan.programs[gateway.kind],
-        ["pasc-members", &gateway.address],
-        message,
-    )?;
+    let program = &plan.programs[gateway.kind];
+    let encode = |message| from_json(program, ["pasc-members", &gateway.address], message);
+    let (probe, frame) = (encode(PROBE)?, encode(message)?);
     let answer = plan.endpoint(gateway.node).ok().and_then(|endpoint| {
         let mut session = Session::open(&endpoint, PATIENCE).ok()?;
+        // A node that hangs would act on the request when it resumes, even after a refusal.
+        session.send(&probe).ok()?;
+        session.receive(Instant::now() + PATIENCE).ok()?;
         session.send(&frame).ok()?;
         session.receive(Instant::now() + PATIENCE).ok()
     });

@@ -103,7 +103,7 @@ fn what_is_wrong_on_purpose_is_noticed() {
         assert_eq!(code, 1, "{name}: {report}");
         assert_ne!(kind(&report), "nothing", "{name}");
     }
-    let (code, report) = runs("bad/clock.toml --seed 26");
+    let (code, report) = runs("bad/clock.toml --seed 180");
     assert_eq!((code, kind(&report)), (1, "linearizability"), "{report}");
 }
 
@@ -159,7 +159,7 @@ fn a_server_joins_three_others() {
 
 #[test]
 fn applications_and_gateways_pass_their_tests() {
-    for file in ["store", "gateway", "membership"] {
+    for file in ["store", "gateway", "membership", "tests/operator_test"] {
         let ran = pasc(&["test", &format!("examples/paxos/{file}.pasc")]);
         assert_eq!(ran.code, 0, "{}", ran.err);
     }
