@@ -77,7 +77,7 @@ pub(crate) fn load_unsaved(
 
 /// Like [`load_unsaved`], but reads no program. So it checks neither parameters nor addresses, and `nodes.directory` gets
 /// no default.
-#[expect(dead_code, reason = "no command calls it yet")]
+#[cfg(feature = "sim")]
 pub(crate) fn parse_unsaved(
     path: &Path,
     content: Table,

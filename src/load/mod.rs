@@ -6,7 +6,7 @@ pub(crate) mod cluster;
 mod directory;
 pub(crate) mod folders;
 mod program;
-mod service;
+pub(crate) mod service;
 pub(crate) mod sources;
 pub(crate) mod unloaded;
 

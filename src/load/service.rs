@@ -124,11 +124,25 @@ fn companions_of(name: &str, count: Value, node: Value, holds_answers: bool) -> 
 
 /// Checks that a program can be replicated, and compiles it together with the service's module.
 pub(super) fn build(path: &Path, build: Build) -> Result<Program, Failed> {
+    Ok(build_both(path, &source(path)?, build, true)?.1)
+}
+
+pub(crate) fn source(path: &Path) -> Result<SourceFile, Failed> {
     let Loaded::Source(source) = program::load(path)? else {
         let text = "a replicated process needs the source of its program, not a built one";
         return Err(Failed::usage(format!("{}: {text}", path.display())));
     };
-    let (ordinary, _) = program::compiled(path, source.clone(), build, true)?;
+    Ok(source)
+}
+
+/// The program as it runs alone, and as members run it.
+pub(crate) fn build_both(
+    path: &Path,
+    source: &SourceFile,
+    build: Build,
+    shows_warnings: bool,
+) -> Result<(Program, Program), Failed> {
+    let (ordinary, _) = program::compiled(path, source.clone(), build, shows_warnings)?;
     let refusals = replica::refusals(&ordinary)
         .into_iter()
         .map(|(position, why)| {
@@ -147,9 +161,9 @@ pub(super) fn build(path: &Path, build: Build) -> Result<Program, Failed> {
     if !refusals.is_empty() {
         return Err(Failed::new(Code::Found, refusals.join("\n")));
     }
-    let joined = || with_modules(path, std::hint::black_box(&source));
+    let joined = || with_modules(path, std::hint::black_box(source));
     let joined = joined()?.read_again(&joined()?);
-    Ok(program::compiled(path, joined, build, false)?.0)
+    Ok((ordinary, program::compiled(path, joined, build, false)?.0))
 }
 
 /// The `use` goes to the end, so that all lines keep their numbers.

@@ -1,10 +1,12 @@
-//! `pasc sim`: runs a cluster for many seeds and reports the checks that fail.
+//! `pasc sim`: runs a cluster, or a program as a service, for many seeds and reports the checks that fail.
 //!
 //! Exits 1 if one failed, and 6 if a run reached a limit before there was a verdict.
 
 pub(crate) mod model;
 mod one;
+mod replay;
 mod report;
+mod service;
 
 use crate::cli::optimise::OptimiseArgs;
 use crate::load::cluster;
@@ -14,12 +16,16 @@ use pasc_console::output::whole_file;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, quoted, say};
 use pasc_sim::campaign::Seeds;
+use pasc_sim::story::Story;
 use pasc_sim::{Cluster, Report, Schedule, Settings, Span};
+use service::ServiceArgs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 const EXAMPLES: &str = "\
 Examples:
+  pasc sim shop.pasc --trace calls.jsonl --upgrade shop2.pasc --seeds 100
+                                                run a service under faults and a careless operator
   pasc sim cluster.toml --seeds 100             try up to 100 seeds, until one fails
   pasc sim cluster.toml --seed 17 --log -       show everything that happens with seed 17
   pasc sim cluster.toml --seed 17 --shrink bug  find a smaller run with the same failure
@@ -28,8 +34,8 @@ Examples:
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SimArgs {
-    /// The cluster file, which describes the processes, clients, faults and checks
-    #[arg(required_unless_present = "replay")]
+    /// A program to run as a replicated service, or a cluster file with processes, clients, faults and checks
+    #[arg(value_name = "PROGRAM|CLUSTER", required_unless_present = "replay")]
     pub(crate) cluster: Option<PathBuf>,
     /// The first seed; the same seed always gives the same run
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(..=MOST_SEED))]
@@ -78,6 +84,8 @@ pub(crate) struct SimArgs {
     /// With `--record`: also write the messages sent by the recorded process to FILE, for `pasc run --expect`
     #[arg(long, value_name = "FILE", requires = "record")]
     pub(crate) record_outputs: Option<PathBuf>,
+    #[command(flatten)]
+    service: ServiceArgs,
 }
 
 /// The most runs at a time: each has a stack for walks that a fault made long.
@@ -89,12 +97,13 @@ const MOST_SEED: u64 = i64::MAX as u64;
 /// Runs the seeds.
 pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     if let Some(path) = &args.replay {
-        return one::replay(args, path);
+        return replay::replay(args, path);
     }
     let Some(path) = &args.cluster else {
-        return Err(Failed::usage("name a cluster file"));
+        return Err(Failed::usage("name a program or a cluster file"));
     };
-    let cluster = load(args, path, &args.set)?;
+    let cluster = load(args, path, &args.set, &args.service)?;
+    args.service.note_omissions();
     if !cluster.has_clients() && args.until.is_none() {
         let why = "a cluster without [clients] runs on for ever; say how long with `--for 10s`";
         return Err(Failed::usage(why));
@@ -107,7 +116,10 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         one::show(
             &cluster,
             args,
-            &Schedule::draw(&cluster, args.seed),
+            (
+                &Schedule::draw(&cluster, args.seed),
+                &Story::draw(&cluster, args.seed),
+            ),
             settings,
         )?;
     }
@@ -136,7 +148,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     let shrunk = match (&args.shrink, report.violations.first()) {
         (Some(folder), Some(found)) => {
             let schedule = Schedule::draw(&cluster, found.seed);
-            one::shrink(&cluster, (args, path, folder), schedule, settings)?
+            replay::shrink(&cluster, (args, path, folder), schedule, settings)?
         }
         _ => None,
     };
@@ -146,7 +158,27 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
 }
 
 /// Reads the cluster, with these values set over it.
-fn load(args: &SimArgs, path: &Path, set: &[String]) -> Result<Cluster, Failed> {
+fn load(
+    args: &SimArgs,
+    path: &Path,
+    set: &[String],
+    service: &ServiceArgs,
+) -> Result<Cluster, Failed> {
+    if service::is_program(path) {
+        if args.compare || args.record.is_some() {
+            return Err(Failed::usage(
+                "`--compare` and `--record` do not support services",
+            ));
+        }
+        service::check_settings(set)?;
+        return service.load(path, &args.optimise.settings(set), args.optimise.build());
+    }
+    if !service.is_empty() {
+        return Err(Failed::usage(format!(
+            "`{}` needs a program, not a cluster file",
+            service.words().trim()
+        )));
+    }
     let mut cluster = cluster::simulated(path, &args.optimise.settings(set))?;
     if args.compare {
         cluster::compare(path, &mut cluster)?;
@@ -170,7 +202,7 @@ fn command(args: &SimArgs, path: &Path, seed: u64) -> String {
     if let Some(until) = args.until {
         command += &format!(" --for {until}");
     }
-    command + compare_option(args) + &format!(" --seed {seed}")
+    command + &args.service.words() + compare_option(args) + &format!(" --seed {seed}")
 }
 
 /// The option that a repeated run needs to find a difference again.

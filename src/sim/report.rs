@@ -26,7 +26,7 @@ impl Verdict {
 }
 
 /// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: [(&str, &str); 42] = [
+const COUNTS: &[(&str, &str)] = &[
     ("crashes", "node crashes"),
     ("partitions", "network partitions"),
     ("lost", "messages lost by the network"),
@@ -39,8 +39,17 @@ const COUNTS: [(&str, &str); 42] = [
     ("lost_disks", "lost disks"),
     ("power_cuts", "power cuts"),
     ("damaged_disks", "damaged disks"),
-    ("salvages", "- the node salvaged a part"),
-    ("total_losses", "- the node started empty"),
+    ("restarts", "nodes stopped or killed"),
+    ("interruptions", "crashes aimed between calls of a disk"),
+    ("disk_errors", "disks with errors"),
+    ("failed_calls", "- calls that failed"),
+    ("full_disks", "full disks"),
+    ("memory_shortages", "shortages of memory"),
+    ("flips", "flipped bits"),
+    ("commands", "commands of the operator"),
+    ("switches", "- switches to another version"),
+    ("refused_switches", "- versions that could not take over"),
+    ("member_changes", "- members added or removed"),
     ("stale_disks", "stale disks"),
     ("restores", "restores from a backup"),
     ("clock_steps", "clock steps"),
@@ -53,12 +62,14 @@ const COUNTS: [(&str, &str); 42] = [
     ("asc_omitted", "- omitted: a message was not sent"),
     ("asc_crashed", "- crashed: the process crashed or hung"),
     ("asc_silent", "- silent: a wrong message was sent"),
-    ("stopped", "processes stopped by faults"),
+    ("stopped", "nodes stopped by faults"),
     (
         "crashes_with_unsynced_records",
         "crashes before a record was synced",
     ),
     ("records_lost", "records lost in these crashes"),
+    ("healed", "starts that replaced damaged files"),
+    ("compactions", "compactions of a log"),
     ("refused", "damaged messages refused"),
     ("nowhere", "messages to unknown addresses"),
     ("errors", "runtime errors in handlers"),
@@ -101,7 +112,7 @@ pub(super) fn text(report: &Report, took: Duration) -> String {
         // Writing to a String cannot fail.
         let _ = writeln!(out, "seed {seed}: undecided: {why}");
     }
-    for (key, label) in COUNTS {
+    for &(key, label) in COUNTS {
         let number = match key {
             "leader_changes" => report.leader_changes,
             "lost_operations" => report.lost,

@@ -115,18 +115,21 @@ impl Machine {
     }
 
     /// Like [`Machine::handle`], but commits nothing. Returns `None` if the handler would change the state.
-    pub(crate) fn query(&mut self, input: Input, given: &mut Batch) -> Option<End> {
+    #[doc(hidden)]
+    pub fn query(&mut self, input: Input, given: &mut Batch) -> Option<End> {
         given.clear();
         let end = each!(Machine, self, process => process.query(&input, given)).transpose()?;
         Some(self.end_of(end.map(Some)))
     }
 
-    pub(crate) fn digest(&mut self) -> Result<u64, Failure> {
+    #[doc(hidden)]
+    pub fn digest(&mut self) -> Result<u64, Failure> {
         each!(Machine, self, process => process.digest())
     }
 
     /// Changes the limits. What the state already uses stays within them.
-    pub(crate) fn set_limits(&mut self, limits: &Limits) {
+    #[doc(hidden)]
+    pub fn set_limits(&mut self, limits: &Limits) {
         /// The word of the state that says where the memory in use ends.
         const TOP: usize = 4;
         let copies = each!(Machine, self, process => process.copies());
@@ -135,11 +138,13 @@ impl Machine {
         each!(Machine, self, process => process.set_limits(&Limits { state_words, ..*limits }));
     }
 
-    pub(crate) fn program(&self) -> &Program {
+    #[doc(hidden)]
+    pub fn program(&self) -> &Program {
         each!(Machine, self, process => process.program())
     }
 
-    pub(crate) fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
+    #[doc(hidden)]
+    pub fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
         each!(Machine, self, process => process.variable(name))
     }
 
@@ -228,6 +233,14 @@ impl Machine {
         let copies = each!(Machine, self, process => process.copies());
         let (first, others) = copies.split_first()?;
         others.iter().all(|other| other == first).then_some(*first)
+    }
+
+    /// Flips these bits of a word in every copy of the state.
+    #[doc(hidden)]
+    pub fn flip_everywhere(&mut self, word: usize, bits: u64) {
+        for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
+            (0..2).for_each(|copy| self.flip(copy, word, bit));
+        }
     }
 
     /// Injects a fault: flips a bit in one copy of the state, if that copy and word exist.

@@ -6,7 +6,7 @@ use crate::compact::Origin;
 use crate::guard::Guarded;
 use crate::machine::{End, Machine};
 use crate::outputs;
-use crate::replica::{Replica, is_replicated};
+use crate::replica::{Replica, Step, is_replicated};
 use crate::timers::Timers;
 use pasc_vm::process::{Batch, Failure, Input};
 use pasc_vm::trap::Trap;
@@ -67,9 +67,29 @@ impl Hosted {
         self.replica.is_some()
     }
 
+    /// The handlers of a replicated program that have run since the last call. The first call starts to collect them.
+    #[doc(hidden)]
+    pub fn take_steps(&mut self) -> Vec<Step> {
+        self.replica
+            .as_mut()
+            .map_or_else(Vec::new, |it| it.take_steps())
+    }
+
     /// Handles an input at a time in microseconds since the epoch. Orders about timers stay here; they are still
     /// among what was given.
     pub fn handle(&mut self, bytes: &[u8], now: u64, given: &mut Batch) -> End {
+        self.handle_with(bytes, now, given, Machine::handle)
+    }
+
+    /// Like [`Hosted::handle`], but `run` calls the machine, unless this is a replica. The simulator injects faults there.
+    #[doc(hidden)]
+    pub fn handle_with(
+        &mut self,
+        bytes: &[u8],
+        now: u64,
+        given: &mut Batch,
+        run: impl FnOnce(&mut Machine, Input, &mut Batch) -> End,
+    ) -> End {
         let input = self.last.update(|(ordinal, time)| {
             (*ordinal, *time) = (*ordinal + 1, now.max(*time));
             Input::new(*ordinal, *time, bytes)
@@ -81,7 +101,7 @@ impl Hosted {
         if let Some(replica) = &mut self.replica {
             return replica.handle(&mut self.machine, bytes, given);
         }
-        let end = self.machine.handle(input, given);
+        let end = run(&mut self.machine, input, given);
         if end == End::Done {
             self.refused = 0;
             if let Err(damaged) = outputs::set_timers(&mut self.timers, &given.frames) {

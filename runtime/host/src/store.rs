@@ -164,7 +164,7 @@ impl<D: Disk> Store<D> {
 
     /// Notes on the disk that the log ends here, unless its end was in doubt and no batch has been added since.
     #[doc(hidden)]
-    pub fn stop(mut self) -> io::Result<()> {
+    pub fn stop(&mut self) -> io::Result<()> {
         self.run.take_if(|run| run.is_end_certain);
         self.disk.replace(MARK, &self.mark_bytes(false))
     }

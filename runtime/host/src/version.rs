@@ -33,7 +33,8 @@ pub struct Version {
     /// The program, together with the service's own module.
     pub program: Program,
     pub(crate) params: Params,
-    pub(crate) limits: Limits,
+    /// Those of the program's own handlers.
+    pub limits: Limits,
     /// These two count only in the first version.
     pub(crate) hash_key: [u64; 2],
     pub(crate) random_seed: u64,
@@ -95,7 +96,8 @@ impl Version {
         })
     }
 
-    pub(crate) fn options(&self) -> Options {
+    /// What its machine is started with.
+    pub fn options(&self) -> Options {
         let mut options = Options::new(&self.name, self.hash_key);
         options.params = self.params.clone();
         options.random_seed = self.random_seed;

@@ -1,7 +1,7 @@
 //! Why a node does not start, or stops before it is asked to.
 
+use pasc_core::error::{self, is_full, lacks_descriptors};
 use pasc_host::compact::Lost;
-use pasc_host::guard::Damaged;
 use pasc_host::log::{MARK, Unusable};
 use pasc_host::salvage::is_damage;
 use std::path::PathBuf;
@@ -58,18 +58,6 @@ impl fmt::Display for Failed {
     }
 }
 
-pub(crate) fn is_full(error: &io::Error) -> bool {
-    use io::ErrorKind::{QuotaExceeded, StorageFull};
-    matches!(error.kind(), StorageFull | QuotaExceeded)
-}
-
-/// Whether the process or the system may open no more files. An error that was given a context has lost its number.
-pub(crate) fn lacks_descriptors(error: &io::Error) -> bool {
-    let text = error.to_string();
-    let has = |number| text.contains(&io::Error::from_raw_os_error(number).to_string());
-    has(nix::libc::EMFILE) || has(nix::libc::ENFILE)
-}
-
 impl Failed {
     /// Whether memory was damaged, so that only a restart helps.
     pub fn is_corruption(&self) -> bool {
@@ -91,20 +79,13 @@ impl Failed {
 
 impl std::error::Error for Failed {}
 
-/// Why the loop ends early.
-pub(crate) enum Halt {
-    Corrupted(String),
-    Failed(Failed),
-}
-
-impl From<Failed> for Halt {
-    fn from(failed: Failed) -> Halt {
-        Halt::Failed(failed)
-    }
-}
-
-impl From<Damaged> for Halt {
-    fn from(damaged: Damaged) -> Halt {
-        Halt::Corrupted(damaged.to_string())
+impl Failed {
+    pub(crate) fn of(failed: error::Failed) -> Failed {
+        match failed {
+            error::Failed::Setup(text) => Failed::Setup(text),
+            error::Failed::Network(what, error) => Failed::Network(what, error),
+            error::Failed::Disk(error) => Failed::Disk(error),
+            error::Failed::Lost(directory, lost) => Failed::Lost(directory, lost),
+        }
     }
 }

@@ -7,39 +7,36 @@
 //!
 //! | folder | what it guarantees |
 //! | --- | --- |
-//! | `node/` | the loop: each turn is one batch, and its outputs leave once its records are on disk |
+//! | `node/` | the loop drives the core, which makes all decisions, and carries its messages |
 //! | `status/` | the operator sees what is wrong, even if the disk hangs |
-//! | `copy/` | a process gets the whole state of a peer or keeps its own, and the loop never waits for that |
+//! | `copy/` | a copy of a state travels on a connection of its own, which must keep up its pace |
 //! | `backup/` | a backup holds the files as they were after one batch, and the loop never waits for it |
 //! | `hardware/` | damage is found even where nobody reads, and the operator learns where it was |
 //! | `clients/` | a client gets the bytes that the process wrote for it, or its connection is closed |
 //! | `peers/` | frames between nodes keep their order, losses are counted, and other clusters are refused |
-//! | `processes/` | no output gets lost unnoticed, and the inputs can be recorded for a replay |
-//! | `journal/` | nothing that was synced is forgotten, or the node does not start |
 //! | `net/` | sockets are served in the order in which they became ready |
 //! | `tls/` | no byte passes before the other side's certificate has been checked, and bad new files change nothing |
+//! | `system/` | the core gets real files, clocks and threads |
 //! | `watchdog/` | a thread that hangs is found, and one that is only slow is left alone |
 
 pub mod backup;
 mod caller;
 mod clients;
-mod clock;
 mod copy;
 mod cores;
+mod directory;
 mod endpoint;
 mod error;
 mod hardware;
-mod identity;
-mod journal;
-mod logbook;
 #[doc(hidden)]
 pub mod memory;
 mod net;
 mod node;
 mod peers;
-mod processes;
+mod recorder;
 mod setup;
 mod status;
+mod system;
 mod tls;
 #[doc(hidden)]
 pub mod watchdog;
@@ -47,18 +44,18 @@ pub mod watchdog;
 pub use backup::{Lineage, Offline};
 pub use caller::Caller;
 pub use cores::{release_core, use_two_cores};
+pub use directory::{
+    create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,
+};
 pub use endpoint::Endpoint;
 pub use error::Failed;
 pub use hardware::RECENT_FAULTS;
-pub use journal::{
-    create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,
-};
 pub use net::Channel;
 #[doc(hidden)]
 pub use node::{CallReceipt, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
-pub use processes::trace_file;
+pub use recorder::trace_file;
 pub use setup::{
     ClientCertificates, Extras, Level, NodeTls, Peer, Port, PortExtras, PortTls, Report, Resident,
     Restarts, Scrubbing, Setup, TlsFiles,

@@ -13,7 +13,7 @@ use std::io;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 
 /// What to do about it.
-pub const ADVICE: &str = "raise the limit on the node's memory, add memory, or store less";
+pub const ADVICE: &str = pasc_core::error::MEMORY_ADVICE;
 
 /// A state may grow only if there is room for this much, and for a third copy, which recovery needs.
 const SPARE_BYTES: usize = 32 << 20;

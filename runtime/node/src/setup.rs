@@ -1,5 +1,6 @@
 //! What a node is made from, and what it tells while it runs.
 
+use pasc_core::settings::{LOG_BYTES, Settings};
 use pasc_host::compact::Origin;
 pub use pasc_host::config::ClientCertificates;
 use pasc_host::config::Durability;
@@ -164,11 +165,6 @@ impl Resident {
     pub fn address(&self) -> String {
         self.origin.options.own_address.clone()
     }
-
-    /// Whether it keeps nothing, or can do without.
-    pub(crate) fn may_forget(&self) -> bool {
-        self.anew || self.durability == Durability::None
-    }
 }
 
 /// A port on which clients speak with a process.
@@ -202,3 +198,36 @@ pub enum Level {
 
 /// Takes what the node tells: how much it matters, and a line for people.
 pub type Report = Box<dyn Fn(Level, &str) + Send + Sync>;
+
+/// Takes the residents over for the core.
+pub(crate) fn core_residents(residents: &[Resident]) -> Vec<pasc_core::settings::Resident> {
+    let convert = |it: &Resident| pasc_core::settings::Resident {
+        origin: it.origin.clone(),
+        durability: it.durability,
+        anew: it.anew,
+    };
+    residents.iter().map(convert).collect()
+}
+
+impl Setup {
+    pub(crate) fn core_settings(&self, extras: &Extras) -> Settings {
+        let peer = |peer: &Peer| pasc_core::settings::Peer {
+            name: peer.name.clone(),
+            processes: peer.processes.clone(),
+            has_disk: !extras.diskless.contains(&peer.name),
+        };
+        Settings {
+            cluster: extras.cluster.clone(),
+            node: self.name.clone(),
+            directory: self.directory.clone(),
+            peers: self.peers.iter().map(peer).collect(),
+            deferring: extras.deferring.clone(),
+            heals: extras.heals,
+            bootstrap: extras.bootstrap,
+            repairs: extras.scrubbing.repairs,
+            scrub_files: extras.scrubbing.files,
+            log_bytes: LOG_BYTES,
+            is_embedded: extras.is_embedded,
+        }
+    }
+}

@@ -11,6 +11,8 @@ mod zoo_cfg;
 
 pub(super) use directory::{FILE, is_in_use};
 pub(crate) use options::ServeArgs;
+#[cfg(feature = "sim")]
+pub(crate) use program::cluster_file;
 pub(super) use zoo_cfg::{Replacement, warn};
 
 use super::backup::{RestoreArgs, restore};

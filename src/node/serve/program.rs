@@ -24,7 +24,21 @@ impl Layout {
         data: &Path,
     ) -> Result<Layout, Failed> {
         let program = crate::load::program(path)?;
-        let (name, count) = (service_name(path, data), args.count());
+        Layout::of_service(
+            args,
+            path,
+            &program,
+            service_name(path, directory::saved_role(data)),
+        )
+    }
+
+    fn of_service(
+        args: &ServeArgs,
+        path: &Path,
+        program: &Program,
+        name: String,
+    ) -> Result<Layout, Failed> {
+        let count = args.count();
         let port = args.port.unwrap_or(PORT);
         let node_port = node_port(args, port)?;
         let listen = (1..).zip(args.addresses(node_port)?);
@@ -47,7 +61,7 @@ impl Layout {
                 program = (absolute(path)?)
                 replicated = true
                 count = (count as i64)
-                params = (param_table(args, &program)?)
+                params = (param_table(args, program)?)
                 limits = (limit_table(args)?)
             },
         };
@@ -59,7 +73,7 @@ impl Layout {
             http.extend(toml! { tokens = (absolute(file)?) });
         }
         if !args.expose.is_empty() {
-            let checked = pasc_cluster::check_exposed(&program, &args.expose);
+            let checked = pasc_cluster::check_exposed(program, &args.expose);
             checked.map_err(|why| Failed::usage(format!("`--expose`: {why}")))?;
             http.extend(toml! { expose = (args.expose.clone()) });
         }
@@ -68,10 +82,31 @@ impl Layout {
     }
 }
 
+/// The name of the service, and the cluster file that `pasc serve` would write with these further options.
+#[cfg(feature = "sim")]
+pub(crate) fn cluster_file(
+    path: &Path,
+    program: &Program,
+    options: &[String],
+) -> Result<(String, Table), Failed> {
+    use clap::{Args, Command, FromArgMatches};
+    let words = ["serve", "program.pasc"]
+        .into_iter()
+        .chain(options.iter().map(String::as_str));
+    let matches = ServeArgs::augment_args(Command::new("serve")).try_get_matches_from(words);
+    let args = matches
+        .and_then(|it| ServeArgs::from_arg_matches(&it))
+        .map_err(|error| Failed::usage(error.to_string()))?;
+    let name = service_name(path, None);
+    Ok((
+        name.clone(),
+        Layout::of_service(&args, path, program, name)?.cluster_file,
+    ))
+}
+
 /// The stored state belongs to a name, so the service keeps it when its file is renamed.
-fn service_name(path: &Path, data: &Path) -> String {
-    let role = directory::saved_role(data).unwrap_or_default();
-    if let Some((_, name)) = role.split_once(SERVICE) {
+fn service_name(path: &Path, saved_role: Option<String>) -> String {
+    if let Some((_, name)) = saved_role.unwrap_or_default().split_once(SERVICE) {
         return name.to_owned();
     }
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();

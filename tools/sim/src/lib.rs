@@ -8,6 +8,8 @@ pub mod chart;
 pub mod check;
 mod client;
 pub mod cluster;
+#[doc(hidden)]
+mod computer;
 pub mod config;
 pub mod live;
 pub mod log;
@@ -17,7 +19,11 @@ mod random;
 pub mod recording;
 pub mod replay;
 pub mod schedule;
+#[doc(hidden)]
+pub mod service;
 pub mod shrink;
+#[doc(hidden)]
+pub mod story;
 pub mod world;
 
 pub use campaign::{Report, run};

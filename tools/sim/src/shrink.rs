@@ -6,6 +6,7 @@
 use crate::check::history::Outcome;
 use crate::cluster::Cluster;
 use crate::schedule::{Clock, Happening, Planned, Schedule};
+use crate::story::Story;
 use crate::world::{Settings, Worker};
 use std::collections::BTreeMap;
 
@@ -17,6 +18,7 @@ pub struct Shrink<'c> {
     wrong: &'static str,
     /// The smallest so far.
     best: Schedule,
+    story: Story,
     /// Runs that it may still take.
     left: u32,
 }
@@ -44,6 +46,7 @@ impl<'c> Shrink<'c> {
             worker,
             settings,
             wrong,
+            story: Story::draw(cluster, schedule.seed),
             best: schedule,
             left: runs,
         };
@@ -53,35 +56,67 @@ impl<'c> Shrink<'c> {
 
     /// Searches until nothing more can be left out, or the runs are used up.
     pub fn search(mut self) -> Schedule {
+        self.shrink_schedule();
+        self.best
+    }
+
+    /// Like [`Shrink::search`], but shortens the story too.
+    #[doc(hidden)]
+    pub fn search_story(mut self) -> (Schedule, Story) {
+        loop {
+            let before = self.story.clone();
+            self.shrink_schedule();
+            self.shorten_story();
+            if self.story == before || self.left == 0 {
+                return (self.best, self.story);
+            }
+        }
+    }
+
+    /// Leaves out runs of steps, and then single ones.
+    fn shorten_story(&mut self) {
+        let mut size = self.story.steps.len();
+        while size > 0 && self.left > 0 {
+            for end in (1..=self.story.steps.len()).rev().step_by(size) {
+                let before = self.story.clone();
+                self.story.steps.drain(end.saturating_sub(size)..end);
+                if !self.fails(&self.best.clone()) {
+                    self.story = before;
+                }
+            }
+            size /= 2;
+        }
+    }
+
+    fn shrink_schedule(&mut self) {
         loop {
             let before = self.best.clone();
             self.calm();
             self.fewer_faults();
             self.fewer_operations();
             if self.best == before || self.left == 0 {
-                return self.best;
+                return;
             }
         }
     }
 
     /// Keeps a schedule if it fails in the same way. Whether it does.
     fn try_one(&mut self, schedule: Schedule) -> bool {
-        if self.left == 0 || schedule == self.best {
-            return false;
-        }
-        self.left -= 1;
-        (self.worker.progress)(0);
-        let fails = match self.worker.run(&schedule, self.settings) {
-            Ok((outcome, _)) => outcome
-                .violations
-                .iter()
-                .any(|violation| violation.name() == self.wrong),
-            Err(_) => false,
-        };
+        let fails = schedule != self.best && self.fails(&schedule);
         if fails {
             self.best = schedule;
         }
         fails
+    }
+
+    fn fails(&mut self, schedule: &Schedule) -> bool {
+        if self.left == 0 {
+            return false;
+        }
+        self.left -= 1;
+        (self.worker.progress)(0);
+        let ran = self.worker.run_story(schedule, &self.story, self.settings);
+        ran.is_ok_and(|(outcome, _)| outcome.violations.iter().any(|it| it.name() == self.wrong))
     }
 
     fn with(&mut self, change: impl FnOnce(&mut Schedule)) -> bool {

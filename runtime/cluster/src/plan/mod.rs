@@ -11,10 +11,10 @@ pub use tls::{check_is_local, check_is_protected};
 
 use crate::obstacles::persist;
 use pasc_console::exit::Failed;
+use pasc_core::settings::Settings;
 use pasc_host::cluster_file::{Additions, Config};
 use pasc_host::compact::Origin;
-use pasc_host::config::{Durability, Kind, check_socket};
-use pasc_host::control::Control;
+use pasc_host::config::{Kind, check_socket};
 use pasc_host::members::{Member, Members, numbered};
 use pasc_node::{Extras, Level, Peer, Port, Resident, Setup};
 use pasc_traces::near::did_you_mean;
@@ -207,16 +207,6 @@ impl Plan {
         self.on(node).map(resident).collect()
     }
 
-    /// Whether a node has a process that can get lost data back, and another node has one of the same kind.
-    fn is_replica(&self, node: usize) -> bool {
-        self.on(node).any(|(own, kind)| {
-            let mut all = self.members.all.iter();
-            kind.durability != Durability::None
-                && Control::of(&self.programs[own.kind]).heals()
-                && all.any(|other| other.kind == own.kind && other.node != node)
-        })
-    }
-
     /// Everything that a node needs to start. `metrics` is an extra address for its metrics.
     pub fn setup(
         self,
@@ -224,38 +214,41 @@ impl Plan {
         residents: Vec<Resident>,
         metrics: Option<&str>,
     ) -> Result<(Setup, Extras), Failed> {
-        let nodes = &self.members.nodes;
+        let settings = Settings::of(
+            &self.config,
+            &self.members,
+            &Vec::from_iter(&self.programs),
+            node,
+        );
         let mut extras = Extras::default();
         extras.scrubbing = (&self.config.nodes).into();
-        extras.cluster = self.config.name.clone();
+        extras.cluster = settings.cluster;
         extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
         extras.tls = self.node_tls(node)?;
-        extras.bootstrap = self.config.nodes.bootstrap;
-        let defers = |(index, (_, kind)): (usize, (_, &Kind))| kind.defer_volatile.then_some(index);
-        extras.deferring = self.on(node).enumerate().filter_map(defers).collect();
-        extras.heals = self.is_replica(node);
+        extras.bootstrap = settings.bootstrap;
+        extras.deferring = settings.deferring;
+        extras.heals = settings.heals;
         let mut peers = Vec::new();
-        for (other, name) in nodes.iter().enumerate().filter(|(other, _)| *other != node) {
+        for (other, peer) in (0..).filter(|other| *other != node).zip(settings.peers) {
+            let (name, processes) = (peer.name, peer.processes);
             let place = self.place(other)?;
             let listen = place.parse().unwrap_or_else(|_| {
                 extras.hosts.insert(name.clone(), place);
                 SocketAddr::from(([0; 4], 0))
             });
-            let mut kinds = self.on(other).map(|(_, kind)| kind);
-            if kinds.all(|kind| kind.durability == Durability::None) {
+            if !peer.has_disk {
                 extras.diskless.push(name.clone());
             }
-            let processes = self.on(other).map(|(member, _)| member.address.clone());
             peers.push(Peer {
-                name: name.clone(),
+                name,
                 listen,
-                processes: processes.collect(),
+                processes,
             });
         }
         let setup = Setup {
-            name: nodes[node].clone(),
+            name: settings.node,
             listen: self.listen_address(node)?,
-            directory: self.directory().join(&nodes[node]),
+            directory: settings.directory,
             residents,
             ports: self.ports(node, &mut extras)?,
             peers,

@@ -21,13 +21,13 @@ use std::hint::black_box;
 use std::ops::Range;
 
 /// Words of the state; see [`pasc_vm::record`].
-const EPOCH: usize = 1;
-const TIME: usize = 6;
+pub const EPOCH: usize = 1;
+pub const TIME: usize = 6;
 const RANDOM: Range<usize> = 8..12;
 
 /// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
 /// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.
-const EPOCH_GAP: u64 = 1 << 36;
+pub const EPOCH_GAP: u64 = 1 << 36;
 
 /// `Copied` may have to check the whole state, so its limits grow by this much for each word.
 const INSTRUCTIONS_PER_WORD: u64 = 1_000;
@@ -146,9 +146,7 @@ impl Receiver<'_> {
         }
         differences.extend(RANDOM.zip(self.entropy).filter(|_| self.request.reseeds));
         for (word, difference) in differences {
-            for bit in (0..u64::BITS).filter(|bit| difference >> bit & 1 == 1) {
-                (0..2).for_each(|copy| machine.flip(copy, word, bit));
-            }
+            machine.flip_everywhere(word, difference);
         }
     }
 

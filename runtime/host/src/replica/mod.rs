@@ -14,5 +14,5 @@ mod switch;
 
 pub use crate::version::{Version, is_replicated, most_state_words};
 pub use check::{is_reserved, refusals, routes};
-pub use run::Replica;
+pub use run::{Replica, Step};
 pub(crate) use switch::switch;

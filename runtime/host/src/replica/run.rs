@@ -76,6 +76,24 @@ pub struct Replica {
     /// The number of the last output.
     sent: u64,
     step: Batch,
+    steps: Option<Vec<Step>>,
+}
+
+/// One input that the program itself has got.
+pub struct Step {
+    /// The id of the call, if it is one.
+    pub call: Option<u64>,
+    /// The handler's `now`.
+    pub time: u64,
+    /// A frame, a timer or the start.
+    pub input: Vec<u8>,
+    /// False for a read that has bypassed the log.
+    pub commits: bool,
+}
+
+/// A ticket begins with the address of the front, after its length, and the id.
+fn call_of(ticket: &[u8]) -> Option<u64> {
+    Reader(ticket.get(1 + usize::from(*ticket.first()?)..)?).int()
 }
 
 /// One input in progress.
@@ -202,6 +220,7 @@ impl Replica {
             schedule,
             sent,
             step: Batch::default(),
+            steps: None,
         })
     }
 
@@ -216,6 +235,10 @@ impl Replica {
                 End::Stopped(why)
             }
         }
+    }
+
+    pub(crate) fn take_steps(&mut self) -> Vec<Step> {
+        self.steps.replace(Vec::new()).unwrap_or_default()
     }
 
     fn admit(
@@ -391,6 +414,14 @@ impl Turn<'_> {
             self.step(input)?
         };
         self.machine.set_limits(&self.replica.unlimited);
+        if let Some(steps) = &mut self.replica.steps {
+            steps.push(Step {
+                call: ticket().as_deref().and_then(call_of),
+                time: *self.time.get()?,
+                input: input.to_vec(),
+                commits: self.commits,
+            });
+        }
         let has_changed = self.commits && needs_sync(&self.replica.step.records);
         let (outcome, mut results) = match &end {
             None => (NEEDS_LOG, Vec::new()),

@@ -37,6 +37,11 @@ impl Version {
         })
     }
 
+    /// The active version in a state, once there is one. The error is a sentence.
+    pub fn active(machine: &mut Machine) -> Result<Option<Version>, String> {
+        Version::in_state(machine, VERSION)
+    }
+
     /// The version in a variable of the state, unless that is empty. The error is a sentence.
     pub(super) fn in_state(
         machine: &mut Machine,

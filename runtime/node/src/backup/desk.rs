@@ -4,13 +4,14 @@
 //! up. It then gets the open files and sends them, so the loop waits for neither the disk nor the client.
 
 use super::format::{self, Item, Part};
-use crate::clock::wall_time;
-use crate::journal::Cut;
+use crate::system::wall_time;
 use mio::Waker;
+use pasc_core::node::{BackupAnswer, BackupRequest};
+use pasc_core::storage::cut::Cut;
 use pasc_host::control::Verdict;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -24,35 +25,10 @@ const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 /// How long the loop and the disk may take for one attempt.
 const STUCK: Duration = Duration::from_secs(10);
 
-/// One attempt.
-pub(crate) struct Request {
-    /// The node's time at the first attempt; `None` if this is the first.
-    pub(crate) since: Option<u64>,
-    /// Whether the files are wanted even if writes may be missing.
-    pub(crate) is_last: bool,
-    answer: Sender<Answer>,
-}
-
-enum Answer {
-    NotYet { since: u64 },
-    Files(Verdict, io::Result<Cut>),
-}
-
-// A thread that has given up needs no answer.
-impl Request {
-    pub(crate) fn postpone(self, since: u64) {
-        let _ = self.answer.send(Answer::NotYet { since });
-    }
-
-    pub(crate) fn grant(self, verdict: Verdict, cut: io::Result<Cut>) {
-        let _ = self.answer.send(Answer::Files(verdict, cut));
-    }
-}
-
 pub(crate) struct Desk {
     node: String,
     waker: Arc<Waker>,
-    requests: Mutex<Vec<Request>>,
+    requests: Mutex<Vec<BackupRequest>>,
     has_requests: AtomicBool,
 }
 
@@ -67,7 +43,7 @@ impl Desk {
     }
 
     /// The attempts that wait for the loop.
-    pub(crate) fn take_requests(&self) -> Vec<Request> {
+    pub(crate) fn take_requests(&self) -> Vec<BackupRequest> {
         if !self.has_requests.swap(false, Ordering::SeqCst) {
             return Vec::new();
         }
@@ -105,20 +81,21 @@ impl Desk {
         let (began, mut since) = (Instant::now(), None);
         loop {
             match self.ask(since, began.elapsed() >= wait)? {
-                Answer::NotYet { since: time } => since = Some(time),
-                Answer::Files(verdict, cut) => return Ok((verdict, cut?)),
+                BackupAnswer::NotYet { since: time } => since = Some(time),
+                BackupAnswer::Files(verdict, cut) => return Ok((verdict, cut?)),
             }
             thread::sleep(RETRY);
         }
     }
 
-    fn ask(&self, since: Option<u64>, is_last: bool) -> io::Result<Answer> {
+    fn ask(&self, since: Option<u64>, is_last: bool) -> io::Result<BackupAnswer> {
         let (answer, answers) = channel();
         let requests = || self.requests.lock().unwrap_or_else(PoisonError::into_inner);
-        requests().push(Request {
+        requests().push(BackupRequest {
             since,
             is_last,
-            answer,
+            // A thread that has given up needs no answer.
+            answer: Box::new(move |it| _ = answer.send(it)),
         });
         self.has_requests.store(true, Ordering::SeqCst);
         // The loop also wakes up by itself every second.

@@ -2,10 +2,8 @@
 
 mod desk;
 pub mod format;
-mod heal;
 mod offline;
 
 pub(crate) use desk::Desk;
 pub use desk::TARGET;
-pub(crate) use heal::heal;
 pub use offline::{Lineage, Offline, saved_node};

@@ -2,25 +2,14 @@
 //!
 //! Their outputs go nowhere, as if the node had crashed before it sent them.
 
-use crate::clients::{Protocol, connection_address};
-use crate::clock::wall_time;
-use crate::identity::{Holdings, Identity};
-use crate::journal::{IDENTITY, create_state, read_note};
-use crate::setup::Resident;
-use pasc_host::compact::{Origin, load_from, reseed};
-use pasc_host::config::Durability;
-use pasc_host::control::{Control, Verdict};
+use crate::setup::{Resident, core_residents};
+use crate::system::offline;
+use pasc_core::recovery;
+use pasc_host::compact::Origin;
 use pasc_host::disk::Disk;
-use pasc_host::log::{Log, MARK};
-use pasc_host::machine::{End, Machine};
-use pasc_host::process::Hosted;
-use pasc_host::salvage::{Salvage, is_damage};
-use pasc_vm::process::Batch;
-use pasc_vm::timer::start_input;
-use std::fmt::Display;
+use pasc_host::machine::Machine;
 use std::io;
 use std::path::Path;
-use std::time::{Duration, UNIX_EPOCH};
 
 /// Which cluster a new directory belongs to.
 #[derive(Clone, Copy)]
@@ -34,80 +23,28 @@ pub enum Lineage<'l> {
 }
 
 /// The processes that keep their state. Errors are sentences.
-#[derive(Default)]
-pub struct Offline {
-    processes: Vec<Process>,
-    identity: Option<Identity>,
-    /// The number of the last batch, if the processes were loaded.
-    last_batch: Option<u64>,
-    results: Batch,
-}
+pub struct Offline(recovery::Offline);
 
-struct Process {
-    origin: Origin,
-    hosted: Hosted,
-    /// The addresses of the connections that it believes to be open.
-    connections: Vec<String>,
-}
-
-impl Process {
-    fn address(&self) -> String {
-        self.origin.options.own_address.clone()
+impl Default for Offline {
+    fn default() -> Offline {
+        Offline(recovery::Offline::empty(&offline()))
     }
 }
 
 /// The name of the node that saved these files. The first release with nodes did not record it.
 pub fn saved_node(disk: &impl Disk) -> io::Result<Option<String>> {
-    Ok(read_identity(disk)?.map(|identity| identity.node))
-}
-
-fn read_identity(disk: &impl Disk) -> io::Result<Option<Identity>> {
-    read_note(disk, IDENTITY).map_err(|error| about(IDENTITY, error))
-}
-
-fn about(name: &str, problem: impl Display) -> io::Error {
-    io::Error::other(format!("`{name}`: {problem}"))
-}
-
-/// Formats microseconds since 1970. The formatter ends with the year 9999.
-fn date(time: u64) -> String {
-    let time = UNIX_EPOCH + Duration::from_micros(time.min(253_402_300_799_000_000));
-    humantime::format_rfc3339_millis(time).to_string()
+    recovery::saved_node(disk)
 }
 
 impl Offline {
     /// Starts the processes with empty state.
     pub fn start(residents: &[Resident]) -> io::Result<Offline> {
-        let mut offline = Offline::default();
-        for resident in residents
-            .iter()
-            .filter(|it| it.durability != Durability::None)
-        {
-            let (origin, address) = (&resident.origin, resident.address());
-            let machine = Machine::start(origin.mode, &origin.program, &origin.options);
-            let machine = machine.map_err(|error| about(&address, error))?;
-            offline.add(origin.clone(), machine, Vec::new())?;
-            if pasc_traces::jsonl::starts(&origin.program) {
-                offline.deliver(&address, &start_input())?;
-            }
-            if let Some(input) = Control::of(&origin.program).wall_clock(&address, 0) {
-                offline.deliver(&address, &input)?;
-            }
-        }
-        Ok(offline)
+        recovery::Offline::start(&offline(), &core_residents(residents)).map(Offline)
     }
 
     /// Recovers processes from the files of `node`. Each takes over the state that was saved under the given address.
     pub fn load(disk: &impl Disk, node: &str, heirs: &[(&str, Origin)]) -> io::Result<Offline> {
-        let log = Log::read(disk).map_err(io::Error::other)?;
-        // Without the mark, nothing would show that the end of the log is missing.
-        disk.read(MARK).map_err(|error| about(MARK, error))?;
-        let load = |(address, origin): &(&str, Origin)| load_from(disk, &log, address, origin);
-        let machines = heirs.iter().map(|heir| load(heir).map(|loaded| loaded.0));
-        let machines = machines.collect::<Result<_, _>>();
-        let mut offline = Offline::of(&log, node, heirs, machines.map_err(io::Error::other)?)?;
-        offline.identity = read_identity(disk)?;
-        Ok(offline)
+        recovery::Offline::load(&offline(), disk, node, heirs).map(Offline)
     }
 
     /// Like [`Offline::load`], but stops at the first damage. Also returns sentences that say what is lost. If nothing is left,
@@ -118,178 +55,58 @@ impl Offline {
         node: &str,
         heirs: &[(&str, Origin)],
     ) -> io::Result<(Offline, String)> {
-        let mut salvage = Salvage::read(disk).map_err(io::Error::other)?;
-        let machines = salvage.load(disk, heirs).map_err(|lost| {
-            let text =
-                format!("{lost}. The log is of no use without it, so nothing can be salvaged");
-            match is_damage(&lost) {
-                true => io::Error::new(io::ErrorKind::InvalidData, text),
-                false => io::Error::other(lost),
-            }
-        })?;
-        let mut offline = Offline::of(&salvage.log, node, heirs, machines)?;
-        offline.identity = read_identity(disk).ok().flatten();
-        let times = offline.processes.iter().map(|it| it.hosted.last_input().1);
-        let end = match times.max().unwrap_or(0) {
-            0 => "the first start".to_owned(),
-            time => date(time),
-        };
-        let loss = match salvage.lost_batches() {
-            Some(0) => format!("The state is as of {end}, and no later write is known."),
-            Some(1) => {
-                format!("The state is as of {end}; at least 1 later batch of writes is lost.")
-            }
-            Some(count) => format!(
-                "The state is as of {end}; at least {count} later batches of writes are lost."
-            ),
-            None => format!("The state is as of {end}; all later writes are lost."),
-        };
-        Ok((offline, loss))
-    }
-
-    fn of(
-        log: &Log,
-        node: &str,
-        heirs: &[(&str, Origin)],
-        machines: Vec<Machine>,
-    ) -> io::Result<Offline> {
-        let mut offline = Offline {
-            last_batch: Some(log.last()),
-            ..Offline::default()
-        };
-        let open = log.connections();
-        for ((address, origin), machine) in heirs.iter().zip(machines) {
-            let own = open.iter().filter(|(owner, _)| owner == address);
-            let connections = own.map(|(_, number)| connection_address(node, *number));
-            offline.add(origin.clone(), machine, connections.collect())?;
-        }
-        Ok(offline)
-    }
-
-    fn add(
-        &mut self,
-        origin: Origin,
-        machine: Machine,
-        connections: Vec<String>,
-    ) -> io::Result<()> {
-        let hosted = Hosted::of(machine, &origin);
-        self.processes.push(Process {
-            hosted: hosted.map_err(|error| about(&origin.options.own_address, error))?,
-            origin,
-            connections,
-        });
-        Ok(())
+        let (salvaged, loss) = recovery::Offline::salvage(&offline(), disk, node, heirs)?;
+        Ok((Offline(salvaged), loss))
     }
 
     /// Tells loaded states apart. Batches are numbered from a random start, and each backup ends with a new one.
     pub fn id(&self) -> Option<String> {
-        self.last_batch.map(|batch| format!("{batch:016x}"))
+        self.0.id()
     }
 
     /// The identity of the cluster that the state was loaded from, as `pasc status` shows it.
     pub fn cluster_identity(&self) -> Option<&str> {
-        self.identity.as_ref()?.id()
+        self.0.cluster_identity()
     }
 
     /// The machine of a process.
     pub fn machine(&mut self, address: &str) -> Option<&mut Machine> {
-        let process = self.processes.iter_mut().find(|it| it.address() == address);
-        process.map(|process| process.hosted.machine())
+        self.0.machine(address)
     }
 
     /// Runs a process on a frame, and returns its outputs.
     pub fn deliver(&mut self, address: &str, frame: &[u8]) -> io::Result<&[u8]> {
-        let process = self.processes.iter_mut().find(|it| it.address() == address);
-        let process = process.ok_or_else(|| about(address, "there is no such process"))?;
-        match process.hosted.handle(frame, wall_time(), &mut self.results) {
-            End::Done | End::Unhandled => Ok(&self.results.frames),
-            End::Refused(refusal) => Err(about(address, refusal)),
-            End::Failed(error) => Err(about(address, error)),
-            End::Stopped(why) => Err(about(address, why)),
-        }
-    }
-
-    fn controls(&self) -> Vec<(String, Control)> {
-        let control = |it: &Process| (it.address(), Control::of(&it.origin.program));
-        self.processes.iter().map(control).collect()
+        self.0.deliver(address, frame)
     }
 
     /// Asks the processes whether they hold all data of their cluster.
     pub fn is_replica(&mut self) -> io::Result<bool> {
-        let mut verdicts = Vec::new();
-        for (address, control) in self.controls() {
-            if let Some(input) = control.backup_wanted(&address, 0) {
-                verdicts.extend(control.backup_verdict(self.deliver(&address, &input)?));
-            }
-        }
-        Ok(Verdict::of_all(verdicts).is_replica)
+        self.0.is_replica()
     }
 
     /// Gives each process new random numbers, closes its connections, and sends it `Restored`.
     pub fn restore(&mut self, is_new_cluster: bool) -> io::Result<()> {
-        for process in std::mem::take(&mut self.processes) {
-            let (address, origin) = (process.address(), process.origin);
-            let machine = reseed(process.hosted.into_machine(), &origin);
-            let machine = machine.map_err(|error| about(&address, error))?;
-            let (protocol, control) = (Protocol::of(&origin.program), Control::of(&origin.program));
-            self.add(origin, machine, Vec::new())?;
-            let closed = |from: &String| protocol.as_ref().ok()?.closed(from, &address);
-            let inputs = process.connections.iter().filter_map(closed);
-            for input in inputs.chain(control.restored(&address, is_new_cluster)) {
-                self.deliver(&address, &input)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Sends `DataLost` to each process that declares it.
-    pub(crate) fn announce_loss(&mut self) -> io::Result<()> {
-        for (address, control) in self.controls() {
-            if let Some(input) = control.data_lost(&address, true) {
-                self.deliver(&address, &input)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Each machine with its address.
-    pub(crate) fn machines(&mut self) -> Vec<(String, &mut Machine)> {
-        let processes = self.processes.iter_mut();
-        let machines = processes.map(|process| (process.address(), process.hosted.machine()));
-        machines.collect()
+        self.0.restore(is_new_cluster)
     }
 
     /// Checks that [`Lineage::Same`] is possible.
     pub fn check_rejoin(&self, cluster: &str, node: &str) -> io::Result<()> {
-        self.identity_for(cluster, node, Lineage::Same).map(drop)
-    }
-
-    fn identity_for(&self, cluster: &str, node: &str, lineage: Lineage) -> io::Result<Identity> {
-        match lineage {
-            Lineage::New => Ok(Identity::new(cluster, node, Holdings::EmptyDirectory)),
-            Lineage::Restored(backup) => {
-                let has_state = self.last_batch.is_some();
-                Ok(Identity::restored(cluster, node, backup, has_state))
-            }
-            Lineage::Same => {
-                let saved = self.identity.as_ref().filter(|it| it.cluster == cluster);
-                saved.and_then(|it| it.rejoining(node)).ok_or_else(|| {
-                    let text = format!("it lacks the identity of the cluster `{cluster}`");
-                    io::Error::other(text)
-                })
-            }
-        }
+        self.0.check_rejoin(cluster, node)
     }
 
     /// Writes the data directory of a node. It must hold no state yet.
     pub fn save(
-        mut self,
+        self,
         directory: &Path,
         cluster: &str,
         node: &str,
         lineage: Lineage,
     ) -> io::Result<()> {
-        let identity = self.identity_for(cluster, node, lineage)?;
-        create_state(directory, &identity, self.machines())
+        let lineage = match lineage {
+            Lineage::New => recovery::Lineage::New,
+            Lineage::Restored(backup) => recovery::Lineage::Restored(backup),
+            Lineage::Same => recovery::Lineage::Same,
+        };
+        self.0.save(directory, cluster, node, lineage)
     }
 }

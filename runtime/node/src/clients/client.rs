@@ -4,9 +4,9 @@
 //! number of each frame are checked, so that no fault in the node's memory reaches a client.
 
 use super::protocol::{Command, Protocol, is_end_marker};
-use crate::error::Halt;
 use crate::net::stream::try_io;
 use crate::net::{Wire, header};
+use pasc_core::error::Halt;
 use pasc_host::guard::checksum;
 use pasc_vm::process::Outputs;
 use std::collections::VecDeque;

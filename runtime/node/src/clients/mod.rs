@@ -11,18 +11,19 @@ mod share;
 pub(crate) use opened::Arrival;
 pub(crate) use protocol::Protocol;
 
-use crate::clock::{Clock, processor_time};
-use crate::error::Halt;
-use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{
     MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
     header, is_damaged,
 };
-use crate::processes::{Input, Processes};
-use crate::setup::Level;
+use crate::system::{connection_address, processor_time};
 use client::{Client, Flow};
 use mio::event::Event;
+use pasc_core::clock::Clock;
+use pasc_core::error::Halt;
+use pasc_core::logbook::Logbook;
+use pasc_core::processes::{Input, Processes};
+use pasc_core::system::Level;
 use pasc_host::guard::{Damaged, Guarded};
 use protocol::{PREFIX_BYTES, SUFFIX_BYTES};
 use share::{CREDIT, Share, Shares};
@@ -122,16 +123,10 @@ pub(crate) struct Clients {
     log: Logbook,
 }
 
-/// The address by which processes know a connection.
-pub(crate) fn connection_address(node: &str, number: u64) -> String {
-    format!("{node}#{number:x}")
-}
-
 impl Clients {
     /// Numbers count up from the time of the start, and from the `earlier` connections, so that none is used twice.
-    pub(crate) fn new(earlier: &[(usize, u64)], clock: &Clock, log: &Logbook) -> Clients {
-        let numbers = earlier.iter().map(|(_, number)| *number);
-        let last_number = numbers.fold(clock.now().wrapping_mul(NUMBER_STEP), u64::max);
+    pub(crate) fn new(earlier: impl Iterator<Item = u64>, clock: &Clock, log: &Logbook) -> Clients {
+        let last_number = earlier.fold(clock.now().wrapping_mul(NUMBER_STEP), u64::max);
         Clients {
             connections: Slab::new(),
             last_number: Guarded::new("the number of the latest connection", last_number),

@@ -1,203 +1,38 @@
-//! Copies of a process's state between nodes. [`pasc_host::copy`] has the rules.
-//!
-//! Threads do all work that grows with the state. The loop only starts them, and swaps the process at the end.
+//! The connections over which nodes send each other copies of a state. [`pasc_core::copy::wire`] has the format.
 
-mod fetch;
-mod send;
-mod wire;
+mod desk;
+mod paced;
 
-pub(crate) use fetch::{Outcome, Path, Source};
-pub(crate) use send::{CopyDesk, Inquiry};
-pub(crate) use wire::{Offer, TARGET};
+pub(crate) use desk::CopyDesk;
 
-use crate::clock::Clock;
-use crate::journal::{Adopter, release_memory};
-use crate::net::header;
-use crate::setup::Resident;
-use crate::watchdog;
-use fetch::Fetch;
-use mio::Waker;
-use pasc_host::compact::Origin;
-use pasc_host::config::Durability;
-use pasc_host::copy::{CopyFailure, CopyMessages, CopyRequest, pause_after};
-use pasc_host::guard::Damaged;
-use pasc_host::process::Hosted;
-use pasc_vm::frame::Frame;
-use pasc_vm::peers::INTRODUCTION;
-use std::collections::VecDeque;
-use std::io;
-use std::sync::Arc;
-use std::sync::mpsc::{Receiver, TryRecvError, channel};
-use std::time::{Duration, Instant};
+use crate::endpoint::Endpoint;
+use paced::{PATIENCE, Paced};
+use pasc_core::copy::wire::{self, Ask, PIECE_BYTES};
+use pasc_host::copy::CopyFailure;
+use std::io::{BufRead, BufReader, Read, Write};
 
-/// How many other versions of programs a process that adopts a copy still understands.
-const MOST_INTRODUCTIONS: usize = 32;
+/// The target of the request. Another format gets another target.
+pub(crate) const TARGET: &str = "pasc:copy-1";
+const ACCEPTED: &[u8] = b"HTTP/1.1 200 OK\r\n\r\n";
+const MOST_STATUS_BYTES: u64 = 256;
 
-/// A copy that is being fetched.
-struct Attempt {
-    source: String,
-    began: Instant,
-    outcome: Receiver<Outcome>,
-}
-
-/// What the node keeps about the copies of one process.
-struct Slot {
-    messages: CopyMessages,
-    /// Present if the process can ask for copies, and keeps its state.
-    origin: Option<Arc<Origin>>,
-    attempt: Option<Attempt>,
-    /// How many attempts in a row have failed.
-    failures: u32,
-    /// A process remembers these outside its state, and peers send them only when they connect.
-    introductions: VecDeque<Vec<u8>>,
-}
-
-/// An attempt that has ended.
-pub(crate) struct Finished {
-    pub(crate) source: String,
-    pub(crate) took: Duration,
-    pub(crate) outcome: Outcome,
-}
-
-pub(crate) struct Copies {
-    slots: Vec<Slot>,
-    adopter: Option<Adopter>,
-    repairs: bool,
-    waker: Arc<Waker>,
-}
-
-impl Copies {
-    /// `repairs` says whether processes repair damaged state.
-    pub(crate) fn new(
-        residents: &[Resident],
-        adopter: Option<Adopter>,
-        repairs: bool,
-        waker: Arc<Waker>,
-    ) -> Copies {
-        let slot = |resident: &Resident| {
-            let messages = CopyMessages::of(&resident.origin.program);
-            let receives = messages.can_request() && resident.durability != Durability::None;
-            Slot {
-                messages,
-                origin: receives.then(|| Arc::new(resident.origin.clone())),
-                attempt: None,
-                failures: 0,
-                introductions: VecDeque::new(),
-            }
-        };
-        Copies {
-            slots: residents.iter().map(slot).collect(),
-            adopter,
-            repairs,
-            waker,
-        }
+/// Connects and asks. Returns the connection, on which the answer comes next.
+pub(crate) fn ask(endpoint: &Endpoint, ask: &Ask) -> Result<Box<dyn Read>, CopyFailure> {
+    let mut channel = Paced::new(endpoint.connect(PATIENCE)?);
+    channel.write_all(format!("GET {TARGET} HTTP/1.1\r\n\r\n").as_bytes())?;
+    let mut input = BufReader::with_capacity(PIECE_BYTES, channel);
+    let mut head = Vec::new();
+    for _ in 0..2 {
+        let mut line = input.by_ref().take(MOST_STATUS_BYTES);
+        line.read_until(b'\n', &mut head)?;
     }
-
-    pub(crate) fn messages(&self, process: usize) -> CopyMessages {
-        self.slots[process].messages
+    if head.starts_with(b"HTTP/1.1 404") {
+        let problem = "its node runs a release of pasc that cannot send copies";
+        return Err(CopyFailure::unsupported(problem));
     }
-
-    pub(crate) fn is_fetching(&self, process: usize) -> bool {
-        self.slots[process].attempt.is_some()
+    if head != ACCEPTED {
+        return Err("its node does not answer".into());
     }
-
-    /// Starts an attempt for a process with this epoch. Even one without a source ends later, in [`Copies::take_finished`].
-    pub(crate) fn start(
-        &mut self,
-        process: usize,
-        epoch: u64,
-        request: CopyRequest,
-        from: Result<Source, CopyFailure>,
-        clock: &Clock,
-    ) -> Result<(), Damaged> {
-        let (slot, source) = (&mut self.slots[process], request.source.clone());
-        let (now, wall_offset) = (clock.now(), clock.offset()?);
-        clock.confirm(now)?;
-        let fetch = match slot.origin.clone().zip(self.adopter.clone()) {
-            None => Err(CopyFailure::unsupported("this process keeps no state")),
-            Some((origin, adopter)) => Ok(Fetch {
-                origin,
-                request,
-                adopter,
-                epoch,
-                now,
-                wall_offset,
-                repairs: self.repairs,
-            }),
-        };
-        let pause = Duration::from_micros(pause_after(slot.failures));
-        let ((sender, outcome), waker) = (channel(), self.waker.clone());
-        let unstarted = sender.clone();
-        let started = spawn(move || {
-            let outcome = fetch.and_then(|fetch| Ok(fetch.run(from?)));
-            let outcome = outcome.unwrap_or_else(Outcome::Failed);
-            if let Outcome::Failed(_) = outcome {
-                watchdog::sleep(pause);
-            }
-            // The node may have stopped. If not, it also wakes up by itself every second.
-            let _ = (sender.send(outcome), waker.wake());
-        });
-        if let Err(error) = started {
-            let failure = error.to_string().into();
-            let _ = unstarted.send(Outcome::Failed(failure));
-        }
-        slot.attempt = Some(Attempt {
-            source,
-            began: Instant::now(),
-            outcome,
-        });
-        Ok(())
-    }
-
-    pub(crate) fn take_finished(&mut self, process: usize) -> Option<Finished> {
-        let slot = &mut self.slots[process];
-        let outcome = match slot.attempt.as_ref()?.outcome.try_recv() {
-            Ok(outcome) => outcome,
-            Err(TryRecvError::Empty) => return None,
-            Err(TryRecvError::Disconnected) => {
-                Outcome::Undecided(Damaged("the thread that fetches a copy").into())
-            }
-        };
-        slot.failures = match outcome {
-            Outcome::Failed(_) => slot.failures.saturating_add(1),
-            _ => 0,
-        };
-        let Attempt { source, began, .. } = slot.attempt.take()?;
-        Some(Finished {
-            source,
-            took: began.elapsed(),
-            outcome,
-        })
-    }
-
-    /// Remembers a frame from a peer if it introduces the messages of its program.
-    pub(crate) fn note_arrival(&mut self, process: usize, frame: &[u8]) {
-        let slot = &mut self.slots[process];
-        if header::fingerprint(frame) != Some(INTRODUCTION) || slot.origin.is_none() {
-            return;
-        }
-        let Ok(new) = Frame::parse(frame) else { return };
-        let known = &mut slot.introductions;
-        known.retain(|old| Frame::parse(old).is_ok_and(|old| old.body != new.body));
-        known.truncate(MOST_INTRODUCTIONS - 1);
-        known.push_front(frame.to_vec());
-    }
-
-    pub(crate) fn introductions(&self, process: usize) -> Vec<Vec<u8>> {
-        self.slots[process].introductions.iter().cloned().collect()
-    }
-}
-
-/// Frees a process that has been replaced. Unmapping a large state would hold up the loop.
-pub(crate) fn dispose(old: Hosted) {
-    // Without a thread, it is freed here.
-    let _ = spawn(move || drop(old));
-}
-
-fn spawn(work: impl FnOnce() + Send + 'static) -> io::Result<()> {
-    let spawned = watchdog::spawn_for_handlers("copy", move || {
-        work();
-        release_memory();
-    });
-    spawned.map(drop)
+    wire::write_json(ask, input.get_mut())?;
+    Ok(Box::new(input))
 }

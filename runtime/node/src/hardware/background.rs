@@ -1,12 +1,11 @@
-//! The threads that check the machine code and the files.
+//! The thread that checks the machine code.
 
 use super::code::Code;
-use crate::journal::{Cut, FileChecker, Journal};
-use crate::logbook::Logbook;
-use crate::setup::{Level, Scrubbing};
+use crate::setup::Scrubbing;
 use crate::watchdog;
+use pasc_core::logbook::Logbook;
+use pasc_core::system::Level;
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -16,34 +15,18 @@ const SHORTEST_CODE_PERIOD: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 struct Findings {
-    /// Of the code, and of the files.
-    last_passes: Mutex<[Option<SystemTime>; 2]>,
+    last_pass: Mutex<Option<SystemTime>>,
     damaged_code: OnceLock<String>,
-    is_reading_files: AtomicBool,
 }
 
-impl Findings {
-    fn note_pass(&self, part: usize) {
-        let passes = self.last_passes.lock();
-        passes.unwrap_or_else(PoisonError::into_inner)[part] = Some(SystemTime::now());
-    }
-}
-
-/// Dropping it ends the threads.
+/// Dropping it ends the thread.
 pub(super) struct Background {
     findings: Arc<Findings>,
     _keeps_checking_code: Sender<()>,
-    cuts: Option<Sender<io::Result<Cut>>>,
-    files_period: Duration,
-    files_checked: Instant,
 }
 
 impl Background {
-    pub(super) fn start(
-        scrubbing: &Scrubbing,
-        journal: &Journal,
-        log: &Logbook,
-    ) -> io::Result<Background> {
+    pub(super) fn start(scrubbing: &Scrubbing, log: &Logbook) -> io::Result<Background> {
         let findings = Arc::new(Findings::default());
         let (keeps_checking_code, stopped) = channel();
         if cfg!(target_os = "linux") && scrubbing.checks_code && !scrubbing.memory.is_zero() {
@@ -58,46 +41,23 @@ impl Background {
                 }
             })?;
         }
-        let mut cuts = None;
-        if let Some(checker) = journal
-            .file_checker()
-            .filter(|_| !scrubbing.files.is_zero())
-        {
-            let ((sender, receiver), findings) = (channel(), findings.clone());
-            watchdog::spawn("scrub-files", move || {
-                check_files(&checker, &findings, receiver)
-            })?;
-            cuts = Some(sender);
-        }
+
         Ok(Background {
             findings,
             _keeps_checking_code: keeps_checking_code,
-            cuts,
-            files_period: scrubbing.files,
-            // The start has just read them all.
-            files_checked: Instant::now(),
         })
-    }
-
-    pub(super) fn check_files_if_due(&mut self, journal: &mut Journal) {
-        if let Some(cuts) = &self.cuts
-            && self.files_checked.elapsed() >= self.files_period
-            && !self.findings.is_reading_files.swap(true, Ordering::SeqCst)
-        {
-            self.files_checked = Instant::now();
-            journal.notes().inspect(|notes| notes.check());
-            let cuts = cuts.clone();
-            journal.cut(Box::new(move |cut| _ = cuts.send(cut)));
-        }
     }
 
     pub(super) fn damaged_code(&self) -> Option<&str> {
         self.findings.damaged_code.get().map(String::as_str)
     }
 
-    pub(super) fn last_passes(&self) -> [Option<SystemTime>; 2] {
-        let passes = self.findings.last_passes.lock();
-        *passes.unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn last_pass(&self) -> Option<SystemTime> {
+        *self
+            .findings
+            .last_pass
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -108,7 +68,10 @@ fn check_code(period: Duration, findings: &Findings, stopped: &Receiver<()>) -> 
             findings.damaged_code.get_or_init(|| damage);
             return Ok(());
         }
-        findings.note_pass(0);
+        *findings
+            .last_pass
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Some(SystemTime::now());
         let passed = Instant::now();
         while passed.elapsed() < period {
             let waited = watchdog::rest(|| stopped.recv_timeout(watchdog::LONGEST_REST));
@@ -116,14 +79,5 @@ fn check_code(period: Duration, findings: &Findings, stopped: &Receiver<()>) -> 
                 return Ok(());
             }
         }
-    }
-}
-
-fn check_files(checker: &FileChecker, findings: &Findings, cuts: Receiver<io::Result<Cut>>) {
-    while let Ok(cut) = watchdog::receive(&cuts) {
-        if checker.check(cut) {
-            findings.note_pass(1);
-        }
-        findings.is_reading_files.store(false, Ordering::SeqCst);
     }
 }

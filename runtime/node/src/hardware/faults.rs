@@ -1,7 +1,8 @@
 //! Logs and counts the faults that a node has met. No line or label contains a stored value.
 
-use crate::logbook::Logbook;
-use crate::setup::{Level, Restarts};
+use crate::setup::Restarts;
+use pasc_core::logbook::Logbook;
+use pasc_core::system::Level;
 use pasc_host::machine::Machine;
 use pasc_vm::process::{Damage, Owner};
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! Looks for damage that no handler would meet, and tells the operator about all damage.
 //!
-//! The loop compares the states in small steps. A background thread checks the machine code and the files.
+//! The loop compares the states in small steps. A background thread checks the machine code, and the core checks the files.
 
 mod background;
 mod code;
@@ -9,19 +9,19 @@ mod pace;
 mod probes;
 
 use crate::cores;
-use crate::error::Halt;
-use crate::journal::Journal;
-use crate::logbook::Logbook;
-use crate::processes::Processes;
-use crate::setup::{Level, Restarts, Scrubbing};
+use crate::setup::{Restarts, Scrubbing};
 use background::Background;
 pub use faults::RECENT_FAULTS;
 use faults::{Faults, Repaired};
 use pace::Pace;
+use pasc_core::error::Halt;
+use pasc_core::logbook::Logbook;
+use pasc_core::processes::Processes;
+use pasc_core::system::Level;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::io;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 pub(crate) struct Hardware {
     pace: Option<Pace>,
@@ -52,20 +52,16 @@ impl Hardware {
     pub(crate) fn start(
         scrubbing: &Scrubbing,
         restarts: Restarts,
-        processes: &mut Processes,
-        journal: &Journal,
+
         log: &Logbook,
     ) -> io::Result<Hardware> {
-        for process in (0..processes.count()).filter(|_| scrubbing.repairs) {
-            processes.machine(process).enable_repair();
-        }
         let period = Some(scrubbing.memory).filter(|period| !period.is_zero());
         Ok(Hardware {
             pace: period.map(Pace::new),
             next: (0, 0),
             // Recovery has just compared the copies.
             last_pass: Some(SystemTime::now()),
-            background: Background::start(scrubbing, journal, log)?,
+            background: Background::start(scrubbing, log)?,
             faults: Faults::new(scrubbing.max_faults, restarts, log),
             lost_core: None,
             log: log.clone(),
@@ -117,8 +113,7 @@ impl Hardware {
     }
 
     /// Called every second.
-    pub(crate) fn tick(&mut self, journal: &mut Journal) -> Result<(), Halt> {
-        self.background.check_files_if_due(journal);
+    pub(crate) fn tick(&mut self) -> Result<(), Halt> {
         self.faults.forget_old();
         self.lost_core = cores::pin_lanes().err();
         if let Some(problem) = self.problem() {
@@ -148,8 +143,9 @@ impl Hardware {
         self.faults.problem().or_else(|| self.lost_core.clone())
     }
 
-    pub(crate) fn status(&self) -> HardwareStatus {
-        let [code, files] = self.background.last_passes();
+    pub(crate) fn status(&self, files_checked: Option<u64>) -> HardwareStatus {
+        let code = self.background.last_pass();
+        let files = files_checked.map(|time| UNIX_EPOCH + Duration::from_micros(time));
         let passes = [("state", self.last_pass), ("code", code), ("files", files)];
         let seconds = |(part, pass): (_, Option<SystemTime>)| {
             Some((part, pass?.duration_since(UNIX_EPOCH).ok()?.as_secs()))

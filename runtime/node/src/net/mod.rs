@@ -2,15 +2,16 @@
 
 mod channel;
 pub(crate) mod framing;
-pub(crate) mod header;
+
 mod poller;
-mod routes;
+
 pub(crate) mod stream;
 mod wire;
 
 pub use channel::Channel;
+pub(crate) use pasc_core::header;
+pub(crate) use pasc_core::routes::{Route, Routes};
 pub(crate) use poller::{Poller, Socket, Source, due_for_refresh};
-pub(crate) use routes::{Route, Routes};
 pub(crate) use wire::{Wire, is_damaged};
 
 /// The most that is read from a socket at once.

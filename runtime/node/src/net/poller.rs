@@ -8,11 +8,11 @@
 
 use super::Wire;
 use super::stream::keep_alive;
-use crate::logbook::Logbook;
-use crate::setup::Level;
 use mio::event::{self, Event};
 use mio::{Events, Interest, Poll, Token, Waker};
 use nix::libc::{EBADF, EEXIST, ENOENT, EPERM};
+use pasc_core::logbook::Logbook;
+use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
 use slab::Slab;
 use std::cell::{Cell, RefCell};
@@ -342,7 +342,7 @@ mod tests {
         let (accepted, _) = listener.accept()?;
         accepted.peek(&mut [0])?;
         let wire = Wire::new(mio::net::TcpStream::from_std(accepted), None);
-        let (mut poller, log) = (Poller::new()?, Logbook::new(Box::new(|_, _| ())));
+        let (mut poller, log) = (Poller::new()?, Logbook::new(crate::system::offline()));
         let mut socket =
             Socket::new(wire, Source::Client(0), &poller, &log).expect("it is watched");
         let mut events = Events::with_capacity(8);

@@ -3,10 +3,10 @@
 use super::Node;
 use super::listeners::{NODE_PORT, Purpose};
 use crate::clients::{Arrival, Protocol};
-use crate::error::Halt;
 use crate::net::Wire;
 use crate::peers::Visitor;
-use crate::setup::Level;
+use pasc_core::error::Halt;
+use pasc_core::system::Level;
 
 /// Handshakes end after this many microseconds of a turn, so that open connections are served meanwhile.
 const HANDSHAKE_SHARE: u64 = 3_000;
@@ -16,11 +16,11 @@ impl Node {
     pub(super) fn accept(&mut self, listener: usize) -> Result<(), Halt> {
         while let Some(tcp) = self.listeners.accept(listener, &self.log) {
             if !self.make_room(self.listeners.purpose(listener)?) {
-                self.monitor.count_refused_connection();
+                self.sockets.monitor.count_refused_connection();
                 let text = "refusing connections, because the node may open no more files; raise `ulimit -n`";
                 self.log.remind(Level::Warning, text);
             } else if let Some(credentials) = self.listeners.credentials(listener) {
-                let poller = &self.network.poller;
+                let poller = &self.sockets.network.poller;
                 self.handshakes.begin(tcp, listener, &credentials, poller);
             } else {
                 self.open(Wire::new(tcp, None), listener)?;
@@ -32,14 +32,20 @@ impl Node {
     /// Returns whether another connection fits. Silent ones on the node port give way, and then unfinished handshakes.
     fn make_room(&mut self, purpose: Purpose) -> bool {
         let capacity = match purpose {
-            Purpose::Guests => self.capacity.guests,
-            Purpose::Clients { .. } => self.capacity.clients,
+            Purpose::Guests => self.sockets.capacity.guests,
+            Purpose::Clients { .. } => self.sockets.capacity.clients,
         };
-        while self.clients.count_sockets() + self.handshakes.count() + self.peers.guests().count()
+        while self.sockets.clients.count_sockets()
+            + self.handshakes.count()
+            + self.sockets.peers.guests().count()
             >= capacity
         {
-            if let Some(oldest) = self.peers.guests().oldest_silent() {
-                let visitor = self.peers.guests().evict(oldest, &mut self.network);
+            if let Some(oldest) = self.sockets.peers.guests().oldest_silent() {
+                let visitor = self
+                    .sockets
+                    .peers
+                    .guests()
+                    .evict(oldest, &mut self.sockets.network);
                 self.hand_over(visitor);
             } else if !self.handshakes.evict_oldest() {
                 return false;
@@ -52,10 +58,10 @@ impl Node {
     pub(super) fn hand_over(&mut self, visitor: Option<Visitor>) {
         match visitor {
             None => {}
-            Some(Visitor::Http(wire)) => self.monitor.serve(wire),
-            Some(Visitor::Tls(tcp)) => match self.peers.credentials() {
+            Some(Visitor::Http(wire)) => self.sockets.monitor.serve(wire),
+            Some(Visitor::Tls(tcp)) => match self.sockets.peers.credentials() {
                 Some(credentials) => {
-                    let poller = &self.network.poller;
+                    let poller = &self.sockets.network.poller;
                     self.handshakes.begin(tcp, NODE_PORT, &credentials, poller);
                 }
                 None => {
@@ -70,11 +76,11 @@ impl Node {
     pub(super) fn continue_handshakes(&mut self) -> Result<(), Halt> {
         let mut until = None;
         while self.handshakes.has_queued() {
-            let now = self.clock.now();
+            let now = self.core.clock.now();
             if now > *until.get_or_insert(now + HANDSHAKE_SHARE) {
                 break;
             }
-            if let Some((wire, listener)) = self.handshakes.step(&self.network.poller) {
+            if let Some((wire, listener)) = self.handshakes.step(&self.sockets.network.poller) {
                 self.open(wire, listener)?;
             }
         }
@@ -83,7 +89,11 @@ impl Node {
 
     fn open(&mut self, wire: Wire, listener: usize) -> Result<(), Halt> {
         match self.listeners.purpose(listener)? {
-            Purpose::Guests => self.peers.guests().accept(wire, &self.network.poller),
+            Purpose::Guests => self
+                .sockets
+                .peers
+                .guests()
+                .accept(wire, &self.sockets.network.poller),
             Purpose::Clients { process, protocol } => {
                 self.open_client(wire, listener, process, protocol)?;
             }
@@ -100,6 +110,7 @@ impl Node {
     ) -> Result<(), Halt> {
         if let Some(session) = wire.session()
             && let Some(text) = self
+                .sockets
                 .peers
                 .credentials()
                 .and_then(|it| it.warn_of_issuer(session))
@@ -113,19 +124,23 @@ impl Node {
             is_encrypted: wire.session().is_some(),
             subject: wire.certificate().and_then(|it| it.rfc2253_subject()),
         };
-        let (port, now) = ((process, protocol), self.clock.now());
-        let accepted = self
-            .clients
-            .accept(wire, port, &self.name, now, &mut self.network)?;
+        let (port, now) = ((process, protocol), self.core.clock.now());
+        let accepted = self.sockets.clients.accept(
+            wire,
+            port,
+            &self.core.name,
+            now,
+            &mut self.sockets.network,
+        )?;
         let Some((number, address)) = accepted else {
             return Ok(());
         };
         if protocol.has_closed() {
-            self.journal.note_opened(process, number);
+            self.core.journal.note_opened(process, number);
         }
-        let to = self.processes[process].address();
+        let to = self.core.processes[process].address();
         if let Some(opened) = protocol.opened(&arrival, &address, to) {
-            self.deliver(process, &opened)?;
+            self.core.deliver(&mut self.sockets, process, &opened)?;
         }
         Ok(())
     }

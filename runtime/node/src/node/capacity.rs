@@ -1,7 +1,7 @@
 //! How many connections a node accepts. Each takes a file descriptor, and the log and the links must always get theirs.
 
-use crate::error::Failed;
 use crate::setup::Setup;
+use pasc_core::error::Failed;
 
 /// Descriptors for the standard streams, the poll, the log and compaction.
 const RESERVED: usize = 24;

@@ -4,7 +4,7 @@
 //! the handler has seen or changed is on disk.
 
 use super::Node;
-use crate::error::Halt;
+use pasc_core::error::Halt;
 use pasc_host::control::HOST;
 use pasc_host::guard::Damaged;
 use pasc_vm::frame::{self, Frame, Header};
@@ -58,11 +58,11 @@ impl Node {
     /// Drops the node. Once this returns, the same application can open the directory again.
     #[doc(hidden)]
     pub fn close(self) {
-        let journal = {
+        let core = {
             let parts = self;
-            parts.journal
+            parts.core
         };
-        journal.close();
+        core.close();
     }
 
     pub(super) fn answer_calls(&mut self, frames: &[u8]) -> Result<(), Halt> {
@@ -75,14 +75,14 @@ impl Node {
     }
 
     fn answer(&mut self, call: &[u8]) -> Result<(), Halt> {
-        let is_handled = self.deliver(0, call)?;
-        let rejection = self.processes.take_rejection().filter(|_| !is_handled);
+        let is_handled = self.core.deliver(&mut self.sockets, 0, call)?;
+        let rejection = self.core.processes.take_rejection().filter(|_| !is_handled);
         let problem = rejection.and_then(|end| end.problem());
         // The receipt is built twice, because a wrong number would give a caller somebody else's reply.
         let receipt = || {
             let call = Frame::parse(std::hint::black_box(call)).ok()?;
             let outputs = if is_handled {
-                &self.results.frames[..]
+                &self.core.results.frames[..]
             } else {
                 &[]
             };
@@ -99,7 +99,7 @@ impl Node {
         };
         match (receipt(), receipt()) {
             (Some(first), Some(second)) if first == second && is_handled == problem.is_none() => {
-                self.journal.hold(&first);
+                self.core.journal.hold(&first);
                 Ok(())
             }
             _ => Err(Damaged("a call").into()),

@@ -1,11 +1,11 @@
 //! Exchanges frames with another thread of this process, such as an HTTP server. Their CRCs protect them on the way.
 
 use super::Node;
-use crate::error::Halt;
 use crate::net::Route;
 use crate::setup::PortTls;
 use crate::tls::ServerTls;
 use mio::Waker;
+use pasc_core::error::Halt;
 use pasc_vm::process::Outputs;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -72,10 +72,13 @@ impl Node {
     ) -> Inlet {
         let inlet = Inlet {
             frames: Arc::default(),
-            waker: self.network.poller.waker(),
+            waker: self.sockets.network.poller.waker(),
         };
-        self.network.routes.insert(address.as_bytes(), Route::Front);
-        self.front = Some(Front {
+        self.sockets
+            .network
+            .routes
+            .insert(address.as_bytes(), Route::Front);
+        self.sockets.front = Some(Front {
             inlet: inlet.clone(),
             outputs: Vec::new(),
             deliver: Box::new(deliver),
@@ -90,16 +93,16 @@ impl Node {
     }
 
     pub(super) fn read_front(&mut self) -> Result<(), Halt> {
-        let Some(front) = &self.front else {
+        let Some(front) = &self.sockets.front else {
             return Ok(());
         };
         let frames = std::mem::take(&mut *front.inlet.waiting());
-        if self.is_embedded {
+        if self.core.is_embedded {
             return self.answer_calls(&frames);
         }
         for frame in Outputs::new(&frames) {
-            if let Some(Route::Process(process)) = self.route(frame) {
-                self.deliver(process, frame)?;
+            if let Some(Route::Process(process)) = self.core.route(&mut self.sockets, frame) {
+                self.core.deliver(&mut self.sockets, process, frame)?;
             }
         }
         Ok(())

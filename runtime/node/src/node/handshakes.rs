@@ -3,11 +3,11 @@
 //! Anybody can start a handshake, so their number, their duration and their share of the loop's time are all bounded.
 //! They do not wait for the disk, so that an administrator still gets the status when it hangs.
 
-use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{Poller, Source, Wire};
 use crate::tls::{Credentials, HANDSHAKE_TIME, is_refusal};
 use mio::net::TcpStream;
+use pasc_core::logbook::Logbook;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
 use std::time::Instant;

@@ -1,15 +1,19 @@
 //! What the processes and the operator hear about the health of this node and its peers.
 
 use super::Node;
-use crate::error::Halt;
 use crate::memory;
-use crate::setup::Level;
+use pasc_core::error::Halt;
+use pasc_core::system::Level;
 
 impl Node {
     /// Called every second.
     pub(super) fn check_health(&mut self) -> Result<(), Halt> {
-        self.observer
-            .tick(self.journal.running_sync().map(|number| ("log", number)));
+        self.observer.tick(
+            self.core
+                .journal
+                .running_sync()
+                .map(|number| ("log", number)),
+        );
         if let Some(time) = self.observer.take_busy_time() {
             let text = format!(
                 "the node was busy for {:.1} s, and could not answer; send smaller requests, or give it more processor time",
@@ -27,25 +31,17 @@ impl Node {
         let Some(is_faulty) = self.hardware.take_verdict() else {
             return Ok(());
         };
-        for index in 0..self.processes.count() {
-            let process = &self.processes[index];
-            if let Some(input) = process.control().faulty(process.address(), is_faulty) {
-                self.deliver(index, &input)?;
-            }
-        }
-        Ok(())
+        self.core.announce(&mut self.sockets, |control, to| {
+            control.faulty(to, is_faulty)
+        })
     }
 
     pub(super) fn announce_busy_peers(&mut self) -> Result<(), Halt> {
-        while let Some((peers, is_busy)) = self.peers.take_busy_change() {
-            for index in 0..self.processes.count() {
-                for peer in &peers {
-                    let process = &self.processes[index];
-                    let control = process.control();
-                    if let Some(input) = control.peer_busy(process.address(), peer, is_busy) {
-                        self.deliver(index, &input)?;
-                    }
-                }
+        while let Some((peers, is_busy)) = self.sockets.peers.take_busy_change() {
+            for peer in &peers {
+                self.core.announce(&mut self.sockets, |control, to| {
+                    control.peer_busy(to, peer, is_busy)
+                })?;
             }
         }
         Ok(())

@@ -1,14 +1,15 @@
 //! The ports on which a node accepts connections: the node port first, then those for clients.
 
 use crate::clients::Protocol;
-use crate::error::{Failed, lacks_descriptors};
-use crate::logbook::Logbook;
 use crate::net::stream::try_io;
 use crate::net::{Poller, Source};
-use crate::processes::Processes;
-use crate::setup::{Extras, Level, Setup};
+use crate::setup::{Extras, Setup};
 use crate::tls::{Credentials, Usage, Watched};
 use mio::net::{TcpListener, TcpStream};
+use pasc_core::error::{Failed, lacks_descriptors};
+use pasc_core::logbook::Logbook;
+use pasc_core::processes::Processes;
+use pasc_core::system::Level;
 use pasc_host::guard::{Damaged, Guarded};
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -113,15 +114,6 @@ impl Listeners {
             poller.refresh(socket, Source::Listener(index))?;
         }
         Ok(())
-    }
-
-    /// The protocol of a process, if it has a port.
-    pub(super) fn protocol_of(&self, wanted: usize) -> Option<Protocol> {
-        let mut purposes = self.all.iter().map(|port| *port.purpose.unchecked());
-        purposes.find_map(|purpose| match purpose {
-            Purpose::Clients { process, protocol } if process == wanted => Some(protocol),
-            _ => None,
-        })
     }
 
     pub(super) fn purpose(&self, index: usize) -> Result<Purpose, Damaged> {

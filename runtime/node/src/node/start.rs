@@ -1,49 +1,55 @@
 //! Builds the parts of a node from its setup.
 
-use super::audit::Audit;
 use super::capacity::Capacity;
 use super::handshakes::Handshakes;
 use super::listeners::{Listeners, cannot_listen};
+use super::sockets::Sockets;
 use super::{Node, Pulse, cannot_watch};
-use crate::backup::heal;
-use crate::clients::{Clients, connection_address};
-use crate::copy::Copies;
-use crate::error::Failed;
+use crate::clients::Clients;
 use crate::hardware::Hardware;
-use crate::journal::{Journal, Opener};
-use crate::logbook::Logbook;
-use crate::net::{Network, Poller, Route, Routes};
-use crate::peers::{Link, Membership, Peers, Trust};
-use crate::processes::Processes;
-use crate::setup::{Extras, Level, NodeTls, Peer, Resident, Setup};
+use crate::net::{Network, Poller};
+use crate::peers::{Link, Peers, Trust};
+use crate::recorder::Recorder;
+use crate::setup::{Extras, NodeTls, Setup, core_residents};
 use crate::status::Monitor;
+use crate::system::{Os, sync_latency};
 use crate::tls::{Usage, Watched};
-use pasc_host::control::HOST;
+use crate::{error, watchdog};
+use pasc_core::error::Failed;
+use pasc_core::logbook::Logbook;
+use pasc_core::node::{Audit, Core};
+use pasc_core::system::Level;
 use std::sync::Arc;
-
-/// A start is logged with a warning if wall time and elapsed time differ by more microseconds.
-const NOTABLE_OFFSET: u64 = 60_000_000;
 
 impl Node {
     /// Opens the ports and recovers the processes from the disk.
-    pub fn start(setup: Setup) -> Result<Node, Failed> {
+    pub fn start(setup: Setup) -> Result<Node, error::Failed> {
         Node::start_with(setup, Extras::default())
     }
 
     /// Like [`Node::start`], with further settings.
-    pub fn start_with(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
+    pub fn start_with(setup: Setup, extras: Extras) -> Result<Node, error::Failed> {
+        Node::build(setup, extras).map_err(error::Failed::of)
+    }
+
+    fn build(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
         let capacity = match extras.is_embedded {
             true => Capacity::default(),
             false => Capacity::new(&setup)?,
         };
         extras.scrubbing.checks_code = !extras.is_embedded;
         let poller = Poller::new().map_err(cannot_watch)?;
-        let log = Logbook::new(std::mem::replace(&mut setup.report, Box::new(|_, _| ())));
+        let system = Arc::new(Os {
+            report: Some(std::mem::replace(&mut setup.report, Box::new(|_, _| ()))),
+            waker: Some(poller.waker()),
+            sync_latency: sync_latency(),
+        });
+        let log = Logbook::new(system.clone());
         let trust = extras.tls.take().map(|tls| trust(tls, &setup.name, &log));
         let trust = trust.transpose()?;
-        let listeners = Listeners::bind(&setup, &extras, &log)?;
+        let mut listeners = Listeners::bind(&setup, &extras, &log)?;
         let requires_tls = trust.as_ref().is_some_and(Trust::is_required);
-        let monitor = Monitor::new(
+        let mut monitor = Monitor::new(
             &setup.name,
             extras.restarts,
             capacity.http,
@@ -59,109 +65,53 @@ impl Node {
             log.write(Level::Info, &text);
         }
 
-        let opener = Opener {
-            cluster: &extras.cluster,
-            node: &setup.name,
-            directory: &setup.directory,
-            residents: &mut setup.residents,
-            waker: poller.waker(),
-            logbook: &log,
-            healer: extras.heals.then_some(heal),
-        };
-        let opened = opener.open()?;
-        let (residents, recording, clock) =
-            (&setup.residents, setup.record.as_deref(), opened.clock);
-        let mut processes = Processes::new(opened.processes, residents, recording, &clock, &log)?;
-        let journal = Journal::new(opened.disk, &opened.connections, &extras.deferring);
-        let hardware = Hardware::start(
-            &extras.scrubbing,
-            extras.restarts,
-            &mut processes,
-            &journal,
-            &log,
+        let (settings, mut residents) = (
+            setup.core_settings(&extras),
+            core_residents(&setup.residents),
         );
-        let hardware = hardware.map_err(Failed::Disk)?;
-
-        let repairs = extras.scrubbing.repairs;
-        let copies = Copies::new(residents, journal.adopter(), repairs, poller.waker());
-        let routes = fixed_routes(residents, &setup.peers);
-        let mut voters: Vec<_> = setup.peers.iter().map(|peer| peer.name.clone()).collect();
-        voters.retain(|name| !extras.diskless.contains(name));
-        voters.extend(journal.notes().map(|_| setup.name.clone()));
-        let membership = Membership::new(
-            opened.identity,
-            voters,
-            extras.bootstrap,
-            journal.notes(),
-            &log,
-        );
-        let known_peers = setup.peers.len();
+        let core = Core::start(system.clone(), &settings, &mut residents, log.clone())?;
+        let processes = &core.processes;
+        watchdog::name_handlers(processes.iter().map(|it| (it.address(), it.program())));
+        let recorder = setup
+            .record
+            .map(|directory| Recorder::new(&directory, &setup.residents, processes))
+            .transpose()?;
+        let hardware =
+            Hardware::start(&extras.scrubbing, extras.restarts, &log).map_err(Failed::Disk)?;
         let links = setup.peers.into_iter().map(|peer| {
             let host = extras.hosts.remove(&peer.name);
-            Link::new(peer, host, &processes, &log)
+            Link::new(peer, host, processes, &log)
         });
-
-        let peers = Peers::new(membership, links.collect(), trust, residents, &log);
-
-        let mut node = Node {
-            name: setup.name,
-            network: Network { poller, routes },
-            processes,
+        let earlier =
+            (0..processes.count()).flat_map(|process| core.journal.connections_of(process));
+        monitor.begin(core.journal.notes().and(system.sync_latency.clone()));
+        listeners.watch(&poller, processes, &log)?;
+        let mut sockets = Sockets {
+            network: Network {
+                poller,
+                routes: settings.routes(&residents),
+            },
+            peers: Peers::new(links.collect(), trust, &setup.residents, &log),
+            clients: Clients::new(earlier, &core.clock, &log),
+            front: None,
+            monitor,
+            capacity,
+            recorder,
+            audit: Audit::default(),
+            pulse: Pulse::default(),
+            log: log.clone(),
+        };
+        sockets.accept_settings();
+        Ok(Node {
+            sockets,
             listeners,
             handshakes: Handshakes::new(&log),
-            peers,
-            known_peers,
-            clients: Clients::new(&opened.connections, &clock, &log),
-            journal,
-            copies,
-            front: None,
-            is_embedded: extras.is_embedded,
-            monitor,
-            clock,
+            core,
             log,
-            capacity,
-            audit: Audit::default(),
             hardware,
             observer: Default::default(),
-            last_tick: 0,
-            is_disk_full: false,
-            results: Default::default(),
             stops: Arc::default(),
-            pulse: Pulse::default(),
-        };
-        node.audit = Audit::new(node.settings_checksum());
-        node.monitor.reset_uptime();
-        node.warn_of_clock_offset();
-        node.listeners
-            .watch(&node.network.poller, &node.processes, &node.log)?;
-        if !opened.is_end_certain {
-            node.announce_doubt();
-        }
-        node.close_earlier_connections(&opened.connections);
-        Ok(node)
-    }
-
-    fn warn_of_clock_offset(&self) {
-        if let Ok(offset) = self.clock.offset()
-            && offset.unsigned_abs() > NOTABLE_OFFSET
-        {
-            let seconds = offset / 1_000_000;
-            let text =
-                format!("the wall clock has moved by {seconds:+} s since this node's first start");
-            self.log.write(Level::Warning, &text);
-        }
-    }
-
-    /// Queues `Closed` for the connections that were open when the previous run ended.
-    fn close_earlier_connections(&mut self, connections: &[(usize, u64)]) {
-        for &(process, number) in connections {
-            let from = connection_address(&self.name, number);
-            if let Some(protocol) = self.listeners.protocol_of(process)
-                && let Some(closed) = protocol.closed(&from, self.processes[process].address())
-            {
-                self.processes.enqueue(process, closed, Some(number));
-            }
-        }
+        })
     }
 }
 
@@ -169,19 +119,4 @@ fn trust(tls: NodeTls, node: &str, log: &Logbook) -> Result<Trust, Failed> {
     let usage = Usage::of_node(node, &tls.place);
     let watched = Watched::start(tls.files, usage, log).map_err(Failed::Setup)?;
     Ok(Trust::new(watched, tls.is_required))
-}
-
-/// The routes to the host and to all processes of the cluster.
-fn fixed_routes(residents: &[Resident], peers: &[Peer]) -> Routes {
-    let mut routes = Routes::default();
-    routes.insert(HOST.as_bytes(), Route::Host);
-    for (index, resident) in residents.iter().enumerate() {
-        routes.insert(resident.address().as_bytes(), Route::Process(index));
-    }
-    for (index, peer) in peers.iter().enumerate() {
-        for address in &peer.processes {
-            routes.insert(address.as_bytes(), Route::Link(index));
-        }
-    }
-    routes
 }

@@ -2,8 +2,9 @@
 
 use super::herald::Herald;
 use super::{Link, Peers};
-use crate::identity::Identity;
 use crate::net::Network;
+use pasc_core::identity::Identity;
+use pasc_core::membership::Membership;
 use pasc_host::guard::Damaged;
 
 impl Peers {
@@ -12,22 +13,23 @@ impl Peers {
     }
 
     /// Gives the herald the peers that are connected now.
-    pub(super) fn brief_herald(&self) -> Result<(), Damaged> {
+    pub(super) fn brief_herald(&self, membership: &Membership) -> Result<(), Damaged> {
         let endpoint = |link: &Link| link.endpoint(self.credentials());
         let peers = self.links.iter().filter_map(endpoint);
-        self.herald.address(self.membership.identity()?, peers);
+        self.herald.address(membership.identity()?, peers);
         Ok(())
     }
 
     /// A guest says that it is this node, and busy.
     pub(super) fn handle_busy(
         &mut self,
+        membership: &Membership,
         guest: usize,
         other: &Identity,
         network: &mut Network,
     ) -> Result<(), Damaged> {
         if self.may_link(guest, &other.node, network)
-            && self.membership.identity()?.check(other).is_ok()
+            && membership.identity()?.check(other).is_ok()
             && let Some(link) = self.find_link(other.node.as_bytes())
         {
             self.links[link].note_busy();

@@ -1,17 +1,17 @@
 //! The connections to the node port. A guest is another node, a tool that sends frames, or a client of HTTP or TLS that
 //! has not been recognised yet. After its handshake, a TLS client becomes a guest again.
 
-use crate::logbook::Logbook;
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
 use crate::net::{
     MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
     is_damaged,
 };
-use crate::setup::Level;
 use crate::tls::{self, Certificate, Credentials};
 use mio::event::Event;
 use mio::net::TcpStream;
+use pasc_core::logbook::Logbook;
+use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
 use pasc_vm::frame::MAGIC;
 use slab::Slab;

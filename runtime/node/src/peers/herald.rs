@@ -5,8 +5,8 @@
 
 use super::signal::Signal;
 use crate::endpoint::Endpoint;
-use crate::identity::Identity;
 use crate::watchdog;
+use pasc_core::identity::Identity;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

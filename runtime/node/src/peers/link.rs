@@ -7,19 +7,20 @@
 
 use super::backlog::Backlog;
 use super::lookup::Lookup;
-use super::membership::Membership;
-use super::signal::{LONGEST, Progress, Signal, denial};
+use super::signal::{Hello, LONGEST, Progress, Signal, denial};
 use super::trust::Trust;
 use crate::endpoint::Endpoint;
-use crate::identity::Identity;
-use crate::logbook::Logbook;
 use crate::net::framing::{Flow, FrameReader, Outgoing};
 use crate::net::stream::{give_up_after, keep_alive, try_io};
 use crate::net::{Poller, Source, Wire};
-use crate::processes::Processes;
-use crate::setup::{Level, Peer};
+use crate::setup::Peer;
 use crate::tls::{Credentials, HANDSHAKE_TIME, NodeName, UNANSWERED, is_refusal, is_unanswered};
 use mio::net::TcpStream;
+use pasc_core::identity::Identity;
+use pasc_core::logbook::Logbook;
+use pasc_core::membership::Membership;
+use pasc_core::processes::Processes;
+use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
 use pasc_vm::peers::introduction;
 use serde::Serialize;
@@ -357,7 +358,12 @@ impl Link {
             Err(error) => return Ok(Err(error)),
         };
         if is_new && let State::Up(connection) = &mut self.state {
-            let hello = Signal::Hello(membership.hello(&self.peer.name, self.attempt)?);
+            let hello = Signal::Hello(Hello {
+                identity: membership.identity()?.clone(),
+                to: self.peer.name.clone(),
+                run: membership.run(),
+                attempt: self.attempt,
+            });
             connection.preamble.push(&hello.to_frame());
             if !self.is_encrypted() && !membership.identity()?.has_met(&self.peer.name) {
                 self.start_sending(false, None)?;
@@ -380,8 +386,10 @@ impl Link {
                 return Ok(None);
             }
         };
-        let checked = membership.identity()?.check(&other);
-        self.refusal = checked.and(other.check_name(self.node())).err();
+        self.refusal = membership
+            .identity()?
+            .check_callee(&other, self.node())
+            .err();
         if let Some(why) = &self.refusal {
             membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
         } else if let Some(progress) = welcome {

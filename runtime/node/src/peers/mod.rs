@@ -10,23 +10,22 @@ mod herald;
 mod inflow;
 mod link;
 mod lookup;
-mod membership;
 mod signal;
 mod trust;
 
 pub(crate) use guests::{Arrivals, Guests, Visitor};
 pub(crate) use link::{Link, LinkStatus};
-pub(crate) use membership::Membership;
 pub use signal::check_answer;
 pub(crate) use trust::Trust;
 
-use crate::identity::Identity;
-use crate::logbook::Logbook;
 use crate::net::{Network, Poller, Route, Source, header};
 use crate::setup::Resident;
 use guests::Standing;
 use herald::Herald;
 use inflow::Inflow;
+use pasc_core::identity::Identity;
+use pasc_core::logbook::Logbook;
+use pasc_core::membership::Membership;
 use pasc_host::control::HOST;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_vm::peers::INTRODUCTION;
@@ -38,7 +37,6 @@ use std::time::Instant;
 const MOST_INFLOWS: usize = 4096;
 
 pub(crate) struct Peers {
-    membership: Membership,
     links: Vec<Link>,
     guests: Guests,
     inflows: Vec<Guarded<Inflow>>,
@@ -52,14 +50,13 @@ pub(crate) struct Peers {
 /// Covers the settings, which never change.
 impl Hash for Peers {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (&self.membership, &self.links, self.longest).hash(hasher);
+        (&self.links, self.longest).hash(hasher);
         self.trust.as_ref().map(Trust::is_required).hash(hasher);
     }
 }
 
 impl Peers {
     pub(crate) fn new(
-        membership: Membership,
         links: Vec<Link>,
         trust: Option<Trust>,
         residents: &[Resident],
@@ -67,7 +64,6 @@ impl Peers {
     ) -> Peers {
         let limit = |resident: &Resident| resident.origin.options.limits.message_bytes as usize;
         Peers {
-            membership,
             links,
             guests: Guests::new(log),
             inflows: Vec::new(),
@@ -81,29 +77,24 @@ impl Peers {
         }
     }
 
-    pub(crate) fn membership(&self) -> &Membership {
-        &self.membership
-    }
-
-    pub(crate) fn membership_mut(&mut self) -> &mut Membership {
-        &mut self.membership
-    }
-
     pub(crate) fn guests(&mut self) -> &mut Guests {
         &mut self.guests
     }
 
     /// Does the work of each second.
-    pub(crate) fn tick(&mut self, network: &mut Network) -> Result<(), Damaged> {
+    pub(crate) fn tick(
+        &mut self,
+        membership: &Membership,
+        network: &mut Network,
+    ) -> Result<(), Damaged> {
         self.follow_credentials(network);
         if self.requires_tls() {
             self.guests.close_silent(network);
         }
         let poller = &mut network.poller;
         self.links.iter_mut().try_for_each(Link::tick)?;
-        self.brief_herald()?;
-        self.acknowledge_all(poller)?;
-        self.update_identity(None, poller)
+        self.brief_herald(membership)?;
+        self.acknowledge_all(poller)
     }
 
     pub(crate) fn refresh(&mut self, second: u64, poller: &Poller) -> Result<(), Damaged> {
@@ -116,13 +107,22 @@ impl Peers {
     /// Learns from another node, and announces any change of the identity.
     fn update_identity(
         &mut self,
-        other: Option<&Identity>,
+        membership: &mut Membership,
+        other: &Identity,
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
-        if self.membership.update(other)? {
-            (0..self.inflows.len()).try_for_each(|inflow| self.welcome(inflow, poller))?;
+        if membership.update(Some(other))? {
+            self.announce_identity(membership, poller)?;
         }
         Ok(())
+    }
+
+    pub(crate) fn announce_identity(
+        &mut self,
+        membership: &Membership,
+        poller: &mut Poller,
+    ) -> Result<(), Damaged> {
+        (0..self.inflows.len()).try_for_each(|inflow| self.welcome(membership, inflow, poller))
     }
 }
 
@@ -138,11 +138,10 @@ impl Peers {
         self.links.len()
     }
 
-    /// Adds a link to a further node, and returns its index.
-    pub(crate) fn add_link(&mut self, link: Link, network: &mut Network) -> usize {
+    /// Adds a link to a further node.
+    pub(crate) fn add_link(&mut self, link: Link, network: &mut Network) {
         self.disconnect(link.node(), network);
         self.links.push(link);
-        self.links.len() - 1
     }
 
     /// Gives a link another address, if it has a different one.
@@ -183,15 +182,16 @@ impl Peers {
 
     pub(crate) fn handle_link_event(
         &mut self,
+        membership: &mut Membership,
         link: usize,
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
         let mut answers = Vec::new();
-        let received = self.links[link].handle_event(&self.membership, &mut answers)?;
+        let received = self.links[link].handle_event(membership, &mut answers)?;
         for answer in answers {
-            if let Some(other) = self.links[link].handle_answer(answer, &mut self.membership)? {
-                self.update_identity(Some(&other), poller)?;
-                self.brief_herald()?;
+            if let Some(other) = self.links[link].handle_answer(answer, membership)? {
+                self.update_identity(membership, &other, poller)?;
+                self.brief_herald(membership)?;
             }
         }
         match received {
@@ -237,6 +237,7 @@ impl Peers {
     /// Handles a frame of a guest if it is a signal, and otherwise returns whether to deliver it.
     pub(crate) fn admit(
         &mut self,
+        membership: &mut Membership,
         guest: usize,
         frame: &[u8],
         network: &mut Network,
@@ -245,7 +246,9 @@ impl Peers {
         match self.guests.standing(guest) {
             None | Some(Standing::Refused | Standing::Silent(_)) => return Ok(false),
             _ if sender == HOST.as_bytes() => {
-                return self.handle_signal(guest, frame, network).map(|()| false);
+                return self
+                    .handle_signal(membership, guest, frame, network)
+                    .map(|()| false);
             }
             Some(Standing::Peer(inflow)) => {
                 self.count(inflow, Some(frame), &mut network.poller)?;
@@ -261,13 +264,13 @@ impl Peers {
                 if header::fingerprint(frame) == Some(INTRODUCTION)
                     && let Some(Route::Link(link)) = network.routes.get(sender)
                     && let name = self.links[link].node().to_owned()
-                    && self.membership.identity()?.has_met(&name)
+                    && membership.identity()?.has_met(&name)
                 {
                     let why = format!(
                         "it shows no cluster identity, but the real {name} has one. \
                          Check its cluster file and address, and that it does not run an earlier release of pasc"
                     );
-                    self.refuse(guest, &name, &why);
+                    self.refuse(membership, guest, &name, &why);
                     return Ok(false);
                 }
             }
@@ -278,19 +281,20 @@ impl Peers {
 
     fn handle_signal(
         &mut self,
+        membership: &mut Membership,
         guest: usize,
         frame: &[u8],
         network: &mut Network,
     ) -> Result<(), Damaged> {
         match (Signal::parse(frame), self.guests.standing(guest)) {
             (Some(Signal::Hello(hello)), Some(Standing::Anonymous)) => {
-                self.handle_hello(guest, &hello, network)?
+                self.handle_hello(membership, guest, &hello, network)?
             }
             (Some(Signal::Resume(next)), Some(Standing::Peer(inflow))) => {
                 self.inflows[inflow].update(|inflow| inflow.resume(next))?;
             }
             (Some(Signal::Busy(other)), Some(Standing::Anonymous)) => {
-                self.handle_busy(guest, &other, network)?;
+                self.handle_busy(membership, guest, &other, network)?;
             }
             _ => self.guests.remove(guest, network),
         }
@@ -299,6 +303,7 @@ impl Peers {
 
     fn handle_hello(
         &mut self,
+        membership: &mut Membership,
         guest: usize,
         hello: &Hello,
         network: &mut Network,
@@ -306,9 +311,9 @@ impl Peers {
         if !self.may_link(guest, &hello.identity.node, network) {
             return Ok(());
         }
-        let (identity, other) = (self.membership.identity()?.clone(), &hello.identity);
-        if let Err(why) = identity.check(other).and(identity.check_name(&hello.to)) {
-            self.refuse(guest, &other.node, &why);
+        let (identity, other) = (membership.identity()?.clone(), &hello.identity);
+        if let Err(why) = identity.check_caller(other, &hello.to) {
+            self.refuse(membership, guest, &other.node, &why);
             let refused = Signal::Refused { identity }.to_frame();
             self.guests.send(guest, &refused, &mut network.poller);
             return Ok(());
@@ -322,7 +327,7 @@ impl Peers {
         if let Some(old) = self.guest_of(index) {
             self.guests.remove(old, network);
         }
-        self.update_identity(Some(other), &mut network.poller)?;
+        self.update_identity(membership, other, &mut network.poller)?;
         self.inflows[index].update(|inflow| *inflow = new)?;
         self.guests.set_standing(guest, Standing::Peer(index));
         if let Some(link) = self.find_link(other.node.as_bytes()) {
@@ -331,7 +336,7 @@ impl Peers {
                 self.links[link].insist_on_tls();
             }
         }
-        self.welcome(index, &mut network.poller)
+        self.welcome(membership, index, &mut network.poller)
     }
 
     fn find_inflow(&self, node: &str) -> Option<usize> {
@@ -350,14 +355,19 @@ impl Peers {
         index
     }
 
-    fn refuse(&mut self, guest: usize, name: &str, why: &str) {
+    fn refuse(&mut self, membership: &mut Membership, guest: usize, name: &str, why: &str) {
         let whom = self.guests.describe(guest, name);
-        self.membership.note_refusal(&whom, why);
+        membership.note_refusal(&whom, why);
         self.guests.set_standing(guest, Standing::Refused);
     }
 
-    fn welcome(&mut self, inflow: usize, poller: &mut Poller) -> Result<(), Damaged> {
-        let identity = self.membership.identity()?.clone();
+    fn welcome(
+        &mut self,
+        membership: &Membership,
+        inflow: usize,
+        poller: &mut Poller,
+    ) -> Result<(), Damaged> {
+        let identity = membership.identity()?.clone();
         let progress = self.inflows[inflow].get()?.progress();
         self.answer(inflow, &Signal::Welcome { identity, progress }, poller);
         Ok(())

@@ -3,9 +3,9 @@
 //! A signal is a frame from and to `#node` with JSON as its body. Releases that know no signals drop such frames. The
 //! sender of a link numbers all other frames from 0, across reconnects.
 
-use crate::identity::Identity;
 use crate::net::header::{self, build_frame};
 use crate::tls::refusal;
+use pasc_core::identity::Identity;
 use pasc_host::control::HOST;
 use pasc_vm::frame::Frame;
 use serde::{Deserialize, Serialize};

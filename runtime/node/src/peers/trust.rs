@@ -153,12 +153,8 @@ impl Peers {
     }
 
     /// The node at the end of a link that is up, and how to open a second connection that is as safe.
-    pub(crate) fn endpoint(&self, link: usize) -> Option<(String, Endpoint)> {
-        let link = &self.links[link];
-        let (address, is_encrypted) = link.destination()?;
-        let credentials = self.credentials().filter(|_| is_encrypted);
-        let tls = credentials.map(|own| (own, link.node_name()));
-        Some((link.node().to_owned(), Endpoint::of_peer(address, tls)))
+    pub(crate) fn endpoint(&self, link: usize) -> Option<Endpoint> {
+        self.links[link].endpoint(self.credentials())
     }
 
     /// Closes a guest whose certificate has failed a check, and returns whether it has passed.

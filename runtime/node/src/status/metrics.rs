@@ -1,7 +1,8 @@
 //! The status of a node as Prometheus metrics.
 
-use super::report::{ProcessStatus, Status};
+use super::report::Status;
 use crate::hardware::HardwareStatus;
+use pasc_core::node::ProcessStatus;
 use pasc_vm::Value;
 use prometheus::TextEncoder;
 use prometheus::core::Collector;

@@ -7,21 +7,20 @@ mod metrics;
 mod report;
 mod web;
 
-pub(crate) use report::ProcessStatus;
-
 use crate::backup::Desk;
 use crate::clients::Clients;
-use crate::clock::Clock;
 use crate::copy::CopyDesk;
 use crate::hardware::Hardware;
-use crate::journal::Journal;
-use crate::logbook::Logbook;
 use crate::net::Wire;
 use crate::peers::{LinkStatus, Peers};
 use crate::setup::Restarts;
 use crate::tls::Credentials;
 use mio::Waker;
+use pasc_core::logbook::Logbook;
+use pasc_core::node::{Core, Occurrence, ProcessStatus, Reach};
+use pasc_host::control::Event;
 use pasc_host::guard::Damaged;
+use prometheus::Histogram;
 use report::Status;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -80,9 +79,16 @@ impl Monitor {
         &self.web.copies
     }
 
-    pub(crate) fn count_copy(&mut self, has_succeeded: bool) {
-        self.own.copies += u64::from(has_succeeded);
-        self.own.failed_copies += u64::from(!has_succeeded);
+    pub(crate) fn count(&mut self, occurrence: Occurrence) {
+        match occurrence {
+            Occurrence::Copied(_) => self.own.copies += 1,
+            Occurrence::CopyFailed => self.own.failed_copies += 1,
+            Occurrence::Reported(event @ (Event::Alarm | Event::Diverged), _) => {
+                self.own.alarms += 1;
+                self.own.divergences += u64::from(event == Event::Diverged);
+            }
+            Occurrence::Reported(..) | Occurrence::Switched => {}
+        }
     }
 
     /// Remembers when the certificates in use expire.
@@ -102,16 +108,9 @@ impl Monitor {
     }
 
     /// The monitor already answers during recovery, but that does not count as uptime.
-    pub(crate) fn reset_uptime(&mut self) {
+    pub(crate) fn begin(&mut self, sync_latency: Option<Histogram>) {
         self.started = Instant::now();
-    }
-
-    pub(crate) fn count_alarm(&mut self) {
-        self.own.alarms += 1;
-    }
-
-    pub(crate) fn count_divergence(&mut self) {
-        self.own.divergences += 1;
+        self.own.sync_latency = sync_latency;
     }
 
     pub(crate) fn count_refused_connection(&mut self) {
@@ -128,17 +127,23 @@ impl Monitor {
         processes: Vec<ProcessStatus>,
         clients: &Clients,
         peers: &Peers,
-        journal: &Journal,
-        clock: &Clock,
+        core: &Core,
         hardware: &Hardware,
     ) -> Result<(), Damaged> {
         let links = peers.link_statuses();
-        let mut problems = Vec::from_iter(journal.problem());
-        problems.extend(hardware.problem());
-        problems.extend(processes.iter().flat_map(ProcessStatus::problems));
-        problems.extend(cluster_problem(&processes, &links));
+        let Core {
+            journal,
+            clock,
+            membership,
+            ..
+        } = core;
+        let problems = core.problems(
+            &processes,
+            &Vec::from_iter(links.iter().map(reach)),
+            hardware.problem(),
+        );
         self.web.publish(Status {
-            identity: peers.membership().identity()?.id().map(str::to_owned),
+            identity: membership.identity()?.id().map(str::to_owned),
             ready: problems.is_empty(),
             problems,
             uptime_seconds: self.started.elapsed().as_secs(),
@@ -146,31 +151,25 @@ impl Monitor {
             clients: clients.count_open() as u64,
             syncs: journal.syncs(),
             disk_repairs: journal.repairs(),
-            disk_stalled: journal.problem().is_some(),
+            disk_stalled: journal.problem(clock.now()).is_some(),
             disk_full: journal.lacks_room(),
             environment_errors: self.log.obstacles(),
-            refused_links: peers.membership().refusals(),
+            refused_links: membership.refusals(),
             tls_refusals: self.log.refusals(),
-            hardware: hardware.status(),
+            hardware: hardware.status(core.files_checked()),
             processes,
             links,
-            sync_latency: journal.sync_latency(),
+
             ..self.own.clone()
         });
         Ok(())
     }
 }
 
-fn cluster_problem(processes: &[ProcessStatus], links: &[LinkStatus]) -> Option<String> {
-    let nodes = 1 + links.len();
-    let refusing = links.iter().filter(|link| link.refused.is_some()).count();
-    if 2 * refusing > nodes {
-        return Some("this node and most others disagree about the cluster identity".to_owned());
+fn reach(link: &LinkStatus) -> Reach {
+    match (link.connected, &link.refused) {
+        (_, Some(_)) => Reach::Refused,
+        (true, None) => Reach::Connected,
+        (false, None) => Reach::Down,
     }
-    let reached = 1 + links.iter().filter(|link| link.connected).count();
-    // Only the programs know whether they need a quorum.
-    let verdicts = || processes.iter().filter_map(ProcessStatus::is_ready);
-    let can_serve = verdicts().next().is_some() && verdicts().all(|is_ready| is_ready);
-    (2 * reached <= nodes && !can_serve)
-        .then(|| format!("no quorum: {reached} of {nodes} nodes are reachable"))
 }

@@ -1,8 +1,8 @@
 //! The credentials of a port for clients, for a server that runs its own sessions.
 
 use super::{Certificate, Usage, Watched, is_refusal, refusal::to_io};
-use crate::logbook::Logbook;
 use crate::setup::PortTls;
+use pasc_core::logbook::Logbook;
 use rustls::pki_types::CertificateDer;
 use rustls::{ServerConfig, ServerConnection};
 use std::io;

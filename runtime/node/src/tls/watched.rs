@@ -5,9 +5,10 @@
 
 use super::credentials::{Credentials, Usage};
 use super::pem::Pems;
-use crate::logbook::Logbook;
-use crate::setup::{Level, TlsFiles};
+use crate::setup::TlsFiles;
 use crate::watchdog;
+use pasc_core::logbook::Logbook;
+use pasc_core::system::Level;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 

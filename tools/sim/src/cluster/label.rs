@@ -27,7 +27,7 @@ pub(crate) fn of_frame(cluster: &Cluster, frame: &Frame) -> String {
         .unwrap_or_else(|| "an unknown message".to_owned())
 }
 
-fn of_program(program: &Program, frame: &Frame) -> Option<String> {
+pub(crate) fn of_program(program: &Program, frame: &Frame) -> Option<String> {
     let types = &program.types;
     let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
     let value = wire::decode_value(types, record, frame.body)?;

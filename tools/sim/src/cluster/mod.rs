@@ -11,9 +11,8 @@ pub use pasc_host::cluster_file::{MAX_ENDPOINTS, parse};
 pub use pasc_host::members::Member;
 
 use crate::config::{Clients, Config, Durability, Meaning, ModeName, Operation, When};
+use crate::service::Service;
 use pasc_compare::Builds;
-use pasc_host::control::Control;
-use pasc_host::copy::CopyMessages;
 use pasc_vm::frame::Frame;
 use pasc_vm::program::HandlerId;
 use pasc_vm::types::{Type, TypeId};
@@ -39,7 +38,7 @@ pub struct KindOf {
     pub mode: ModeName,
     /// What is kept.
     pub durability: Durability,
-    /// Commits between two snapshots.
+    /// Roughly how many commits lie between two compactions.
     pub snapshot_every: u32,
     /// Whether one that stopped by itself begins without memory.
     pub anew: bool,
@@ -55,11 +54,7 @@ pub struct KindOf {
     pub starts: bool,
     /// The invariants: handler and name.
     pub invariants: Vec<(HandlerId, String)>,
-    /// Its messages to and from the host.
-    pub(crate) control: Control,
-    pub(crate) copies: CopyMessages,
-    /// Whether it may use `now` as the date.
-    pub(crate) follows_wall: bool,
+
     /// Its messages from connections.
     pub(crate) stream: Option<Stream>,
 }
@@ -200,6 +195,9 @@ pub struct Cluster {
     pub served: usize,
     /// The nodes that may crash or be cut off.
     pub at_risk: Vec<usize>,
+    /// Present if an operator runs it as a service, in place of clients and planned faults.
+    #[doc(hidden)]
+    pub service: Option<Service>,
     pub(crate) clients: Option<ClientsOf>,
     pub(crate) leader: Option<LeaderOf>,
     pub(crate) sessions: Option<SessionsOf>,
@@ -257,7 +255,7 @@ impl Cluster {
 
     /// Whether there are clients.
     pub fn has_clients(&self) -> bool {
-        self.clients.is_some()
+        self.clients.is_some() || self.service.is_some()
     }
 
     /// How many keys are read at the end: all, unless no client can read.

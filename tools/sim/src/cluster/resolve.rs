@@ -7,8 +7,6 @@ use super::{
 };
 use crate::config::{Config, Kind, Sessions, Suspect};
 use pasc_host::cluster_file::Additions;
-use pasc_host::control::Control;
-use pasc_host::copy::CopyMessages;
 use pasc_host::members::{self, Members, check_address, numbered};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
@@ -35,6 +33,7 @@ impl Cluster {
             nodes: Vec::new(),
             served: 0,
             at_risk: Vec::new(),
+            service: None,
             clients: None,
             leader: None,
             sessions: None,
@@ -85,14 +84,11 @@ impl Cluster {
             anew: kind.anew,
             defer_volatile: kind.defer_volatile,
             takes: kind.takes.0,
-            // One input of a service runs many handlers, and the machine for faults takes only one.
-            asc: kind.asc && !is_replicated && faults.asc_in.as_deref().is_none_or(named),
+            asc: kind.asc && faults.asc_in.as_deref().is_none_or(named),
             corrupt: named(&faults.corrupt_in),
             starts: !is_replicated && pasc_traces::jsonl::starts(&program),
             invariants: invariants.collect(),
-            control: Control::of(&program),
-            copies: CopyMessages::of(&program),
-            follows_wall: pasc_host::clock::follows_wall(&program),
+
             stream: Stream::of(&program),
             program,
         });

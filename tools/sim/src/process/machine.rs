@@ -1,8 +1,4 @@
 //! A process in its mode: on the shipped machine, or on the probed one that is open to faults.
-//!
-//! For a message with a fault its state goes over to the
-//! probed machine, which is the same source with places where faults can happen; once nothing of the
-//! fault can be left but words of the state, the state goes back.
 
 use crate::config::ModeName;
 use pasc_host::machine::{self as shipped, Restoring};
@@ -11,7 +7,7 @@ use pasc_vm::record::snapshot_of;
 use pasc_vm::recovery::RecoverError;
 use pasc_vm::verify::Verified;
 use pasc_vm_probed as probed;
-use pasc_vm_probed::probe::{Change, Judged, Machine, Place};
+use pasc_vm_probed::probe::{Judged, Machine};
 
 /// How a message ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -133,23 +129,6 @@ impl Probed {
     pub(crate) fn copies(&self) -> Vec<Vec<u64>> {
         each!(self, machine => machine.copies().into_iter().map(<[u64]>::to_vec).collect())
     }
-
-    /// The state as bytes; nothing if its copies differ.
-    pub(crate) fn snapshot(&mut self) -> Option<Vec<u8>> {
-        each!(self, machine => machine.snapshot())
-    }
-
-    /// Flips a bit of a word in every copy of the state, where there is one.
-    pub(crate) fn corrupt(&mut self, word: usize, bit: u32) {
-        for side in 0..2 {
-            let place = Place {
-                side,
-                name: "state",
-                index: word as u32,
-            };
-            each!(self, machine => machine.change(place, Change::Flip(bit as u8)));
-        }
-    }
 }
 
 /// The fast process whose copies hold these words.
@@ -162,17 +141,26 @@ pub(crate) fn of_copies(
     let first = copies.first()?;
     let snapshot = snapshot_of(program.program(), first);
     let mut fast = recover(mode, program, options, &snapshot, &[]).ok()?;
-    if let Some(second) = copies.get(1)
-        && first != second
-    {
-        if first.len() != second.len() {
-            return None;
-        }
-        for (word, (from, to)) in first.iter().zip(second).enumerate() {
-            for bit in (0..64).filter(|bit| (from ^ to) >> bit & 1 == 1) {
-                fast.flip(1, word, bit);
-            }
+    overwrite(&mut fast, copies).then_some(fast)
+}
+
+/// Gives each copy of a state these words, unless the sizes differ.
+pub(crate) fn overwrite(machine: &mut shipped::Machine, copies: &[Vec<u64>]) -> bool {
+    let before = machine.copies();
+    if !before.iter().map(Vec::len).eq(copies.iter().map(Vec::len)) {
+        return false;
+    }
+    for (copy, (old, new)) in before.iter().zip(copies).enumerate() {
+        for (word, (old, new)) in old
+            .iter()
+            .zip(new)
+            .enumerate()
+            .filter(|(_, (old, new))| old != new)
+        {
+            (0..64)
+                .filter(|bit| (old ^ new) >> bit & 1 == 1)
+                .for_each(|bit| machine.flip(copy, word, bit));
         }
     }
-    Some(fast)
+    true
 }

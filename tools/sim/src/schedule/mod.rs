@@ -222,26 +222,6 @@ impl Schedule {
         }
     }
 
-    /// Whether the processes of a node share a log and stop together, as the faults of whole nodes require.
-    pub(crate) fn needs_whole_nodes(&self, cluster: &Cluster) -> bool {
-        let config = &cluster.config;
-        // The cluster file counts too, so that the answer stays the same while a schedule shrinks.
-        config.disk.group_commit
-            || cluster.additions.faults.has_any()
-            || config.network.split.max(self.split) > 0.0
-            || config
-                .faults
-                .of_nodes()
-                .iter()
-                .any(|(_, count)| count.ends()[1] > 0)
-            || self.planned.iter().any(|planned| {
-                matches!(
-                    planned.what,
-                    Happening::Outage { .. } | Happening::ClockStep { .. }
-                )
-            })
-    }
-
     /// Checks that the nodes which a replay file names exist. The error is a sentence.
     pub(crate) fn check_nodes(&self, count: usize) -> Result<(), String> {
         for planned in &self.planned {

@@ -1,26 +1,29 @@
 //! The safety checks of a run: invariants, agreement of states and of messages, and the history at the end.
 
 use super::World;
-use super::queue::Event;
 use crate::check::history::Wrong;
 use crate::check::{judge_histories, lost_of_all};
 use crate::cluster::{AgreeOf, Cluster};
 use crate::config::When;
 use crate::log::Sort;
+use pasc_core::error::Halt;
+use pasc_host::machine::Machine;
+use pasc_inject::catch_quietly;
 use pasc_vm::Value;
 use pasc_vm::frame::Frame;
 use pasc_vm::types::Type;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+/// The word of the state that says where the memory in use ends.
+const TOP: usize = 4;
+
 impl World<'_> {
     /// Looks at everything that is looked at in the end.
     pub(super) fn finish(&mut self) {
         self.outcome.time = self.time;
         if self.outcome.violations.is_empty() {
-            for member in 0..self.hosts.len() {
-                self.check_invariants(member);
-            }
+            (0..self.cluster.served).for_each(|node| self.check_invariants_on(node));
             // What is still on its way when a run is cut may differ.
             self.check_agreement(if self.is_cut() {
                 When::Always
@@ -29,6 +32,7 @@ impl World<'_> {
             });
         }
         self.record_sizes();
+        self.count_node_work();
         let unanswered = self
             .outcome
             .history
@@ -56,7 +60,10 @@ impl World<'_> {
 
     fn record_sizes(&mut self) {
         for member in 0..self.hosts.len() {
-            let words = self.hosts[member].words();
+            let words = self
+                .machine(member)
+                .and_then(|it| it.copies()[0].get(TOP).copied())
+                .unwrap_or(0);
             let kind = self.cluster.kind_of(member);
             let most = self.outcome.words.entry(kind.name.clone()).or_default();
             *most = words.max(*most);
@@ -102,7 +109,7 @@ impl World<'_> {
                 if self.hosts[member].spoilt {
                     continue;
                 }
-                let Some(state) = self.hosts[member].state() else {
+                let Some(state) = self.state(member) else {
                     continue;
                 };
                 for (key, text) in cluster.agreeing(agree, &state) {
@@ -128,31 +135,57 @@ impl World<'_> {
     }
 
     /// Looks at the invariants of a process.
-    pub(super) fn check_invariants(&mut self, member: usize) {
-        if self.hosts[member].spoilt || self.cluster.config.checks.invariants_every == 0 {
-            return;
+    pub(super) fn check_invariants(
+        &mut self,
+        member: usize,
+        machine: &mut Machine,
+    ) -> Result<(), Halt> {
+        // The model checks those of a service, whichever version is active.
+        if self.hosts[member].spoilt
+            || self.cluster.config.checks.invariants_every == 0
+            || self.service.is_some() && self.cluster.kind_of(member).is_replicated
+        {
+            return Ok(());
         }
-        match self.hosts[member].violated() {
-            Ok(None) => {}
-            Ok(Some(name)) => {
-                let kind = self.cluster.kind_of(member);
-                let state = self.hosts[member].state();
-                let lines = state.map_or_else(String::new, |state| {
-                    crate::check::state_lines(&kind.program, &state)
-                });
-                let text = format!(
-                    "{}: the invariant \"{name}\" does not hold\n{lines}",
-                    self.cluster.address(member)
+        let (kind, address) = (self.cluster.kind_of(member), self.cluster.address(member));
+        for (handler, name) in &kind.invariants {
+            if !machine
+                .holds(*handler)
+                .map_err(|why| Halt::Corrupted(format!("{address}: {why}")))?
+            {
+                let lines = machine
+                    .state()
+                    .map(|state| crate::check::state_lines(&kind.program, &state))
+                    .unwrap_or_default();
+                self.violate(
+                    Wrong::Invariant,
+                    format!("{address}: the invariant \"{name}\" does not hold\n{lines}"),
                 );
-                self.violate(Wrong::Invariant, text);
+                break;
             }
-            Err(why) => self.stop(member, &why),
         }
+        Ok(())
     }
 
-    /// Counts a message, and looks at what it says once it leaves: if its sender crashes before, nobody
-    /// was told.
-    pub(super) fn watch_message(&mut self, from: usize, bytes: &[u8], leaves: u64) {
+    pub(super) fn check_invariants_on(&mut self, node: usize) {
+        self.drive(node, |core, wires| {
+            let mut members = wires.world.members_of(node).enumerate();
+            members.try_for_each(|(process, member)| {
+                wires
+                    .world
+                    .check_invariants(member, core.processes.machine(process))
+            })
+        });
+    }
+
+    /// The state of a process, if it runs and can be read.
+    pub(super) fn state(&mut self, member: usize) -> Option<Value> {
+        let machine = self.machine(member)?;
+        catch_quietly(|| machine.state().ok()).flatten()
+    }
+
+    /// Counts a message that leaves, and looks at what it says.
+    pub(super) fn watch_message(&mut self, from: usize, bytes: &[u8]) {
         let Some(fingerprint) = bytes.get(8..16).and_then(|bytes| bytes.try_into().ok()) else {
             return;
         };
@@ -165,23 +198,10 @@ impl World<'_> {
             self.sent[place] += 1;
         }
         let watched = cluster.agree_messages.iter().map(|(message, _)| message);
-        let watched = watched.chain(cluster.named.iter().map(|(message, _)| message));
-        if !watched
-            .clone()
-            .any(|message| message.fingerprint == fingerprint)
-        {
-            return;
+        let mut watched = watched.chain(cluster.named.iter().map(|(message, _)| message));
+        if watched.any(|message| message.fingerprint == fingerprint) {
+            self.compare_message(from, bytes);
         }
-        if leaves <= self.time {
-            return self.compare_message(from, bytes);
-        }
-        let event = Event::Left {
-            from: from as u16,
-            life: self.hosts.get(from).map_or(0, |host| host.life),
-            left: leaves,
-            frame: self.frames.keep(bytes),
-        };
-        self.queue.push(leaves, event);
     }
 
     /// A message that must agree with others, or that names a process.

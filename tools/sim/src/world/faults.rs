@@ -2,6 +2,7 @@
 
 use super::World;
 use super::queue::Event;
+use crate::computer::{Call, Errors};
 use crate::log::{Entry, Sort};
 use crate::random::Random;
 use crate::schedule::{Aim, Happening, Shape};
@@ -39,13 +40,16 @@ impl World<'_> {
             self.faults.next += 1;
             self.try_fault(self.faults.next - 1);
         }
-        self.start_due_incident();
+        self.start_due_steps();
+        if self.service.is_some() {
+            return Ok(());
+        }
         // A fault that finds no process without one ahead is none that anybody has to recover from.
         let planned = &self.schedule.planned;
         let is_asc = |index: &usize| matches!(planned[*index].what, Happening::Asc { .. });
         let settled = self.faults.next == planned.len()
             && self.faults.postponed.iter().all(is_asc)
-            && self.are_disks_well()
+            && self.is_story_over()
             && self.is_network_done();
         if settled && self.down == 0 && self.faults.active_cuts == 0 && self.outages.is_empty() {
             if self.well.is_none() {
@@ -108,23 +112,18 @@ impl World<'_> {
     }
 
     pub(super) fn is_down(&self, node: usize) -> bool {
-        self.members_of(node)
-            .any(|member| !self.hosts[member].is_up())
+        node < self.cluster.served && self.nodes[node].os.is_none()
     }
 
     /// Whether a node is down, or has an outage that counts as being down.
     pub(super) fn is_out(&self, node: usize) -> bool {
-        self.nodes[node].is_impaired || self.is_down(node)
+        self.nodes[node].is_impaired || self.nodes[node].troubles > 0 || self.is_down(node)
     }
 
     /// Whether `faults.at_most_down` allows this node to fail now.
     pub(super) fn can_spare(&self, node: usize) -> bool {
         let most = self.cluster.config.faults.at_most_down;
-        let servers = if self.has_whole_nodes {
-            self.cluster.at_risk.len()
-        } else {
-            self.cluster.served
-        };
+        let servers = self.cluster.at_risk.len();
         let most = most
             .map_or(servers.saturating_sub(1) / 2, |most| most as usize)
             .max(1);
@@ -138,15 +137,7 @@ impl World<'_> {
             return false;
         }
         self.count("crashes");
-        if self.has_whole_nodes {
-            self.nodes[node].clock.boot += 1;
-            self.halt(node, "its node crashes", down);
-            return true;
-        }
-        for member in self.members_of(node) {
-            self.take_down(member, "its node crashes");
-            self.restart_after(member, down);
-        }
+        self.halt(node, "its node crashes", down);
         true
     }
 
@@ -219,9 +210,9 @@ impl World<'_> {
         let all = self.hosts.len();
         for offset in 0..all {
             let member = (process + offset) % all;
-            let able = self.cluster.kind_of(member).asc;
+            let able = self.cluster.kind_of(member).asc && self.machine(member).is_some();
             let host = &mut self.hosts[member];
-            if able && host.is_up() && host.hit.is_none() {
+            if able && host.hit.is_none() {
                 host.hit = Some(draw);
                 return true;
             }
@@ -244,10 +235,15 @@ impl World<'_> {
     }
 
     fn fail_disk(&mut self, member: usize, syncs: bool) -> bool {
-        let Some(host) = self.hosts.get_mut(member).filter(|host| host.is_up()) else {
+        if self.machine(member).is_none() {
             return false;
-        };
-        host.disk.fail(syncs);
+        }
+        self.nodes[self.cluster.node_of(member)].computer().errors = Some(Errors {
+            calls: Some(if syncs { Call::Sync } else { Call::Write }),
+            files: "log-".to_owned(),
+            once: true,
+            ..Errors::default()
+        });
         self.count("disk");
         let what = if syncs { "sync" } else { "write" };
         self.at(member, Sort::Fault, format!("the next {what} fails"));
@@ -255,18 +251,24 @@ impl World<'_> {
     }
 
     fn corrupt(&mut self, member: usize, draw: u64) -> bool {
-        let mut random = Random::new(draw, 0xc0);
-        if !self.hosts.get(member).is_some_and(|host| host.is_up()) {
+        if !self.flip(member, draw, true) {
             return false;
         }
         self.count("corrupt");
-        if let Some((word, bit)) = self.hosts[member].corrupt(&mut random) {
-            self.outcome.corrupted = Some(self.cluster.address(member).to_owned());
-            self.at(
-                member,
-                Sort::Fault,
-                format!("word {word} of the state, bit {bit}"),
-            );
+        self.outcome.corrupted = Some(self.cluster.address(member).to_owned());
+        true
+    }
+
+    /// Flips a bit in one copy of a state, or in all. Returns whether the process is running.
+    pub(super) fn flip(&mut self, member: usize, draw: u64, everywhere: bool) -> bool {
+        let node = self.cluster.members.get(member).map(|it| it.node);
+        let Some(machine) = node.and_then(|node| self.nodes[node].machine(member)) else {
+            return false;
+        };
+        if let Some(text) =
+            self.hosts[member].flip(machine, &mut Random::new(draw, 0xc0), everywhere)
+        {
+            self.at(member, Sort::Fault, text);
         }
         true
     }

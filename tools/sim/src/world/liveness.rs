@@ -83,7 +83,7 @@ impl World<'_> {
         !at_risk.contains(&node) || healthy.contains(&node) && !at_risk.iter().any(is_rival)
     }
 
-    fn is_parted(&self, one: usize, other: usize) -> bool {
+    pub(super) fn is_parted(&self, one: usize, other: usize) -> bool {
         self.net.is_cut(one, other) || self.net.is_cut(other, one)
     }
 
@@ -142,7 +142,7 @@ impl World<'_> {
 
     fn value_at(&mut self, member: usize, path: &Path) -> Option<Value> {
         let program = &self.cluster.kind_of(member).program;
-        let state = self.hosts[member].state()?;
+        let state = self.state(member)?;
         let (_, value) = path.find(&program.types, program.state_record, &state)?;
         Some(value.clone())
     }

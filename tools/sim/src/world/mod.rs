@@ -1,18 +1,19 @@
-//! One run: processes, clients, links, disks and clocks in virtual time.
+//! One run: nodes, clients and links in virtual time. Each node runs the same core as a real one.
 //!
 //! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
 //! the time of day.
 
+mod backup;
 mod blame;
 mod checks;
 mod clients;
-mod clock;
 mod compare;
 mod copies;
-mod disks;
+mod driver;
 mod events;
 mod faults;
-mod group;
+mod handlers;
+mod links;
 mod liveness;
 mod net;
 mod node;
@@ -20,24 +21,27 @@ mod outage;
 mod queue;
 mod restore;
 mod sending;
+mod service;
+mod start;
+mod steps;
 mod stream;
 
 use crate::check::history::{Outcome, Violation, Wrong};
 use crate::client::Client;
 use crate::cluster::Cluster;
-use crate::config::Draw;
+use crate::computer::Site;
 use crate::log::{Entry, Log, Sort};
 use crate::process::Process;
 use crate::process::fault::Pair;
-use crate::random::{Random, mix};
-use crate::recording::Recording;
+use crate::random::Random;
 use crate::schedule::Schedule;
+use crate::story::Story;
 use net::Net;
 use pasc_compare::Builds;
-use pasc_vm::process::Batch;
 use pasc_vm::verify::Verified;
 use queue::{Event, Frames, Queue};
 use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex};
 
 /// Messages of a run, before it is undecided: a part that is always allowed, and so many an operation.
 const MOST_MESSAGES: (u64, u64) = (5_000_000, 20_000);
@@ -88,9 +92,25 @@ impl<'c> Worker<'c> {
         schedule: &Schedule,
         settings: Settings,
     ) -> Result<(Outcome, Option<Log>), String> {
+        self.run_story(
+            schedule,
+            &Story::draw(self.cluster, schedule.seed),
+            settings,
+        )
+    }
+
+    /// Like [`Worker::run`], with another story than that of the seed.
+    #[doc(hidden)]
+    pub fn run_story(
+        &mut self,
+        schedule: &Schedule,
+        story: &Story,
+        settings: Settings,
+    ) -> Result<(Outcome, Option<Log>), String> {
+        story.check(self.cluster)?;
         schedule.check_nodes(self.cluster.nodes.len())?;
         let progress = self.progress;
-        let mut world = World::new(self, schedule, settings);
+        let mut world = World::new(self, schedule, story, settings);
         let ended = world.run(progress);
         let hosts = std::mem::take(&mut world.hosts);
         let (outcome, log) = (std::mem::take(&mut world.outcome), world.log.take());
@@ -108,6 +128,7 @@ const WHILE: u64 = 1_000;
 struct World<'c> {
     cluster: &'c Cluster,
     schedule: &'c Schedule,
+    story: &'c Story,
     settings: Settings,
     hosts: Vec<Process<'c>>,
     clients: Vec<Client>,
@@ -118,15 +139,16 @@ struct World<'c> {
     /// The node of each endpoint.
     homes: Vec<u16>,
     nodes: Vec<node::Node>,
-    /// Whether the processes of a node share a log and stop together.
-    has_whole_nodes: bool,
+    site: Arc<Site>,
+    links: links::Links,
+    /// Present in the run of a service.
+    service: Option<Box<service::Served<'c>>>,
     /// Outages that have begun and not ended, by their index in the schedule.
     outages: BTreeMap<usize, outage::Active>,
     /// Those among them that are restores, until the nodes stop.
     restores: BTreeMap<usize, restore::Restoring>,
-    /// The power cuts and damaged files to come.
-    incidents: Vec<disks::Incident>,
-    copies: copies::Copies,
+    plot: steps::Plot,
+    mail: copies::Mailbox,
     /// When a crash, partition or outage last began or ended.
     changed: u64,
     liveness: liveness::Liveness,
@@ -144,12 +166,11 @@ struct World<'c> {
     /// Numbers of messages, where a log wants them: by frame.
     ids: Vec<u32>,
     next_id: u32,
-    given: Batch,
-    syncs: Random,
+
     /// Leader and term.
     leader: Option<(usize, Option<i64>)>,
     faults: faults::Faults,
-    /// How many processes are down.
+    /// How many nodes are down.
     down: u32,
     /// Since when nothing is wrong any more, and nothing is to come.
     well: Option<u64>,
@@ -166,6 +187,7 @@ impl<'c> World<'c> {
     fn new<'w: 'c>(
         worker: &mut Worker<'w>,
         schedule: &'c Schedule,
+        story: &'c Story,
         settings: Settings,
     ) -> World<'c> {
         let cluster = worker.cluster;
@@ -173,13 +195,11 @@ impl<'c> World<'c> {
         let mut hosts = Vec::new();
         for (index, member) in cluster.members.iter().enumerate() {
             let pair = worker.pairs[index].take();
-            let own = mix(seed ^ mix(index as u64 + 1));
             hosts.push(Process::new(
-                cluster,
-                member,
+                &cluster.kinds[member.kind],
+                &member.options,
                 worker.programs[member.kind],
                 worker.builds[member.kind],
-                own,
                 pair,
             ));
         }
@@ -194,17 +214,24 @@ impl<'c> World<'c> {
                 .iter()
                 .map(|(name, index)| (name.as_bytes(), *index as u16))
                 .collect(),
-            nodes: schedule
-                .clocks
-                .iter()
-                .map(|clock| node::Node::new(*clock, cluster.config.nodes.bootstrap))
+            nodes: (0..cluster.nodes.len())
+                .map(|node| node::Node::new(cluster, schedule, story, node))
                 .collect(),
-            has_whole_nodes: schedule.needs_whole_nodes(cluster)
-                || cluster.kinds.iter().any(|kind| kind.is_replicated),
+            site: Arc::new(Site {
+                addresses: (0..cluster.endpoints())
+                    .map(|end| cluster.address(end).to_owned())
+                    .collect(),
+                states: steps::checks_states(cluster, schedule, story).then(Mutex::default),
+            }),
+            links: links::Links::new(cluster),
+            service: cluster
+                .service
+                .as_ref()
+                .map(|it| service::Served::new(it, story).into()),
             outages: BTreeMap::new(),
             restores: BTreeMap::new(),
-            incidents: disks::draw(cluster, seed, schedule.total().into()),
-            copies: copies::Copies::new(seed),
+            plot: steps::Plot::default(),
+            mail: copies::Mailbox::new(),
             changed: 0,
             liveness: liveness::Liveness::default(),
             unread: BTreeMap::new(),
@@ -225,11 +252,10 @@ impl<'c> World<'c> {
             log: settings.logs.then(Log::default),
             ids: Vec::new(),
             next_id: 0,
-            given: Batch::default(),
-            syncs: Random::new(seed, 0x78),
+
             leader: None,
             faults: faults::Faults::default(),
-            down: 0,
+            down: cluster.served as u32,
             well: None,
             ending: clients::Ending::default(),
             sent: vec![0; cluster.messages.len()],
@@ -237,6 +263,7 @@ impl<'c> World<'c> {
             over: false,
             cluster,
             schedule,
+            story,
             settings,
             hosts,
         }
@@ -244,24 +271,18 @@ impl<'c> World<'c> {
 
     /// Runs to the end. The error is a sentence: the cluster's file asks for what cannot be.
     fn run(&mut self, progress: &dyn Fn(u64)) -> Result<(), String> {
-        for member in 0..self.hosts.len() {
-            self.hosts[member]
-                .begin()
-                .map_err(|error| format!("{}: {error}", self.cluster.address(member)))?;
-            self.take_verdicts(member);
-        }
-        if let (Some(member), Some(log)) = (self.settings.records, &mut self.log) {
-            log.recording = Some(Recording::new(self.hosts[member].options().clone()));
-        }
-        for member in 0..self.hosts.len() {
-            self.start(member)?;
+        for node in 0..self.story.members {
+            self.start_node(node)?;
         }
         self.start_clients();
+        if self.service.is_some() {
+            self.queue.push(0, Event::Round);
+        }
         for planned in &self.schedule.planned {
             self.queue.push(planned.latest, Event::Planned);
         }
-        for incident in &self.incidents {
-            self.queue.push(incident.latest, Event::Planned);
+        for step in &self.story.steps {
+            self.queue.push(step.at.0, Event::Planned);
         }
         let within = self.cluster.config.faults.within.0;
         self.queue.push(within, Event::Planned);
@@ -309,18 +330,6 @@ impl<'c> World<'c> {
     /// How much was done so far, in messages.
     fn work(&self) -> u64 {
         self.outcome.messages.max(self.events / EVENTS_A_MESSAGE)
-    }
-
-    /// When a process will have handled a message that arrives now. The processes of a node take turns.
-    fn handled_at(&mut self, member: usize) -> u64 {
-        let busy = &mut self.busy[usize::from(self.homes[member])];
-        *busy = self.time.max(*busy) + self.cluster.kind_of(member).takes;
-        *busy
-    }
-
-    /// How long the disk takes for a record.
-    fn sync_takes(&mut self) -> u64 {
-        self.cluster.config.disk.sync.draw(&mut self.syncs)
     }
 
     /// A check failed: the run ends.

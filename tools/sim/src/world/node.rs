@@ -1,276 +1,415 @@
-//! A simulated node: how its processes stop and recover, alone or together, and their messages to and from the host.
+//! A simulated node: it drives its core turn by turn, runs the core's jobs, and dies.
 
 use super::World;
-use super::clock::NodeClock;
-use super::group::Group;
+use super::driver::{Ports, Wires};
 use super::queue::Event;
-use super::sending::is_for_host;
 use crate::check::history::Wrong;
-use crate::cluster::KindOf;
-use crate::config::{Draw, When};
+use crate::cluster::Cluster;
+use crate::computer::{Computer, Ending, Jobs, Os, lock};
+use crate::config::Draw;
 use crate::log::Sort;
-use crate::process::fault::frames;
-use crate::schedule::Clock;
-use pasc_host::control::Event as HostEvent;
-use pasc_vm::process::Outputs;
+use crate::random::Random;
+use crate::schedule::{Clock, Schedule};
+use crate::story::Story;
+use pasc_core::error::{Failed, Halt};
+use pasc_core::node::{Core, Phase, STOP_PAUSE};
+use pasc_core::system::{Level, System};
+use pasc_host::machine::Machine;
+use pasc_inject::catch_quietly;
+use std::sync::{Arc, Mutex, MutexGuard};
 
-/// What the processes of a node share.
+/// The wall clocks of a service begin this late, so that they can be a year behind. All times are in microseconds.
+const SERVICE_DATE: i64 = 1_700_000_000_000_000;
+
+/// A node without inputs for this long skips its housekeeping, so that idle hours cost nothing.
+const DORMANT: u64 = 20_000_000;
+
+/// What a turn takes that could not empty the node's queue.
+const LONG_TURN: u64 = 20_000;
+
+/// A node that takes longer to stop is killed.
+const STOP_DEADLINE: u64 = 8_000_000;
+
+/// The jobs come first, because they must end before the core is dropped.
+pub(super) struct Running {
+    pub(super) jobs: Jobs,
+    pub(super) core: Core,
+    pub(super) ports: Ports,
+}
+
 pub(super) struct Node {
-    pub(super) clock: NodeClock,
-    pub(super) group: Group,
-    /// How often the whole node has gone down.
-    pub(super) life: u32,
+    pub(super) computer: Arc<Mutex<Computer>>,
+    /// Its processes, by their indices in the core.
+    pub(super) members: Vec<usize>,
+    /// Present while it is up.
+    pub(super) os: Option<Os>,
+    /// The same, except during a turn.
+    pub(super) running: Option<Box<Running>>,
+    /// When each earlier run ended.
+    ended: Vec<u64>,
+    clock: Clock,
+    date: i64,
+    /// How far the wall clock is ahead.
+    pub(super) wall_error: i64,
+    /// When the core needs a turn, and when the next [`Event::Turn`] comes.
+    turn_at: u64,
+    wake_at: u64,
+    pub(super) last_input: u64,
+    /// While it stops: when it will be killed, and how long it then stays down.
+    stopping: Option<(u64, u64)>,
+    phase: Phase,
+    /// Whether its supervisor starts it again.
+    pub(super) is_wanted: bool,
+    pub(super) failed_starts: u32,
+    /// The latest warning or error in its log.
+    pub(super) complaint: String,
     /// Whether an outage makes it count as down. A slow disk does not.
     pub(super) is_impaired: bool,
+    /// How many steps of the story it has yet to recover from.
+    pub(super) troubles: u32,
     /// While it is paused, the events that wait for it.
     pub(super) backlog: Option<Vec<Event>>,
-    /// The extra time that each sync takes.
-    pub(super) slow_by: u64,
-    /// No sync finishes before this time.
-    pub(super) hung_until: u64,
-    /// Whether its processes get `Founding`: it may start the cluster with a majority, and has had its disk ever since.
-    pub(super) is_founder: bool,
-    /// Whether it has lost power, and not started since.
-    pub(super) has_doubts: bool,
-    /// Whether one of its files was damaged so recently that it may still be healing.
-    pub(super) is_damaged: bool,
 }
 
 impl Node {
-    pub(super) fn new(clock: Clock, is_founder: bool) -> Node {
+    pub(super) fn new(cluster: &Cluster, schedule: &Schedule, story: &Story, node: usize) -> Node {
+        let computer = Computer::new(
+            cluster.config.disk.sync.ends().map(|it| it.0),
+            Random::new(schedule.seed, 0x1000 + node as u64),
+        );
         Node {
-            clock: NodeClock::new(clock),
-            group: Group::default(),
-            life: 0,
+            computer: Arc::new(Mutex::new(computer)),
+            members: (0..cluster.members.len())
+                .filter(|it| cluster.node_of(*it) == node)
+                .collect(),
+            os: None,
+            running: None,
+            ended: Vec::new(),
+            clock: schedule.clocks[node],
+            date: cluster.service.as_ref().map_or(0, |_| SERVICE_DATE),
+            wall_error: 0,
+            turn_at: 0,
+            wake_at: u64::MAX,
+            last_input: 0,
+            stopping: None,
+            phase: Phase::Serving,
+            is_wanted: node < story.members,
+            failed_starts: 0,
+            complaint: String::new(),
             is_impaired: false,
+            troubles: 0,
             backlog: None,
-            slow_by: 0,
-            hung_until: 0,
-            is_founder,
-            has_doubts: false,
-            is_damaged: false,
         }
+    }
+
+    pub(super) fn computer(&self) -> MutexGuard<'_, Computer> {
+        lock(&self.computer)
+    }
+
+    /// How often it has gone down.
+    pub(super) fn life(&self) -> u32 {
+        self.ended.len() as u32
+    }
+
+    /// Whether a run lasted until this time.
+    pub(super) fn was_running(&self, life: u32, time: u64) -> bool {
+        self.ended
+            .get(life as usize)
+            .is_none_or(|ended| time <= *ended)
+    }
+
+    pub(super) fn process_of(&self, member: usize) -> Option<usize> {
+        self.members.iter().position(|own| *own == member)
+    }
+
+    pub(super) fn machine(&mut self, member: usize) -> Option<&mut Machine> {
+        let process = self.process_of(member)?;
+        Some(self.running.as_mut()?.core.processes.machine(process))
+    }
+
+    /// Whether it reads its sockets.
+    pub(super) fn listens(&self) -> bool {
+        self.os.is_some()
+            && self.backlog.is_none()
+            && matches!(self.phase, Phase::Serving | Phase::HandingOver(_))
+    }
+
+    pub(super) fn set_clocks(&self, os: &Os, time: u64) {
+        let uptime = self.clock.shows(time);
+        os.set_clocks(
+            time,
+            uptime,
+            uptime
+                .saturating_add_signed(self.date + self.wall_error)
+                .min(pasc_traces::MAX_TIME),
+        );
+    }
+}
+
+pub(super) fn explain(failed: &Failed) -> String {
+    match failed {
+        Failed::Setup(text) => text.clone(),
+        Failed::Disk(error) | Failed::Network(_, error) => error.to_string(),
+        Failed::Lost(_, lost) => lost.to_string(),
     }
 }
 
 impl<'c> World<'c> {
     /// The processes of a node.
-    pub(super) fn members_of(&self, node: usize) -> impl Iterator<Item = usize> + use<'c> {
-        let members = &self.cluster.members;
-        (0..members.len()).filter(move |member| members[*member].node == node)
+    pub(super) fn members_of(&self, node: usize) -> impl Iterator<Item = usize> + use<> {
+        self.nodes[node].members.clone().into_iter()
     }
 
-    /// Stops all processes of a node, and restarts them after `down` microseconds.
-    pub(super) fn halt(&mut self, node: usize, why: &str, down: u64) {
-        self.nodes[node].group.crash(&mut self.chance);
-        for member in self.members_of(node) {
-            self.take_down(member, why);
-        }
-        self.nodes[node].life += 1;
-        let (life, node) = (self.nodes[node].life, node as u16);
-        self.queue
-            .push(self.time + down, Event::Boot { node, life });
+    pub(super) fn machine(&mut self, member: usize) -> Option<&mut Machine> {
+        self.nodes[self.cluster.members.get(member)?.node].machine(member)
     }
 
-    /// Starts a node that was halted.
-    pub(super) fn boot(&mut self, node: usize, life: u32) -> Result<(), String> {
-        if self.nodes[node].life != life {
-            return Ok(());
-        }
-        let loss = self.check_files(node)?;
-        if !self.members_of(node).all(|member| self.recover(member)) {
-            return Ok(());
-        }
-        let saved = self
-            .members_of(node)
-            .map(|member| self.hosts[member].last_time())
-            .max();
-        let follows_wall = self
-            .members_of(node)
-            .any(|member| self.cluster.kind_of(member).follows_wall);
-        self.nodes[node]
-            .clock
-            .resume(self.time, saved.unwrap_or(0), follows_wall);
-        for member in self.members_of(node) {
-            self.resume(member)?;
-            if let Some(is_certain) = loss {
-                self.announce_loss(member, is_certain)?;
-            }
-            self.close_connections(member)?;
-        }
-        self.start_due_faults()
-    }
-
-    /// A process stops over a fault, and comes back later.
-    pub(super) fn stop(&mut self, member: usize, why: &str) {
-        self.count("stopped");
-        self.hosts[member].stopped();
-        if self.cluster.kind_of(member).anew {
-            self.nodes[usize::from(self.homes[member])].is_founder = false;
-        }
-        if self.has_whole_nodes {
-            let down = self.cluster.config.faults.restart.draw(&mut self.chance);
-            let why = format!("{}: {why}", self.cluster.address(member));
-            return self.halt(self.cluster.members[member].node, &why, down);
-        }
-        self.take_down(member, why);
-        let after = self.cluster.config.faults.restart.draw(&mut self.chance);
-        self.restart_after(member, after);
-    }
-
-    pub(super) fn restart_after(&mut self, member: usize, after: u64) {
-        let (member, life) = (member as u16, self.hosts[member].life);
-        self.queue
-            .push(self.time + after, Event::Restart { member, life });
-    }
-
-    pub(super) fn take_down(&mut self, member: usize, why: &str) {
-        self.at(member, Sort::Down, why.to_owned());
-        self.changed = self.time;
-        let batch = self.synced_batch(member);
-        let host = &mut self.hosts[member];
-        if host.is_up() {
-            self.down += 1;
-            self.well = None;
-        }
-        host.end(self.time);
-        let lost = match self.has_whole_nodes {
-            true => host.disk.drop_unsynced(batch),
-            false => host.disk.crash(self.time, &mut self.chance),
+    /// Uses the core of a running node. If that fails, the node goes down.
+    pub(super) fn drive<T>(
+        &mut self,
+        node: usize,
+        work: impl FnOnce(&mut Core, &mut Wires<'_, 'c>) -> Result<T, Halt>,
+    ) -> Option<T> {
+        let state = &mut self.nodes[node];
+        state.set_clocks(state.os.as_ref()?, self.time);
+        let mut running = state.running.take()?;
+        let mut wires = Wires {
+            world: self,
+            node,
+            ports: &mut running.ports,
         };
-        if lost.unsynced > 0 {
-            self.count("crashes_with_unsynced_records");
+        let result = catch_quietly(|| work(&mut running.core, &mut wires));
+        self.nodes[node].running = Some(running);
+        match result {
+            Some(Ok(value)) => return Some(value),
+            Some(Err(_)) if self.over => {}
+            Some(Err(Halt::Corrupted(why))) => self.fail(node, &why),
+            Some(Err(Halt::Failed(failed))) => self.fail(node, &explain(&failed)),
+            None => self.die(node, Ending::Panic),
         }
-        if lost.lost > 0 {
-            *self.outcome.faults.entry("records_lost").or_default() += lost.lost as u64;
-        }
+        None
     }
 
-    /// A process starts again.
-    pub(super) fn restart(&mut self, member: usize, life: u32) -> Result<(), String> {
-        let host = &mut self.hosts[member];
-        if host.life != life || host.is_up() || !self.recover(member) {
-            return Ok(());
-        }
-        self.resume(member)?;
-        self.start_due_faults()
-    }
-
-    /// Loads a process from its disk, and returns whether that worked.
-    pub(super) fn recover(&mut self, member: usize) -> bool {
-        if let Err(why) = self.hosts[member].restart() {
-            let text = format!("{} cannot restart: {why}", self.cluster.address(member));
-            self.violate(Wrong::Recovery, text);
-            return false;
-        }
-        self.down -= 1;
-        self.changed = self.time;
-        let host = &self.hosts[member];
-        if self.settings.records == Some(member)
-            && let Some(recording) = self.log.as_mut().and_then(|log| log.recording.as_mut())
-        {
-            recording.restarted(host.options(), host.last_ordinal());
-        }
-        self.at(member, Sort::Up, String::new());
-        true
-    }
-
-    /// Sets the timers of a recovered process, checks its state, and starts it.
-    pub(super) fn resume(&mut self, member: usize) -> Result<(), String> {
-        let armed = self.hosts[member].armed_timers();
-        for order in Outputs::new(&armed) {
-            self.order(member, order);
-        }
-        self.check_invariants(member);
-        self.check_agreement(When::Always);
-        self.start(member)
-    }
-
-    /// Gives a process its first inputs after a start.
-    pub(super) fn start(&mut self, member: usize) -> Result<(), String> {
-        if self.hosts[member].must_start() {
-            self.handle(member, &pasc_vm::timer::start_input())?;
-        }
-        let offset = self.clock_of(member).offset(self.time);
-        let control = self.cluster.kind_of(member).control;
-        let address = self.cluster.address(member);
-        let is_founder = self.nodes[usize::from(self.homes[member])].is_founder;
-        let founding = control.founding(address).filter(|_| is_founder);
-        for input in control.boot(address, offset).into_iter().chain(founding) {
-            self.handle_from_host(member, &input)?;
+    /// Takes a turn with these inputs, and then runs whatever is due on the node.
+    pub(super) fn turn(
+        &mut self,
+        node: usize,
+        inputs: impl FnOnce(&mut Core, &mut Wires<'_, 'c>) -> Result<(), Halt>,
+    ) -> Result<(), String> {
+        if self.nodes[node].listens() {
+            self.take_turn(node, inputs);
+            self.run_jobs(node)?;
         }
         Ok(())
     }
 
-    /// Tells the processes of a running node that its wall clock has stepped.
-    pub(super) fn announce_wall_clock(&mut self, node: usize) -> Result<(), String> {
-        if self.is_down(node) {
-            return Ok(());
+    fn take_turn(
+        &mut self,
+        node: usize,
+        inputs: impl FnOnce(&mut Core, &mut Wires<'_, 'c>) -> Result<(), Halt>,
+    ) {
+        let (listens, stops) = (
+            self.nodes[node].listens(),
+            self.nodes[node].stopping.is_some(),
+        );
+        let taken = self.drive(node, |core, wires| {
+            if listens {
+                wires.ports.greets |= core.begin_turn(wires)?;
+                if core.takes_inputs() {
+                    inputs(core, wires)?;
+                }
+                core.run_due(wires)?;
+                core.end_turn(wires)?;
+            }
+            let phase = if stops {
+                core.stop(wires)?
+            } else {
+                Phase::Serving
+            };
+            let idle = match core.processes.next_timer() {
+                _ if stops => STOP_PAUSE.as_micros() as u64,
+                _ if core.processes.has_queued() => LONG_TURN,
+                timer if wires.world.time > wires.world.nodes[node].last_input + DORMANT => {
+                    timer.map_or(u64::MAX, |due| due.saturating_sub(core.clock.now()))
+                }
+                _ => core.idle_time().as_micros() as u64,
+            };
+            Ok((phase, idle, std::mem::take(&mut wires.ports.greets)))
+        });
+        let Some((phase, idle, greets)) = taken else {
+            return;
+        };
+        let state = &mut self.nodes[node];
+        let due = state.os.as_ref().map_or(0, Os::uptime).saturating_add(idle);
+        state.phase = phase;
+        state.turn_at = if due < pasc_traces::MAX_TIME {
+            state.clock.time_of(due).max(self.time)
+        } else {
+            u64::MAX
+        };
+        match state.stopping {
+            Some((deadline, down)) if phase == Phase::Stopped || self.time > deadline => {
+                self.halt(node, "its node is stopped", down)
+            }
+            _ if greets => self.greet_peers(node),
+            _ => {}
         }
-        self.nodes[node].clock.save(self.time);
-        let offset = self.nodes[node].clock.offset(self.time);
-        for member in self.members_of(node) {
-            let control = self.cluster.kind_of(member).control;
-            if let Some(input) = control.wall_clock(self.cluster.address(member), offset) {
-                self.handle_from_host(member, &input)?;
+    }
+
+    pub(super) fn wake_node(&mut self, node: usize) -> Result<(), String> {
+        let state = &mut self.nodes[node];
+        let Some(os) = state.os.as_ref().filter(|_| self.time >= state.wake_at) else {
+            return Ok(());
+        };
+        state.set_clocks(os, self.time);
+        state.wake_at = u64::MAX;
+        if self.time >= state.turn_at {
+            os.wake();
+        }
+        self.run_jobs(node)
+    }
+
+    /// Runs the jobs that are due, and the turns that they ask for.
+    fn run_jobs(&mut self, node: usize) -> Result<(), String> {
+        while let Node {
+            os: Some(os),
+            running: Some(running),
+            turn_at,
+            ..
+        } = &mut self.nodes[node]
+            && !self.over
+        {
+            let due = running
+                .jobs
+                .run(self.time)
+                .map_err(|error| format!("no memory for a job: {error}"))?
+                .min(*turn_at);
+            if !os.is_alive() {
+                let ending = os.computer().ending;
+                self.die(node, ending);
+            } else if os.take_wake() {
+                self.take_turn(node, |_, _| Ok(()));
+            } else {
+                self.wake_at(node, due);
+                break;
             }
         }
+        self.take_lines(node);
+        self.carry_mail();
         Ok(())
     }
 
-    /// Hands over an input that nobody would repeat, so a planned fault inside the process waits for the next one.
-    pub(super) fn handle_from_host(&mut self, member: usize, input: &[u8]) -> Result<(), String> {
-        if !self.hosts[member].is_up() {
-            return Ok(());
+    fn wake_at(&mut self, node: usize, time: u64) {
+        if time < self.nodes[node].wake_at {
+            self.nodes[node].wake_at = time;
+            self.queue.push(time, Event::Turn { node: node as u16 });
         }
-        if self.log.is_some() {
-            let text = format!(
-                "gets {}",
-                crate::cluster::label::message(self.cluster, input)
+    }
+
+    /// Gives a node a turn after the current event.
+    pub(super) fn nudge(&mut self, node: usize) {
+        if let Some(os) = &self.nodes[node].os {
+            os.wake();
+            self.wake_at(node, self.time);
+        }
+    }
+
+    pub(super) fn take_lines(&mut self, node: usize) {
+        let lines = std::mem::take(&mut self.nodes[node].computer().lines);
+        for (level, line) in lines {
+            if self.log.is_some() && !self.is_from_process(&line) {
+                self.note_node(node, &line);
+            }
+            if level > Level::Info {
+                self.nodes[node].complaint = line;
+            }
+        }
+    }
+
+    /// The log has such a line already, in the column of its process.
+    fn is_from_process(&self, line: &str) -> bool {
+        let from = line
+            .split_once(": ")
+            .filter(|(_, rest)| !rest.starts_with("cannot copy"));
+        from.is_some_and(|(address, _)| self.directory.contains_key(address.as_bytes()))
+    }
+
+    /// Stops a node as SIGTERM does, and starts it again after `down`.
+    pub(super) fn stop(&mut self, node: usize, down: u64) {
+        if !self.nodes[node].listens() {
+            return self.halt(node, "its node is stopped", down);
+        }
+        self.nodes[node]
+            .stopping
+            .get_or_insert((self.time + STOP_DEADLINE, down));
+        self.nudge(node);
+    }
+
+    pub(super) fn die(&mut self, node: usize, ending: Ending) {
+        if ending == Ending::Panic && !self.members_of(node).any(|it| self.hosts[it].is_touched()) {
+            self.violate(
+                Wrong::Errors,
+                format!(
+                    "{} has panicked; this is a bug in pasc",
+                    self.cluster.nodes[node]
+                ),
             );
-            self.at(member, Sort::Host, text);
         }
-        let hit = self.hosts[member].hit.take();
-        self.handle(member, input)?;
-        self.hosts[member].hit = hit;
-        Ok(())
+        self.fail(
+            node,
+            match ending {
+                Ending::Kill => "its node is killed",
+                Ending::PowerCut => "its node loses power",
+                Ending::OutOfMemory => "its node is out of memory",
+                Ending::Panic => "its node crashes",
+            },
+        );
+        if ending == Ending::PowerCut {
+            self.nodes[node].computer().lose_power();
+        }
     }
 
-    /// Logs and counts what the last handler told its host. Returns false if its changes must not be saved.
-    pub(super) fn take_events(&mut self, member: usize) -> bool {
-        let KindOf {
-            control, copies, ..
-        } = self.cluster.kind_of(member);
-        let request = frames(&self.given.frames)
-            .filter(|bytes| is_for_host(bytes))
-            .find_map(|bytes| copies.request(bytes));
-        if let Some(request) = request {
-            self.request_copy(member, request);
+    /// A node has ended by itself. Its supervisor waits longer after each start that fails.
+    pub(super) fn fail(&mut self, node: usize, why: &str) {
+        self.count("stopped");
+        let down = self.cluster.config.faults.restart.draw(&mut self.chance);
+        self.halt(node, why, down << self.nodes[node].failed_starts.min(4));
+        self.nodes[node].complaint = why.to_owned();
+    }
+
+    /// Kills a node, and starts it again after `down`. The system's cache of its files survives.
+    pub(super) fn halt(&mut self, node: usize, why: &str, down: u64) {
+        self.take_lines(node);
+        let state = &mut self.nodes[node];
+        self.down += u32::from(state.os.take().is_some());
+        (state.running, state.stopping, state.backlog) = (None, None, None);
+        (state.phase, state.wake_at) = (Phase::Serving, u64::MAX);
+        state.ended.push(self.time);
+        self.queue.push(
+            self.time + down,
+            Event::Boot {
+                node: node as u16,
+                life: state.life(),
+            },
+        );
+        (self.changed, self.well) = (self.time, None);
+        for member in self.members_of(node) {
+            self.at(member, Sort::Down, why.to_owned());
         }
-        let events: Vec<(HostEvent, String)> = frames(&self.given.frames)
-            .filter(|bytes| is_for_host(bytes))
-            .filter_map(|bytes| control.event(bytes))
-            .map(|(event, line)| (event, line.to_owned()))
-            .collect();
-        for (event, line) in events {
-            self.at(member, Sort::Host, format!("reports {event:?}: {line}"));
-            match event {
-                HostEvent::Notice => {}
-                HostEvent::Alarm => self.count("alarms"),
-                HostEvent::Diverged => self.count("diverged"),
-                HostEvent::Misconfigured => {
-                    // A real node exits for good, so the run cannot recover.
-                    let text = format!("{} is misconfigured: {line}", self.cluster.address(member));
-                    self.violate(Wrong::Errors, text);
-                    return false;
+        self.unread
+            .retain(|(member, _), _| usize::from(self.homes[usize::from(*member)]) != node);
+    }
+
+    pub(super) fn count_node_work(&mut self) {
+        for computer in self.nodes.iter().map(Node::computer) {
+            for (key, count) in [
+                ("failed_calls", computer.failed_calls),
+                ("compactions", computer.compactions),
+            ] {
+                if count > 0 {
+                    *self.outcome.faults.entry(key).or_default() += count;
                 }
             }
         }
-        true
-    }
-
-    /// The clocks of a process's node.
-    pub(super) fn clock_of(&self, member: usize) -> &NodeClock {
-        &self.nodes[usize::from(self.homes[member])].clock
     }
 }

@@ -2,22 +2,15 @@
 
 use super::World;
 use super::queue::Event;
+use crate::computer::Disk;
 use crate::log::{Entry, Sort};
-use crate::process::disk::Disk;
 use crate::schedule::{Outage, Restart};
-use pasc_host::clock::Anchor;
 
 /// An outage that has begun.
 pub(super) struct Active {
     node: usize,
     kind: Outage,
-    backup: Option<Backup>,
-}
-
-/// A copy of a node's data directory.
-struct Backup {
-    disks: Vec<Disk>,
-    anchor: Option<Anchor>,
+    backup: Option<Disk>,
 }
 
 impl World<'_> {
@@ -42,24 +35,16 @@ impl World<'_> {
         let (mut ends, mut backup) = (Some(self.time + lasts), None);
         match kind {
             Outage::Pause => self.nodes[node].backlog = Some(Vec::new()),
-            Outage::HungSync => self.nodes[node].hung_until = self.time + lasts,
+            Outage::HungSync => self.nodes[node].computer().hung_until = self.time + lasts,
             Outage::LostDisk { down } => {
                 ends = Some(self.time + down + lasts);
-                self.nodes[node].is_founder = false;
+
                 self.halt(node, "its node loses its disk", down);
-                self.nodes[node].clock.anchor = None;
-                self.members_of(node)
-                    .for_each(|member| self.hosts[member].lose_disk());
+                self.nodes[node].computer().disk = Disk::default();
             }
             Outage::StaleDisk { age, down } => {
                 ends = Some(self.time + age + down + lasts);
-                let disks = self
-                    .members_of(node)
-                    .map(|member| self.hosts[member].disk.backup());
-                backup = Some(Backup {
-                    disks: disks.collect(),
-                    anchor: self.nodes[node].clock.anchor.clone(),
-                });
+                backup = Some(self.nodes[node].computer().disk.image());
                 self.queue
                     .push(self.time + age, Event::Restore { index, down });
             }
@@ -97,7 +82,7 @@ impl World<'_> {
                 &[node]
             };
             for node in slow {
-                self.nodes[*node].slow_by = if is_on { takes } else { 0 };
+                self.nodes[*node].computer().slow_by = if is_on { takes } else { 0 };
             }
             return;
         }
@@ -157,10 +142,7 @@ impl World<'_> {
             return;
         };
         self.halt(node, "its node is restored from the backup", down);
-        self.nodes[node].clock.anchor = backup.anchor;
-        for (member, disk) in self.members_of(node).zip(backup.disks) {
-            self.hosts[member].disk = disk;
-        }
+        self.nodes[node].computer().disk = backup;
     }
 
     /// Ends an outage.
@@ -170,13 +152,17 @@ impl World<'_> {
         };
         self.note_node(node, &format!("{} ends", kind.names().1[0]));
         if kind == Outage::Pause {
-            for event in self.nodes[node].backlog.take().unwrap_or_default() {
-                self.step(event)?;
-            }
+            self.resume(node)?;
         }
         self.outages.remove(&index);
         self.apply(node, kind, false);
         self.start_due_faults()
+    }
+
+    /// Ends a pause.
+    pub(super) fn resume(&mut self, node: usize) -> Result<(), String> {
+        let backlog = self.nodes[node].backlog.take().unwrap_or_default();
+        backlog.into_iter().try_for_each(|event| self.step(event))
     }
 
     /// Tells the processes of a node that another node has become busy, or is no longer.
@@ -189,20 +175,13 @@ impl World<'_> {
         if is_busy && self.net.is_cut(peer, node) {
             return Ok(());
         }
-        for member in self.members_of(node) {
-            for busy in self.members_of(peer) {
-                let [to, busy] = [member, busy].map(|it| self.cluster.address(it));
-                if let Some(input) = self
-                    .cluster
-                    .kind_of(member)
-                    .control
-                    .peer_busy(to, busy, is_busy)
-                {
-                    self.handle_from_host(member, &input)?;
-                }
-            }
-        }
-        Ok(())
+        let cluster = self.cluster;
+        let mut peers = self.members_of(peer).map(|it| cluster.address(it));
+        self.turn(node, |core, wires| {
+            peers.try_for_each(|busy| {
+                core.announce(wires, |control, to| control.peer_busy(to, busy, is_busy))
+            })
+        })
     }
 
     /// Keeps an event for later if it is for a paused node, and returns whether it is.
@@ -215,13 +194,8 @@ impl World<'_> {
                 }
                 to
             }
-            Event::Timer { member, .. }
-            | Event::Copy { member, .. }
-            | Event::Piece { to: member, .. } => self.homes[usize::from(member)],
-            Event::Flush { node }
-            | Event::Synced { node, .. }
-            | Event::WallClock { node }
-            | Event::Busy { node, .. } => node,
+            Event::Piece { to: member, .. } => self.homes[usize::from(member)],
+            Event::Turn { node } | Event::Call { node } | Event::Busy { node, .. } => node,
             _ => return false,
         };
         let backlog = self.nodes[usize::from(node)].backlog.as_mut();
@@ -239,20 +213,20 @@ impl World<'_> {
                     "its node restarts"
                 };
                 self.halt(node, why, down);
-                self.nodes[node].clock.boot += u32::from(reboots);
+                if reboots {
+                    self.nodes[node].computer().reboot();
+                }
             }
-            None => self
-                .queue
-                .push(self.time, Event::WallClock { node: node as u16 }),
+            None => self.nudge(node),
         }
-        let before = std::mem::replace(&mut self.nodes[node].clock.wall_error, error);
+        let before = std::mem::replace(&mut self.nodes[node].wall_error, error);
         self.count("clock_steps");
         let seconds = (error - before) as f64 / 1e6;
         self.note_node(node, &format!("wall clock steps by {seconds:+.3} s"));
         true
     }
 
-    fn note_node(&mut self, node: usize, text: &str) {
+    pub(super) fn note_node(&mut self, node: usize, text: &str) {
         let text = format!("node {}: {text}", self.cluster.nodes[node]);
         self.note(Entry::All {
             sort: Sort::Host,

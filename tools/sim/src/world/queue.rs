@@ -1,10 +1,9 @@
 //! The events of a run, in the order of their times. Events at the same time keep the order of their scheduling.
 
-use pasc_vm::timer::Setting;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-/// Something that is scheduled. `life` counts the restarts of a process or node, so that an event from before one is
+/// Something that is scheduled. `life` counts the restarts of a node, so that an event from before one is
 /// recognised. `frame` is an index into [`Frames`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Event {
@@ -16,35 +15,18 @@ pub(super) enum Event {
         left: u64,
         frame: u32,
     },
-    /// A timer of a process is due.
-    Timer {
-        member: u16,
-        life: u32,
-        due: Setting,
-    },
-    /// A process starts again.
-    Restart { member: u16, life: u32 },
+    /// A node or one of its jobs has something to do.
+    Turn { node: u16 },
     /// A client asks or repeats its request, unless it has a newer token by now.
     Client { client: u16, token: u32 },
-    /// A message that must agree with others leaves, because its record is synced.
-    Left {
-        from: u16,
-        life: u32,
-        left: u64,
-        frame: u32,
-    },
+
     /// A planned fault may be due.
     Planned,
     /// The partition with this number ends.
     Mend { cut: u32 },
     /// A halted node starts again.
     Boot { node: u16, life: u32 },
-    /// A node's open batch may be due.
-    Flush { node: u16 },
-    /// A node's sync finishes.
-    Synced { node: u16, life: u32 },
-    /// A running node notices that its wall clock has stepped.
-    WallClock { node: u16 },
+
     /// A node learns whether a peer is busy.
     Busy { node: u16, peer: u16, is_busy: bool },
     /// More of a client's bytes arrive.
@@ -53,12 +35,17 @@ pub(super) enum Event {
     Restore { index: usize, down: u64 },
     /// The restore with this index in the schedule takes its next step.
     Backup { index: usize, age: u64, down: u64 },
-    /// The copy that a process has asked for takes its next step.
-    Copy { member: u16, life: u32 },
+
     /// The outage with this index in the schedule ends.
     Heal { index: usize },
-    /// A node with damaged files has had its time to recover.
+    /// The fault of this step of the story ends.
+    StepEnds { index: usize },
+    /// A node has had its time to recover from a step.
     Healed { node: u16 },
+    /// The callers and the operator of a service act.
+    Round,
+    /// The caller of a member sends a call.
+    Call { node: u16 },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -17,18 +17,12 @@ impl World<'_> {
     /// Hands a message to a process, perhaps in pieces.
     pub(super) fn receive(&mut self, from: u16, to: u16, bytes: &[u8]) -> Result<(), String> {
         let member = usize::from(to);
-        let stream = self
-            .cluster
-            .kind_of(member)
-            .stream
-            .filter(|_| self.has_whole_nodes);
+        let stream = self.cluster.kind_of(member).stream;
         let Some((stream, Ok(frame))) = stream.map(|stream| (stream, Frame::parse(bytes))) else {
-            return self.handle(member, bytes);
+            return self.hand(member, bytes, None);
         };
         self.read(from, to, usize::MAX)?;
-        if !self.hosts[member].is_up() {
-            return Ok(());
-        }
+
         if frame.fingerprint == stream.received {
             let unread = self.unread.entry((to, from)).or_default();
             let data = frame.body.get(LENGTH_BYTES..).unwrap_or_default();
@@ -37,7 +31,11 @@ impl World<'_> {
                 return self.split(from, to, data.len());
             }
         }
-        self.handle(member, bytes)
+        self.hand(
+            member,
+            bytes,
+            (frame.fingerprint == stream.received).then_some(from),
+        )
     }
 
     /// Hands over the rest of a message, or splits it again.
@@ -69,41 +67,35 @@ impl World<'_> {
         let count = most.min(unread.len());
         let mut body = (count as u32).to_le_bytes().to_vec();
         body.extend(unread.drain(..count));
-        self.handle_from_client(from, to, stream.received, &body)
-    }
-
-    /// Tells a restarted process that its connections are closed. It may have forgotten that some already were.
-    pub(super) fn close_connections(&mut self, member: usize) -> Result<(), String> {
-        let to = member as u16;
-        let mut clients = Vec::new();
-        for ((_, from), unread) in self.unread.range_mut((to, 0)..=(to, u16::MAX)) {
-            unread.clear();
-            clients.push(*from);
-        }
-        let Some(closed) = self
-            .cluster
-            .kind_of(member)
-            .stream
-            .and_then(|stream| stream.closed)
-        else {
-            return Ok(());
-        };
-        clients
-            .into_iter()
-            .try_for_each(|from| self.handle_from_client(from, to, closed, &[]))
-    }
-
-    fn handle_from_client(
-        &mut self,
-        from: u16,
-        to: u16,
-        fingerprint: u64,
-        body: &[u8],
-    ) -> Result<(), String> {
         let ends = (
             self.cluster.address(from.into()),
             self.cluster.address(to.into()),
         );
-        self.handle_from_host(to.into(), &whole_frame(fingerprint, 0, ends, body)?)
+        // Nobody would repeat a piece, so a planned fault inside the process waits for the next message.
+        let (member, frame) = (
+            usize::from(to),
+            whole_frame(stream.received, 0, ends, &body)?,
+        );
+        let hit = self.hosts[member].hit.take();
+        self.hand(member, &frame, Some(from))?;
+        self.hosts[member].hit = hit;
+        Ok(())
+    }
+
+    /// Gives a frame to the node of a process. If it comes over a connection, the node notes that first.
+    pub(super) fn hand(
+        &mut self,
+        member: usize,
+        frame: &[u8],
+        client: Option<u16>,
+    ) -> Result<(), String> {
+        let node = self.cluster.node_of(member);
+        let connection = client.zip(self.nodes[node].process_of(member));
+        self.turn(node, |core, wires| {
+            if let Some((client, process)) = connection {
+                core.journal.note_opened(process, client.into());
+            }
+            core.receive(wires, frame).map(drop)
+        })
     }
 }

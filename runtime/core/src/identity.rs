@@ -1,0 +1,320 @@
+//! Which cluster a node belongs to.
+//!
+//! Each new data directory draws a random token. Nodes pool their tokens until they have those of a majority, the
+//! founders; the identity is then settled. Any two majorities share a node, so two settled nodes belong to the same
+//! cluster exactly if they share a token. This needs no coordinator, and nodes can start or upgrade in any order.
+//!
+//! Nodes that are restored from a backup found a new identity in the same way, so the nodes of the old cluster refuse them.
+
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a node saves about itself, and shows on each link.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub struct Identity {
+    pub cluster: String,
+    pub node: String,
+    token: String,
+    /// Whether the directory held data before it had a token, as those of earlier releases do.
+    inherited: bool,
+    /// Tokens, each with the name of the node that drew it.
+    founders: BTreeSet<(String, String)>,
+    settled: bool,
+    /// The nodes that have shown an identity, with their tokens. Only the others may still run an earlier release.
+    met: BTreeMap<String, String>,
+    /// The backup that the cluster was restored from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    backup: Option<String>,
+    /// Whether this node got its state from that backup, and not from a peer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_restored: bool,
+}
+
+/// What a node has when it gets its identity.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Holdings {
+    NoDisk,
+    EmptyDirectory,
+    Data,
+}
+
+impl Identity {
+    /// A node without a disk would forget its token, so it is no founder.
+    pub fn new(cluster: &str, node: &str, holdings: Holdings, random: u64) -> Identity {
+        let token = format!("{random:016x}");
+        let founder = (holdings != Holdings::NoDisk).then(|| (token.clone(), node.to_owned()));
+        Identity {
+            cluster: cluster.to_owned(),
+            node: node.to_owned(),
+            token,
+            inherited: holdings == Holdings::Data,
+            founders: founder.into_iter().collect(),
+            settled: false,
+            met: BTreeMap::new(),
+            backup: None,
+            is_restored: false,
+        }
+    }
+
+    /// The identity of a node of a new cluster that continues from a backup.
+    pub fn restored(
+        cluster: &str,
+        node: &str,
+        backup: &str,
+        has_state: bool,
+        random: u64,
+    ) -> Identity {
+        Identity {
+            backup: Some(backup.to_owned()),
+            is_restored: has_state,
+            ..Identity::new(cluster, node, Holdings::EmptyDirectory, random)
+        }
+    }
+
+    /// The identity of a node that returns to this cluster with old state. Its new token makes it no founder.
+    pub fn rejoining(&self, node: &str, random: u64) -> Option<Identity> {
+        self.settled.then(|| Identity {
+            node: node.to_owned(),
+            token: format!("{random:016x}"),
+            is_restored: false,
+            ..self.clone()
+        })
+    }
+
+    /// Whether this directory is as old as the cluster's identity. No node that has voted under another identity can
+    /// join, and a node that has lost its disk since has another token, so a founder has forgotten no vote.
+    pub fn is_founder(&self) -> bool {
+        let own = self.founders.iter().filter(|(_, node)| *node == self.node);
+        self.settled && !self.inherited && own.map(|(token, _)| token).eq([&self.token])
+    }
+
+    /// Whether the processes may start the cluster with a majority. After a restore, only nodes with the data may.
+    pub fn may_found(&self, bootstraps: bool) -> bool {
+        self.is_founder() && (self.is_restored || bootstraps && self.backup.is_none())
+    }
+
+    /// The short form for people, once it is settled.
+    pub fn id(&self) -> Option<&str> {
+        let (token, _) = self.founders.first().filter(|_| self.settled)?;
+        Some(token)
+    }
+
+    pub fn has_met(&self, node: &str) -> bool {
+        self.met.contains_key(node)
+    }
+
+    /// Checks that another node may belong to the same cluster. The error gives the cause and advice.
+    pub fn check(&self, other: &Identity) -> Result<(), String> {
+        self.check_backup(other).and(other.check_backup(self))?;
+        let is_same = match self.settled && other.settled {
+            true => !self.founders.is_disjoint(&other.founders),
+            // An embedder need not name its cluster.
+            false => {
+                self.cluster == other.cluster || self.cluster.is_empty() || other.cluster.is_empty()
+            }
+        };
+        if is_same {
+            return self.check_data(other).and(other.check_data(self));
+        }
+        let [theirs, ours] = [other, self].map(|identity| {
+            format!(
+                "`{}` (identity {})",
+                identity.cluster,
+                identity.id().unwrap_or("not settled")
+            )
+        });
+        Err(format!(
+            "it belongs to the cluster {theirs}, but this node belongs to {ours}. \
+             Check the cluster file, address and data directory of both nodes"
+        ))
+    }
+
+    /// Checks a node that has connected in order to reach the node `wanted`.
+    pub fn check_caller(&self, other: &Identity, wanted: &str) -> Result<(), String> {
+        self.check(other).and(self.check_name(wanted))
+    }
+
+    /// Checks the node that has answered on a link to the node `wanted`.
+    pub fn check_callee(&self, other: &Identity, wanted: &str) -> Result<(), String> {
+        self.check(other).and(other.check_name(wanted))
+    }
+
+    /// Checks that a link has reached the node that it is meant for.
+    fn check_name(&self, wanted: &str) -> Result<(), String> {
+        match &self.node {
+            found if found == wanted => Ok(()),
+            found => Err(format!(
+                "a link to {wanted} has reached {found}. Check `nodes.listen` and `nodes.port` in the cluster files of both nodes"
+            )),
+        }
+    }
+
+    /// A restored node accepts only nodes from the same backup, and empty ones that belong to no cluster yet.
+    fn check_backup(&self, other: &Identity) -> Result<(), String> {
+        let (restored, node) = (&self.node, &other.node);
+        match (&self.backup, &other.backup) {
+            (None, _) => Ok(()),
+            (Some(_), None) if !other.settled && !other.inherited => Ok(()),
+            (Some(ours), Some(theirs)) if ours == theirs => Ok(()),
+            (Some(ours), Some(theirs)) => Err(format!(
+                "{restored} continues from the backup {ours}, but {node} from {theirs}. \
+                 Restore all nodes from the same backup"
+            )),
+            (Some(ours), None) => Err(format!(
+                "{restored} belongs to a new cluster that was restored from the backup {ours}, but {node} does not. \
+                 To restore the whole cluster, restore {node} from that backup too. \
+                 To keep the cluster of {node}, restore {restored} with `--rejoin`, or start it with an empty directory"
+            )),
+        }
+    }
+
+    /// A node may bring data without an identity only once, when it is upgraded. Later, that data could be anybody's.
+    fn check_data(&self, other: &Identity) -> Result<(), String> {
+        let is_replaced = self
+            .met
+            .get(&other.node)
+            .is_some_and(|token| *token != other.token);
+        match is_replaced && other.inherited && !other.settled {
+            false => Ok(()),
+            true => Err(format!(
+                "{0} has data of unknown origin: its directory lacks the identity that {0} had before. \
+                 Put the right directory back, or move this one aside so that {0} copies the data from its peers",
+                other.node
+            )),
+        }
+    }
+
+    /// Learns from a node that has passed [`Identity::check`].
+    pub fn meet(&mut self, other: &Identity) {
+        self.met.insert(other.node.clone(), other.token.clone());
+        self.backup = self.backup.take().or_else(|| other.backup.clone());
+        if other.settled {
+            for (node, token) in &other.met {
+                self.met
+                    .entry(node.clone())
+                    .or_insert_with(|| token.clone());
+            }
+        }
+        match (self.settled, other.settled) {
+            (true, false) => {}
+            (false, true) => (self.founders, self.settled) = (other.founders.clone(), true),
+            _ => self.founders.extend(other.founders.iter().cloned()),
+        }
+    }
+
+    /// How many of these nodes have contributed a token.
+    pub fn count_founders(&self, nodes: &[String]) -> usize {
+        let is_founder = |node: &&String| self.founders.iter().any(|(_, name)| name == *node);
+        nodes.iter().filter(is_founder).count()
+    }
+
+    pub fn settle(&mut self) {
+        self.settled = true;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    fn token() -> u64 {
+        static LAST: AtomicU64 = AtomicU64::new(0);
+        LAST.fetch_add(1, Ordering::Relaxed)
+    }
+
+    fn founded(nodes: &[Identity]) -> Identity {
+        let mut identity = nodes[0].clone();
+        nodes.iter().for_each(|other| identity.meet(other));
+        identity.settle();
+        identity
+    }
+
+    fn five() -> [Identity; 5] {
+        ["a", "b", "c", "d", "e"]
+            .map(|node| Identity::new("prod", node, Holdings::EmptyDirectory, token()))
+    }
+
+    #[test]
+    fn majorities_that_settle_separately_agree_when_they_meet() {
+        let nodes = five();
+        let (mut one, mut other) = (founded(&nodes[..3]), founded(&nodes[2..]));
+        assert_eq!(one.check(&other), Ok(()));
+        one.meet(&other);
+        other.meet(&one);
+        assert_eq!(one.id(), other.id());
+    }
+
+    #[test]
+    fn data_without_an_identity_is_accepted_only_at_the_upgrade() {
+        let mut ours = founded(&five()[..3]);
+        let [upgraded, stray] =
+            [(); 2].map(|()| Identity::new("prod", "d", Holdings::Data, token()));
+        for _ in 0..2 {
+            assert_eq!(ours.check(&upgraded), Ok(()));
+            ours.meet(&upgraded);
+        }
+        let mut late = Identity::new("prod", "e", Holdings::EmptyDirectory, token());
+        late.meet(&ours);
+        assert!(late.check(&stray).is_err() && stray.check(&ours).is_err());
+    }
+
+    #[test]
+    fn a_node_that_lost_its_disk_is_no_founder() {
+        let nodes = five();
+        let cluster = founded(&nodes[..3]);
+        assert!(cluster.may_found(true) && !cluster.may_found(false));
+        let mut empty = Identity::new("prod", "b", Holdings::EmptyDirectory, token());
+        let mut early = empty.clone();
+        empty.meet(&cluster);
+        // A peer that has pooled the lost token, but has not heard that the identity is settled.
+        let mut unsettled = nodes[0].clone();
+        nodes[1..3].iter().for_each(|other| unsettled.meet(other));
+        early.meet(&unsettled);
+        early.settle();
+        for node in [
+            empty,
+            early,
+            cluster.rejoining("a", token()).expect("it is settled"),
+        ] {
+            assert!(node.check(&cluster).is_ok() && !node.may_found(true));
+        }
+    }
+
+    #[test]
+    fn a_restored_cluster_takes_in_only_empty_nodes_and_those_of_its_backup() {
+        let restored = |node, backup| Identity::restored("prod", node, backup, true, token());
+        let (first, old) = (restored("a", "1"), founded(&five()));
+        let new = founded(&[first.clone(), restored("b", "1")]);
+        assert!(new.may_found(false) && new.check(&restored("c", "1")).is_ok());
+        for stranger in [old, restored("c", "2")] {
+            for ours in [&first, &new] {
+                assert!(ours.check(&stranger).is_err() && stranger.check(ours).is_err());
+            }
+        }
+        assert!(new.check(&founded(&[restored("c", "1")])).is_err());
+        let empty = Identity::new("prod", "c", Holdings::EmptyDirectory, token());
+        assert_eq!(first.check(&empty), Ok(()));
+        assert!(!founded(&[empty, first]).may_found(true));
+    }
+
+    #[test]
+    fn a_new_node_does_not_bridge_two_clusters_of_the_same_name() {
+        let (mut ours, mut theirs) = (founded(&five()), founded(&five()));
+        let mut new = Identity::new("prod", "a", Holdings::EmptyDirectory, token());
+        ours.meet(&new);
+        theirs.meet(&new);
+        new.meet(&ours);
+        assert_eq!(new.check(&ours), Ok(()));
+        assert!(new.check(&theirs).is_err() && ours.check(&theirs).is_err());
+        assert!(
+            ours.check(&Identity::new(
+                "staging",
+                "a",
+                Holdings::EmptyDirectory,
+                token()
+            ))
+            .is_err()
+        );
+    }
+}

@@ -1,0 +1,113 @@
+//! Reads the files of a running node back from the disk, slowly, and has damaged ones replaced.
+
+use super::Journal;
+use super::writer::Shared;
+use crate::error::lacks_descriptors;
+use crate::storage::cut::Cut;
+use crate::storage::files::Files;
+use crate::system::{Bell, Next, System, Task};
+use pasc_host::log::Unusable;
+use pasc_host::verify::verify;
+use std::io::{self, ErrorKind, Read};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+/// Reading takes this long for each byte, which leaves the disk to the log: about 30 MB/s.
+const TIME_PER_BYTE: Duration = Duration::from_nanos(32);
+
+pub(crate) struct FileChecker {
+    system: Arc<dyn System>,
+    period: Duration,
+    /// The uptime at which the latest check began.
+    began: u64,
+    is_running: bool,
+    cuts: Sender<io::Result<Cut>>,
+    bell: Arc<Bell>,
+    /// For each check, the wall time at which it came to a result, if it did.
+    results: Receiver<Option<u64>>,
+    last_pass: Option<u64>,
+}
+
+impl FileChecker {
+    /// Returns `None` if there is nothing to check.
+    pub(crate) fn start(journal: &Journal, period: Duration) -> io::Result<Option<FileChecker>> {
+        let Some(disk) = journal.disk.as_ref().filter(|_| !period.is_zero()) else {
+            return Ok(None);
+        };
+        let (shared, files) = (disk.writer.shared(), disk.writer.files().clone());
+        let ((cuts, to_check), (checked, results)) = (channel(), channel());
+        let system = files.system().clone();
+        let work = move || {
+            for cut in to_check.try_iter() {
+                // A node that has stopped needs no result.
+                let _ =
+                    checked.send(check(&shared, &files, cut).then(|| files.system().wall_time()));
+            }
+            Next::AtBell
+        };
+        Ok(Some(FileChecker {
+            bell: Arc::new(system.spawn(Task::FileCheck, Box::new(work))?),
+            // The start has just read them all.
+            began: system.uptime(),
+            system,
+            period,
+            is_running: false,
+            cuts,
+            results,
+            last_pass: None,
+        }))
+    }
+
+    /// Begins a check if one is due.
+    pub(crate) fn tick(&mut self, journal: &mut Journal) {
+        if let Ok(result) = self.results.try_recv() {
+            (self.is_running, self.last_pass) = (false, result.or(self.last_pass));
+        }
+        if !self.is_running && self.system.elapsed(self.began) >= self.period {
+            (self.is_running, self.began) = (true, self.system.uptime());
+            journal.notes().inspect(|notes| notes.check());
+            let (cuts, bell) = (self.cuts.clone(), self.bell.clone());
+            journal.cut(Box::new(move |cut| _ = cuts.send(cut).map(|()| bell())));
+        }
+    }
+
+    /// The wall time at which the last complete check ended.
+    pub(crate) fn last_pass(&self) -> Option<u64> {
+        self.last_pass
+    }
+}
+
+/// Returns whether the check came to a result. It must not keep the directory of a node that has stopped.
+fn check(shared: &Weak<Shared>, files: &Files, cut: io::Result<Cut>) -> bool {
+    let system = &**files.system();
+    let verified = match cut {
+        Ok(Cut(all)) => verify(all.into_iter().map(|(name, length, file)| {
+            system.drop_from_cache(&files.path().join(&name));
+            (name, Slow(file.take(length), system))
+        })),
+        Err(error) => Err(Unusable::Io("the data directory".to_owned(), error)),
+    };
+    match (verified, shared.upgrade()) {
+        (Err(Unusable::Io(_, error)), _)
+            if lacks_descriptors(&error) || error.kind() == ErrorKind::OutOfMemory =>
+        {
+            return false;
+        }
+        (Err(problem), Some(shared)) => {
+            shared.found_damage(&format!("found damaged files: {problem}"))
+        }
+        _ => {}
+    }
+    true
+}
+
+struct Slow<'s, R>(R, &'s dyn System);
+
+impl<R: Read> Read for Slow<'_, R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(into)?;
+        self.1.sleep(TIME_PER_BYTE * count as u32);
+        Ok(count)
+    }
+}

@@ -1,0 +1,409 @@
+//! The log of a running node, and the outputs that wait for it.
+//!
+//! Records gather in a batch while a job writes and syncs the previous one. The journal holds each output back until
+//! the records before it are on disk. Methods that return bytes return the outputs that may leave now, in order.
+
+mod adopt;
+mod check;
+mod writer;
+
+pub use adopt::Adopter;
+pub(crate) use check::FileChecker;
+pub(crate) use writer::{Needs, Snapshots};
+
+use crate::error::{Failed, Halt};
+use crate::storage::cut::CutReceiver;
+use crate::storage::directory::Lock;
+use crate::storage::files::Files;
+use crate::storage::notes::{self, Notes};
+use pasc_host::batch::{Batch, Entry};
+use pasc_host::clock::Anchor;
+use pasc_host::commit::GroupCommit;
+use pasc_host::config::Durability;
+use pasc_host::deferred::Deferred;
+use pasc_host::guard::Damaged;
+use pasc_host::log::Log;
+use pasc_host::store::Store;
+use pasc_vm::record::needs_sync;
+use std::collections::BTreeSet;
+use std::io;
+use std::mem::{replace, take};
+use std::sync::Arc;
+use std::time::Duration;
+use writer::{Order, Writer, Written};
+
+/// The node stops reading once this much waits for the disk.
+const MOST_PENDING_BYTES: usize = 64 << 20;
+/// While the disk is full, so many bytes of records that nobody waits for stay in memory.
+const MOST_LAZY_BYTES: usize = 32 << 20;
+/// A disk that takes longer for one batch counts as hung.
+const HUNG: Duration = Duration::from_secs(5);
+
+/// The jobs that write to a directory, and its lock.
+pub(crate) struct OpenDisk {
+    writer: Writer,
+    notes: Arc<Notes>,
+    /// Whether this start has replaced damaged files.
+    pub(crate) is_healed: bool,
+    _lock: Lock,
+}
+
+impl OpenDisk {
+    pub(crate) fn start(
+        store: Store<Files>,
+        log: &Log,
+        needs: Needs,
+        lock: Lock,
+    ) -> io::Result<OpenDisk> {
+        Ok(OpenDisk {
+            notes: Arc::new(Notes::start(needs.files.clone(), needs.logbook.clone())?),
+            writer: Writer::start(store, log, needs)?,
+            is_healed: false,
+            _lock: lock,
+        })
+    }
+}
+
+pub struct Journal {
+    /// `None` if no process keeps its state.
+    disk: Option<OpenDisk>,
+    group: GroupCommit<u8>,
+    batch: Batch,
+    /// An empty batch whose memory the next one reuses.
+    spare: Batch,
+    deferred: Deferred,
+    may_defer: Vec<usize>,
+    /// The processes whose records are deferred. The notes about their connections must wait with these.
+    deferring: BTreeSet<usize>,
+    /// Whether to keep a copy of the files before the batch is written.
+    sets_aside: bool,
+    /// How many records of the batch outputs must wait for. It confirms what `group` decides.
+    awaited: usize,
+    /// The checksum of the batch that is being synced. Its outputs leave only on a receipt for that very batch.
+    syncing: u32,
+    /// The backups that wait for the current batch.
+    cuts: Vec<CutReceiver>,
+    /// The connections that processes believe to be open: process and number.
+    connections: BTreeSet<(usize, u64)>,
+    sync_started: u64,
+    syncs: u64,
+    repairs: u64,
+}
+
+impl Journal {
+    pub(crate) fn new(
+        disk: Option<OpenDisk>,
+        connections: &[(usize, u64)],
+        may_defer: &[usize],
+    ) -> Journal {
+        Journal {
+            repairs: disk.iter().filter(|disk| disk.is_healed).count() as u64,
+            disk,
+            group: GroupCommit::default(),
+            batch: Batch::default(),
+            spare: Batch::default(),
+            deferred: Deferred::default(),
+            may_defer: may_defer.to_vec(),
+            deferring: BTreeSet::new(),
+            sets_aside: false,
+            awaited: 0,
+            syncing: 0,
+            cuts: Vec::new(),
+            connections: connections.iter().copied().collect(),
+            sync_started: 0,
+            syncs: 0,
+        }
+    }
+
+    /// Adds the record of an input. Call this before [`Journal::hold`] for the outputs of that input.
+    #[must_use]
+    pub fn append(
+        &mut self,
+        process: usize,
+        record: &[u8],
+        durability: Durability,
+        now: u64,
+    ) -> Vec<u8> {
+        if self.may_defer.contains(&process) && self.deferred.takes(record, durability) {
+            self.deferring.insert(process);
+            self.deferred.push(process, Entry::Record(record));
+            if self.deferred.is_due() {
+                self.save_deferred();
+            }
+        } else {
+            self.batch.push(process, Entry::Record(record));
+        }
+        let earlier = self.group.add_record(record, durability, now);
+        if self.awaited > 0 && !earlier.is_empty() {
+            self.batch.spoil();
+            return Vec::new();
+        }
+        self.awaited += usize::from(durability == Durability::Synced && needs_sync(record));
+        earlier
+    }
+
+    /// Moves the deferred entries into the current batch.
+    fn save_deferred(&mut self) {
+        let batch = &mut self.batch;
+        let saved = self.deferred.drain(|of, entry| batch.push(of, entry));
+        if saved.is_err() {
+            self.deferred = Deferred::default();
+            self.batch.spoil();
+            self.group.force();
+        }
+    }
+
+    fn note(&mut self, process: usize, entry: Entry) {
+        match self.deferring.contains(&process) {
+            true => self.deferred.push(process, entry),
+            false => self.batch.push(process, entry),
+        }
+    }
+
+    /// Holds an output back until the records before it are on disk.
+    pub fn hold(&mut self, frame: &[u8]) {
+        self.group.outputs.extend_from_slice(frame);
+    }
+
+    /// Notes a connection, so that its process gets `Closed` even if the node crashes.
+    pub fn note_opened(&mut self, process: usize, number: u64) {
+        // Without a disk, nothing would ever empty the batch.
+        if self.disk.is_some() && self.connections.insert((process, number)) {
+            self.note(process, Entry::Opened(number));
+        }
+    }
+
+    pub fn note_closed(&mut self, process: usize, number: u64) {
+        if self.connections.remove(&(process, number)) {
+            self.note(process, Entry::Closed(number));
+        }
+    }
+
+    /// Keeps a copy of the files as they are before the current batch.
+    pub fn set_files_aside(&mut self) {
+        self.sets_aside = self.disk.is_some();
+    }
+
+    /// Hands the files over as they are after the current batch.
+    pub fn cut(&mut self, receive: CutReceiver) {
+        if self.disk.is_none() {
+            return receive(Err(std::io::Error::other("this node keeps no state")));
+        }
+        self.force_sync();
+        self.cuts.push(receive);
+    }
+
+    /// Makes the current batch due, even if no output waits for it.
+    pub fn force_sync(&mut self) {
+        self.save_deferred();
+        if !self.batch.is_empty() {
+            self.group.force();
+        }
+    }
+
+    /// Starts to sync the batch if it is due and the disk is idle. If the files are damaged, snapshots replace them.
+    pub fn commit(
+        &mut self,
+        now: u64,
+        take_snapshots: impl FnOnce() -> Result<Snapshots, Halt>,
+    ) -> Result<Vec<u8>, Halt> {
+        if self.is_syncing() {
+            return Ok(Vec::new());
+        }
+        let is_damaged = (self.disk.as_ref()).is_some_and(|disk| disk.writer.is_damaged());
+        if is_damaged {
+            self.save_deferred();
+        }
+        if let Some(disk) = &self.disk {
+            let snapshots = is_damaged.then(take_snapshots).transpose()?;
+            if self.is_due(now) || is_damaged {
+                self.syncing = self.batch.checksum();
+                disk.writer.commit(Order {
+                    batch: replace(&mut self.batch, take(&mut self.spare)),
+                    sets_aside: take(&mut self.sets_aside),
+                    snapshots,
+                    cuts: take(&mut self.cuts),
+                });
+                self.group.start_sync();
+                self.awaited = 0;
+                self.sync_started = now;
+                self.repairs += u64::from(is_damaged);
+                return Ok(Vec::new());
+            }
+        } else if !self.batch.is_empty() {
+            // Only a node with a disk has records, and one flipped bit can make `disk` look empty.
+            return Err(Damaged("the handle of the log").into());
+        }
+        Ok(take(&mut self.group.outputs))
+    }
+
+    /// Completes the running sync if the disk is done with it.
+    pub fn poll_sync(&mut self) -> Result<Vec<u8>, Failed> {
+        let written = self.busy_disk().and_then(|disk| disk.writer.written());
+        self.finish_sync(written)
+    }
+
+    fn busy_disk(&self) -> Option<&OpenDisk> {
+        self.disk.as_ref().filter(|_| self.is_syncing())
+    }
+
+    fn finish_sync(&mut self, written: Option<Written>) -> Result<Vec<u8>, Failed> {
+        let Some(written) = written else {
+            return Ok(Vec::new());
+        };
+        let receipt = written.map_err(Failed::Disk)?;
+        if receipt.checksum != self.syncing {
+            return Err(Failed::Disk(Damaged("the receipt for a batch").into()));
+        }
+        self.spare = receipt.spare;
+        self.syncs += 1;
+        let mut outputs = self.group.finish_sync();
+        if !receipt.is_safe {
+            // They wait for the snapshots that come with the next batch.
+            outputs.append(&mut self.group.outputs);
+            self.group.outputs = take(&mut outputs);
+            self.group.force();
+        }
+        Ok(outputs)
+    }
+
+    pub fn is_syncing(&self) -> bool {
+        self.group.is_syncing()
+    }
+
+    /// The number of the sync that is under way.
+    pub fn running_sync(&self) -> Option<u64> {
+        self.is_syncing().then_some(self.syncs)
+    }
+
+    fn is_due(&self, now: u64) -> bool {
+        let bytes = match self.lacks_room() {
+            true => self.batch.length().saturating_sub(MOST_LAZY_BYTES),
+            false => self.batch.length(),
+        };
+        self.sets_aside
+            || self.awaited > 0
+            || !self.cuts.is_empty()
+            || self.group.is_due(bytes, now)
+    }
+
+    /// Makes the last batch due. From now on, a write fails instead of waiting for room.
+    pub(crate) fn begin_stop(&mut self) {
+        self.force_sync();
+        self.disk
+            .iter()
+            .for_each(|disk| disk.writer.lose_patience());
+    }
+
+    /// Notes on the disk that the log ends here, and returns whether that is done. No sync may be running.
+    pub(crate) fn stop(&self) -> bool {
+        (self.disk.as_ref()).is_none_or(|disk| disk.writer.stop() && disk.notes.is_idle())
+    }
+
+    /// Waits until no job writes to the directory any more, and only then unlocks it.
+    pub fn close(self) {
+        if let Some(disk) = self.disk {
+            disk.writer.join();
+        }
+    }
+
+    /// Whether the disk is so full that the log uses its reserve, or waits.
+    pub fn lacks_room(&self) -> bool {
+        (self.disk.as_ref()).is_some_and(|disk| disk.writer.lacks_room())
+    }
+
+    /// Whether a commit would start a sync or release outputs.
+    pub fn needs_commit(&self, now: u64) -> bool {
+        !self.is_syncing() && (self.is_due(now) || !self.group.outputs.is_empty())
+    }
+
+    /// When the batch becomes due by itself.
+    pub fn deadline(&self) -> Option<u64> {
+        self.group.deadline().filter(|_| !self.is_syncing())
+    }
+
+    /// Whether the disk must catch up before the node takes more inputs.
+    pub fn is_full(&self) -> bool {
+        self.is_syncing() && self.batch.length() + self.group.outputs.len() > MOST_PENDING_BYTES
+    }
+
+    pub fn save_anchor(&self, anchor: &Anchor) {
+        if let Some(disk) = &self.disk {
+            disk.notes.save(notes::CLOCK, anchor);
+        }
+    }
+
+    pub fn notes(&self) -> Option<Arc<Notes>> {
+        self.disk.as_ref().map(|disk| disk.notes.clone())
+    }
+
+    /// Tells the operator if the log waits for the disk.
+    pub fn problem(&self, now: u64) -> Option<String> {
+        let is_hung = self.busy_disk()?.writer.has_order()
+            && Duration::from_micros(now.saturating_sub(self.sync_started)) > HUNG;
+        let seconds = HUNG.as_secs();
+        is_hung.then(|| match self.lacks_room() {
+            true => "the disk is full, and answers wait until it has room".to_owned(),
+            false => format!("a sync of the disk is taking more than {seconds} s"),
+        })
+    }
+
+    pub fn syncs(&self) -> u64 {
+        self.syncs
+    }
+
+    /// How often snapshots have replaced damaged files.
+    pub fn repairs(&self) -> u64 {
+        self.repairs
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::writer::Receipt;
+    use super::{Batch, Durability, Entry, Failed, Halt, Journal};
+
+    #[test]
+    fn outputs_leave_only_on_a_receipt_for_their_batch() {
+        let finish = |written: u64| {
+            let mut journal = Journal::new(None, &[], &[]);
+            let [own, written] = [1, written].map(|connection| {
+                let mut batch = Batch::default();
+                batch.push(0, Entry::Opened(connection));
+                batch.checksum()
+            });
+            journal.hold(b"answer");
+            journal.group.start_sync();
+            journal.syncing = own;
+            let released = journal.finish_sync(Some(Ok(Receipt {
+                checksum: written,
+                is_safe: true,
+                spare: Batch::default(),
+            })));
+            released.map_err(|failed| matches!(failed, Failed::Disk(error) if error.kind() == std::io::ErrorKind::InvalidData))
+        };
+        assert_eq!(finish(1), Ok(b"answer".to_vec()));
+        assert_eq!(finish(2), Err(true));
+    }
+
+    #[test]
+    fn outputs_do_not_leave_if_their_records_have_no_disk() {
+        let mut journal = Journal::new(None, &[], &[]);
+        assert!(
+            journal
+                .append(0, &[0; 64], Durability::Synced, 0)
+                .is_empty()
+        );
+        journal.hold(b"answer");
+        let released = journal.commit(0, || Ok(Vec::new()));
+        assert!(matches!(released, Err(Halt::Corrupted(_))));
+    }
+
+    #[test]
+    fn connections_do_not_pile_up_without_a_disk() {
+        let mut journal = Journal::new(None, &[], &[]);
+        journal.note_opened(0, 1);
+        journal.note_closed(0, 1);
+        assert!(journal.batch.is_empty());
+    }
+}

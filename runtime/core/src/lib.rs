@@ -1,0 +1,32 @@
+//! Everything that a node decides: starting, recovering, releasing outputs, compacting, healing, copying and stopping.
+//!
+//! It has no sockets, threads or clock. A [`System`](system::System) gives it files, time and background jobs, and a
+//! [`Driver`](node::Driver) carries its messages. Real nodes and the simulator each bring their own, and run the same code above.
+//! This crate is not a public interface.
+//!
+//! | part | what it guarantees |
+//! | --- | --- |
+//! | `node/` | each turn is one batch, and its outputs leave once its records are on disk |
+//! | `recovery/` | nothing that was synced is forgotten, or the processes are told, or the node does not start |
+//! | `copy/` | a process gets the whole state of a peer or keeps its own, and the loop never waits for that |
+//! | `membership.rs`, `identity.rs` | nodes of other clusters are refused |
+//! | `processes.rs` | no output gets lost unnoticed |
+//! | `journal/` | an output waits for exactly the records before it, and the log stays bounded |
+//! | `storage/` | files are private, and are replaced atomically and durably |
+#![doc(hidden)]
+
+pub mod clock;
+pub mod copy;
+pub mod error;
+pub mod header;
+pub mod identity;
+pub mod journal;
+pub mod logbook;
+pub mod membership;
+pub mod node;
+pub mod processes;
+pub mod recovery;
+pub mod routes;
+pub mod settings;
+pub mod storage;
+pub mod system;

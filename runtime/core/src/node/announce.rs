@@ -1,0 +1,68 @@
+//! Tells the processes and the operator what has happened to the disk, the clock and the cluster.
+
+use super::{Core, Driver, TICK};
+use crate::error::Halt;
+use crate::system::Level;
+use pasc_host::control::Control;
+
+impl Core {
+    /// Gives each process the input that `build` makes for its address, if its program declares that message.
+    pub fn announce(
+        &mut self,
+        driver: &mut impl Driver,
+        build: impl Fn(&Control, &str) -> Option<Vec<u8>>,
+    ) -> Result<(), Halt> {
+        for index in 0..self.processes.count() {
+            let process = &self.processes[index];
+            if let Some(input) = build(process.control(), process.address()) {
+                self.deliver(driver, index, &input)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends `DiskFull` if the disk has become full, or has room again.
+    pub(super) fn announce_room(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        let is_full = self.journal.lacks_room();
+        if std::mem::replace(&mut self.is_disk_full, is_full) == is_full {
+            return Ok(());
+        }
+        match is_full {
+            true => self.log.write(
+                Level::Error,
+                "the disk is full, so writes are refused or wait. Free some space; the node then continues by itself",
+            ),
+            false => self.log.write(Level::Info, "the disk has room again"),
+        }
+        self.announce(driver, |control, to| control.disk_full(to, is_full))
+    }
+
+    /// Tells the processes if the wall clock has stepped.
+    pub(super) fn follow_wall_clock(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        let Some(step) = self.clock.step()? else {
+            return Ok(());
+        };
+        if step.unsigned_abs() >= TICK {
+            let seconds = step as f64 / 1e6;
+            let text =
+                format!("the wall clock stepped by {seconds:+.1} s; timers are not affected");
+            self.log.frequent(Level::Warning, &text);
+        }
+        if let Some(anchor) = self.clock.anchor()? {
+            self.journal.save_anchor(&anchor);
+        }
+        let offset = self.clock.offset()?;
+        self.announce(driver, |control, to| control.wall_clock(to, offset))
+    }
+
+    /// Settles the identity when it is time. Sends `Founding` once in each run, as soon as the identity allows it.
+    pub(super) fn follow_identity(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        if self.membership.update(None)? {
+            driver.announce_identity(&self.membership)?;
+        }
+        if self.membership.take_founding()? {
+            self.announce(driver, Control::founding)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,198 @@
+//! The path of a message: from the driver to a process, from there through the journal, and back to the driver.
+
+use super::{Core, Driver};
+use super::{Occurrence, Output};
+use crate::error::{Failed, Halt};
+use crate::header;
+use crate::processes::Input;
+use crate::routes::Route;
+use crate::system::Level;
+use pasc_host::config::Durability;
+use pasc_host::control::Event;
+use pasc_vm::frame::Frame;
+use pasc_vm::process::{Batch, Outputs};
+use std::hint::black_box;
+
+/// Inputs.
+impl Core {
+    /// Delivers a frame from another node or a tool, if it is for a process. Otherwise returns its route.
+    pub fn receive(
+        &mut self,
+        driver: &mut impl Driver,
+        frame: &[u8],
+    ) -> Result<Option<Route>, Halt> {
+        match self.route(driver, frame) {
+            Some(Route::Process(process)) => {
+                self.copies.note_arrival(process, frame);
+                self.deliver(driver, process, frame).map(|_| None)
+            }
+            route => Ok(route),
+        }
+    }
+
+    pub fn deliver_input(&mut self, driver: &mut impl Driver, input: &Input) -> Result<(), Halt> {
+        self.deliver(driver, input.process, &input.frame)?;
+        if let Some(number) = input.closes {
+            self.journal.note_closed(input.process, number);
+        }
+        Ok(())
+    }
+
+    /// Runs a process on a frame and dispatches the results. Returns whether a handler completed.
+    pub fn deliver(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        frame: &[u8],
+    ) -> Result<bool, Halt> {
+        let mut results = std::mem::take(&mut self.results);
+        let is_handled = self.processes.run(process, &self.clock, |hosted, now| {
+            driver.execute(process, hosted, frame, now, &mut results)
+        })?;
+        if is_handled {
+            self.dispatch(driver, process, &results)?;
+        }
+        self.results = results;
+        Ok(is_handled)
+    }
+}
+
+/// Outputs.
+impl Core {
+    /// Appends the record of an input to the journal, and then routes its outputs.
+    fn dispatch(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        results: &Batch,
+    ) -> Result<(), Halt> {
+        let durability = self.processes[process].durability()?;
+        if durability != Durability::None {
+            let (_, now) = self.processes[process].hosted().last_input();
+            let mut records = Outputs::new(&results.records);
+            for record in &mut records {
+                let earlier = self.journal.append(process, record, durability, now);
+                self.release(driver, &earlier);
+            }
+            let may_have_none = self.processes[process].hosted().is_replica();
+            if !records.bytes().is_empty() || results.records.is_empty() && !may_have_none {
+                return Err(Halt::Corrupted("a record was damaged in memory".to_owned()));
+            }
+        }
+        for frame in Outputs::new(&results.frames) {
+            let Some(number) = self.processes.count_output(process, frame)? else {
+                continue;
+            };
+            let route = self.route(driver, frame);
+            let is_held = durability == Durability::Synced;
+            if !driver.expect(&Output {
+                process,
+                number,
+                frame,
+                route,
+                is_held,
+            }) {
+                self.confirm_route(driver, frame, route)?;
+            }
+            match route {
+                Some(Route::Host) => self.handle_control(driver, process, frame)?,
+                Some(Route::Process(to))
+                    if to == process && self.processes[to].control().waits_for_disk(frame) =>
+                {
+                    self.journal.hold(frame)
+                }
+                Some(Route::Process(to)) => self.processes.enqueue(to, frame.to_vec(), None),
+                Some(route) if durability != Durability::Synced => driver.send(route, frame, false),
+                Some(_) => self.journal.hold(frame),
+                None => {}
+            }
+        }
+        Ok(())
+    }
+
+    pub fn route(&self, driver: &mut impl Driver, frame: &[u8]) -> Option<Route> {
+        let destination = header::destination(frame)?;
+        driver.routes().get(destination).or_else(|| {
+            if self.is_embedded {
+                return Some(Route::Front);
+            }
+            // The address of a connection begins with the name of its node.
+            let end = destination.iter().position(|byte| *byte == b'#')?;
+            self.find_link(&destination[..end]).map(Route::Link)
+        })
+    }
+
+    /// Confirms that an output is not for a connected client. If a fault had misled the first lookup, the client would
+    /// miss this answer, and mistake the next one for it.
+    fn confirm_route(
+        &self,
+        driver: &mut impl Driver,
+        frame: &[u8],
+        route: Option<Route>,
+    ) -> Result<(), Halt> {
+        let again = self.route(driver, black_box(frame));
+        let is_for_client =
+            matches!(again, Some(Route::Client(client)) if driver.is_connected(client));
+        if again != route || is_for_client || again.is_none() && Frame::parse(frame).is_err() {
+            let why = "the destination of an output was damaged in memory";
+            return Err(Halt::Corrupted(why.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Acts on a message from a process to its host.
+    fn handle_control(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        frame: &[u8],
+    ) -> Result<(), Halt> {
+        if let Some(line) = self.processes[process].control().peer(frame) {
+            return Ok(self.add_peer(driver, line)?);
+        }
+        if let Some(request) = self.copies.messages(process).request(frame) {
+            return self.request_copy(driver, process, request);
+        }
+        let Some((event, line)) = self.processes[process].control().event(frame) else {
+            return Ok(());
+        };
+        driver.note(process, Occurrence::Reported(event, line));
+        let text = format!("{}: {line}", self.processes[process].address());
+        match event {
+            Event::Misconfigured => return Err(Failed::Setup(text).into()),
+            Event::Notice => self.log.frequent(Level::Info, &text),
+            Event::Alarm | Event::Diverged => self.log.frequent(Level::Error, &text),
+        }
+        if event == Event::Diverged {
+            self.journal.set_files_aside();
+        }
+        Ok(())
+    }
+
+    /// Sends the outputs that the journal no longer holds back.
+    pub(super) fn release(&mut self, driver: &mut impl Driver, outputs: &[u8]) {
+        let mut frames = Outputs::new(outputs);
+        for frame in &mut frames {
+            match self.route(driver, frame) {
+                Some(Route::Process(to)) => self.processes.enqueue(to, frame.to_vec(), None),
+                Some(route) => driver.send(route, frame, true),
+                None if self.is_embedded => driver.send(Route::Front, frame, true),
+                None => {}
+            }
+        }
+        // Calls have no timeout, so the application must see damaged outputs too.
+        if self.is_embedded {
+            driver.send(Route::Front, frames.bytes(), true);
+        }
+    }
+
+    /// Ends a connection after the outputs that its process has produced so far.
+    pub fn hang_up(&mut self, driver: &mut impl Driver, client: usize) -> Result<(), Halt> {
+        let (closed, marker) = driver.hang_up(client, &self.processes);
+        if let Some(closed) = closed {
+            self.deliver_input(driver, &closed)?;
+        }
+        self.journal.hold(&marker);
+        Ok(())
+    }
+}

@@ -1,0 +1,90 @@
+//! What the core asks of whoever carries its messages. No call may block.
+
+use super::backups::BackupRequest;
+use crate::copy::{Connect, Inquiry};
+use crate::error::Halt;
+use crate::membership::Membership;
+use crate::processes::{Input, Processes};
+use crate::routes::{Route, Routes};
+use crate::settings::Peer;
+use pasc_host::control::Event;
+use pasc_host::copy::CopyFailure;
+use pasc_host::guard::Damaged;
+use pasc_host::machine::End;
+use pasc_host::process::Hosted;
+use pasc_vm::process::Batch;
+
+/// A message that a handler has just produced.
+pub struct Output<'o> {
+    pub process: usize,
+    /// Its number among the outputs of that process.
+    pub number: u64,
+    pub frame: &'o [u8],
+    pub route: Option<Route>,
+    /// Whether it waits for the disk before it leaves the node.
+    pub is_held: bool,
+}
+
+/// Something that has happened to a process, for the driver's counts.
+#[derive(Clone, Copy)]
+pub enum Occurrence<'o> {
+    Reported(Event, &'o str),
+    CopyFailed,
+    /// It continues with the state of this other process.
+    Copied(&'o str),
+    /// It has loaded its own state, to switch programs.
+    Switched,
+}
+
+pub trait Driver {
+    /// Calls [`Hosted::handle`], under the driver's supervision.
+    fn execute(
+        &mut self,
+        process: usize,
+        hosted: &mut Hosted,
+        input: &[u8],
+        now: u64,
+        results: &mut Batch,
+    ) -> Result<End, Halt>;
+
+    /// Begins as [`Settings::routes`](crate::settings::Settings::routes). The driver adds its clients and guests.
+    fn routes(&mut self) -> &mut Routes;
+
+    /// Sees each output before it is held or sent. Returns whether it is for a client that is connected.
+    fn expect(&mut self, output: &Output) -> bool;
+
+    fn is_connected(&self, client: usize) -> bool;
+
+    /// Sends a frame out of the node.
+    fn send(&mut self, route: Route, frame: &[u8], was_held: bool);
+
+    /// The connections of a process.
+    fn clients_of(&self, process: usize) -> Vec<usize>;
+
+    /// Stops reading from a client. Returns `Closed` for its process, and the frame that will end the connection.
+    fn hang_up(&mut self, client: usize, processes: &Processes) -> (Option<Input>, Vec<u8>);
+
+    /// Adds the next link, or gives an existing one another address.
+    fn set_link(
+        &mut self,
+        link: usize,
+        peer: Peer,
+        place: &str,
+        processes: &Processes,
+    ) -> Result<(), Damaged>;
+
+    /// The way to ask the node at the end of a link for a copy.
+    fn connector(&mut self, link: usize) -> Result<Connect, CopyFailure>;
+
+    /// Shows the peers the identity, which has changed.
+    fn announce_identity(&mut self, membership: &Membership) -> Result<(), Damaged>;
+
+    fn take_inquiries(&mut self) -> Vec<Inquiry>;
+
+    fn take_backup_requests(&mut self) -> Vec<BackupRequest>;
+
+    fn note(&mut self, process: usize, occurrence: Occurrence);
+
+    /// Says that a long turn is making progress.
+    fn beat(&self) {}
+}

@@ -1,0 +1,90 @@
+//! Links to nodes that a process names while the node runs, so that a cluster can grow without a restart.
+//!
+//! The cluster file always wins, and these nodes take no part in founding the cluster's identity.
+
+use super::{Core, Driver};
+use crate::routes::Route;
+use crate::settings::Peer;
+use crate::system::Level;
+use pasc_host::config::check_socket;
+use pasc_host::guard::Damaged;
+use pasc_host::members::check_address;
+
+const MOST_ADDED_PEERS: usize = 64;
+
+impl Core {
+    /// The link to the node with this name.
+    pub(super) fn find_link(&self, node: &[u8]) -> Option<usize> {
+        self.links.iter().position(|name| name.as_bytes() == node)
+    }
+
+    /// Acts on the message `Peer`, whose line has a node's name, its `host:port` and its processes.
+    pub(super) fn add_peer(&mut self, driver: &mut impl Driver, line: &str) -> Result<(), Damaged> {
+        self.audit.check_settings(self.settings_checksum())?;
+        let (peer, place) = match self.read_peer(driver, line) {
+            Ok(read) => read,
+            Err(why) => {
+                let text = format!("cannot add the peer `{line}`: {why}");
+                self.log.remind(Level::Error, &text);
+                return Ok(());
+            }
+        };
+        let link = self
+            .find_link(peer.name.as_bytes())
+            .unwrap_or(self.links.len());
+        if link < self.known_peers || peer.name == self.name {
+            return Ok(());
+        }
+        driver.set_link(link, peer.clone(), place, &self.processes)?;
+        if link == self.links.len() {
+            for address in &peer.processes {
+                driver
+                    .routes()
+                    .insert(address.as_bytes(), Route::Link(link));
+            }
+            self.log.write(
+                Level::Info,
+                &format!("added the peer {} at {place}", peer.name),
+            );
+            self.links.push(peer.name);
+            self.audit.accept_settings(self.settings_checksum());
+        }
+        Ok(())
+    }
+
+    /// Returns the peer and its place, if it is known or can be added.
+    fn read_peer<'l>(
+        &self,
+        driver: &mut impl Driver,
+        line: &'l str,
+    ) -> Result<(Peer, &'l str), String> {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [name, place, ref processes @ ..] = words[..] else {
+            return Err("expected `NODE HOST:PORT PROCESS…`".to_owned());
+        };
+        check_socket(place)?;
+        let is_new = name != self.name && self.find_link(name.as_bytes()).is_none();
+        if is_new && self.links.len() >= self.known_peers + MOST_ADDED_PEERS {
+            return Err(format!("a node adds up to {MOST_ADDED_PEERS} peers"));
+        }
+        for address in processes.iter().filter(|_| is_new) {
+            check_address(address)?;
+            // Without TLS, the new node may already have claimed the address as a guest.
+            if !matches!(
+                driver.routes().get(address.as_bytes()),
+                None | Some(Route::Guest(_))
+            ) {
+                return Err(format!("the address `{address}` is taken"));
+            }
+        }
+        let peer = Peer {
+            name: name.to_owned(),
+            processes: processes
+                .iter()
+                .map(|&address| address.to_owned())
+                .collect(),
+            has_disk: false,
+        };
+        Ok((peer, place))
+    }
+}

@@ -1,0 +1,132 @@
+//! Recovers a node from its directory, and queues what its processes must hear first.
+
+use super::stop::Phase;
+use super::{Audit, Core};
+use crate::copy::Copies;
+use crate::error::Failed;
+use crate::header::closed;
+use crate::journal::{FileChecker, Journal};
+use crate::logbook::Logbook;
+use crate::membership::Membership;
+use crate::processes::Processes;
+use crate::recovery::Opener;
+use crate::settings::{Resident, Settings};
+use crate::storage::files::Files;
+use crate::system::{Level, System};
+use pasc_vm::process::Batch;
+use std::sync::Arc;
+
+/// A start is logged with a warning if wall time and elapsed time differ by more microseconds.
+const NOTABLE_OFFSET: u64 = 60_000_000;
+
+impl Core {
+    /// This is the only call of the loop that waits for the disk.
+    pub fn start(
+        system: Arc<dyn System>,
+        settings: &Settings,
+        residents: &mut [Resident],
+        log: Logbook,
+    ) -> Result<Core, Failed> {
+        let opener = Opener {
+            settings,
+            files: Files::new(&system, &settings.directory),
+            residents,
+            logbook: &log,
+        };
+        let opened = opener.open()?;
+        let mut processes =
+            Processes::new(opened.processes, residents, &system, &opened.clock, &log)?;
+        for process in (0..processes.count()).filter(|_| settings.repairs) {
+            processes.machine(process).enable_repair();
+        }
+        let journal = Journal::new(opened.disk, &opened.connections, &settings.deferring);
+        let voters = settings
+            .peers
+            .iter()
+            .filter(|peer| peer.has_disk)
+            .map(|peer| &peer.name);
+        let voters = voters
+            .chain(journal.notes().map(|_| &settings.node))
+            .cloned()
+            .collect();
+        let mut core = Core {
+            name: settings.node.clone(),
+            processes,
+            membership: Membership::new(
+                opened.identity,
+                voters,
+                settings.bootstrap,
+                journal.notes(),
+                &system,
+                &log,
+            ),
+            links: settings
+                .peers
+                .iter()
+                .map(|peer| peer.name.clone())
+                .collect(),
+            known_peers: settings.peers.len(),
+            copies: Copies::new(
+                residents,
+                journal.adopter(),
+                settings.repairs,
+                system.clone(),
+            ),
+            checker: FileChecker::start(&journal, settings.scrub_files).map_err(Failed::Disk)?,
+            journal,
+            is_embedded: settings.is_embedded,
+            clock: opened.clock,
+            system,
+            log,
+            audit: Audit::default(),
+            phase: Phase::Starting,
+            last_tick: 0,
+            is_disk_full: false,
+            results: Batch::default(),
+        };
+        core.audit = Audit::new(core.settings_checksum());
+        core.warn_of_clock_offset();
+        if !opened.is_end_certain {
+            core.announce_doubt();
+        }
+        core.close_earlier_connections(&opened.connections);
+        Ok(core)
+    }
+
+    fn warn_of_clock_offset(&self) {
+        if let Ok(offset) = self.clock.offset()
+            && offset.unsigned_abs() > NOTABLE_OFFSET
+        {
+            let seconds = offset / 1_000_000;
+            let text =
+                format!("the wall clock has moved by {seconds:+} s since this node's first start");
+            self.log.write(Level::Warning, &text);
+        }
+    }
+
+    /// Queues `DataLost`, which thus gets into the first batch.
+    fn announce_doubt(&mut self) {
+        let text = "the end of the log is in doubt, as after a power cut. The log shows no damage, \
+                    but if the disk has lost the writes of the last seconds, nothing on it would tell";
+        self.log.write(Level::Warning, text);
+        for index in 0..self.processes.count() {
+            let process = &self.processes[index];
+            if let Some(input) = process.control().data_lost(process.address(), false) {
+                self.processes.enqueue(index, input, None);
+            }
+        }
+    }
+
+    /// Queues `Closed` for the connections that were open when the previous run ended.
+    fn close_earlier_connections(&mut self, connections: &[(usize, u64)]) {
+        for &(index, number) in connections {
+            let (process, from) = (
+                &self.processes[index],
+                self.system.connection_address(&self.name, number),
+            );
+            if let Some(closed) = closed(process.program(), &from, process.address()) {
+                self.processes.enqueue(index, closed, Some(number));
+            }
+        }
+    }
+}

@@ -1,0 +1,308 @@
+//! The processes of a node, and the inputs that are queued for them.
+
+use crate::clock::Clock;
+use crate::error::{Failed, Halt};
+use crate::header;
+use crate::journal::Snapshots;
+use crate::logbook::Logbook;
+use crate::settings::Resident;
+use crate::system::Level;
+use crate::system::System;
+use pasc_host::config::Durability;
+use pasc_host::control::Control;
+use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::machine::{End, Machine};
+use pasc_host::process::Hosted;
+use pasc_host::timers::Timers;
+use pasc_vm::Program;
+use pasc_vm::process::Statistics;
+use pasc_vm::timer::start_input;
+use pasc_vm::trap::Trap;
+use std::collections::VecDeque;
+use std::hash::{Hash, Hasher};
+use std::io;
+use std::ops::{Index, Range};
+use std::sync::Arc;
+
+/// An input for a process of this node.
+pub struct Input {
+    pub process: usize,
+    pub frame: Vec<u8>,
+    /// If the frame is `Closed`, the number of the connection.
+    pub closes: Option<u64>,
+}
+
+pub struct Process {
+    hosted: Hosted,
+    address: String,
+    durability: Guarded<Durability>,
+    program: Program,
+    control: Control,
+    /// How many outputs it has produced, those of earlier runs included.
+    outputs: u64,
+}
+
+impl Process {
+    pub fn hosted(&self) -> &Hosted {
+        &self.hosted
+    }
+
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    pub fn durability(&self) -> Result<Durability, Damaged> {
+        self.durability.get().copied()
+    }
+
+    pub fn program(&self) -> &Program {
+        &self.program
+    }
+
+    pub fn control(&self) -> &Control {
+        &self.control
+    }
+}
+
+pub struct Processes {
+    all: Vec<Process>,
+    queue: VecDeque<Input>,
+    system: Arc<dyn System>,
+    /// How the latest input ended that no handler completed.
+    rejection: Option<End>,
+    log: Logbook,
+}
+
+impl Index<usize> for Processes {
+    type Output = Process;
+
+    fn index(&self, process: usize) -> &Process {
+        &self.all[process]
+    }
+}
+
+/// Covers the settings, which never change.
+impl Hash for Processes {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.all.len().hash(hasher);
+        for process in &self.all {
+            (&process.address, process.control).hash(hasher);
+        }
+    }
+}
+
+impl Processes {
+    /// Takes over the processes of these residents, and queues the inputs that they get at a start.
+    pub fn new(
+        hosted: Vec<Hosted>,
+        residents: &[Resident],
+        system: &Arc<dyn System>,
+        clock: &Clock,
+        log: &Logbook,
+    ) -> Result<Processes, Failed> {
+        let mut processes = Processes {
+            all: Vec::new(),
+            queue: VecDeque::new(),
+            system: system.clone(),
+            rejection: None,
+            log: log.clone(),
+        };
+        for (hosted, resident) in hosted.into_iter().zip(residents) {
+            let offset = clock.offset().map_err(|error| Failed::Disk(error.into()))?;
+            processes.add(hosted, resident, offset);
+        }
+
+        Ok(processes)
+    }
+
+    fn add(&mut self, mut hosted: Hosted, resident: &Resident, clock_offset: i64) {
+        let (address, program) = (resident.address(), resident.origin.program.clone());
+        let control = Control::of(&program);
+        if pasc_traces::jsonl::starts(&program) && !hosted.machine().has_started() {
+            self.enqueue(self.all.len(), start_input().to_vec(), None);
+        }
+        for frame in control.boot(&address, clock_offset) {
+            self.enqueue(self.all.len(), frame, None);
+        }
+        self.all.push(Process {
+            outputs: hosted.machine().sent(),
+            hosted,
+            address,
+            durability: Guarded::new("the durability of a process", resident.durability),
+            control,
+            program,
+        });
+    }
+
+    pub fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &Process> {
+        self.all.iter()
+    }
+
+    pub fn enqueue(&mut self, process: usize, frame: Vec<u8>, closes: Option<u64>) {
+        self.queue.push_back(Input {
+            process,
+            frame,
+            closes,
+        });
+    }
+
+    pub fn dequeue(&mut self) -> Option<Input> {
+        self.queue.pop_front()
+    }
+
+    pub fn count_queued(&self) -> usize {
+        self.queue.len()
+    }
+
+    pub fn has_queued(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
+    /// Lets `execute` run a process on an input, at the time that it is given. Returns whether a handler completed.
+    pub(crate) fn run(
+        &mut self,
+        process: usize,
+        clock: &Clock,
+        execute: impl FnOnce(&mut Hosted, u64) -> Result<End, Halt>,
+    ) -> Result<bool, Halt> {
+        let Process {
+            hosted, address, ..
+        } = &mut self.all[process];
+        let refusals = self.system.memory_refusals();
+        let end = execute(hosted, clock.now())?;
+        if self.system.memory_refusals() != refusals && is_lopsided(hosted.machine()) {
+            return Err(out_of_memory(address));
+        }
+        if !matches!(end, End::Done) {
+            self.rejection = Some(end.clone());
+        }
+        let text = match end {
+            End::Done if hosted.is_replica() => return Ok(true),
+            End::Done => {
+                clock.confirm(hosted.machine().last_input().1)?;
+                return Ok(true);
+            }
+            End::Unhandled => return Ok(false),
+            End::Refused(refusal) => format!("{address} refused an input: {refusal}"),
+            End::Failed(mut error) => {
+                // Messages and operands can hold passwords and stored data.
+                error.values.clear();
+                let name = error.message.split([' ', '(']).next();
+                error.message = name.unwrap_or_default().to_owned();
+                format!("{address}: {error}")
+            }
+            End::Stopped(why) if is_out_of_memory(&*self.system, &why, refusals) => {
+                return Err(out_of_memory(address));
+            }
+            End::Stopped(why) => return Err(Halt::Corrupted(format!("{address}: {why}"))),
+        };
+        self.log.frequent(Level::Warning, &text);
+        Ok(false)
+    }
+
+    /// Why [`Processes::run`] has just returned `false`.
+    pub fn take_rejection(&mut self) -> Option<End> {
+        self.rejection.take()
+    }
+
+    /// Counts an output and checks its number, so that none gets lost. Returns that number, or `None` for a timer
+    /// command, which needs no delivery.
+    pub fn count_output(&mut self, process: usize, frame: &[u8]) -> Result<Option<u64>, Halt> {
+        let process = &mut self.all[process];
+        process.outputs += 1;
+        if Timers::is_order(frame) {
+            return Ok(None);
+        }
+        if header::number(frame) != Some(process.outputs) {
+            let why = format!("an output of {} got lost in memory", process.address);
+            return Err(Halt::Corrupted(why));
+        }
+        Ok(Some(process.outputs))
+    }
+
+    pub fn machine(&mut self, process: usize) -> &mut Machine {
+        self.all[process].hosted.machine()
+    }
+
+    /// Lets another machine continue under the address of a process, and returns the old one.
+    pub fn replace(&mut self, process: usize, mut hosted: Hosted) -> Hosted {
+        let process = &mut self.all[process];
+        process.outputs = hosted.machine().sent();
+        std::mem::replace(&mut process.hosted, hosted)
+    }
+
+    /// The pages of all states.
+    pub fn pages(&mut self) -> usize {
+        (0..self.count())
+            .map(|index| self.machine(index).pages())
+            .sum()
+    }
+
+    pub fn scrub(&mut self, process: usize, pages: Range<usize>) -> Result<(), Halt> {
+        let scrubbed = self.machine(process).scrub(pages);
+        scrubbed.map_err(|why| Halt::Corrupted(format!("{}: {why}", self[process].address)))
+    }
+
+    pub fn statistics(&mut self, process: usize) -> Statistics {
+        self.all[process].hosted.machine().statistics()
+    }
+
+    pub fn next_timer(&self) -> Option<u64> {
+        let timers = self.iter().map(|process| process.hosted.next_timer());
+        timers.flatten().min()
+    }
+
+    /// Removes a timer that is due, and returns the input that fires it.
+    pub fn take_due_timer(&mut self, process: usize, now: u64) -> Option<Vec<u8>> {
+        self.all[process].hosted.due(now)
+    }
+
+    /// Checks all timers, and returns how many there are.
+    pub fn audit_timers(&self) -> Result<usize, Damaged> {
+        let audit = |process: &Process| process.hosted.timers().audit();
+        self.iter().map(audit).sum()
+    }
+
+    /// Takes a snapshot of each process that keeps its state, and calls `progress` after each.
+    pub fn snapshots(&mut self, progress: impl Fn()) -> Result<Snapshots, Halt> {
+        let mut snapshots = Vec::new();
+        for process in &mut self.all {
+            if process.durability()? != Durability::None {
+                let address = process.address.clone();
+                let snapshot = process.hosted.machine().snapshot();
+                let snapshot =
+                    snapshot.map_err(|why| Halt::Corrupted(format!("{address}: {why}")))?;
+                snapshots.push((address, snapshot));
+                progress();
+            }
+        }
+        Ok(snapshots)
+    }
+}
+
+fn out_of_memory(address: &str) -> Halt {
+    let text = format!("out of memory in `{address}`");
+    Failed::Disk(io::Error::new(io::ErrorKind::OutOfMemory, text)).into()
+}
+
+/// Whether only one copy of the state has got room to grow. The next input would trap.
+fn is_lopsided(machine: &mut Machine) -> bool {
+    let copies = match machine {
+        Machine::Plain(process) => process.copies(),
+        Machine::Lockstep(process) => process.copies(),
+        Machine::Sequential(process) => process.copies(),
+    };
+    copies.iter().any(|copy| copy.len() != copies[0].len())
+}
+
+/// Whether the lanes differ because only one of them got the memory that both asked for.
+fn is_out_of_memory(system: &dyn System, trap: &str, refusals_before: u64) -> bool {
+    /// Extensions map such amounts for themselves.
+    const EXTENSION_BYTES: usize = 128 << 20;
+    system.memory_refusals() != refusals_before
+        || trap == Trap::Error.to_string() && !system.has_memory(EXTENSION_BYTES)
+}

@@ -1,0 +1,8 @@
+//! Brings processes back from files: at the start of a node, after damage, and from a backup.
+
+mod heal;
+mod offline;
+mod open;
+
+pub use offline::{Lineage, Offline, saved_node};
+pub(crate) use open::Opener;

@@ -1,0 +1,51 @@
+//! The files of a running node as they are after one batch, for a backup.
+//!
+//! A node never changes a byte that it has synced, and never reuses or truncates a file that is open. So it is enough to
+//! open the files between two batches; they can then be read at any pace while the node goes on.
+
+use super::files::Files;
+use super::notes::IDENTITY;
+use pasc_host::compact::snapshot_name;
+use pasc_host::log::{MARK, mark, name};
+use pasc_host::store::Store;
+use std::io::{self, Cursor, ErrorKind, Read};
+
+/// Gets a cut in the job that writes the log, so it must not block.
+pub type CutReceiver = Box<dyn FnOnce(io::Result<Cut>) + Send>;
+
+/// The name, length and content of each file.
+pub struct Cut(pub Vec<(String, u64, Box<dyn Read + Send>)>);
+
+impl Cut {
+    /// A compaction may be running. It replaces the snapshots before it drops the oldest files of the log, so this opens
+    /// the log first, from its end.
+    pub fn open(files: &Files, store: &Store<Files>) -> io::Result<Cut> {
+        let mark = mark(store.last());
+        let mut cut = Cut(Vec::new());
+        cut.0.push((
+            MARK.to_owned(),
+            mark.len() as u64,
+            Box::new(Cursor::new(mark)),
+        ));
+        cut.add(files, name(store.file()), store.length())?;
+        for file in (1..store.file()).rev() {
+            match cut.add(files, name(file), u64::MAX) {
+                Err(error) if error.kind() == ErrorKind::NotFound => break,
+                added => added?,
+            }
+        }
+        for address in store.processes().iter().filter(|it| !it.is_empty()) {
+            cut.add(files, snapshot_name(address), u64::MAX)?;
+        }
+        cut.add(files, IDENTITY.to_owned(), u64::MAX)?;
+        Ok(cut)
+    }
+
+    fn add(&mut self, files: &Files, name: String, most_bytes: u64) -> io::Result<()> {
+        let named = |error: io::Error| io::Error::new(error.kind(), format!("`{name}`: {error}"));
+        let file = files.readable(&name).map_err(named)?;
+        let length = file.metadata()?.length.min(most_bytes);
+        self.0.push((name, length, Box::new(file)));
+        Ok(())
+    }
+}

@@ -1,0 +1,217 @@
+//! The small files of a data directory: one line of JSON, then a line with its CRC-32 in hexadecimal.
+
+use super::files::Files;
+use crate::logbook::Logbook;
+use crate::system::Level;
+use crate::system::{Bell, Next, System, Task};
+use pasc_host::disk::Disk;
+use pasc_host::guard::Damaged;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::hint::black_box;
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::time::Duration;
+
+pub(crate) const IDENTITY: &str = "identity";
+pub(crate) const CLOCK: &str = "clock";
+const VERSION: u32 = 1;
+
+#[derive(Serialize, Deserialize)]
+struct Note<T> {
+    version: u32,
+    #[serde(flatten)]
+    content: T,
+}
+
+/// Reads a note, or returns `None` if there is no such file.
+pub(crate) fn read<T: DeserializeOwned>(files: &impl Disk, name: &str) -> io::Result<Option<T>> {
+    let bytes = match files.read(name) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        bytes => bytes?,
+    };
+    let Some(json) = checked(&bytes) else {
+        return Err(io::Error::new(
+            ErrorKind::InvalidData,
+            "the file is damaged",
+        ));
+    };
+    match serde_json::from_str(json) {
+        Ok(Note {
+            version: VERSION,
+            content,
+        }) => Ok(Some(content)),
+        _ => Err(io::Error::other(
+            "it was written by a later version of pasc",
+        )),
+    }
+}
+
+/// The JSON of a note, if its CRC is right.
+fn checked(bytes: &[u8]) -> Option<&str> {
+    let text = str::from_utf8(bytes).ok()?;
+    let json = text.lines().next()?;
+    let is_intact = text.trim_end().lines().eq(with_crc(json).lines());
+    is_intact.then_some(json)
+}
+
+pub(crate) fn write(files: &Files, name: &str, content: &impl Serialize) -> io::Result<()> {
+    replace(files, name, encode(content)?.as_bytes())
+}
+
+fn replace(files: &Files, name: &str, bytes: &[u8]) -> io::Result<()> {
+    files.replace_checked(name, bytes, &|file| {
+        let mut found = Vec::new();
+        file.read_to_end(&mut found)?;
+        Ok(checked(&found).is_some())
+    })
+}
+
+/// Runs twice, because a bit may flip before the text has its CRC.
+fn encode(content: &impl Serialize) -> io::Result<String> {
+    let version = VERSION;
+    let once = || {
+        let content = black_box(content);
+        serde_json::to_string(&Note { version, content }).map(|json| with_crc(&json))
+    };
+    match (once()?, once()?) {
+        (first, second) if first == second => Ok(first),
+        _ => Err(Damaged("a note").into()),
+    }
+}
+
+fn with_crc(json: &str) -> String {
+    format!("{json}\n{:08x}\n", crc32fast::hash(json.as_bytes()))
+}
+
+/// Compares a file with its copy in memory. If it is the copy that is damaged, the file replaces it.
+fn needs_saving(files: &impl Disk, name: &str, copy: &mut Vec<u8>) -> bool {
+    match files.read(name) {
+        Ok(found) if checked(copy).is_none() => {
+            *copy = found;
+            false
+        }
+        Ok(found) => found != *copy,
+        Err(error) => error.kind() == ErrorKind::NotFound,
+    }
+}
+
+enum Chore {
+    Save(&'static str, io::Result<String>),
+    Check,
+}
+
+/// Saves notes in the background, so that the loop never waits for the disk. Dropping it waits for the last one.
+pub struct Notes {
+    queue: Sender<(Chore, Arc<()>)>,
+    /// Each chore holds a clone until it is done.
+    busy: Arc<()>,
+    bell: Bell,
+    system: Arc<dyn System>,
+}
+
+struct Keeper {
+    files: Files,
+    log: Logbook,
+    saved: BTreeMap<&'static str, Vec<u8>>,
+    chores: Receiver<(Chore, Arc<()>)>,
+}
+
+impl Notes {
+    pub(crate) fn start(files: Files, log: Logbook) -> io::Result<Notes> {
+        let ((queue, chores), system) = (channel(), files.system().clone());
+        let read = |name| Some((name, files.read(name).ok()?));
+        let saved = [IDENTITY, CLOCK].into_iter().filter_map(read).collect();
+        let mut keeper = Keeper {
+            files,
+            log,
+            saved,
+            chores,
+        };
+        Ok(Notes {
+            queue,
+            busy: Arc::default(),
+            bell: system.spawn(Task::Notes, Box::new(move || keeper.work()))?,
+            system,
+        })
+    }
+
+    pub(crate) fn save(&self, name: &'static str, content: &impl Serialize) {
+        self.queue(Chore::Save(name, encode(content)));
+    }
+
+    /// Writes the notes again whose files have changed, unless it is the copy in memory that has.
+    pub(crate) fn check(&self) {
+        self.queue(Chore::Check);
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        Arc::strong_count(&self.busy) == 1
+    }
+
+    fn queue(&self, chore: Chore) {
+        // The job lasts as long as its bell.
+        let _ = self.queue.send((chore, self.busy.clone()));
+        (self.bell)();
+    }
+}
+
+impl Drop for Notes {
+    fn drop(&mut self) {
+        while !self.is_idle() {
+            self.system.sleep(Duration::from_millis(1));
+        }
+    }
+}
+
+impl Keeper {
+    fn work(&mut self) -> Next {
+        let save = |name: &str, bytes: io::Result<&[u8]>| {
+            if let Err(error) = bytes.and_then(|bytes| replace(&self.files, name, bytes)) {
+                self.log
+                    .write(Level::Warning, &format!("cannot save `{name}`: {error}"));
+            }
+        };
+        for (chore, _busy) in self.chores.try_iter() {
+            match chore {
+                Chore::Save(name, Ok(text)) => {
+                    save(name, Ok(text.as_bytes()));
+                    self.saved.insert(name, text.into_bytes());
+                }
+                Chore::Save(name, Err(error)) => save(name, Err(error)),
+                Chore::Check => {
+                    for (name, bytes) in &mut self.saved {
+                        if needs_saving(&self.files, name, bytes) {
+                            let text = format!("`{name}` was damaged or deleted; writing it again");
+                            self.log.write(Level::Error, &text);
+                            save(name, Ok(bytes));
+                        }
+                    }
+                }
+            }
+        }
+        Next::AtBell
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_host::memory::Memory;
+
+    #[test]
+    fn only_an_intact_copy_replaces_a_note() {
+        let good = with_crc("{}").into_bytes();
+        let disk = |bytes: &[u8]| Memory::of([(CLOCK.to_owned(), bytes.to_vec())].into());
+        // The line end after the CRC may change without harm.
+        for bit in 0..8 * (good.len() - 1) {
+            let mut bad = good.clone();
+            bad[bit / 8] ^= 1 << (bit % 8);
+            assert!(needs_saving(&disk(&bad), CLOCK, &mut good.clone()));
+            assert!(!needs_saving(&disk(&good), CLOCK, &mut bad), "bit {bit}");
+            assert_eq!(bad, good);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Work on a data directory while no node is running in it.
+
+use crate::system::offline;
+use pasc_core::storage::directory::{self, Lock};
+use pasc_core::storage::files::Files;
+use pasc_host::disk::Disk;
+use std::io;
+use std::path::{Path, PathBuf};
+
+pub(crate) fn files(directory: &Path) -> Files {
+    Files::new(&offline(), directory)
+}
+
+/// Creates a private directory and its missing parents, and syncs their names.
+pub fn create_directory(directory: &Path) -> io::Result<()> {
+    files(directory).create_directory()
+}
+
+/// Replaces a file of a directory, atomically and durably. Only its owner can read it.
+pub fn replace_file(directory: &Path, name: &str, content: &[u8]) -> io::Result<()> {
+    files(directory).replace(name, content)
+}
+
+/// The names of the node's files in a directory.
+pub fn own_files(directory: &Path) -> io::Result<Vec<String>> {
+    directory::own_files(&files(directory))
+}
+
+/// Whether a data directory holds anything that a node has saved.
+pub fn has_state(directory: &Path) -> io::Result<bool> {
+    directory::has_state(&files(directory))
+}
+
+/// Moves the saved state into a directory beside this one, or inside it if it is a mount point or a link. Returns its path, and
+/// fails if a node is running.
+pub fn set_state_aside(directory: &Path) -> io::Result<PathBuf> {
+    directory::set_state_aside(&files(directory))
+}
+
+/// Deletes the saved state in these data directories, and nothing else. If a node is running in any of them, nothing is
+/// deleted.
+pub fn delete_state(directories: &[PathBuf]) -> Result<(), (&Path, io::Error)> {
+    let existing = || {
+        directories
+            .iter()
+            .map(PathBuf::as_path)
+            .filter(|path| path.exists())
+    };
+    let locks = existing().map(|path| Lock::new(&files(path)).map_err(|error| (path, error)));
+    let _locks = locks.collect::<Result<Vec<_>, _>>()?;
+    existing().try_for_each(|path| directory::blank(&files(path)).map_err(|error| (path, error)))
+}

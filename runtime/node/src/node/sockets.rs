@@ -1,0 +1,211 @@
+//! Carries the core's messages to clients, peers and the front, and supervises its handlers.
+
+use super::Pulse;
+use super::capacity::Capacity;
+use super::front::Front;
+use crate::clients::Clients;
+use crate::memory::Policy;
+use crate::net::{Network, Route, Routes, header};
+use crate::peers::{Link, Peers};
+use crate::recorder::Recorder;
+use crate::status::Monitor;
+use crate::{copy, setup, watchdog};
+use pasc_core::copy::{Connect, Inquiry};
+use pasc_core::error::{Failed, Halt};
+use pasc_core::logbook::Logbook;
+use pasc_core::membership::Membership;
+use pasc_core::node::{Audit, BackupRequest, Driver, Occurrence, Output};
+use pasc_core::processes::{Input, Processes};
+use pasc_core::settings::Peer;
+use pasc_host::copy::CopyFailure;
+use pasc_host::guard::{Damaged, checksum};
+use pasc_host::machine::End;
+use pasc_host::process::Hosted;
+use pasc_vm::process::Batch;
+use pasc_vm::trap::Trap;
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
+
+pub(super) struct Sockets {
+    pub(super) network: Network,
+    pub(super) peers: Peers,
+    pub(super) clients: Clients,
+    pub(super) front: Option<Front>,
+    pub(super) monitor: Monitor,
+    pub(super) capacity: Capacity,
+    pub(super) recorder: Option<Recorder>,
+    pub(super) audit: Audit,
+    pub(super) pulse: Pulse,
+    pub(super) log: Logbook,
+}
+
+impl Sockets {
+    pub(super) fn check_settings(&self) -> Result<(), Damaged> {
+        self.audit.check_settings(self.settings_checksum())
+    }
+
+    pub(super) fn accept_settings(&mut self) {
+        self.audit.accept_settings(self.settings_checksum());
+    }
+
+    fn settings_checksum(&self) -> u64 {
+        checksum(&(&self.peers, self.capacity))
+    }
+}
+
+impl Driver for Sockets {
+    fn execute(
+        &mut self,
+        process: usize,
+        hosted: &mut Hosted,
+        input: &[u8],
+        now: u64,
+        results: &mut Batch,
+    ) -> Result<End, Halt> {
+        // A client that repeats a request has another address by then.
+        let length = input.len() - header::sender(input).map_or(0, <[u8]>::len);
+        watchdog::enter_handler(
+            process,
+            header::fingerprint(input),
+            length,
+            hosted.machine(),
+        );
+        let end = Policy::Spare.apply(|| hosted.handle(input, now, results));
+        match &end {
+            // Copies that differed before the input came say nothing about it.
+            End::Stopped(why) if *why != Trap::State.to_string() => {
+                watchdog::suspect_input(input, why);
+            }
+            _ => watchdog::leave_handler(),
+        }
+        if let Some(recorder) = &mut self.recorder {
+            let added = recorder.add(process, hosted.last_input(), input);
+            added.map_err(Failed::Disk)?;
+        }
+        Ok(end)
+    }
+
+    fn routes(&mut self) -> &mut Routes {
+        &mut self.network.routes
+    }
+
+    fn expect(&mut self, output: &Output) -> bool {
+        let &Output {
+            number,
+            frame,
+            is_held,
+            ..
+        } = output;
+        match output.route {
+            Some(Route::Client(client)) if self.clients.is_open(client) => {
+                self.clients.expect_output(
+                    client,
+                    number,
+                    frame,
+                    is_held,
+                    &mut self.network.poller,
+                );
+                true
+            }
+            _ => false,
+        }
+    }
+
+    fn is_connected(&self, client: usize) -> bool {
+        self.clients.is_open(client)
+    }
+
+    fn send(&mut self, route: Route, frame: &[u8], was_held: bool) {
+        let poller = &mut self.network.poller;
+        match route {
+            Route::Client(client) => {
+                if was_held {
+                    self.clients.note_released(client, frame);
+                }
+                self.clients.send(client, frame, poller);
+            }
+            Route::Guest(guest) => self.peers.guests().send(guest, frame, poller),
+            Route::Link(link) => self.peers.send(link, frame),
+            Route::Front => self.front.iter_mut().for_each(|front| front.push(frame)),
+            Route::Process(_) | Route::Host => {}
+        }
+    }
+
+    fn clients_of(&self, process: usize) -> Vec<usize> {
+        self.clients.served_by(process)
+    }
+
+    fn hang_up(&mut self, client: usize, processes: &Processes) -> (Option<Input>, Vec<u8>) {
+        let marker = self.clients.end_marker(client, processes);
+        (self.clients.stop_reading(client, processes), marker)
+    }
+
+    fn set_link(
+        &mut self,
+        link: usize,
+        peer: Peer,
+        place: &str,
+        processes: &Processes,
+    ) -> Result<(), Damaged> {
+        self.check_settings()?;
+        if link < self.peers.count_links() {
+            self.peers.redirect(link, place, &mut self.network);
+        } else {
+            let peer = setup::Peer {
+                name: peer.name,
+                listen: SocketAddr::from(([0; 4], 0)),
+                processes: peer.processes,
+            };
+            let link = Link::new(peer, Some(place.to_owned()), processes, &self.log);
+            self.peers.add_link(link, &mut self.network);
+            self.capacity.reserve_link();
+        }
+        self.accept_settings();
+        Ok(())
+    }
+
+    fn connector(&mut self, link: usize) -> Result<Connect, CopyFailure> {
+        if self.recorder.is_some() {
+            return Err(CopyFailure::unsupported("a recording cannot hold a copy"));
+        }
+        let endpoint = self
+            .peers
+            .endpoint(link)
+            .ok_or("its node is not connected")?;
+        Ok(Box::new(move |ask| copy::ask(&endpoint, &ask)))
+    }
+
+    fn announce_identity(&mut self, membership: &Membership) -> Result<(), Damaged> {
+        self.peers
+            .announce_identity(membership, &mut self.network.poller)
+    }
+
+    fn take_inquiries(&mut self) -> Vec<Inquiry> {
+        let requests = self.monitor.copies().take_inquiries().into_iter();
+        let inquiries = requests.map(|request| {
+            let (ask, certificate) = (request.ask, request.certificate.as_ref());
+            let route = self.network.routes.get(ask.receiver.as_bytes());
+            Inquiry {
+                trust: self
+                    .peers
+                    .check_spokesman(certificate, &ask.identity.node, route),
+                ask,
+                // A thread that has given up needs no answer.
+                decide: Box::new(move |decision| _ = request.decision.send(decision)),
+            }
+        });
+        inquiries.collect()
+    }
+
+    fn take_backup_requests(&mut self) -> Vec<BackupRequest> {
+        self.monitor.backups().take_requests()
+    }
+
+    fn note(&mut self, _process: usize, occurrence: Occurrence) {
+        self.monitor.count(occurrence);
+    }
+
+    fn beat(&self) {
+        self.pulse.fetch_add(2, Ordering::Relaxed);
+    }
+}

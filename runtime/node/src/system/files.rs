@@ -1,0 +1,236 @@
+//! Files on a real disk.
+
+use super::Os;
+use pasc_core::error::lacks_descriptors;
+use pasc_core::system::{self, Access, FileSystem, Metadata};
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::path::Path;
+
+struct RealFile(File);
+
+fn describe(file: fs::Metadata) -> Metadata {
+    Metadata {
+        is_file: file.is_file(),
+        is_directory: file.is_dir(),
+        length: file.len(),
+        links: file.nlink(),
+        id: (file.dev(), file.ino()),
+    }
+}
+
+impl FileSystem for Os {
+    fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn system::File>> {
+        let mut options = File::options();
+        options
+            .read(access == Access::Read)
+            .write(access != Access::Read);
+        options.create_new(access == Access::Create).mode(0o600);
+        Ok(Box::new(RealFile(options.open(path)?)))
+    }
+
+    fn metadata(&self, path: &Path) -> io::Result<Metadata> {
+        fs::metadata(path).map(describe)
+    }
+
+    fn list(&self, directory: &Path) -> io::Result<Vec<String>> {
+        let mut names = Vec::new();
+        for entry in fs::read_dir(directory)? {
+            names.extend(entry?.file_name().into_string());
+        }
+        Ok(names)
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        fs::rename(from, to)
+    }
+
+    fn link(&self, from: &Path, to: &Path) -> io::Result<()> {
+        fs::hard_link(from, to)
+    }
+
+    fn remove(&self, path: &Path) -> io::Result<()> {
+        fs::remove_file(path)
+    }
+
+    fn truncate(&self, path: &Path, length: u64) -> io::Result<()> {
+        Ok(nix::unistd::truncate(path, length as _)?)
+    }
+
+    fn create_directory(&self, path: &Path) -> io::Result<()> {
+        // Being recursive, it succeeds if another node has just created the same directory.
+        DirBuilder::new().mode(0o700).recursive(true).create(path)
+    }
+
+    fn remove_directory(&self, path: &Path) -> io::Result<()> {
+        fs::remove_dir_all(path)
+    }
+
+    #[allow(
+        clippy::useless_conversion,
+        reason = "the types differ between systems"
+    )]
+    fn free_bytes(&self, directory: &Path) -> Option<u64> {
+        let disk = nix::sys::statvfs::statvfs(directory).ok()?;
+        let free = u64::from(disk.blocks_available()).saturating_mul(disk.fragment_size());
+        (disk.blocks() > 0).then_some(free)
+    }
+
+    fn is_symlink(&self, path: &Path) -> bool {
+        path.is_symlink()
+    }
+
+    fn make_private(&self, path: &Path) {
+        let mode = if path.is_dir() { 0o700 } else { 0o600 };
+        // A mounted volume may belong to somebody else.
+        let _ = fs::set_permissions(path, fs::Permissions::from_mode(mode));
+    }
+
+    #[cfg(target_os = "linux")]
+    fn drop_from_cache(&self, path: &Path) {
+        use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+        if let Ok(file) = File::open(path) {
+            let _ = posix_fadvise(file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
+        }
+    }
+
+    fn has_spare_descriptors(&self) -> bool {
+        let opened = [(); 4].map(|()| File::open("/dev/null"));
+        !opened
+            .iter()
+            .any(|file| file.as_ref().is_err_and(lacks_descriptors))
+    }
+}
+
+impl system::File for RealFile {
+    fn read_exact_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
+        self.0.read_exact_at(into, offset)
+    }
+
+    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.0.write_all_at(bytes, offset)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.0.sync_data()
+    }
+
+    fn sync_all(&self) -> io::Result<()> {
+        self.0.sync_all()
+    }
+
+    fn metadata(&self) -> io::Result<Metadata> {
+        self.0.metadata().map(describe)
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        self.0.set_len(length)
+    }
+
+    #[cfg(target_os = "linux")]
+    fn allocate(&self, length: u64) -> io::Result<()> {
+        Ok(nix::fcntl::posix_fallocate(&self.0, 0, length as _)?)
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn allocate(&self, length: u64) -> io::Result<()> {
+        self.0.write_all_at(&vec![0; length as usize], 0)
+    }
+
+    fn try_lock(&self) -> io::Result<bool> {
+        match self.0.try_lock() {
+            Ok(()) => Ok(true),
+            Err(TryLockError::WouldBlock) => Ok(false),
+            Err(TryLockError::Error(error)) => Err(error),
+        }
+    }
+
+    fn is_only_handle(&self) -> bool {
+        is_only_handle(&self.0)
+    }
+}
+
+impl Read for RealFile {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.0.read(into)
+    }
+
+    /// A file knows its length, and so takes no more memory than it needs.
+    fn read_to_end(&mut self, into: &mut Vec<u8>) -> io::Result<usize> {
+        self.0.read_to_end(into)
+    }
+}
+
+impl Write for RealFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+impl Seek for RealFile {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        self.0.seek(to)
+    }
+}
+
+/// Whether nobody else has the file open. Only then does Linux grant a write lease.
+#[cfg(target_os = "linux")]
+#[allow(unsafe_code, reason = "no safe interface exists")]
+fn is_only_handle(file: &File) -> bool {
+    use nix::libc::{F_SETLEASE, F_UNLCK, F_WRLCK, SIGURG, fcntl};
+    use std::os::fd::AsRawFd;
+    // Opening a leased file signals the holder. The default signal would end the node, but SIGURG is ignored.
+    const F_SETSIG: i32 = 10;
+    let steps = [
+        (F_SETSIG, SIGURG),
+        (F_SETLEASE, F_WRLCK),
+        (F_SETLEASE, F_UNLCK),
+    ];
+    // SAFETY: the descriptor is open, and these commands take an integer and touch no memory.
+    steps
+        .iter()
+        .all(|&(command, argument)| unsafe { fcntl(file.as_raw_fd(), command, argument) } == 0)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn is_only_handle(_: &File) -> bool {
+    false
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
+mod tests {
+    use pasc_core::storage::files::Files;
+    use pasc_core::storage::witness::Witness;
+    use pasc_host::batch::{Batch, Entry};
+    use pasc_host::log::Log;
+    use pasc_host::store::Store;
+
+    #[test]
+    fn only_a_batch_that_was_written_gets_its_checksum() {
+        let directory = std::env::temp_dir().join(format!("pasc-witness-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        let files = Files::new(&crate::system::offline(), &directory);
+        let processes = vec!["p".to_owned()];
+        let mut store = Store::begin(files.clone(), &Log::new(7), processes, Vec::new()).unwrap();
+        let mut witness = Witness::open(&files, &store).unwrap();
+        for entries in [1, 1, 0, 3] {
+            let mut batch = Batch::default();
+            (0..entries).for_each(|_| batch.push(0, Entry::Opened(store.last())));
+            let (length, checksum) = (batch.length(), batch.checksum());
+            if entries == 3 {
+                store.rotate(Vec::new()).unwrap();
+            }
+            witness.follow(&files, &store).unwrap();
+            assert_ne!(witness.last_checksum(&store, length).unwrap(), checksum);
+            store.commit(&mut batch).unwrap();
+            assert_eq!(witness.last_checksum(&store, length).unwrap(), checksum);
+        }
+        std::fs::remove_dir_all(directory).unwrap();
+    }
+}

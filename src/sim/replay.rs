@@ -1,0 +1,173 @@
+//! Shrinks a failing run to a replay file, and repeats the run in such a file.
+
+use super::SimArgs;
+use super::one::{draw, run, show, wrong};
+use super::report::{self, Verdict};
+use super::service::ServiceArgs;
+use crate::load::sources::check_ending;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::whole_file;
+use pasc_console::progress::Shared;
+use pasc_console::report::{count, quoted, say};
+use pasc_sim::campaign::on_a_deep_stack;
+use pasc_sim::replay::{NOTHING, Replay};
+use pasc_sim::story::Story;
+use pasc_sim::{Cluster, Schedule, Settings, Shrink, Violation, shrink};
+use pasc_traces::bounded::read_text;
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+
+/// The tables of a replay file that [`Replay`] cannot hold.
+#[derive(Serialize, Deserialize)]
+struct Appendix {
+    #[serde(default, skip_serializing_if = "ServiceArgs::is_empty")]
+    service: ServiceArgs,
+    /// Without one, the seed decides.
+    story: Option<Story>,
+}
+
+/// The error is a sentence.
+fn parse(text: &str) -> Result<(Replay, Appendix), String> {
+    let appendix = toml::from_str(text).map_err(|error| error.to_string())?;
+    let mut table: toml::Table = toml::from_str(text).map_err(|error| error.to_string())?;
+    let replay = match [table.remove("service"), table.remove("story")] {
+        [None, None] => Replay::parse(text),
+        _ => Replay::parse(&table.to_string()),
+    };
+    Ok((replay?, appendix))
+}
+
+/// What is left of a run, with a line for each step of its story.
+fn summary(cluster: &Cluster, schedule: &Schedule, story: &Story) -> String {
+    let (planned, steps) = (shrink::summary(schedule), count(story.steps.len(), "step"));
+    let lines = story.tell(cluster);
+    match planned
+        .strip_prefix("0 operations")
+        .filter(|_| cluster.service.is_some())
+    {
+        Some(network) => format!("{steps}{network}:\n{}", lines.trim_end()),
+        None if story.steps.is_empty() => planned,
+        None => format!("{planned}, and {steps}:\n{}", lines.trim_end()),
+    }
+}
+
+/// The size of the largest file that `--replay` reads.
+const MAX_REPLAY_BYTES: usize = 2 << 20;
+
+/// Makes a run that fails smaller, and writes it to a folder. What to do with it then.
+pub(super) fn shrink(
+    cluster: &Cluster,
+    (args, path, folder): (&SimArgs, &Path, &Path),
+    schedule: Schedule,
+    settings: Settings,
+) -> Result<Option<String>, Failed> {
+    let seed = schedule.seed;
+    let shown = Shared::new();
+    let progress =
+        |_| shown.show(|seconds| format!("looking for a smaller run that fails, {seconds:.0} s"));
+    let search = || {
+        let found = Shrink::new(cluster, schedule, settings, args.shrink_runs, &progress)?;
+        Ok::<_, String>(found.map(Shrink::search_story))
+    };
+    let small = on_a_deep_stack(search)
+        .and_then(|small| small)
+        .map_err(Failed::usage)?;
+    drop(shown);
+    let Some((small, story)) = small else {
+        return Ok(None);
+    };
+    std::fs::create_dir_all(folder).map_err(|error| Failed::write(folder.display(), &error))?;
+    let summary = summary(cluster, &small, &story);
+    let (outcome, log) = run(cluster, (&small, &story), settings)?;
+    let replay = Replay {
+        cluster: from_folder(folder, path)?,
+        set: args.optimise.settings(&args.set),
+        expect: NOTHING.to_owned(),
+        until: args.until,
+        schedule: small,
+    };
+    let about = format!("Seed {seed}, made smaller: {summary}\n{}", wrong(&outcome));
+    let mut appendix = Appendix {
+        service: args.service.clone(),
+        story: Some(story),
+    };
+    for path in appendix.service.paths() {
+        *path = from_folder(folder, path)?.into();
+    }
+    let text = replay.text(&about).map_err(Failed::usage)?
+        + "\n"
+        + &toml::to_string(&appendix).map_err(|error| Failed::usage(error.to_string()))?;
+    let named = |end: &str| folder.join(format!("seed-{seed}.{end}"));
+    whole_file(&named("toml"), text.as_bytes())?;
+    draw(cluster, &outcome, &log, &named("txt"))?;
+    draw(cluster, &outcome, &log, &named("html"))?;
+    Ok(Some(format!(
+        "; it still fails with {summary}\n  to see what happened:  {}\n  to repeat it:          pasc sim{} --replay {}",
+        named("txt").display(),
+        super::compare_option(args),
+        quoted(&named("toml").display().to_string())
+    )))
+}
+
+/// The path of a file as it is written in a folder.
+fn from_folder(folder: &Path, path: &Path) -> Result<String, Failed> {
+    let whole = |path: &Path| {
+        std::path::absolute(path).map_err(|error| Failed::read(path.display(), &error))
+    };
+    let (folder, path) = (whole(folder)?, whole(path)?);
+    let shared = folder
+        .components()
+        .zip(path.components())
+        .take_while(|(one, other)| one == other)
+        .count();
+    let up = folder
+        .components()
+        .skip(shared)
+        .map(|_| std::path::Component::ParentDir);
+    let way: PathBuf = up.chain(path.components().skip(shared)).collect();
+    Ok(way.to_string_lossy().into_owned())
+}
+
+/// Repeats the run in a file, and compares its end with what the file expects.
+pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
+    let text = read_text(path, MAX_REPLAY_BYTES, "a replay file");
+    let text = text.map_err(|error| Failed::read(path.display(), &error))?;
+    let (replay, Appendix { mut service, story }) =
+        parse(&text).map_err(|error| Failed::in_file(path, error))?;
+    let folder = path.parent().unwrap_or(Path::new(""));
+    let cluster = folder.join(&replay.cluster);
+    check_ending(&cluster, &["toml", "pasc"])?;
+    service.paths().for_each(|path| *path = folder.join(&path));
+    let cluster = super::load(args, &cluster, &replay.set, &service)?;
+    let fits = replay.schedule.clocks.len() == cluster.nodes.len()
+        && replay.schedule.operations.len() == cluster.clients();
+    if !fits {
+        let why = "the cluster had another number of nodes or clients when this run was written";
+        return Err(Failed::in_file(path, why.to_owned()));
+    }
+    let settings = Settings {
+        until: replay.until.map(|until| until.0),
+        ..Settings::default()
+    };
+    let story = story.unwrap_or_else(|| Story::draw(&cluster, replay.schedule.seed));
+    let outcome = show(&cluster, args, (&replay.schedule, &story), settings)?;
+    if !outcome.violations.is_empty() {
+        say(wrong(&outcome).trim_end());
+    }
+    let first = outcome.violations.first();
+    let found = first.map_or(NOTHING, Violation::name);
+    let name = path.display();
+    let (verdict, text, code) = match &outcome.undecided {
+        _ if found == replay.expect => {
+            let text = report::expected(&replay.expect, first);
+            (Verdict::Pass, text, Code::Done)
+        }
+        Some(why) if found == NOTHING => (Verdict::Undecided, why.clone(), Code::Undecided),
+        _ => {
+            let text = format!("expected {}, found {found}", replay.expect);
+            (Verdict::Fail, text, Code::Found)
+        }
+    };
+    say(verdict.line(&format!("{name}: {text}")));
+    Ok(code)
+}

@@ -1,0 +1,293 @@
+//! `pasc sim PROGRAM`: builds a replicated service for the simulator, with the settings that `pasc serve` would give it.
+
+use crate::cli::assignment;
+use crate::load::{Build, cluster, service};
+use crate::node::serve::cluster_file;
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+use pasc_console::exit::Failed;
+use pasc_console::report::{count, quoted, say};
+use pasc_host::members::Members;
+use pasc_host::replica;
+use pasc_lang::SourceFile;
+use pasc_sim::Cluster;
+use pasc_sim::service::{MOST_MEMBERS, Service, Topic, Version};
+use pasc_traces::{Reader, Whose};
+use pasc_vm::Program;
+use pasc_vm::frame::Frame;
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+
+/// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
+const UNSOUND: [Topic; 0] = [];
+
+/// What the operator deploys besides the user's versions: a name, and what is added to the program.
+const VARIANTS: [(&str, &str); 2] = [
+    (
+        "a version with one more variable",
+        "state { added_by_simulator: int = 0 }",
+    ),
+    (
+        "a version whose upgrade fails",
+        "state { failed_in_simulator: int = 0 }\non upgrade { assert failed_in_simulator != 0 }",
+    ),
+];
+
+/// A replay file keeps these in its table `[service]`.
+#[derive(Args, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[command(next_help_heading = "With a program")]
+#[group(conflicts_with = "replay")]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ServiceArgs {
+    /// The calls that clients make, again and again
+    #[arg(long, value_name = "FILE")]
+    trace: Option<PathBuf>,
+    /// Another version of the program for the operator to deploy; can be repeated
+    #[arg(long, value_name = "PROGRAM")]
+    upgrade: Vec<PathBuf>,
+    /// What may go wrong [default: everything that pasc itself survives]
+    #[arg(long, value_name = "KIND,…", value_delimiter = ',')]
+    #[arg(value_parser = PossibleValuesParser::new(["all", "none"].into_iter().chain(Topic::ALL.map(|it| it.0))))]
+    #[serde(skip)]
+    faults: Vec<String>,
+    /// How many members the service starts with [default: 1 to 4, by seed]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=MOST_MEMBERS as i64))]
+    #[serde(skip)]
+    nodes: Option<u8>,
+    /// Set a parameter of the program
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    param: Vec<(String, String)>,
+    /// Set a limit of the program
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    limit: Vec<(String, String)>,
+}
+
+pub(super) fn is_program(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|ending| ending == "pasc" || ending == "pascb")
+}
+
+impl ServiceArgs {
+    pub(super) fn is_empty(&self) -> bool {
+        *self == ServiceArgs::default()
+    }
+
+    pub(super) fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
+        self.trace.iter_mut().chain(&mut self.upgrade)
+    }
+
+    /// The options that `pasc serve` has too.
+    fn shared_options(&self) -> impl Iterator<Item = String> {
+        let all = [("--param", &self.param), ("--limit", &self.limit)].into_iter();
+        all.flat_map(|(option, all)| {
+            all.iter()
+                .flat_map(move |(name, value)| [option.to_owned(), format!("{name}={value}")])
+        })
+    }
+
+    /// These options for a command line, each after a space.
+    pub(super) fn words(&self) -> String {
+        let paths = self
+            .trace
+            .iter()
+            .map(|it| ("--trace", it))
+            .chain(self.upgrade.iter().map(|it| ("--upgrade", it)));
+        let mut words = Vec::from_iter(
+            paths.flat_map(|(option, path)| [option.to_owned(), path.display().to_string()]),
+        );
+        if !self.faults.is_empty() {
+            words.extend(["--faults".to_owned(), self.faults.join(",")]);
+        }
+        if let Some(count) = self.nodes {
+            words.extend(["--nodes".to_owned(), count.to_string()]);
+        }
+        words
+            .into_iter()
+            .chain(self.shared_options())
+            .map(|word| format!(" {}", quoted(&word)))
+            .collect()
+    }
+
+    fn topics(&self) -> Vec<Topic> {
+        let is_wanted = |(name, topic): &(&str, Topic)| match self.faults.is_empty() {
+            true => !UNSOUND.contains(topic),
+            false => self.faults.iter().any(|it| it == name || it == "all"),
+        };
+        Topic::ALL
+            .into_iter()
+            .filter(is_wanted)
+            .map(|(_, topic)| topic)
+            .collect()
+    }
+
+    /// Says what the default leaves out.
+    pub(super) fn note_omissions(&self) {
+        let names = Vec::from_iter(
+            Topic::ALL
+                .iter()
+                .filter(|it| UNSOUND.contains(&it.1))
+                .map(|it| it.0),
+        );
+        if self.trace.is_some() && self.faults.is_empty() {
+            say(format!(
+                "note: pasc itself does not yet survive every case of {}; `--faults all` tries these too",
+                names.join(", ")
+            ));
+        }
+    }
+
+    pub(super) fn load(
+        &self,
+        path: &Path,
+        settings: &[String],
+        build: Build,
+    ) -> Result<Cluster, Failed> {
+        let versions = self.versions(path, build)?;
+        let (mut lists, mut longest) = (Vec::new(), toml::Table::new());
+        for count in 1..=MOST_MEMBERS {
+            let hosts = Vec::from_iter((1..=count).map(|number| format!("host{number}"))).join(",");
+            let options = ["--id=1".to_owned(), format!("--members={hosts}")]
+                .into_iter()
+                .chain(self.shared_options());
+            let (name, file) = cluster_file(path, &versions[0].ordinary, &Vec::from_iter(options))?;
+            let short_log = [
+                &[format!("process.{name}-paxos.params.recent_bytes=0")],
+                settings,
+            ]
+            .concat();
+            let parse =
+                |settings| cluster::parse_unsaved(path, file.clone(), settings).map(|it| it.0);
+            lists.push([parse(settings)?, parse(&short_log)?]);
+            longest = file;
+        }
+        let (config, additions, programs) = cluster::load_unsaved(path, longest, settings)?;
+        let mut cluster = Cluster::with_additions(config, additions, programs)
+            .map_err(|error| Failed::in_file(path, error))?;
+        for version in &versions {
+            let programs = cluster.kinds.iter().map(|kind| {
+                if replica::is_replicated(&kind.program) {
+                    &version.replicated
+                } else {
+                    &kind.program
+                }
+            });
+            Members::new(&cluster.config.process, &Vec::from_iter(programs))
+                .map_err(|error| Failed::usage(format!("{}: {error}", version.name)))?;
+        }
+        cluster.service = Some(Service {
+            versions,
+            upgrades: self.upgrade.len(),
+            lists,
+            topics: self.topics(),
+            members: self.nodes.map(usize::from),
+        });
+        Ok(cluster)
+    }
+
+    fn versions(&self, path: &Path, build: Build) -> Result<Vec<Version>, Failed> {
+        let source = service::source(path)?;
+        let trace = self.trace.as_ref().ok_or_else(|| {
+            Failed::usage("a program needs `--trace FILE`, with the calls that its clients make")
+        })?;
+        let address = crate::load::own_address(None, path)?;
+        let (ordinary, replicated) = service::build_both(path, &source, build, false)?;
+        let (calls, others) = read_calls(trace, &ordinary, &address)?;
+        if others > 0 {
+            say(format!(
+                "note: {}: left out {} that no client can send",
+                trace.display(),
+                count(others, "input")
+            ));
+        }
+        let mut versions = vec![Version {
+            name: path.display().to_string(),
+            ordinary,
+            replicated,
+            calls: calls.clone(),
+        }];
+        for path in &self.upgrade {
+            let (ordinary, replicated) =
+                service::build_both(path, &service::source(path)?, build, true)?;
+            // If the trace does not fit this version, its clients go on with the messages of the first.
+            let calls =
+                read_calls(trace, &ordinary, &address).map_or_else(|_| calls.clone(), |it| it.0);
+            versions.push(Version {
+                name: path.display().to_string(),
+                ordinary,
+                replicated,
+                calls,
+            });
+        }
+        // A program's own `on upgrade` would run again for a variant.
+        for (name, addition) in VARIANTS.iter().filter(|_| compiles(&source, VARIANTS[1].1)) {
+            let (ordinary, replicated) =
+                service::build_both(path, &extended(&source, addition), build, false)?;
+            versions.push(Version {
+                name: (*name).to_owned(),
+                ordinary,
+                replicated,
+                calls: calls.clone(),
+            });
+        }
+        Ok(versions)
+    }
+}
+
+/// Refuses the settings that describe other runs than those of a service.
+pub(super) fn check_settings(settings: &[String]) -> Result<(), Failed> {
+    let is_foreign = |setting: &&String| {
+        let key = Vec::from_iter(
+            setting
+                .split('=')
+                .next()
+                .unwrap_or_default()
+                .split('.')
+                .map(str::trim),
+        );
+        !matches!(
+            key[..],
+            ["network" | "disk" | "clocks" | "nodes" | "optimise", ..]
+                | ["process", _, "params" | "limits" | "mode", ..]
+        )
+    };
+    match settings.iter().find(is_foreign) {
+        Some(setting) => Err(Failed::usage(format!(
+            "`--set {setting}` needs a cluster file; with a program, use `--faults` and `--nodes`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn extended(source: &SourceFile, addition: &str) -> SourceFile {
+    SourceFile::new(&source.name, format!("{}\n{addition}\n", source.text))
+        .with_modules(source.modules.clone())
+}
+
+fn compiles(source: &SourceFile, addition: &str) -> bool {
+    pasc_lang::compile_unoptimised(&extended(source, addition)).is_ok()
+}
+
+/// The calls in a trace, and the number of its other inputs, such as timers.
+fn read_calls(trace: &Path, program: &Program, own: &str) -> Result<(Vec<Vec<u8>>, usize), Failed> {
+    let mut reader = Reader::open(trace, Whose { program, own })?.kept_in_memory();
+    let (routes, mut calls, mut others) = (replica::routes(program), Vec::new(), 0);
+    let is_call = |frame: Frame| {
+        !frame.sender.starts_with('#')
+            && program
+                .find_fingerprint(frame.fingerprint)
+                .is_some_and(|it| routes.contains(&it))
+    };
+    while let Some(record) = reader.read()? {
+        match Frame::parse(&record.frame).is_ok_and(is_call) {
+            true => calls.push(record.frame),
+            false => others += 1,
+        }
+    }
+    match calls.is_empty() {
+        true => Err(Failed::in_file(
+            trace,
+            "it has no message that the program handles",
+        )),
+        false => Ok((calls, others)),
+    }
+}

@@ -1,0 +1,59 @@
+//! Which calls of a disk fail.
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// A kind of call.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Call {
+    Read,
+    Write,
+    Sync,
+    /// Creates, renames, links or removes.
+    Name,
+    /// Opens, lists or asks for metadata.
+    Lookup,
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Errors {
+    /// All kinds if `None`.
+    pub calls: Option<Call>,
+    /// What the names of the affected files begin with.
+    pub files: String,
+    /// This much of each file can still be read.
+    pub readable_percent: u8,
+    /// How many such calls succeed first.
+    pub after: u32,
+    pub once: bool,
+}
+
+impl fmt::Display for Errors {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let call = match self.calls {
+            None => "call of the disk",
+            Some(Call::Read) => "read",
+            Some(Call::Write) => "write",
+            Some(Call::Sync) => "sync",
+            Some(Call::Name) => "change of a name",
+            Some(Call::Lookup) => "lookup",
+        };
+        write!(
+            f,
+            "{} {call} fails",
+            if self.once { "one" } else { "every" }
+        )?;
+        if !self.files.is_empty() {
+            write!(f, " for `{}*`", self.files)?;
+        }
+        if self.readable_percent > 0 {
+            write!(f, " beyond the first {} %", self.readable_percent)?;
+        }
+        if self.after > 0 {
+            write!(f, ", after {} that succeed", self.after)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,272 @@
+//! The machine under a simulated node: its disk, clocks, memory and background jobs, and what is wrong with them.
+
+mod disk;
+mod errors;
+mod files;
+mod jobs;
+mod states;
+
+pub(crate) use disk::Disk;
+pub use errors::{Call, Errors};
+pub(crate) use jobs::Jobs;
+pub(crate) use states::States;
+
+use crate::random::Random;
+use jobs::Spawned;
+use pasc_core::system::{Bell, Level, System, Task, Work};
+use pasc_host::machine::Machine;
+use std::io::{self, ErrorKind};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// What a job needs to start.
+const JOB_BYTES: usize = 16 << 10;
+
+/// How a node dies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Ending {
+    Kill,
+    PowerCut,
+    OutOfMemory,
+    Panic,
+}
+
+/// What outlasts the runs of a node. Times are virtual, in microseconds.
+pub(crate) struct Computer {
+    pub(crate) disk: Disk,
+    pub(crate) errors: Option<Errors>,
+    /// The node dies after this many further changes of the disk.
+    pub(crate) interruption: Option<(u32, Ending)>,
+    /// The largest piece of memory that the node can get.
+    pub(crate) memory: Option<usize>,
+    /// The extra time that each sync takes.
+    pub(crate) slow_by: u64,
+    /// No sync finishes before this time.
+    pub(crate) hung_until: u64,
+    pub(crate) failed_calls: u64,
+    pub(crate) compactions: u64,
+    /// The node's log, until the world takes it.
+    pub(crate) lines: Vec<(Level, String)>,
+    /// How the latest run has died.
+    pub(crate) ending: Ending,
+    sync_time: [u64; 2],
+    time: u64,
+    boot: u32,
+    random: Random,
+    spawned: Vec<Spawned>,
+    busy_jobs: usize,
+}
+
+/// What all computers of a run share.
+pub(crate) struct Site {
+    /// The address of each process and client. A connection has the number of its client.
+    pub(crate) addresses: Vec<String>,
+    /// Present if loaded states are checked.
+    pub(crate) states: Option<Mutex<States>>,
+}
+
+/// The computer as one run of its node sees it.
+#[derive(Clone)]
+pub(crate) struct Os(Arc<Run>);
+
+struct Run {
+    computer: Arc<Mutex<Computer>>,
+    site: Arc<Site>,
+    is_alive: AtomicBool,
+    is_woken: AtomicBool,
+    uptime: AtomicU64,
+    wall_time: AtomicU64,
+    refusals: AtomicU64,
+}
+
+/// Only one thread uses these, so a lock is never contended.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Computer {
+    pub(crate) fn new(sync_time: [u64; 2], random: Random) -> Computer {
+        Computer {
+            disk: Disk::default(),
+            errors: None,
+            interruption: None,
+            memory: None,
+            slow_by: 0,
+            hung_until: 0,
+            failed_calls: 0,
+            compactions: 0,
+            lines: Vec::new(),
+            ending: Ending::Kill,
+            sync_time,
+            time: 0,
+            boot: 0,
+            random,
+            spawned: Vec::new(),
+            busy_jobs: 0,
+        }
+    }
+
+    pub(crate) fn lose_power(&mut self) {
+        self.disk.lose_power(&mut self.random);
+        self.boot += 1;
+    }
+
+    /// An orderly reboot, which writes the cache first.
+    pub(crate) fn reboot(&mut self) {
+        self.disk = self.disk.image();
+        self.boot += 1;
+    }
+
+    /// Ends all faults that make calls fail.
+    pub(crate) fn mend(&mut self) {
+        (self.errors, self.interruption, self.memory) = (None, None, None);
+        self.disk.set_free_bytes(None);
+    }
+
+    fn sync_takes(&mut self) -> u64 {
+        let [least, most] = self.sync_time;
+        self.hung_until.saturating_sub(self.time) + self.slow_by + self.random.between(least, most)
+    }
+}
+
+impl Os {
+    pub(crate) fn new(computer: &Arc<Mutex<Computer>>, site: &Arc<Site>) -> Os {
+        Os(Arc::new(Run {
+            computer: computer.clone(),
+            site: site.clone(),
+            is_alive: true.into(),
+            is_woken: true.into(),
+            uptime: 0.into(),
+            wall_time: 0.into(),
+            refusals: 0.into(),
+        }))
+    }
+
+    pub(crate) fn system(&self) -> Arc<dyn System> {
+        Arc::new(self.clone())
+    }
+
+    pub(crate) fn computer(&self) -> MutexGuard<'_, Computer> {
+        lock(&self.0.computer)
+    }
+
+    /// The clocks stand still until the next call.
+    pub(crate) fn set_clocks(&self, time: u64, uptime: u64, wall_time: u64) {
+        self.computer().time = time;
+        self.0.uptime.store(uptime, Relaxed);
+        self.0.wall_time.store(wall_time, Relaxed);
+    }
+
+    pub(crate) fn is_alive(&self) -> bool {
+        self.0.is_alive.load(Relaxed)
+    }
+
+    /// Whether the loop has been woken since the last call.
+    pub(crate) fn take_wake(&self) -> bool {
+        self.0.is_woken.swap(false, Relaxed)
+    }
+
+    fn end(&self, computer: &mut Computer, ending: Ending) {
+        if self.0.is_alive.swap(false, Relaxed) {
+            computer.ending = ending;
+        }
+    }
+
+    /// Counts a refusal unless this much memory is left.
+    pub(crate) fn grants(&self, bytes: usize) -> bool {
+        let fits = self.has_memory(bytes);
+        self.0.refusals.fetch_add(u64::from(!fits), Relaxed);
+        fits
+    }
+
+    /// A job gets an error. A start dies, as under the real allocator.
+    fn allocate(&self, bytes: usize) -> io::Result<()> {
+        if self.grants(bytes) {
+            return Ok(());
+        }
+        if !jobs::is_in_job() {
+            self.end(&mut self.computer(), Ending::OutOfMemory);
+        }
+        Err(ErrorKind::OutOfMemory.into())
+    }
+}
+
+impl System for Os {
+    fn uptime(&self) -> u64 {
+        self.0.uptime.load(Relaxed)
+    }
+
+    fn wall_time(&self) -> u64 {
+        self.0.wall_time.load(Relaxed)
+    }
+
+    fn boot(&self) -> Option<String> {
+        Some(self.computer().boot.to_string())
+    }
+
+    fn random(&self) -> u64 {
+        self.computer().random.word()
+    }
+
+    fn spawn(&self, task: Task, work: Work) -> io::Result<Bell> {
+        if !self.is_alive() || !self.grants(JOB_BYTES) {
+            return Err(ErrorKind::OutOfMemory.into());
+        }
+        let (bell, mut computer) = (Arc::new(AtomicBool::new(false)), self.computer());
+        computer.compactions += u64::from(task == Task::Compaction);
+        computer.spawned.push(Spawned {
+            task,
+            work,
+            bell: bell.clone(),
+        });
+        Ok(Box::new(move || bell.store(true, Relaxed)))
+    }
+
+    fn sleep(&self, time: Duration) {
+        jobs::pause(time.as_micros() as u64);
+    }
+
+    fn wake(&self) {
+        self.0.is_woken.store(true, Relaxed);
+    }
+
+    fn has_memory(&self, bytes: usize) -> bool {
+        self.computer().memory.is_none_or(|most| bytes <= most)
+    }
+
+    fn memory_refusals(&self) -> u64 {
+        self.0.refusals.load(Relaxed)
+    }
+
+    fn catch_panic(&self, work: &mut dyn FnMut()) {
+        pasc_inject::catch_quietly(work);
+    }
+
+    fn report(&self, level: Level, text: &str) {
+        if self.is_alive() {
+            self.computer().lines.push((level, text.to_owned()));
+        }
+    }
+
+    fn connection_address(&self, _node: &str, number: u64) -> String {
+        self.0
+            .site
+            .addresses
+            .get(number as usize)
+            .cloned()
+            .unwrap_or_default()
+    }
+
+    fn note_loaded(&self, address: &str, machine: &mut Machine) {
+        if let Some(states) = &self.0.site.states {
+            lock(states).check(address, machine);
+        }
+    }
+
+    fn note_made(&self, machine: &mut Machine) {
+        if let Some(states) = &self.0.site.states {
+            lock(states).add(machine);
+        }
+    }
+}

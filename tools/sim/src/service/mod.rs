@@ -1,0 +1,38 @@
+//! A program as a replicated service: its versions, the settings of its members, and the checks of its answers.
+
+pub(crate) mod history;
+pub(crate) mod ledger;
+pub(crate) mod model;
+mod topic;
+
+pub use topic::Topic;
+
+use crate::config::Config;
+use pasc_vm::Program;
+
+/// The longest list of members.
+pub const MOST_MEMBERS: usize = 5;
+
+pub struct Service {
+    /// The members start with the first.
+    pub versions: Vec<Version>,
+    /// How many versions after the first are the user's. Half of the runs deploy one of them for certain.
+    pub upgrades: usize,
+    /// What `pasc serve` makes of a list of one member, of two, and so on: with the usual log, and with a short one.
+    pub lists: Vec<[Config; 2]>,
+    /// What seeds choose from.
+    pub topics: Vec<Topic>,
+    /// How many members start. Otherwise the seed decides.
+    pub members: Option<usize>,
+}
+
+pub struct Version {
+    /// For people.
+    pub name: String,
+    /// As it runs on one machine.
+    pub ordinary: Program,
+    /// As members run it.
+    pub replicated: Program,
+    /// The frames of the calls, at least one.
+    pub calls: Vec<Vec<u8>>,
+}

@@ -1,0 +1,179 @@
+//! The program itself, on one machine that never fails. It gets the inputs of a history, and says what the answers must be.
+
+use super::Service;
+use super::history::{Change, History, ROOT};
+use crate::config::ModeName;
+use pasc_host::copy::TIME;
+use pasc_host::machine::{End, Machine, Restoring};
+use pasc_host::replica::calls::Outcome;
+use pasc_host::replica::{Step, Version};
+use pasc_vm::frame::Frame;
+use pasc_vm::process::{Batch, Input, Outputs};
+use pasc_vm::program::{HandlerId, HandlerKind};
+use pasc_vm::timer::Order;
+use std::collections::{BTreeMap, HashMap};
+
+/// A timer counts as early beyond this many microseconds. The entry that set it may have been on its way for long.
+const EARLY: u64 = 120_000_000;
+
+/// The outcome of a call, with the fingerprint and the body of its reply.
+pub(crate) type Expected = (Outcome, u64, Vec<u8>);
+
+/// What is wrong with a history.
+pub(crate) enum Flaw {
+    /// Its name.
+    Invariant(String),
+    /// The timer's order, and by how many microseconds.
+    EarlyTimer(Vec<u8>, u64),
+    /// The id of the call.
+    RanTwice(u64),
+    /// The service has done what the program alone cannot; a phrase.
+    Impossible(String),
+}
+
+#[derive(Default)]
+pub(crate) struct Model {
+    point: usize,
+    pub(crate) machine: Option<Machine>,
+    /// By the id of each call that went through the log.
+    pub(crate) results: HashMap<u64, Expected>,
+    /// By generation: when each timer that is set should fire in virtual time, and its order.
+    pub(crate) timers: BTreeMap<u64, (u64, Vec<u8>)>,
+    outputs: Batch,
+}
+
+fn impossible(why: impl ToString) -> Flaw {
+    Flaw::Impossible(why.to_string())
+}
+
+impl Model {
+    /// Goes to a point, from the start if that is not ahead.
+    pub(crate) fn follow(
+        &mut self,
+        history: &History,
+        target: usize,
+        service: &Service,
+    ) -> Result<(), Flaw> {
+        if !history.includes(target, self.point) {
+            *self = Model {
+                point: ROOT,
+                ..Model::default()
+            };
+        }
+        let path = Vec::from_iter(history.ancestry(target).take_while(|it| *it != self.point));
+        for point in path.into_iter().rev() {
+            let at = history.points[point].at;
+            match &history.points[point].change {
+                Change::Steps(steps) => steps.iter().try_for_each(|step| self.apply(step, at))?,
+                Change::Switch(index, version, time) => {
+                    self.switch(&service.versions[*index], version, *time)?
+                }
+            }
+            self.point = point;
+        }
+        Ok(())
+    }
+
+    fn switch(&mut self, to: &super::Version, version: &Version, time: u64) -> Result<(), Flaw> {
+        let (program, options) = (&to.ordinary, version.options());
+        let mut machine = match self.machine.take() {
+            None => Machine::start(ModeName::Plain, program, &options).map_err(impossible)?,
+            Some(mut old) => {
+                // `on upgrade` sees the time of the log, which has moved on since the program's last input.
+                let difference = old.last_input().1 ^ time;
+                old.flip_everywhere(TIME, difference);
+                let restoring = Restoring::new(
+                    ModeName::Plain,
+                    program,
+                    &options,
+                    &old.snapshot().map_err(impossible)?,
+                );
+                restoring.and_then(Restoring::finish).map_err(impossible)?
+            }
+        };
+        machine.set_limits(&version.limits);
+        let (armed, before) = (
+            machine.armed_timers().map_err(impossible)?,
+            std::mem::take(&mut self.timers),
+        );
+        self.timers.extend(Outputs::new(&armed).filter_map(|order| {
+            let generation = Order::parse(order).ok()?.0.now.generation;
+            Some((generation, (before.get(&generation)?.0, order.to_vec())))
+        }));
+        self.machine = Some(machine);
+        Ok(())
+    }
+
+    fn apply(&mut self, step: &Step, at: u64) -> Result<(), Flaw> {
+        if let Ok((firing, _)) = Order::parse(&step.input)
+            && let Some((due, order)) = self.timers.remove(&firing.now.generation)
+            && due > at + EARLY
+        {
+            return Err(Flaw::EarlyTimer(order, due - at));
+        }
+        let expected = self.run(step)?;
+        if let Some(call) = step.call
+            && self.results.insert(call, expected).is_some()
+        {
+            return Err(Flaw::RanTwice(call));
+        }
+        for output in Outputs::new(&self.outputs.frames) {
+            let Ok((order, _)) = Order::parse(output) else {
+                continue;
+            };
+            self.timers.remove(&order.before.generation);
+            if !order.cancels() {
+                let due = at.saturating_add(order.now.deadline.saturating_sub(step.time));
+                self.timers
+                    .insert(order.now.generation, (due, output.to_vec()));
+            }
+        }
+        self.machine.as_mut().map_or(Ok(()), check_invariants)
+    }
+
+    /// Runs one step. A read changes nothing.
+    pub(crate) fn run(&mut self, step: &Step) -> Result<Expected, Flaw> {
+        let machine = self
+            .machine
+            .as_mut()
+            .ok_or_else(|| impossible("no version is active"))?;
+        let input = Input::new(machine.last_input().0 + 1, step.time, &step.input);
+        let end = match step.commits {
+            true => Some(machine.handle(input, &mut self.outputs)),
+            false => machine.query(input, &mut self.outputs),
+        };
+        let caller = Frame::parse(&step.input).map_or("", |frame| frame.sender);
+        let reply = Outputs::new(&self.outputs.frames)
+            .flat_map(Frame::parse)
+            .find(|it| it.destination == caller);
+        let outcome = match (end, reply) {
+            (None, _) => {
+                return Err(impossible(
+                    "a call that changes the state has bypassed the log",
+                ));
+            }
+            (Some(End::Stopped(why)), _) => return Err(impossible(why)),
+            (Some(End::Done), Some(reply)) => {
+                return Ok((Outcome::Replied, reply.fingerprint, reply.body.to_vec()));
+            }
+            (Some(End::Done), None) => Outcome::Silent,
+            (Some(End::Unhandled), _) => Outcome::Unhandled,
+            (Some(End::Failed(_)), _) => Outcome::Failed,
+            (Some(End::Refused(_)), _) => Outcome::Refused,
+        };
+        Ok((outcome, 0, Vec::new()))
+    }
+}
+
+fn check_invariants(machine: &mut Machine) -> Result<(), Flaw> {
+    for index in 0..machine.program().handlers.len() {
+        if machine.program().handlers[index].kind == HandlerKind::Invariant
+            && !machine.holds(HandlerId(index as u32)).map_err(impossible)?
+        {
+            return Err(Flaw::Invariant(
+                machine.program().handlers[index].name.clone(),
+            ));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,295 @@
+//! Draws a story from a seed.
+//!
+//! Trouble comes in bursts, because most bugs need two things to go wrong at once. So an incident often hits the same node as
+//! the one before, or hits two nodes alike, or comes with a restart.
+
+use super::{Act, Call, Command, Errors, Step, Story, Topic};
+use crate::cluster::Cluster;
+use crate::config::Draw;
+use crate::random::Random;
+use crate::service::Service;
+use pasc_host::Span;
+
+/// A typical record, by which `snapshot_every` becomes a size.
+const RECORD_BYTES: u64 = 512;
+
+/// When incidents begin in a service, in milliseconds.
+const SERVICE_WINDOW: [u64; 2] = [500, 20_000];
+const MOST_INCIDENTS: u64 = 10;
+
+struct Author<'c> {
+    cluster: &'c Cluster,
+    random: Random,
+    nodes: Vec<usize>,
+    topics: Vec<Topic>,
+    steps: Vec<Step>,
+}
+
+impl Story {
+    pub fn draw(cluster: &Cluster, seed: u64) -> Story {
+        let nodes = cluster
+            .at_risk
+            .iter()
+            .copied()
+            .filter(|node| *node < cluster.served)
+            .collect();
+        let mut author = Author {
+            cluster,
+            random: Random::new(seed, 0x7b),
+            nodes,
+            topics: Vec::new(),
+            steps: Vec::new(),
+        };
+        let mut story = match &cluster.service {
+            Some(service) => author.of_service(service, seed),
+            None => author.of_cluster_file(),
+        };
+        story.steps = author.steps;
+        story.steps.sort_by_key(|step| step.at.0);
+        story
+    }
+}
+
+impl Author<'_> {
+    fn of_cluster_file(&mut self) -> Story {
+        let (cluster, faults) = (self.cluster, &self.cluster.additions.faults);
+        let counts = [
+            (Topic::PowerCuts, faults.power_cuts),
+            (Topic::DamagedDisks, faults.damaged_disks),
+            (Topic::DiskErrors, faults.disk_errors),
+            (Topic::Interruptions, faults.interruptions),
+            (Topic::FullDisks, faults.full_disks),
+            (Topic::MemoryShortages, faults.memory_shortages),
+            (Topic::Restarts, faults.restarts),
+        ];
+        for (topic, count) in counts {
+            self.topics
+                .extend((0..count.draw(&mut self.random)).map(|_| topic));
+        }
+        // The first tenth of the run is left for the cluster to form.
+        let within = cluster.config.faults.within.0 / 1000;
+        if !self.nodes.is_empty() {
+            for topic in self.topics.clone() {
+                self.add_incident(topic, [within / 10, within]);
+            }
+        }
+        let records = cluster.kinds.iter().map(|kind| kind.snapshot_every).min();
+        Story {
+            members: cluster.served,
+            log_bytes: RECORD_BYTES * u64::from(records.unwrap_or(1)),
+            scrub_files: cluster.config.nodes.scrub_files,
+            short_log: false,
+            steps: Vec::new(),
+        }
+    }
+
+    fn of_service(&mut self, service: &Service, seed: u64) -> Story {
+        let members = service
+            .members
+            .unwrap_or(self.one_of([1, 1, 2, 3, 3, 3, 3, 4]));
+        self.nodes.truncate(members);
+        for _ in 0..self.random.between(2, 6) {
+            self.topics.extend(self.random.pick(&service.topics));
+        }
+        if service.upgrades > 0 && service.topics.contains(&Topic::Deploys) && seed % 2 == 1 {
+            let act = Act::Operator(Command::Deploy {
+                version: self.random.between(1, service.upgrades as u64) as usize,
+            });
+            let (at, lasts) = (
+                Span(1000 * self.random.between(SERVICE_WINDOW[0], SERVICE_WINDOW[1])),
+                self.lasts(&act),
+            );
+            self.steps.push(Step {
+                at,
+                node: 0,
+                lasts,
+                act,
+            });
+        }
+        for _ in 0..self.random.between(2, MOST_INCIDENTS) {
+            if let Some(&topic) = self.random.pick(&self.topics) {
+                self.add_incident(topic, SERVICE_WINDOW);
+            }
+        }
+        Story {
+            members,
+            log_bytes: self.one_of([1, 200 << 10, 1 << 20, 64 << 20]),
+            scrub_files: Span(self.one_of([2, 7, 3600, 3600]) * 1_000_000),
+            short_log: self.random.chance(0.5),
+            steps: Vec::new(),
+        }
+    }
+
+    fn one_of<T: Copy, const N: usize>(&mut self, all: [T; N]) -> T {
+        all[self.random.below(N as u64) as usize]
+    }
+
+    /// A number below `bound`. Small ones are likely, but large ones are not rare.
+    fn skewed(&mut self, bound: u64) -> u64 {
+        let bound = bound >> self.one_of([0, 0, 2, 5]);
+        self.random.below(bound)
+    }
+
+    fn add_incident(&mut self, topic: Topic, [first, last]: [u64; 2]) {
+        let mut at = Span(1000 * self.random.between(first, last));
+        let mut node = *self.random.pick(&self.nodes).unwrap_or(&0);
+        if let Some(before) = self.steps.last().cloned()
+            && self.random.chance(0.5)
+        {
+            let soon = 1000 * self.skewed(1000);
+            at = Span(before.at.0 + self.one_of([0, 0, soon, before.lasts.0 + soon]));
+            node = self.one_of([before.node, before.node, node]);
+        }
+        let is_service = self.cluster.service.is_some();
+        let twin = self
+            .random
+            .pick(&self.nodes)
+            .copied()
+            .filter(|twin| *twin != node && is_service && self.random.chance(0.25));
+        for act in self.acts(topic, node) {
+            let lasts = self.lasts(&act);
+            let is_local = !matches!(act, Act::Operator(_) | Act::PowerCut { everywhere: true });
+            let nodes = [node].into_iter().chain(twin.filter(|_| is_local));
+            self.steps.extend(nodes.map(|node| Step {
+                at,
+                node,
+                lasts,
+                act: act.clone(),
+            }));
+            if act == Act::Operator(Command::Backup) {
+                at.0 += lasts.0;
+            }
+        }
+    }
+
+    fn lasts(&mut self, act: &Act) -> Span {
+        let faults = &self.cluster.config.faults;
+        let is_down = matches!(
+            act,
+            Act::Stop | Act::Kill | Act::PowerCut { .. } | Act::Wipe
+        );
+        Span(match (self.cluster.service.is_some(), is_down) {
+            (false, true) => faults.down.draw(&mut self.random),
+            (false, false) => faults.lasts.draw(&mut self.random),
+            (true, true) => 1000 * (1 + self.skewed(5_000)),
+            (true, false) => 1000 * (300 + self.skewed(12_000)),
+        })
+    }
+
+    fn acts(&mut self, topic: Topic, node: usize) -> Vec<Act> {
+        let draw = self.random.word() as u32;
+        let act = match topic {
+            Topic::Restarts => {
+                if self.random.chance(0.5) {
+                    Act::Stop
+                } else {
+                    Act::Kill
+                }
+            }
+            Topic::PowerCuts => Act::PowerCut {
+                everywhere: self.random.chance(0.66),
+            },
+            Topic::Interruptions => Act::Interrupt {
+                after: self.skewed(80) as u32,
+                loses_power: self.random.chance(0.5),
+            },
+            Topic::DamagedDisks => Act::Damage { draw },
+            Topic::DiskErrors => Act::DiskErrors(self.errors()),
+            Topic::FullDisks => Act::FullDisk {
+                free_bytes: self.one_of([-8 << 20, -4 << 20, 0, 20_000, 300_000]),
+            },
+            Topic::SlowDisks => Act::SlowDisk {
+                by: Span(1000 * self.one_of([10, 50, 300, 6_000])),
+            },
+            Topic::MemoryShortages => Act::LowMemory {
+                bytes: self.one_of([0, 20_000, 200_000]),
+            },
+            Topic::Partitions => Act::Isolate,
+            Topic::Pauses => Act::Pause,
+            Topic::Clocks => Act::WrongClock {
+                seconds: self.one_of([-1, 1]) * self.one_of([2, 600, 86_400, 365 * 86_400]),
+            },
+            Topic::Flips => Act::Flip { draw },
+            Topic::LostDisks => Act::Wipe,
+            Topic::Deploys => {
+                let versions = self
+                    .cluster
+                    .service
+                    .as_ref()
+                    .map_or(0, |it| it.versions.len());
+                Act::Operator(Command::Deploy {
+                    version: self.random.below(versions as u64) as usize,
+                })
+            }
+            Topic::WrongLists => {
+                let any = self
+                    .random
+                    .between(node as u64 + 1, self.cluster.served as u64)
+                    as usize;
+                Act::Operator(Command::WrongList {
+                    members: self.one_of([node + 1, any]),
+                })
+            }
+            Topic::Members if self.random.chance(0.5) => Act::Operator(Command::Remove),
+            Topic::Members => {
+                self.nodes = (0..self.cluster.served.min(self.nodes.len() + 1)).collect();
+                Act::Operator(Command::Add)
+            }
+            Topic::Restores => {
+                return [
+                    Command::Backup,
+                    self.one_of([Command::Rejoin, Command::Restore]),
+                ]
+                .map(Act::Operator)
+                .into();
+            }
+        };
+        // A start makes the most calls, and reads all files.
+        let suits_start = matches!(
+            topic,
+            Topic::Interruptions
+                | Topic::DamagedDisks
+                | Topic::DiskErrors
+                | Topic::FullDisks
+                | Topic::MemoryShortages
+        );
+        let is_certain = topic == Topic::DamagedDisks && self.cluster.service.is_none();
+        let restarts = is_certain || suits_start && self.random.chance(0.6);
+        restarts
+            .then_some(Act::Kill)
+            .into_iter()
+            .chain([act])
+            .collect()
+    }
+
+    fn errors(&mut self) -> Errors {
+        use Call::{Lookup, Name, Read, Sync, Write};
+        let calls = self.one_of([
+            None,
+            Some(Read),
+            Some(Read),
+            Some(Write),
+            Some(Sync),
+            Some(Name),
+            Some(Lookup),
+        ]);
+        let once = self.random.chance(0.4);
+        Errors {
+            calls,
+            files: self
+                .one_of(["", "", "log-", "log-", "snapshot-"])
+                .to_owned(),
+            readable_percent: if calls == Some(Read) {
+                self.random.below(100) as u8
+            } else {
+                0
+            },
+            after: if once || self.random.chance(0.3) {
+                self.skewed(40) as u32
+            } else {
+                0
+            },
+            once,
+        }
+    }
+}

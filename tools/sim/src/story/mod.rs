@@ -1,0 +1,227 @@
+//! What happens to the computers of a run, and what the operator does: drawn from the seed, or read from a replay file.
+//!
+//! A story goes with a [`Schedule`](crate::Schedule). Any step can be left out, which is how a story shrinks.
+
+mod draw;
+
+pub use crate::computer::{Call, Errors};
+pub use crate::service::Topic;
+
+use crate::cluster::Cluster;
+use pasc_host::Span;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Story {
+    /// How many nodes run at first.
+    pub members: usize,
+    /// The size from which a node compacts its log.
+    pub log_bytes: u64,
+    /// The time between two checks of a node's files.
+    pub scrub_files: Span,
+    /// Whether a service keeps so little of its log that members have to copy the state.
+    pub short_log: bool,
+    #[serde(default)]
+    pub steps: Vec<Step>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Step {
+    pub at: Span,
+    /// Counted from 0.
+    pub node: usize,
+    /// How long the fault lasts, or the node stays down.
+    pub lasts: Span,
+    pub act: Act,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Act {
+    Stop,
+    Kill,
+    PowerCut {
+        everywhere: bool,
+    },
+    /// The node dies before this change of its disk.
+    Interrupt {
+        after: u32,
+        loses_power: bool,
+    },
+    Damage {
+        draw: u32,
+    },
+    DiskErrors(Errors),
+    FullDisk {
+        free_bytes: i64,
+    },
+    SlowDisk {
+        by: Span,
+    },
+    LowMemory {
+        bytes: usize,
+    },
+    Isolate,
+    Pause,
+    WrongClock {
+        seconds: i64,
+    },
+    Flip {
+        draw: u32,
+    },
+    Wipe,
+    /// Needs a service.
+    Operator(Command),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Command {
+    /// Restarts the members one after the other.
+    Deploy {
+        version: usize,
+    },
+    WrongList {
+        members: usize,
+    },
+    Add,
+    Remove,
+    Backup,
+    Rejoin,
+    Restore,
+}
+
+impl Story {
+    /// Checks a story from a file. The error is a sentence.
+    pub(crate) fn check(&self, cluster: &Cluster) -> Result<(), String> {
+        let (nodes, service) = (cluster.served, cluster.service.as_ref());
+        let fits = |step: &Step| {
+            step.node < nodes
+                && match step.act {
+                    Act::Operator(Command::Deploy { version }) => {
+                        service.is_some_and(|it| version < it.versions.len())
+                    }
+                    Act::Operator(Command::WrongList { members }) if members > nodes => false,
+                    Act::Operator(_) => service.is_some(),
+                    Act::WrongClock { seconds } => seconds.unsigned_abs() < 1 << 32,
+                    _ => true,
+                }
+        };
+        match self.steps.iter().position(|step| !fits(step)) {
+            Some(index) => Err(format!(
+                "step {} of the story does not fit this cluster",
+                index + 1
+            )),
+            None if !self.steps.is_sorted_by_key(|step| step.at.0) => {
+                Err("the steps of the story are not in the order of their times".to_owned())
+            }
+            None if self.members == nodes
+                || service.is_some() && (1..nodes).contains(&self.members) =>
+            {
+                Ok(())
+            }
+            None => Err(format!(
+                "this cluster cannot start with {} members",
+                self.members
+            )),
+        }
+    }
+
+    /// A line for each step.
+    pub fn tell(&self, cluster: &Cluster) -> String {
+        let line = |step: &Step| {
+            format!(
+                "{:>8.3} s  {}\n",
+                step.at.0 as f64 / 1e6,
+                step.tell(cluster)
+            )
+        };
+        let start = cluster.service.iter().map(|_| {
+            format!(
+                "   0.000 s  the service starts on {}\n",
+                cluster.nodes[..self.members].join(", ")
+            )
+        });
+        start.chain(self.steps.iter().map(line)).collect()
+    }
+}
+
+impl Step {
+    pub(crate) fn tell(&self, cluster: &Cluster) -> String {
+        let (node, lasts) = (&cluster.nodes[self.node], self.lasts);
+        match &self.act {
+            Act::Stop => format!("{node} is stopped for {lasts}"),
+            Act::Kill => format!("{node} is killed, and stays down for {lasts}"),
+            Act::PowerCut { everywhere: true } => format!("all nodes lose power for {lasts}"),
+            Act::PowerCut { everywhere: false } => format!("{node} loses power for {lasts}"),
+            Act::Interrupt { after, loses_power } => {
+                let how = if *loses_power {
+                    "loses power"
+                } else {
+                    "is killed"
+                };
+                format!("{node} {how} after {after} more changes of its disk")
+            }
+            Act::Damage { .. } => format!("a file of {node} is damaged"),
+            Act::DiskErrors(errors) => format!("on {node}, for {lasts}, {errors}"),
+            Act::FullDisk { free_bytes } => format!(
+                "the disk of {node} has {} bytes left for {lasts}",
+                free_bytes.max(&0)
+            ),
+            Act::SlowDisk { by } => format!("for {lasts}, each sync of {node} takes {by} longer"),
+            Act::LowMemory { bytes } => {
+                format!("{node} has {bytes} bytes of memory left for {lasts}")
+            }
+            Act::Isolate => format!("{node} is cut off for {lasts}"),
+            Act::Pause => format!("{node} is paused for {lasts}"),
+            Act::WrongClock { seconds } => {
+                format!("the clock of {node} is off by {seconds:+} s for {lasts}")
+            }
+            Act::Flip { .. } => format!("a bit flips in the memory of {node}"),
+            Act::Wipe => format!("{node} loses its disk, and stays down for {lasts}"),
+            Act::Operator(command) => format!(
+                "the operator {}",
+                match command {
+                    Command::Deploy { version } => format!(
+                        "deploys {} within {lasts}",
+                        cluster
+                            .service
+                            .as_ref()
+                            .map_or("", |it| &it.versions[*version].name)
+                    ),
+                    Command::WrongList { members } =>
+                        format!("runs {node} with a list of {members} for {lasts}"),
+                    Command::Add => "adds a member".to_owned(),
+                    Command::Remove => format!("removes {node}"),
+                    Command::Backup => format!("backs {node} up"),
+                    Command::Rejoin => format!("restores {node} from the backup"),
+                    Command::Restore => "restores all members from the backup".to_owned(),
+                }
+            ),
+        }
+    }
+}
+
+impl Act {
+    /// What reports count it as.
+    pub(crate) fn key(&self) -> &'static str {
+        match self {
+            Act::Stop | Act::Kill => "restarts",
+            Act::PowerCut { .. } => "power_cuts",
+            Act::Interrupt { .. } => "interruptions",
+            Act::Damage { .. } => "damaged_disks",
+            Act::DiskErrors(_) => "disk_errors",
+            Act::FullDisk { .. } => "full_disks",
+            Act::SlowDisk { .. } => "slow_disks",
+            Act::LowMemory { .. } => "memory_shortages",
+            Act::Isolate => "partitions",
+            Act::Pause => "pauses",
+            Act::WrongClock { .. } => "clock_steps",
+            Act::Flip { .. } => "flips",
+            Act::Wipe => "lost_disks",
+            Act::Operator(_) => "commands",
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! Connects the core of a node to the simulated network, and watches every handler that it runs.
+
+use super::World;
+use crate::check::history::Wrong;
+use crate::cluster::{Cluster, MAX_ENDPOINTS};
+use crate::log::{Entry, Sort};
+use pasc_core::copy::{Connect, Inquiry};
+use pasc_core::error::Halt;
+use pasc_core::header;
+use pasc_core::membership::Membership;
+use pasc_core::node::{BackupRequest, Driver, Occurrence, Output};
+use pasc_core::processes::{Input, Processes};
+use pasc_core::routes::{Route, Routes};
+use pasc_core::settings::{Peer, Resident, Settings};
+use pasc_host::control::Event;
+use pasc_host::copy::CopyFailure;
+use pasc_host::guard::Damaged;
+use pasc_host::machine::End;
+use pasc_host::process::Hosted;
+use pasc_vm::process::Batch;
+
+/// What the driver keeps for one run of a node.
+#[derive(Default)]
+pub(super) struct Ports {
+    routes: Routes,
+    /// The node at the end of each link, if the cluster has it.
+    pub(super) links: Vec<Option<usize>>,
+    /// Whether to try the links after this turn.
+    pub(super) greets: bool,
+    pub(super) inquiries: Vec<Inquiry>,
+    pub(super) backup_requests: Vec<BackupRequest>,
+    /// For the log: the messages on their way within the node, with their numbers.
+    local: Vec<(Vec<u8>, u32)>,
+}
+
+pub(super) struct Wires<'w, 'c> {
+    pub(super) world: &'w mut World<'c>,
+    pub(super) node: usize,
+    pub(super) ports: &'w mut Ports,
+}
+
+fn find_node(cluster: &Cluster, peer: &Peer) -> Option<usize> {
+    cluster.nodes[..cluster.served]
+        .iter()
+        .position(|name| *name == peer.name)
+}
+
+/// The address of a service's HTTP server.
+pub(super) fn front_of(service: &str) -> String {
+    format!("{service}-http")
+}
+
+impl Ports {
+    pub(super) fn new(cluster: &Cluster, settings: &Settings, residents: &[Resident]) -> Ports {
+        let mut routes = settings.routes(residents);
+        for client in cluster.members.len()..cluster.endpoints() {
+            routes.insert(cluster.address(client).as_bytes(), Route::Client(client));
+        }
+        for resident in residents
+            .iter()
+            .filter(|it| pasc_host::replica::is_replicated(&it.origin.program))
+        {
+            routes.insert(front_of(&resident.address()).as_bytes(), Route::Front);
+        }
+        Ports {
+            routes,
+            links: settings
+                .peers
+                .iter()
+                .map(|peer| find_node(cluster, peer))
+                .collect(),
+            ..Ports::default()
+        }
+    }
+}
+
+impl Wires<'_, '_> {
+    fn member(&self, process: usize) -> usize {
+        self.world.nodes[self.node].members[process]
+    }
+}
+
+impl Driver for Wires<'_, '_> {
+    fn execute(
+        &mut self,
+        process: usize,
+        hosted: &mut Hosted,
+        input: &[u8],
+        now: u64,
+        results: &mut Batch,
+    ) -> Result<End, Halt> {
+        let member = self.member(process);
+        if let Some(index) = self
+            .ports
+            .local
+            .iter()
+            .position(|(frame, _)| frame == input)
+        {
+            let (_, id) = self.ports.local.remove(index);
+            self.world.note(Entry::Came {
+                id,
+                to: member as u16,
+            });
+        }
+        self.world.execute(member, hosted, input, now, results)
+    }
+
+    fn routes(&mut self) -> &mut Routes {
+        &mut self.ports.routes
+    }
+
+    fn expect(&mut self, output: &Output) -> bool {
+        let (from, frame) = (self.member(output.process), output.frame);
+        match output.route {
+            Some(Route::Process(to)) => {
+                self.world.watch_leader(from, frame);
+                if self.world.log.is_some() {
+                    let id = self.world.sent(from, self.member(to) as u16, frame);
+                    self.ports.local.push((frame.to_vec(), id));
+                }
+                self.world.watch_message(from, frame);
+            }
+            Some(Route::Client(_)) => return true,
+            None => self.world.misroute(from, frame),
+            _ => {}
+        }
+        false
+    }
+
+    fn is_connected(&self, _client: usize) -> bool {
+        true
+    }
+
+    fn send(&mut self, route: Route, frame: &[u8], _was_held: bool) {
+        let world = &mut *self.world;
+        if route == Route::Front {
+            return world.take_answer(self.node, frame);
+        }
+        let members = &world.nodes[self.node].members;
+        // A fault may have damaged the sender.
+        let from = members
+            .iter()
+            .find(|it| Some(world.cluster.address(**it).as_bytes()) == header::sender(frame));
+        world.send(
+            *from.unwrap_or(&members[0]),
+            frame,
+            world.time.max(world.busy[self.node]),
+        );
+    }
+
+    /// The number of a connection holds its process and its client.
+    fn clients_of(&self, process: usize) -> Vec<usize> {
+        let open = self
+            .world
+            .unread
+            .keys()
+            .filter(|(member, _)| usize::from(*member) == self.member(process));
+        open.map(|(_, client)| process * MAX_ENDPOINTS + usize::from(*client))
+            .collect()
+    }
+
+    fn hang_up(&mut self, connection: usize, processes: &Processes) -> (Option<Input>, Vec<u8>) {
+        let (process, client) = (connection / MAX_ENDPOINTS, connection % MAX_ENDPOINTS);
+        self.world
+            .unread
+            .remove(&(self.member(process) as u16, client as u16));
+        let closed = header::closed(
+            processes[process].program(),
+            self.world.cluster.address(client),
+            processes[process].address(),
+        );
+        (
+            closed.map(|frame| Input {
+                process,
+                frame,
+                closes: Some(client as u64),
+            }),
+            Vec::new(),
+        )
+    }
+
+    fn set_link(
+        &mut self,
+        link: usize,
+        peer: Peer,
+        _place: &str,
+        _processes: &Processes,
+    ) -> Result<(), Damaged> {
+        if link == self.ports.links.len() {
+            self.ports.links.push(find_node(self.world.cluster, &peer));
+            self.ports.greets = true;
+        }
+        Ok(())
+    }
+
+    fn connector(&mut self, link: usize) -> Result<Connect, CopyFailure> {
+        let connect =
+            self.ports.links[link].and_then(|source| self.world.connector(self.node, source));
+        connect.ok_or_else(|| "its node is not connected".into())
+    }
+
+    fn announce_identity(&mut self, _membership: &Membership) -> Result<(), Damaged> {
+        self.world.links.note_change(self.node);
+        Ok(())
+    }
+
+    fn take_inquiries(&mut self) -> Vec<Inquiry> {
+        std::mem::take(&mut self.ports.inquiries)
+    }
+
+    fn take_backup_requests(&mut self) -> Vec<BackupRequest> {
+        std::mem::take(&mut self.ports.backup_requests)
+    }
+
+    fn note(&mut self, process: usize, occurrence: Occurrence) {
+        let (member, world) = (self.member(process), &mut *self.world);
+        match occurrence {
+            Occurrence::Reported(event, line) => {
+                world.at(member, Sort::Host, format!("reports {event:?}: {line}"));
+                match event {
+                    Event::Alarm => world.count("alarms"),
+                    Event::Diverged => world.count("diverged"),
+                    // Without an operator, the run cannot recover.
+                    Event::Misconfigured if world.service.is_none() => world.violate(
+                        Wrong::Errors,
+                        format!("{} is misconfigured: {line}", world.cluster.address(member)),
+                    ),
+                    Event::Notice | Event::Misconfigured => {}
+                }
+            }
+            Occurrence::CopyFailed => world.count("failed_copies"),
+            Occurrence::Copied(source) => world.note_copy(member, Some(source)),
+            Occurrence::Switched => world.note_copy(member, None),
+        }
+    }
+}

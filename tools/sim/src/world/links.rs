@@ -1,0 +1,163 @@
+//! The greetings on the links between nodes. They take no time; each core decides whether it accepts the other.
+
+use super::World;
+use crate::cluster::Cluster;
+use pasc_core::identity::Identity;
+use pasc_core::node::Reach;
+use std::collections::BTreeMap;
+
+/// How many silent links a node tries each second. One that carries a message is tried at once.
+const GREETINGS_PER_TICK: usize = 8;
+
+struct Link {
+    /// The runs of both ends, and how often their identities had changed.
+    lives: [u32; 2],
+    changes: [u32; 2],
+    is_accepted: bool,
+}
+
+pub(super) struct Links {
+    /// By sender and receiver.
+    all: BTreeMap<[usize; 2], Link>,
+    changes: Vec<u32>,
+    /// Whether a node runs a kind of process that faults can hit. The others play clients, which show no identity.
+    servers: Vec<bool>,
+}
+
+impl Links {
+    pub(super) fn new(cluster: &Cluster) -> Links {
+        let at_risk = cluster
+            .members
+            .iter()
+            .filter(|it| cluster.at_risk.contains(&it.node));
+        let kinds = Vec::from_iter(at_risk.map(|it| it.kind));
+        let mut servers = vec![kinds.is_empty(); cluster.nodes.len()];
+        cluster
+            .members
+            .iter()
+            .for_each(|it| servers[it.node] |= kinds.contains(&it.kind));
+        Links {
+            all: BTreeMap::new(),
+            changes: vec![0; cluster.nodes.len()],
+            servers,
+        }
+    }
+
+    pub(super) fn is_server(&self, node: usize) -> bool {
+        self.servers[node]
+    }
+
+    pub(super) fn note_change(&mut self, node: usize) {
+        self.changes[node] += 1;
+    }
+}
+
+impl World<'_> {
+    pub(super) fn greet_peers(&mut self, node: usize) {
+        let links = self.nodes[node]
+            .running
+            .iter()
+            .flat_map(|it| it.ports.links.iter().flatten());
+        let due = links
+            .copied()
+            .filter(|peer| self.can_talk(node, *peer) && self.needs_greeting([node, *peer]));
+        for peer in Vec::from_iter(due.take(GREETINGS_PER_TICK)) {
+            self.greet(node, peer);
+        }
+    }
+
+    pub(super) fn can_talk(&self, one: usize, other: usize) -> bool {
+        self.nodes[one].listens() && self.nodes[other].listens() && !self.is_parted(one, other)
+    }
+
+    fn needs_greeting(&self, ends: [usize; 2]) -> bool {
+        let is_current = |link: &Link| {
+            link.lives == ends.map(|it| self.nodes[it].life())
+                && link.changes == ends.map(|it| self.links.changes[it])
+        };
+        ends.iter().all(|it| self.links.servers[*it])
+            && !self.links.all.get(&ends).is_some_and(is_current)
+    }
+
+    /// Whether a message from this run of a node gets in.
+    pub(super) fn is_accepted(&mut self, from: usize, life: u32, to: usize) -> bool {
+        if !self.links.servers[from] || !self.links.servers[to] {
+            return true;
+        }
+        if self.nodes[from].life() == life && self.needs_greeting([from, to]) {
+            self.greet(from, to);
+        }
+        self.links
+            .all
+            .get(&[from, to])
+            .is_some_and(|link| link.is_accepted && link.lives == [life, self.nodes[to].life()])
+    }
+
+    pub(super) fn reach(&self, from: usize, to: usize) -> Reach {
+        match self
+            .links
+            .all
+            .get(&[from, to])
+            .filter(|link| link.lives[0] == self.nodes[from].life())
+        {
+            Some(link) if !link.is_accepted => Reach::Refused,
+            Some(_) if self.can_talk(from, to) => Reach::Connected,
+            _ => Reach::Down,
+        }
+    }
+
+    fn identity_of(&self, node: usize) -> Option<Identity> {
+        self.nodes[node]
+            .running
+            .as_ref()?
+            .core
+            .membership
+            .identity()
+            .ok()
+            .cloned()
+    }
+
+    /// `Hello`, and then `Welcome` or `Refused`.
+    fn greet(&mut self, from: usize, to: usize) -> Option<()> {
+        let name = &self.cluster.nodes[to];
+        let is_welcome = self.meet(to, from, |own, other| own.check_caller(other, name))?;
+        let is_accepted =
+            self.meet(from, to, |own, other| own.check_callee(other, name))? && is_welcome;
+        let (lives, changes) = (
+            [from, to].map(|it| self.nodes[it].life()),
+            [from, to].map(|it| self.links.changes[it]),
+        );
+        self.links.all.insert(
+            [from, to],
+            Link {
+                lives,
+                changes,
+                is_accepted,
+            },
+        );
+        self.service
+            .as_mut()?
+            .note_contact([from, to], is_accepted, self.time);
+        Some(())
+    }
+
+    /// Returns whether a node accepts the identity of a peer.
+    fn meet(
+        &mut self,
+        node: usize,
+        peer: usize,
+        check: impl Fn(&Identity, &Identity) -> Result<(), String>,
+    ) -> Option<bool> {
+        let other = self.identity_of(peer)?;
+        self.drive(node, |core, wires| {
+            let checked = check(core.membership.identity()?, &other);
+            if let Err(why) = &checked {
+                core.membership.note_refusal(&other.node, why);
+            } else if core.membership.update(Some(&other))? {
+                wires.world.links.note_change(node);
+                wires.world.nudge(node);
+            }
+            Ok(checked.is_ok())
+        })
+    }
+}

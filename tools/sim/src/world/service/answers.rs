@@ -1,0 +1,277 @@
+//! Safety: every answer builds on all earlier ones, and is what the program alone would have given.
+
+use super::{Served, Standing, World};
+use crate::check::history::Wrong;
+use crate::cluster::label;
+use crate::log::Sort;
+use crate::service::MOST_MEMBERS;
+use crate::service::ledger::{Conflict, Nodes};
+use crate::service::model::{Expected, Flaw};
+use crate::world::start::DIRECTORY;
+use pasc_core::header::build_frame;
+use pasc_host::process::Hosted;
+use pasc_host::replica::Step;
+use pasc_host::replica::calls::{Answer, Outcome};
+use pasc_vm::frame::Frame;
+use pasc_vm::process::{Batch, Outputs};
+
+type Verdict = Result<(), (Wrong, String)>;
+
+impl World<'_> {
+    /// Finds the place of a member in the history, if it has loaded a state.
+    pub(in crate::world) fn locate_replica(&mut self, node: usize, hosted: &mut Hosted) {
+        let Some(served) = self
+            .service
+            .as_mut()
+            .filter(|it| it.members[node].point.is_none())
+        else {
+            return;
+        };
+        hosted.take_steps();
+        let (points, refusals) = (served.history.points.len(), served.history.refused_switches);
+        let Some(point) = served
+            .history
+            .locate(hosted.machine(), served.service, self.time)
+        else {
+            let text = format!(
+                "{} has loaded a state that no member ever had",
+                self.cluster.nodes[node]
+            );
+            return self.violate(Wrong::Agreement, text);
+        };
+        served.members[node].point = Some(point);
+        served.ledger.add_holder(&served.history, point, node);
+        if served.history.refused_switches > refusals {
+            self.count("refused_switches");
+        } else if point == points && served.history.ancestry(point).nth(1).is_some() {
+            self.count("switches");
+        }
+    }
+
+    /// Adds what a member has just executed to the history, and notes where its answers come from.
+    pub(in crate::world) fn follow_replica(
+        &mut self,
+        node: usize,
+        hosted: &mut Hosted,
+        results: &Batch,
+    ) {
+        let Some(served) = &mut self.service else {
+            return;
+        };
+        let (member, mut steps) = (&mut served.members[node], hosted.take_steps());
+        if let Some(parent) = member.point.filter(|_| !results.records.is_empty()) {
+            // Without a digest, the machine has trapped, and takes no further input.
+            member.point = served
+                .history
+                .extend(
+                    parent,
+                    std::mem::take(&mut steps),
+                    hosted.machine(),
+                    self.time,
+                )
+                .or(member.point);
+        }
+        for Answer { id, .. } in Outputs::new(&results.frames).filter_map(Answer::parse) {
+            let read = steps
+                .iter()
+                .position(|it| it.call == Some(id))
+                .map(|it| steps.swap_remove(it));
+            member
+                .answers
+                .extend(member.point.map(|point| (id, (point, read))));
+        }
+    }
+
+    /// A frame has left a member for its caller or the operator.
+    pub(in crate::world) fn take_answer(&mut self, node: usize, frame: &[u8]) {
+        let verdict = self.with_service(|world, served| {
+            Some(world.judge_answer(served, node, Answer::parse(frame)?))
+        });
+        if let Some(Some(Err((wrong, text)))) = verdict
+            && !self.over
+        {
+            self.violate(wrong, text);
+        }
+    }
+
+    fn judge_answer(&mut self, served: &mut Served, node: usize, answer: Answer) -> Verdict {
+        let member = &mut served.members[node];
+        member.waits_for.take_if(|(id, _)| *id == answer.id);
+        if matches!(
+            answer.outcome,
+            Outcome::Busy | Outcome::Full | Outcome::Outdated
+        ) || member.stray > Some(self.time)
+        {
+            return Ok(());
+        }
+        let (Some((point, read)), Some(request)) =
+            (member.answers.remove(&answer.id), served.request(answer.id))
+        else {
+            return Ok(());
+        };
+        let (asked, has_key) = (request.asked, request.has_key);
+        let given = match answer.outcome {
+            Outcome::Replied => (answer.outcome, answer.fingerprint, answer.body.to_vec()),
+            outcome => (outcome, 0, Vec::new()),
+        };
+        if self.log.is_some()
+            && let Some((_, gateway)) = self.replica_on(node)
+        {
+            self.at(
+                gateway,
+                Sort::Answered,
+                format!("{} -> {}", served.describe(answer.id), served.show(&given)),
+            );
+        }
+        served
+            .ledger
+            .check(&served.history, point, asked)
+            .map_err(|it| self.explain_conflict(served, node, &it))?;
+        let expected = served
+            .expect(point, answer.id, read)
+            .map_err(|flaw| served.explain_flaw(flaw))?;
+        if given != expected {
+            let (name, call) = (&self.cluster.nodes[node], served.describe(answer.id));
+            let (given, expected) = (served.show(&given), served.show(&expected));
+            return Err((
+                Wrong::Linearizability,
+                format!(
+                    "{name} answers {call} with {given}, but the program alone gives {expected}"
+                ),
+            ));
+        }
+        if point > served.ledger.tip() {
+            served
+                .ledger
+                .promise(point, self.time, node, self.holders(served, point));
+            served.count_losses();
+        }
+        self.outcome.operations += 1;
+        if answer.outcome == Outcome::Failed {
+            self.count("errors");
+        }
+        let member = &mut served.members[node];
+        member.served = member.served.max(has_key.then_some(asked));
+        (member.is_blank, member.stray) = (false, None);
+        Ok(())
+    }
+
+    /// The disks that hold the latest call of a point. If none does, no single disk excuses its loss.
+    fn holders(&self, served: &Served, point: usize) -> Nodes {
+        let history = &served.history;
+        let call = history
+            .ancestry(point)
+            .find_map(|it| history.steps(it).iter().find_map(|step| step.call));
+        let holds = |node: &usize| {
+            call.is_some_and(|id| {
+                self.nodes[*node]
+                    .computer()
+                    .disk
+                    .holds(DIRECTORY.as_ref(), &id.to_le_bytes())
+            })
+        };
+        match (0..MOST_MEMBERS).filter(holds).map(|node| 1 << node).sum() {
+            0 => served.nodes(|it| it.standing == Standing::Member),
+            holders => holders,
+        }
+    }
+
+    fn explain_conflict(
+        &self,
+        served: &Served,
+        node: usize,
+        conflict: &Conflict,
+    ) -> (Wrong, String) {
+        let (name, other, at) = (
+            &self.cluster.nodes[node],
+            &self.cluster.nodes[conflict.by],
+            conflict.at as f64 / 1e6,
+        );
+        if !conflict.is_foreign {
+            return (
+                Wrong::Kept,
+                format!("{name} answers without the write that {other} acknowledged at {at:.3} s"),
+            );
+        }
+        let list = if served.list_of(node) == served.listed {
+            "the right"
+        } else {
+            "a wrong"
+        };
+        (
+            Wrong::Agreement,
+            format!(
+                "{name} serves a second history with {list} list of members; {other} has served the first since {at:.3} s"
+            ),
+        )
+    }
+}
+
+impl Served<'_> {
+    /// What the model answers to a call at a point.
+    fn expect(&mut self, point: usize, id: u64, read: Option<Step>) -> Result<Expected, Flaw> {
+        let target = if read.is_some() {
+            point
+        } else {
+            point.max(self.ledger.tip())
+        };
+        self.model.follow(&self.history, target, self.service)?;
+        match read {
+            Some(read) => self.model.run(&read),
+            None => self.model.results.get(&id).cloned().ok_or_else(|| {
+                Flaw::Impossible(format!(
+                    "{} has an answer, but never ran",
+                    self.describe(id)
+                ))
+            }),
+        }
+    }
+
+    fn show(&self, (outcome, fingerprint, body): &Expected) -> String {
+        let frame = build_frame(*fingerprint, "service", "caller", body);
+        let reply = self
+            .service
+            .versions
+            .iter()
+            .find_map(|it| label::of_program(&it.ordinary, &Frame::parse(&frame).ok()?));
+        reply.unwrap_or_else(|| format!("{outcome:?}").to_lowercase())
+    }
+
+    pub(super) fn timer_name(&self, order: &[u8]) -> String {
+        self.model
+            .machine
+            .as_ref()
+            .map_or_else(String::new, |it| label::timer(it.program(), order))
+    }
+
+    pub(super) fn explain_flaw(&mut self, flaw: Flaw) -> (Wrong, String) {
+        match flaw {
+            Flaw::Invariant(name) => {
+                let lines = self.model.machine.as_mut().and_then(|it| {
+                    let state = it.state().ok()?;
+                    Some(crate::check::state_lines(it.program(), &state))
+                });
+                (
+                    Wrong::Invariant,
+                    format!(
+                        "the invariant \"{name}\" does not hold\n{}",
+                        lines.unwrap_or_default()
+                    ),
+                )
+            }
+            Flaw::EarlyTimer(order, by) => (
+                Wrong::Linearizability,
+                format!(
+                    "the timer {} fires {} s early",
+                    self.timer_name(&order),
+                    by / 1_000_000
+                ),
+            ),
+            Flaw::RanTwice(id) => (Wrong::Kept, format!("{} has run twice", self.describe(id))),
+            Flaw::Impossible(why) => (
+                Wrong::Linearizability,
+                format!("the program alone cannot do what the service has done: {why}"),
+            ),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Each member has a caller, in place of its HTTP server. They take turns through the trace, again and again.
+//!
+//! Most calls have an idempotency key. Now and then a caller repeats an earlier one, answered or not, on its own member.
+
+use super::{Served, World};
+use crate::cluster::label;
+use crate::log::Sort;
+use crate::world::driver::front_of;
+use pasc_host::replica::calls::Call;
+use pasc_vm::frame::Frame;
+
+/// How long a caller waits for an answer, in microseconds.
+const PATIENCE: u64 = 2_000_000;
+
+/// Makes an id easy to find on a disk.
+const ID_MARK: u64 = 0x5ca1_1ed0 << 32;
+
+/// A repeated call is one of the latest this many.
+const RECENT_CALLS: u64 = 30;
+
+pub(super) struct Request {
+    version: usize,
+    /// Its index among the calls of that version.
+    line: usize,
+    pub(super) has_key: bool,
+    /// When it was first sent.
+    pub(super) asked: u64,
+}
+
+impl Served<'_> {
+    pub(super) fn request(&self, id: u64) -> Option<&Request> {
+        self.calls.get((id ^ ID_MARK) as usize)
+    }
+
+    /// A call as people read it.
+    pub(super) fn describe(&self, id: u64) -> String {
+        let text = self.request(id).and_then(|it| {
+            let version = &self.service.versions[it.version];
+            label::of_program(
+                &version.ordinary,
+                &Frame::parse(&version.calls[it.line]).ok()?,
+            )
+        });
+        format!("call {}, {}", (id ^ ID_MARK) + 1, text.unwrap_or_default())
+    }
+}
+
+impl World<'_> {
+    pub(in crate::world) fn call(&mut self, node: usize) -> Result<(), String> {
+        let call = self
+            .with_service(|world, served| world.next_call(served, node))
+            .flatten();
+        let (Some(call), Some((replica, gateway))) = (call, self.replica_on(node)) else {
+            return Ok(());
+        };
+        let frame = call.to_frame(
+            &front_of(self.cluster.address(replica)),
+            self.cluster.address(gateway),
+        )?;
+        self.hand(gateway, &frame, None)
+    }
+
+    fn next_call(&mut self, served: &mut Served, node: usize) -> Option<Call> {
+        let member = &served.members[node];
+        // Nobody calls a service that has never been ready, so the trace begins at its first line.
+        let is_new = served.calls.is_empty() && member.ready_since.is_none();
+        if is_new
+            || !self.nodes[node].listens()
+            || member
+                .waits_for
+                .is_some_and(|(_, since)| self.time < since + PATIENCE)
+        {
+            return None;
+        }
+        let earlier = served
+            .calls
+            .len()
+            .checked_sub(1 + self.chance.below(RECENT_CALLS) as usize);
+        let index = earlier
+            .filter(|it| served.calls[*it].has_key && self.chance.chance(0.15))
+            .unwrap_or(served.calls.len());
+        if index == served.calls.len() {
+            let version = served.active_version();
+            let line = index % served.service.versions[version].calls.len();
+            served.calls.push(Request {
+                version,
+                line,
+                has_key: self.chance.chance(0.6),
+                asked: self.time,
+            });
+        }
+        let (id, request) = (index as u64 ^ ID_MARK, &served.calls[index]);
+        served.members[node].waits_for = Some((id, self.time));
+        if self.log.is_some() {
+            self.at(self.replica_on(node)?.1, Sort::Asked, served.describe(id));
+        }
+        let frame =
+            Frame::parse(&served.service.versions[request.version].calls[request.line]).ok()?;
+        Some(Call {
+            id,
+            version: 0,
+            caller: frame.sender.to_owned(),
+            key: if request.has_key {
+                id.to_le_bytes().into()
+            } else {
+                Vec::new()
+            },
+            checksum: id,
+            fingerprint: frame.fingerprint,
+            body: frame.body.to_vec(),
+        })
+    }
+}

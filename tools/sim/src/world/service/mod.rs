@@ -1,0 +1,235 @@
+//! The run of a service: callers on every member, an operator, and the verdicts on safety and recovery.
+
+mod answers;
+mod callers;
+mod operator;
+mod recovery;
+
+use super::World;
+use super::backup::{Attempt, Backup};
+use super::queue::Event;
+use crate::config::Config;
+use crate::service::history::History;
+use crate::service::ledger::{Ledger, Nodes};
+use crate::service::model::Model;
+use crate::service::{MOST_MEMBERS, Service};
+use crate::story::Story;
+use pasc_host::replica::Step;
+use pasc_vm::Program;
+use std::collections::BTreeMap;
+
+/// The time between two rounds of the callers and the operator. All times are in microseconds.
+const ROUND: u64 = 200_000;
+
+/// Whether a node belongs to the service, as far as the operator knows.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Standing {
+    #[default]
+    Outside,
+    Joining,
+    Member,
+    Leaving,
+}
+
+#[derive(Default)]
+pub(super) struct Member {
+    standing: Standing,
+    /// The operator repeats a change of its standing until this time.
+    asks_until: u64,
+    /// What its next start gets: a version, and a wrong number of members.
+    version: usize,
+    wrong_list: Option<usize>,
+    /// When it gets which version.
+    deploy: Option<(u64, usize)>,
+    /// Whether a fault has destroyed data on its disk, and it has not recovered since.
+    is_destroyed: bool,
+    /// Whether it has not been started since a file was damaged.
+    has_hidden_damage: bool,
+    /// Whether it has been with no other member since it got an empty disk.
+    is_blank: bool,
+    /// If it was started empty, and told of nobody who knows better: from when on it must not serve.
+    stray: Option<u64>,
+    /// Its place in the history, once that is known.
+    pub(super) point: Option<usize>,
+    /// The answers that it has made, until they leave: where, and for a read, how.
+    answers: BTreeMap<u64, (usize, Option<Step>)>,
+    /// The call that its caller waits for, and since when.
+    waits_for: Option<(u64, u64)>,
+    /// When the latest write was sent that it has answered in this run.
+    served: Option<u64>,
+    ready_since: Option<u64>,
+    /// Why it was not ready at the last look.
+    problems: Vec<String>,
+}
+
+pub(super) struct Served<'c> {
+    service: &'c Service,
+    pub(super) members: [Member; MOST_MEMBERS],
+    /// The length of the right list of members.
+    listed: usize,
+    /// Whether a majority has lost its data, so that only a restore can help.
+    needs_restore: bool,
+    attempt: Option<Attempt>,
+    backup: Option<Backup>,
+    /// The id of a call is derived from its index.
+    calls: Vec<callers::Request>,
+    history: History,
+    ledger: Ledger,
+    model: Model,
+    stage: recovery::Stage,
+}
+
+impl<'c> Served<'c> {
+    pub(super) fn new(service: &'c Service, story: &Story) -> Served<'c> {
+        let member = |node| Member {
+            standing: if node < story.members {
+                Standing::Member
+            } else {
+                Standing::Outside
+            },
+            is_blank: true,
+            ..Member::default()
+        };
+        Served {
+            service,
+            members: std::array::from_fn(member),
+            listed: story.members,
+            needs_restore: false,
+            attempt: None,
+            backup: None,
+            calls: Vec::new(),
+            history: History::new(),
+            ledger: Ledger::default(),
+            model: Model::default(),
+            stage: recovery::Stage::Faults,
+        }
+    }
+
+    fn list_of(&self, node: usize) -> usize {
+        self.members[node]
+            .wrong_list
+            .unwrap_or(self.listed)
+            .max(node + 1)
+    }
+
+    /// The cluster file and the program that a node gets.
+    pub(super) fn launch(&self, node: usize, story: &Story) -> (&'c Config, &'c Program) {
+        (
+            &self.service.lists[self.list_of(node) - 1][usize::from(story.short_log)],
+            &self.service.versions[self.members[node].version].replicated,
+        )
+    }
+
+    fn nodes(&self, is_wanted: impl Fn(&Member) -> bool) -> Nodes {
+        (0..MOST_MEMBERS)
+            .filter(|node| is_wanted(&self.members[*node]))
+            .map(|node| 1 << node)
+            .sum()
+    }
+
+    /// The version that callers have last seen.
+    fn active_version(&self) -> usize {
+        self.history.points[self.ledger.tip()].version
+    }
+
+    pub(super) fn note_start(&mut self, node: usize) {
+        let listed = self.list_of(node);
+        if listed < self.listed && self.members[..listed].iter().all(|it| it.is_blank) {
+            self.members[..listed]
+                .iter_mut()
+                .for_each(|it| _ = it.stray.get_or_insert(u64::MAX));
+        }
+        let member = &mut self.members[node];
+        (
+            member.point,
+            member.waits_for,
+            member.served,
+            member.ready_since,
+        ) = (None, None, None, None);
+        member.has_hidden_damage = false;
+        member.answers.clear();
+    }
+
+    pub(super) fn note_damage(&mut self, node: usize) {
+        (
+            self.members[node].is_destroyed,
+            self.members[node].has_hidden_damage,
+        ) = (true, true);
+        self.count_losses();
+    }
+
+    pub(super) fn note_wipe(&mut self, node: usize) {
+        (self.members[node].is_blank, self.members[node].stray) = (true, None);
+        self.note_damage(node);
+    }
+
+    fn count_losses(&mut self) {
+        let destroyed = self.nodes(|it| it.is_destroyed && it.standing != Standing::Outside);
+        self.ledger
+            .forgive_destroyed(destroyed | self.nodes(|it| it.standing == Standing::Outside));
+        let unsure = self.nodes(|it| {
+            it.standing == Standing::Member || it.is_destroyed && it.standing != Standing::Outside
+        });
+        self.needs_restore |= destroyed != 0 && 2 * destroyed.count_ones() >= unsure.count_ones();
+    }
+
+    /// Two nodes have shown each other their identities.
+    pub(super) fn note_contact(&mut self, [one, other]: [usize; 2], is_accepted: bool, time: u64) {
+        /// How long a stray member may take to stop once it has heard from the others.
+        const GRACE: u64 = 15_000_000;
+        for [own, peer] in [[one, other], [other, one]] {
+            if !self.members[peer].is_blank {
+                let own = &mut self.members[own];
+                own.stray = own
+                    .stray
+                    .map(|it| it.min(time + GRACE))
+                    .filter(|_| !is_accepted);
+            }
+        }
+    }
+}
+
+impl<'c> World<'c> {
+    /// Lends out the service, if this run has one.
+    fn with_service<T>(
+        &mut self,
+        work: impl FnOnce(&mut World<'c>, &mut Served<'c>) -> T,
+    ) -> Option<T> {
+        let mut served = self.service.take()?;
+        let result = work(self, &mut served);
+        self.service = Some(served);
+        Some(result)
+    }
+
+    /// The process of a node that runs the program, and its gateway.
+    fn replica_on(&self, node: usize) -> Option<(usize, usize)> {
+        let replica = self
+            .members_of(node)
+            .find(|it| self.cluster.kind_of(*it).is_replicated)?;
+        Some((
+            replica,
+            *self
+                .cluster
+                .directory
+                .get(&format!("{}-gateway", self.cluster.address(replica)))?,
+        ))
+    }
+
+    pub(super) fn take_round(&mut self) -> Result<(), String> {
+        self.queue.push(self.time + ROUND, Event::Round);
+        // Sometimes all callers act at once.
+        let spread = if self.chance.chance(0.3) {
+            1_000
+        } else {
+            ROUND
+        };
+        for node in (0..MOST_MEMBERS).filter(|node| self.nodes[*node].listens()) {
+            self.queue.push(
+                self.time + self.chance.below(spread),
+                Event::Call { node: node as u16 },
+            );
+        }
+        self.continue_commands()?;
+        self.judge_recovery()
+    }
+}

@@ -1,0 +1,230 @@
+//! Starts a node from its settings and its disk, as its supervisor would.
+
+use super::World;
+use super::driver::Ports;
+use super::node::{Running, explain};
+use crate::check::history::Wrong;
+use crate::computer::{Ending, Jobs, Os, lock};
+use crate::config::When;
+use crate::log::Sort;
+use crate::recording::Recording;
+use pasc_core::error::Failed;
+use pasc_core::logbook::Logbook;
+use pasc_core::node::Core;
+use pasc_core::settings::{Resident, Settings};
+use pasc_core::storage::files::Files;
+use pasc_host::compact::{Origin, write_snapshot};
+use pasc_host::copy::{EPOCH, EPOCH_GAP};
+use pasc_host::machine::Machine;
+use pasc_host::members::Members;
+use pasc_inject::catch_quietly;
+use pasc_vm::process::Options;
+use std::time::Duration;
+
+/// Where each node keeps its files.
+pub(super) const DIRECTORY: &str = "data/node";
+
+impl World<'_> {
+    /// What a node would be started with now. The error is a sentence.
+    pub(super) fn settings_of(&mut self, node: usize) -> Result<(Settings, Vec<Resident>), String> {
+        let (cluster, launch) = (
+            self.cluster,
+            self.service.as_ref().map(|it| it.launch(node, self.story)),
+        );
+        let config = launch.map_or(&cluster.config, |(config, _)| config);
+        let programs = Vec::from_iter(cluster.kinds.iter().map(|kind| match launch {
+            Some((_, program)) if kind.is_replicated => program,
+            _ => &kind.program,
+        }));
+        let members = match launch {
+            Some(_) => Members::new(&config.process, &programs)?,
+            None => Members {
+                all: cluster.members.clone(),
+                nodes: cluster.nodes[..cluster.served].to_vec(),
+            },
+        };
+        let mut settings = Settings {
+            directory: DIRECTORY.into(),
+            log_bytes: self.story.log_bytes,
+            scrub_files: Duration::from_micros(self.story.scrub_files.0),
+            ..Settings::of(config, &members, &programs, node)
+        };
+        // The probed machine keeps no checksums, so a repair could not tell which copy is right.
+        settings.repairs &= launch.is_some();
+        for (other, peer) in (0..)
+            .filter(|other| *other != node)
+            .zip(&mut settings.peers)
+        {
+            peer.has_disk &= self.links.is_server(other);
+        }
+        let residents = members
+            .all
+            .into_iter()
+            .filter(|it| it.node == node)
+            .map(|member| {
+                let options = Options {
+                    hash_key: [self.chance.word(), self.chance.word()],
+                    random_seed: self.chance.word() >> 1,
+                    ..member.options
+                };
+                let kind = &config.process[member.kind];
+                Resident {
+                    origin: Origin {
+                        program: programs[member.kind].clone(),
+                        mode: kind.mode,
+                        options: options.sealed(),
+                    },
+                    durability: kind.durability,
+                    anew: kind.anew,
+                }
+            });
+        Ok((settings, residents.collect()))
+    }
+
+    /// A new process on the computer of a node.
+    pub(super) fn new_os(&self, node: usize) -> Os {
+        let os = Os::new(&self.nodes[node].computer, &self.site);
+        self.nodes[node].set_clocks(&os, self.time);
+        os
+    }
+
+    /// Starts a node that was halted.
+    pub(super) fn boot(&mut self, node: usize, life: u32) -> Result<(), String> {
+        if self.nodes[node].life() == life && self.nodes[node].is_wanted && self.is_down(node) {
+            self.start_node(node)?;
+        }
+        self.start_due_faults()
+    }
+
+    pub(super) fn start_node(&mut self, node: usize) -> Result<(), String> {
+        let ((settings, mut residents), os) = (self.settings_of(node)?, self.new_os(node));
+        self.empty_stopped_processes(node, &os, &residents);
+        let (jobs, failed_calls) = (Jobs::new(&os), os.computer().failed_calls);
+        let started = catch_quietly(|| {
+            Core::start(
+                os.system(),
+                &settings,
+                &mut residents,
+                Logbook::new(os.system()),
+            )
+        });
+        self.take_lines(node);
+        self.check_loaded_states();
+        let (ending, is_excused) = {
+            let it = os.computer();
+            (it.ending, it.failed_calls > failed_calls)
+        };
+        self.nodes[node].failed_starts += 1;
+        match started {
+            Some(Ok(core)) if os.is_alive() => {
+                let ports = Ports::new(self.cluster, &settings, &residents);
+                self.nodes[node].os = Some(os);
+                self.come_up(node, Running { jobs, core, ports }, &residents);
+            }
+            Some(Err(Failed::Setup(why))) if self.time == 0 => return Err(why),
+            Some(Err(failed)) if os.is_alive() => {
+                self.refuse_start(node, &explain(&failed), is_excused)
+            }
+            Some(_) => self.die(node, ending),
+            None => self.die(node, Ending::Panic),
+        }
+        Ok(())
+    }
+
+    /// In a service, the operator deals with a node that does not start.
+    fn refuse_start(&mut self, node: usize, why: &str, is_excused: bool) {
+        match is_excused || self.nodes[node].troubles > 0 || self.service.is_some() {
+            true => self.fail(node, &format!("its node cannot start: {why}")),
+            false => self.violate(
+                Wrong::Recovery,
+                format!("{} cannot restart: {why}", self.cluster.nodes[node]),
+            ),
+        }
+    }
+
+    pub(super) fn check_loaded_states(&mut self) {
+        if let Some(address) = self
+            .site
+            .states
+            .as_ref()
+            .and_then(|it| lock(it).mixed.take())
+        {
+            let text = format!(
+                "{address} has loaded a state that it never had, so its files mix two histories"
+            );
+            self.violate(Wrong::Agreement, text);
+        }
+    }
+
+    /// Acts on `anew`. Like a copy, the empty state is far ahead of the records in the log, so recovery skips them.
+    fn empty_stopped_processes(&mut self, node: usize, os: &Os, residents: &[Resident]) {
+        let files = Files::new(&os.system(), DIRECTORY.as_ref());
+        for (member, Resident { origin, .. }) in self.members_of(node).zip(residents) {
+            let host = &mut self.hosts[member];
+            if host.anew
+                && origin.options.records
+                && files.exists()
+                && let Ok(mut machine) =
+                    Machine::start(origin.mode, &origin.program, &origin.options)
+            {
+                machine.flip_everywhere(EPOCH, machine.epoch() ^ (host.epoch + 2 * EPOCH_GAP));
+                files.system().note_made(&mut machine);
+                host.anew =
+                    write_snapshot(&files, &origin.options.own_address, &mut machine).is_err();
+            }
+        }
+    }
+
+    fn come_up(&mut self, node: usize, mut running: Running, residents: &[Resident]) {
+        let mut lost = 0;
+        for (process, member) in self.members_of(node).enumerate() {
+            let (machine, host) = (
+                running.core.processes.machine(process),
+                &mut self.hosts[member],
+            );
+            let (ordinal, options) = (machine.last_input().0, &residents[process].origin.options);
+            let before = std::mem::replace(&mut host.epoch, machine.epoch());
+            if options.records {
+                lost += Some(before.saturating_sub(host.epoch))
+                    .filter(|it| *it < EPOCH_GAP)
+                    .unwrap_or(0);
+            }
+            if ordinal == 0 {
+                host.begin(options);
+            }
+            host.reload();
+            if self.settings.records == Some(member)
+                && let Some(log) = &mut self.log
+            {
+                log.recording
+                    .get_or_insert_with(|| Recording::new(options.clone()))
+                    .restarted(&host.options, ordinal);
+            }
+            self.take_verdicts(member);
+            if self.time > 0 {
+                self.at(member, Sort::Up, String::new());
+            }
+        }
+        if running.core.journal.repairs() > 0 {
+            self.count("healed");
+            self.settings
+                .records
+                .take_if(|member| self.cluster.node_of(*member) == node);
+        } else if lost > 0 {
+            self.count("crashes_with_unsynced_records");
+            *self.outcome.faults.entry("records_lost").or_default() += lost;
+        }
+        let state = &mut self.nodes[node];
+        (state.running, state.failed_starts, state.last_input) =
+            (Some(running.into()), 0, self.time);
+        (self.down, self.changed) = (self.down - 1, self.time);
+        if let Some(service) = &mut self.service {
+            service.note_start(node);
+        }
+        if self.time > 0 {
+            self.check_invariants_on(node);
+            self.check_agreement(When::Always);
+        }
+        self.nudge(node);
+    }
+}

@@ -1,0 +1,188 @@
+//! Begins and ends the steps of the story.
+//!
+//! In a service, each step happens at its time, whatever else is wrong. With a cluster file, nobody would repair a lost majority,
+//! so a step waits until `faults.at_most_down` allows it.
+
+use super::World;
+use super::queue::Event;
+use super::start::DIRECTORY;
+use crate::cluster::Cluster;
+use crate::computer::{Disk, Ending};
+use crate::log::{Entry, Sort};
+use crate::random::Random;
+use crate::schedule::{Happening, Schedule};
+use crate::story::{Act, Step, Story};
+
+/// How far the story has come.
+#[derive(Default)]
+pub(super) struct Plot {
+    next: usize,
+    active: usize,
+}
+
+/// Whether to remember all states. That takes time, and cannot follow a state through a fault inside its process.
+pub(super) fn checks_states(cluster: &Cluster, schedule: &Schedule, story: &Story) -> bool {
+    let corrupts = schedule
+        .planned
+        .iter()
+        .any(|it| matches!(it.what, Happening::Asc { .. } | Happening::Corrupt { .. }));
+    cluster.service.is_some()
+        || !corrupts
+            && story
+                .steps
+                .iter()
+                .any(|step| matches!(step.act, Act::DiskErrors(_) | Act::Interrupt { .. }))
+}
+
+impl World<'_> {
+    pub(super) fn is_story_over(&self) -> bool {
+        self.plot.next == self.story.steps.len() && self.plot.active == 0
+    }
+
+    pub(super) fn start_due_steps(&mut self) {
+        while let Some(step) = self.story.steps.get(self.plot.next)
+            && self.is_due(step)
+        {
+            self.queue.push(
+                self.time + step.lasts.0,
+                Event::StepEnds {
+                    index: self.plot.next,
+                },
+            );
+            (self.plot.next, self.plot.active, self.changed) =
+                (self.plot.next + 1, self.plot.active + 1, self.time);
+            self.nodes[step.node].troubles += 1;
+            self.count(step.act.key());
+            self.note(Entry::All {
+                sort: Sort::Host,
+                text: step.tell(self.cluster),
+            });
+            self.begin_step(step);
+        }
+    }
+
+    fn is_due(&self, step: &Step) -> bool {
+        if self.service.is_some() {
+            return self.time >= step.at.0;
+        }
+        // Like a planned fault, it has the same place in the run by operations and by time.
+        let share = step.at.0 as f64 / self.cluster.config.faults.within.0 as f64;
+        let has_come = self.time >= step.at.0
+            || self.outcome.operations as f64 > 0.9 * share * f64::from(self.schedule.total());
+        has_come
+            && match step.act {
+                Act::PowerCut { everywhere: true } => {
+                    self.nodes.iter().all(|node| node.backlog.is_none())
+                }
+                _ => {
+                    self.nodes[step.node].troubles > 0
+                        && self.plot.active as u32 == self.nodes[step.node].troubles
+                        && !self.nodes.iter().any(|node| node.is_impaired)
+                        || self.can_spare(step.node)
+                }
+            }
+    }
+
+    fn begin_step(
+        &mut self,
+        &Step {
+            node,
+            lasts,
+            ref act,
+            ..
+        }: &Step,
+    ) {
+        match *act {
+            Act::Stop => self.stop(node, lasts.0),
+            Act::Kill => self.halt(node, "its node is killed", lasts.0),
+            Act::PowerCut { everywhere } => {
+                for node in if everywhere {
+                    self.cluster.at_risk.clone()
+                } else {
+                    vec![node]
+                } {
+                    self.halt(node, "its node loses power", lasts.0);
+                    self.nodes[node].computer().lose_power();
+                }
+            }
+            Act::Damage { draw } => {
+                let text = self.nodes[node]
+                    .computer()
+                    .disk
+                    .damage(DIRECTORY.as_ref(), &mut Random::new(draw.into(), 0));
+                self.note_node(node, &text);
+                self.service.iter_mut().for_each(|it| it.note_damage(node));
+            }
+            Act::Wipe => self.wipe(node, lasts.0),
+            Act::Flip { draw } => {
+                let members = &self.nodes[node].members;
+                self.flip(members[draw as usize % members.len()], draw.into(), false);
+            }
+            Act::Pause if self.nodes[node].listens() => self.nodes[node].backlog = Some(Vec::new()),
+            Act::Operator(command) => self.command(command, node, lasts.0),
+            _ => self.switch_fault(node, act, true),
+        }
+    }
+
+    pub(super) fn wipe(&mut self, node: usize, down: u64) {
+        self.halt(node, "its node loses its disk", down);
+        self.nodes[node].computer().disk = Disk::default();
+        self.service.iter_mut().for_each(|it| it.note_wipe(node));
+    }
+
+    /// Switches a lasting fault on or off.
+    fn switch_fault(&mut self, node: usize, act: &Act, is_on: bool) {
+        match *act {
+            Act::Interrupt { after, loses_power } => {
+                let ending = if loses_power {
+                    Ending::PowerCut
+                } else {
+                    Ending::Kill
+                };
+                self.nodes[node].computer().interruption = is_on.then_some((after, ending));
+            }
+            Act::DiskErrors(ref errors) => {
+                self.nodes[node].computer().errors = is_on.then(|| errors.clone())
+            }
+            Act::FullDisk { free_bytes } => self.nodes[node]
+                .computer()
+                .disk
+                .set_free_bytes(is_on.then_some(free_bytes)),
+            Act::SlowDisk { by } => self.nodes[node].computer().slow_by = by.0 * u64::from(is_on),
+            Act::LowMemory { bytes } => self.nodes[node].computer().memory = is_on.then_some(bytes),
+            Act::Isolate => {
+                for other in 0..self.nodes.len() {
+                    self.net.cut(node, other, is_on);
+                    self.net.cut(other, node, is_on);
+                }
+            }
+            Act::WrongClock { seconds } => {
+                self.nodes[node].wall_error = seconds * 1_000_000 * i64::from(is_on);
+                self.nudge(node);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn end_step(&mut self, index: usize) -> Result<(), String> {
+        let &Step { node, ref act, .. } = &self.story.steps[index];
+        match act {
+            Act::Pause => self.resume(node)?,
+            Act::Operator(command) => self.end_command(*command, node),
+            _ => self.switch_fault(node, act, false),
+        }
+        // A node needs time to get its data back before the cluster can spare another.
+        let heals =
+            self.service.is_none() && matches!(act, Act::Damage { .. } | Act::DiskErrors(_));
+        let time = self.cluster.config.faults.lasts.ends()[1].0 * u64::from(heals);
+        self.queue
+            .push(self.time + time, Event::Healed { node: node as u16 });
+        Ok(())
+    }
+
+    pub(super) fn end_healing(&mut self, node: usize) -> Result<(), String> {
+        self.nodes[node].troubles -= 1;
+        (self.plot.active, self.changed) = (self.plot.active - 1, self.time);
+        self.start_due_faults()
+    }
+}
