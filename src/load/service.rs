@@ -161,21 +161,30 @@ pub(crate) fn build_both(
     if !refusals.is_empty() {
         return Err(Failed::new(Code::Found, refusals.join("\n")));
     }
-    let joined = || with_modules(path, std::hint::black_box(source));
+    let joined = || with_service(path, std::hint::black_box(source));
     let joined = joined()?.read_again(&joined()?);
     Ok((ordinary, program::compiled(path, joined, build, false)?.0))
 }
 
-/// The `use` goes to the end, so that all lines keep their numbers.
-fn with_modules(path: &Path, source: &SourceFile) -> Result<SourceFile, Failed> {
-    let mut modules = source.modules.clone();
-    for name in MODULES {
+fn with_service(path: &Path, source: &SourceFile) -> Result<SourceFile, Failed> {
+    let module = |name| {
         let text = builtin::text(format!("builtin:paxos/service/{name}").as_ref());
-        modules.push(SourceFile::new(
+        Ok(SourceFile::new(
             name,
             text.map_err(|error| Failed::in_file(path, error))?,
-        ));
-    }
-    let text = format!("{}\nuse \"./{}\"\n", source.text, MODULES[0]);
-    Ok(SourceFile::new(&source.name, text).with_modules(modules))
+        ))
+    };
+    Ok(with_modules(
+        source,
+        MODULES
+            .into_iter()
+            .map(module)
+            .collect::<Result<_, Failed>>()?,
+    ))
+}
+
+/// Adds modules, and uses the first. The `use` goes to the end, so that all lines keep their numbers.
+pub(crate) fn with_modules(source: &SourceFile, added: Vec<SourceFile>) -> SourceFile {
+    let text = format!("{}\nuse \"./{}\"\n", source.text, added[0].name);
+    SourceFile::new(&source.name, text).with_modules([source.modules.clone(), added].concat())
 }

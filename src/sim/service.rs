@@ -15,6 +15,7 @@ use pasc_sim::service::{MOST_MEMBERS, Service, Topic, Version};
 use pasc_traces::{Reader, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
+use pasc_vm::program::HandlerKind;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
@@ -218,8 +219,13 @@ impl ServiceArgs {
                 calls,
             });
         }
+        let converts = versions[0]
+            .ordinary
+            .handlers
+            .iter()
+            .any(|it| it.kind == HandlerKind::Upgrade);
         // A program's own `on upgrade` would run again for a variant.
-        for (name, addition) in VARIANTS.iter().filter(|_| compiles(&source, VARIANTS[1].1)) {
+        for (name, addition) in VARIANTS.iter().filter(|_| !converts) {
             let (ordinary, replicated) =
                 service::build_both(path, &extended(&source, addition), build, false)?;
             versions.push(Version {
@@ -258,13 +264,9 @@ pub(super) fn check_settings(settings: &[String]) -> Result<(), Failed> {
     }
 }
 
+/// The program with one more module.
 fn extended(source: &SourceFile, addition: &str) -> SourceFile {
-    SourceFile::new(&source.name, format!("{}\n{addition}\n", source.text))
-        .with_modules(source.modules.clone())
-}
-
-fn compiles(source: &SourceFile, addition: &str) -> bool {
-    pasc_lang::compile_unoptimised(&extended(source, addition)).is_ok()
+    service::with_modules(source, vec![SourceFile::new("pasc_variant.pasc", addition)])
 }
 
 /// The calls in a trace, and the number of its other inputs, such as timers.

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `config.rs`, `members.rs`, `values.rs`, `span.rs` | one cluster file means the same processes to every host |
 //! | `cluster_file/` | nodes and the simulator read, merge and check a cluster file in the same way |
-//! | `machine.rs` | the one place that knows how the machine is called |
+//! | `machine.rs`, `known.rs` | the one place that knows how the machine is called |
 //! | `process.rs`, `timers.rs`, `outputs.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
 //! | `mark.rs` | a host knows whether the end of its log is certain |
@@ -34,6 +34,8 @@ pub mod copy;
 pub mod deferred;
 pub mod disk;
 pub mod guard;
+#[doc(hidden)]
+pub mod known;
 pub mod log;
 pub mod machine;
 pub mod mark;

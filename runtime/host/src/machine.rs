@@ -1,6 +1,7 @@
 //! A process in its mode: the only place where hosts on sockets and disks touch the machine's interface.
 
 use crate::config::ModeName;
+use crate::known;
 use crate::version::{self, Version};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
@@ -70,7 +71,7 @@ impl Machine {
         program: &Program,
         options: &Options,
     ) -> Result<Machine, StartError> {
-        let program = Verified::new(program).map_err(StartError::Program)?;
+        let program = known::verify(program).map_err(StartError::Program)?;
         Machine::start_verified(mode, program, options)
     }
 
@@ -267,7 +268,7 @@ impl Restoring {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Restoring, RecoverError> {
-        let program = Verified::new(program)
+        let program = known::verify(program)
             .map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
         Restoring::of_verified(mode, program, options, snapshot)
     }
@@ -296,7 +297,7 @@ impl Restoring {
         version: &Version,
         snapshot: &[u8],
     ) -> Result<Restoring, RecoverError> {
-        let program = Verified::new(&version.program)
+        let program = known::verify(&version.program)
             .map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
         Restoring::exactly(mode, program, &version.options(), snapshot)
     }

@@ -10,7 +10,6 @@ use pasc_host::config::ModeName;
 use pasc_host::copy::{CopyFailure, CopyRequest, Receiver, SourceState};
 use pasc_host::process::Hosted;
 use pasc_host::replica::most_state_words;
-use pasc_vm::verify::Verified;
 use std::io::{self, Read};
 use std::sync::Arc;
 
@@ -77,7 +76,7 @@ impl Fetch {
     fn stage(&self, address: &str, source: Source) -> Result<(Box<Hosted>, usize), CopyFailure> {
         let receiver = Receiver {
             mode: self.origin.mode,
-            program: Verified::new(&self.origin.program)?,
+            program: pasc_host::known::verify(&self.origin.program)?,
             options: &self.origin.options,
             request: &self.request,
             epoch: self.epoch,

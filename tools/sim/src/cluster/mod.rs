@@ -63,7 +63,7 @@ impl KindOf {
     /// The program, which was verified.
     pub fn verified(&self) -> Verified<'_> {
         // It was verified when the cluster was made, and nothing has changed it since.
-        Verified::new(&self.program).unwrap_or_else(|fault| unreachable!("{fault}"))
+        pasc_host::known::verify(&self.program).unwrap_or_else(|fault| unreachable!("{fault}"))
     }
 
     /// Both builds, if they are compared. [`Cluster::compare_with`] has checked them.

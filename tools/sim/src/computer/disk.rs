@@ -11,6 +11,8 @@ use std::ops::Range;
 use std::path::Path;
 
 const SECTOR_BYTES: usize = 512;
+/// How far back a search goes from the latest write to a file.
+const RECENT_BYTES: usize = 64 << 10;
 const ROOT: u64 = 0;
 
 type Names = BTreeMap<String, u64>;
@@ -31,6 +33,7 @@ pub(super) struct Inode {
     dirty: Vec<Range<usize>>,
     /// The length that was allocated without being written.
     reserved: u64,
+    write_end: usize,
     links: u64,
     is_directory: bool,
     names: Names,
@@ -270,6 +273,7 @@ impl Disk {
         let range = offset..offset + count;
         it.cached.resize(it.cached.len().max(range.end), 0);
         it.cached[range.clone()].copy_from_slice(&bytes[..count]);
+        it.write_end = range.end;
         it.bad_sector.take_if(|bad| range.contains(bad));
         if it.dirty.last() != Some(&range) {
             it.dirty.push(range);
@@ -358,10 +362,13 @@ impl Disk {
         }
     }
 
-    /// Whether these bytes have reached the disk, in any file of a directory.
+    /// Whether these bytes have recently reached the disk, in any file of a directory.
     pub(crate) fn holds(&self, directory: &Path, bytes: &[u8]) -> bool {
-        self.files_in(directory)
-            .any(|(.., it)| memchr::memmem::find(&it.durable, bytes).is_some())
+        self.files_in(directory).any(|(.., it)| {
+            let end = it.write_end.min(it.durable.len());
+            memchr::memmem::find(&it.durable[end.saturating_sub(RECENT_BYTES)..end], bytes)
+                .is_some()
+        })
     }
 }
 

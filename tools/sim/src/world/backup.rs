@@ -123,6 +123,7 @@ impl World<'_> {
         self.settings
             .records
             .take_if(|member| self.cluster.node_of(*member) == node);
+        self.forget_epochs(node);
         let restored = self.try_restore(backup, node, rejoins).or_else(|_| {
             self.nodes[node].computer().mend();
             self.try_restore(backup, node, rejoins)

@@ -77,6 +77,17 @@ const PROGRESS_EVERY: u64 = 4096;
 impl<'c> Worker<'c> {
     /// A worker for a cluster.
     pub fn new(cluster: &'c Cluster) -> Worker<'c> {
+        let versions = cluster
+            .service
+            .iter()
+            .flat_map(|it| &it.versions)
+            .flat_map(|it| [&it.ordinary, &it.replicated]);
+        cluster
+            .kinds
+            .iter()
+            .map(|kind| &kind.program)
+            .chain(versions)
+            .for_each(pasc_host::known::add);
         Worker {
             cluster,
             progress: &|_| (),

@@ -24,7 +24,8 @@ const SERVICE_DATE: i64 = 1_700_000_000_000_000;
 /// A node without inputs for this long skips its housekeeping, so that idle hours cost nothing.
 const DORMANT: u64 = 20_000_000;
 
-/// What a turn takes that could not empty the node's queue.
+/// What a turn takes if a timer is due at once, and if the queue is still not empty. Time would otherwise stand still.
+const SHORT_TURN: u64 = 200;
 const LONG_TURN: u64 = 20_000;
 
 /// A node that takes longer to stop is killed.
@@ -232,7 +233,10 @@ impl<'c> World<'c> {
                 timer if wires.world.time > wires.world.nodes[node].last_input + DORMANT => {
                     timer.map_or(u64::MAX, |due| due.saturating_sub(core.clock.now()))
                 }
-                _ => core.idle_time().as_micros() as u64,
+                _ => match core.idle_time().as_micros() as u64 {
+                    0 => SHORT_TURN,
+                    idle => idle,
+                },
             };
             Ok((phase, idle, std::mem::take(&mut wires.ports.greets)))
         });

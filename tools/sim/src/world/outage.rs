@@ -40,7 +40,7 @@ impl World<'_> {
                 ends = Some(self.time + down + lasts);
 
                 self.halt(node, "its node loses its disk", down);
-                self.nodes[node].computer().disk = Disk::default();
+                self.replace_disk(node, Disk::default());
             }
             Outage::StaleDisk { age, down } => {
                 ends = Some(self.time + age + down + lasts);
@@ -142,7 +142,7 @@ impl World<'_> {
             return;
         };
         self.halt(node, "its node is restored from the backup", down);
-        self.nodes[node].computer().disk = backup;
+        self.replace_disk(node, backup);
     }
 
     /// Ends an outage.

@@ -94,7 +94,7 @@ impl World<'_> {
                 self.restore_node(backup, node, scope == Scope::Member, down);
             } else if scope == Scope::OneNode {
                 self.halt(node, "its node is emptied for the restore", down);
-                self.nodes[node].computer().disk = Disk::default();
+                self.replace_disk(node, Disk::default());
             }
         }
         if scope != Scope::Member {

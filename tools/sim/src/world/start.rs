@@ -4,7 +4,7 @@ use super::World;
 use super::driver::Ports;
 use super::node::{Running, explain};
 use crate::check::history::Wrong;
-use crate::computer::{Ending, Jobs, Os, lock};
+use crate::computer::{Disk, Ending, Jobs, Os, lock};
 use crate::config::When;
 use crate::log::Sort;
 use crate::recording::Recording;
@@ -86,6 +86,18 @@ impl World<'_> {
         let os = Os::new(&self.nodes[node].computer, &self.site);
         self.nodes[node].set_clocks(&os, self.time);
         os
+    }
+
+    /// The node must be down.
+    pub(super) fn replace_disk(&mut self, node: usize, disk: Disk) {
+        self.nodes[node].computer().disk = disk;
+        self.forget_epochs(node);
+    }
+
+    /// What the node lacks at its next start was not lost in a crash.
+    pub(super) fn forget_epochs(&mut self, node: usize) {
+        self.members_of(node)
+            .for_each(|member| (self.hosts[member].epoch, self.hosts[member].anew) = (0, false));
     }
 
     /// Starts a node that was halted.

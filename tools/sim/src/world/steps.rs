@@ -126,7 +126,7 @@ impl World<'_> {
 
     pub(super) fn wipe(&mut self, node: usize, down: u64) {
         self.halt(node, "its node loses its disk", down);
-        self.nodes[node].computer().disk = Disk::default();
+        self.replace_disk(node, Disk::default());
         self.service.iter_mut().for_each(|it| it.note_wipe(node));
     }
 

@@ -49,6 +49,8 @@ pub(super) struct Member {
     is_blank: bool,
     /// If it was started empty, and told of nobody who knows better: from when on it must not serve.
     stray: Option<u64>,
+    /// Whether its latest greeting ended in a refusal.
+    is_refused: bool,
     /// Its place in the history, once that is known.
     pub(super) point: Option<usize>,
     /// The answers that it has made, until they leave: where, and for a read, how.
@@ -178,6 +180,7 @@ impl<'c> Served<'c> {
         /// How long a stray member may take to stop once it has heard from the others.
         const GRACE: u64 = 15_000_000;
         for [own, peer] in [[one, other], [other, one]] {
+            self.members[own].is_refused = !is_accepted;
             if !self.members[peer].is_blank {
                 let own = &mut self.members[own];
                 own.stray = own

@@ -116,7 +116,7 @@ impl World<'_> {
                 Some(backup) => self.restore_node(backup, node, false, RESTART),
                 None => {
                     self.halt(node, "its node is emptied, for lack of a backup", RESTART);
-                    self.nodes[node].computer().disk = Default::default();
+                    self.replace_disk(node, Default::default());
                 }
             }
         }
@@ -143,7 +143,7 @@ impl World<'_> {
                 member.version = version;
                 self.stop(node, RESTART);
             } else if self.time < member.asks_until {
-                let joins = member.standing == Standing::Joining;
+                let joins = member.standing != Standing::Leaving;
                 self.change_members(node, joins)?;
             }
         }

@@ -128,9 +128,14 @@ impl World<'_> {
             .iter_mut()
             .filter(|it| it.version != version)
             .for_each(|it| it.deploy = Some((0, version)));
+        // A removal may have taken effect after the operator gave up on it.
+        served.members[..served.listed]
+            .iter_mut()
+            .filter(|it| it.ready_since.is_none())
+            .for_each(|it| it.asks_until = u64::MAX);
     }
 
-    /// With the data of a majority intact, it only empties the members whose data is destroyed and that do not serve.
+    /// With the data of a majority intact, it only empties the members whose data is destroyed and that do not start or are refused.
     fn replace_losses(&mut self) {
         self.tell_operator("the operator replaces what is lost");
         let Some(served) = &self.service else { return };
@@ -139,7 +144,7 @@ impl World<'_> {
         }
         let is_lost = |node: &usize| {
             let it = &served.members[*node];
-            it.stray.is_some() || it.is_destroyed && self.is_down(*node)
+            it.stray.is_some() || it.is_destroyed && (it.is_refused || self.is_down(*node))
         };
         for node in Vec::from_iter((0..served.listed).filter(is_lost)) {
             self.wipe(node, RESTART);
