@@ -104,7 +104,9 @@ fn a_node_restarts_with_what_its_replaced_disk_has() {
     ] {
         let ran = replay("disk", &[], &outage(kind));
         assert_eq!(first(&ran, state), Some(65), "{kind}");
-        assert_eq!(first(&ran, "s1 reports Notice: closed"), Some(65));
+        // Only the disk remembers which connections were open.
+        let closed = kind.contains("stale").then_some(65);
+        assert_eq!(first(&ran, "s1 reports Notice: closed"), closed);
     }
 }
 

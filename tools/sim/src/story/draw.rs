@@ -255,8 +255,14 @@ impl Author<'_> {
         );
         let is_certain = topic == Topic::DamagedDisks && self.cluster.service.is_none();
         let restarts = is_certain || suits_start && self.random.chance(0.6);
+        let restart = match self.topics.contains(&Topic::PowerCuts) && self.random.chance(0.66) {
+            true => Act::PowerCut {
+                everywhere: self.random.chance(0.66),
+            },
+            false => Act::Kill,
+        };
         restarts
-            .then_some(Act::Kill)
+            .then_some(restart)
             .into_iter()
             .chain([act])
             .collect()

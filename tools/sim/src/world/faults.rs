@@ -50,6 +50,7 @@ impl World<'_> {
         let settled = self.faults.next == planned.len()
             && self.faults.postponed.iter().all(is_asc)
             && self.is_story_over()
+            && self.nodes.iter().all(|node| node.stopping.is_none())
             && self.is_network_done();
         if settled && self.down == 0 && self.faults.active_cuts == 0 && self.outages.is_empty() {
             if self.well.is_none() {
@@ -117,7 +118,8 @@ impl World<'_> {
 
     /// Whether a node is down, or has an outage that counts as being down.
     pub(super) fn is_out(&self, node: usize) -> bool {
-        self.nodes[node].is_impaired || self.nodes[node].troubles > 0 || self.is_down(node)
+        let state = &self.nodes[node];
+        state.is_impaired || state.troubles > 0 || state.stopping.is_some() || self.is_down(node)
     }
 
     /// Whether `faults.at_most_down` allows this node to fail now.

@@ -25,7 +25,7 @@ const SERVICE_DATE: i64 = 1_700_000_000_000_000;
 const DORMANT: u64 = 20_000_000;
 
 /// What a turn takes if a timer is due at once, and if the queue is still not empty. Time would otherwise stand still.
-const SHORT_TURN: u64 = 200;
+const SHORT_TURN: u64 = 20;
 const LONG_TURN: u64 = 20_000;
 
 /// A node that takes longer to stop is killed.
@@ -57,7 +57,9 @@ pub(super) struct Node {
     wake_at: u64,
     pub(super) last_input: u64,
     /// While it stops: when it will be killed, and how long it then stays down.
-    stopping: Option<(u64, u64)>,
+    pub(super) stopping: Option<(u64, u64)>,
+    /// If its machine reboots once it has stopped: the error of the wall clock afterwards.
+    pub(super) reboot: Option<i64>,
     phase: Phase,
     /// Whether its supervisor starts it again.
     pub(super) is_wanted: bool,
@@ -93,6 +95,7 @@ impl Node {
             wake_at: u64::MAX,
             last_input: 0,
             stopping: None,
+            reboot: None,
             phase: Phase::Serving,
             is_wanted: node < story.members,
             failed_starts: 0,
@@ -389,6 +392,10 @@ impl<'c> World<'c> {
         (state.running, state.stopping, state.backlog) = (None, None, None);
         (state.phase, state.wake_at) = (Phase::Serving, u64::MAX);
         state.ended.push(self.time);
+        if let Some(error) = state.reboot.take() {
+            state.wall_error = error;
+            state.computer().reboot();
+        }
         self.queue.push(
             self.time + down,
             Event::Boot {

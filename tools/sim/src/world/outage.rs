@@ -204,22 +204,25 @@ impl World<'_> {
 
     /// Sets a node's wall clock. Returns false if that has to wait.
     pub(super) fn step_clock(&mut self, node: usize, error: i64, restart: Option<Restart>) -> bool {
+        let before = self.nodes[node].wall_error;
         match restart {
             Some(_) if !self.can_spare(node) => return false,
-            Some(Restart { down, reboots }) => {
-                let why = if reboots {
-                    "its machine reboots"
-                } else {
-                    "its node restarts"
-                };
-                self.halt(node, why, down);
-                if reboots {
-                    self.nodes[node].computer().reboot();
-                }
+            Some(Restart {
+                down,
+                reboots: true,
+            }) => {
+                self.nodes[node].reboot = Some(error);
+                self.stop(node, down);
             }
-            None => self.nudge(node),
+            Some(Restart { down, .. }) => {
+                self.halt(node, "its node restarts", down);
+                self.nodes[node].wall_error = error;
+            }
+            None => {
+                self.nodes[node].wall_error = error;
+                self.nudge(node);
+            }
         }
-        let before = std::mem::replace(&mut self.nodes[node].wall_error, error);
         self.count("clock_steps");
         let seconds = (error - before) as f64 / 1e6;
         self.note_node(node, &format!("wall clock steps by {seconds:+.3} s"));
