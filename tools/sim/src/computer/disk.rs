@@ -11,8 +11,6 @@ use std::ops::Range;
 use std::path::Path;
 
 const SECTOR_BYTES: usize = 512;
-/// How far back a search goes from the latest write to a file.
-const RECENT_BYTES: usize = 64 << 10;
 const ROOT: u64 = 0;
 
 type Names = BTreeMap<String, u64>;
@@ -108,7 +106,11 @@ impl Inode {
     fn damage(&mut self, random: &mut Random) -> String {
         self.sync();
         let bytes = &mut self.cached;
-        let sectors = bytes.len().div_ceil(SECTOR_BYTES) as u64;
+        let sectors = bytes
+            .len()
+            .min(self.write_end)
+            .max(1)
+            .div_ceil(SECTOR_BYTES) as u64;
         let among = if random.chance(0.5) {
             sectors.min(3)
         } else {
@@ -345,13 +347,60 @@ impl Disk {
         names.filter_map(|(name, inode)| Some((name, *inode, self.inodes.get(inode)?)))
     }
 
+    /// The files of a directory that would keep their paths through any power cut.
+    fn durable_files(&self, directory: &Path) -> impl Iterator<Item = (&String, &Inode)> {
+        let step = |parent: &Inode, name: &str| {
+            self.inodes
+                .get(parent.names.get(name).and(parent.durable_names.get(name))?)
+        };
+        let directory = self.inodes.get(&ROOT).and_then(|root| {
+            directory
+                .iter()
+                .try_fold(root, |parent, name| step(parent, name.to_str()?))
+        });
+        directory.into_iter().flat_map(move |parent| {
+            parent
+                .names
+                .keys()
+                .filter_map(move |name| Some((name, step(parent, name)?)))
+        })
+    }
+
+    pub(crate) fn durable_file(&self, directory: &Path, wanted: &str) -> Option<&[u8]> {
+        self.durable_files(directory)
+            .find(|(name, _)| *name == wanted)
+            .map(|(_, it)| &it.durable[..])
+    }
+
+    /// Whether these bytes are safe in a file, at most `reach` bytes before the latest write to it.
+    pub(crate) fn holds(&self, directory: &Path, bytes: &[u8], reach: usize) -> bool {
+        let finder = memchr::memmem::Finder::new(bytes);
+        // They are usually in the latest batch.
+        [reach.min(4 << 10), reach].into_iter().any(|reach| {
+            self.durable_files(directory).any(|(_, it)| {
+                let end = it.write_end.min(it.durable.len());
+                finder
+                    .find(&it.durable[end.saturating_sub(reach)..end])
+                    .is_some()
+            })
+        })
+    }
+
     /// Damages or deletes a file of a directory, and says which.
     pub(crate) fn damage(&mut self, directory: &Path, random: &mut Random) -> String {
         let files = self
             .files_in(directory)
             .filter(|(.., it)| !it.cached.is_empty());
         let files = Vec::from_iter(files.map(|(name, inode, _)| (name.clone(), inode)));
-        match random.pick(&files) {
+        // The newest file of the log matters most.
+        let newest = files
+            .iter()
+            .filter(|it| it.0.starts_with("log-"))
+            .max_by_key(|it| (it.0.len(), &it.0));
+        match newest
+            .filter(|_| random.chance(0.5))
+            .or(random.pick(&files))
+        {
             None => "it has no data to damage".to_owned(),
             Some((name, _))
                 if random.chance(0.15) && self.remove(&directory.join(name)).is_ok() =>
@@ -360,15 +409,6 @@ impl Disk {
             }
             Some((_, inode)) => self.inode(*inode).damage(random),
         }
-    }
-
-    /// Whether these bytes have recently reached the disk, in any file of a directory.
-    pub(crate) fn holds(&self, directory: &Path, bytes: &[u8]) -> bool {
-        self.files_in(directory).any(|(.., it)| {
-            let end = it.write_end.min(it.durable.len());
-            memchr::memmem::find(&it.durable[end.saturating_sub(RECENT_BYTES)..end], bytes)
-                .is_some()
-        })
     }
 }
 

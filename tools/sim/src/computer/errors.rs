@@ -28,6 +28,8 @@ pub struct Errors {
     /// How many such calls succeed first.
     pub after: u32,
     pub once: bool,
+    /// If more than 1, only one in this many fails, by chance.
+    pub one_in: u32,
 }
 
 impl fmt::Display for Errors {
@@ -40,11 +42,11 @@ impl fmt::Display for Errors {
             Some(Call::Name) => "change of a name",
             Some(Call::Lookup) => "lookup",
         };
-        write!(
-            f,
-            "{} {call} fails",
-            if self.once { "one" } else { "every" }
-        )?;
+        match (self.once, self.one_in) {
+            (true, _) => write!(f, "one {call} fails"),
+            (false, ..=1) => write!(f, "every {call} fails"),
+            (false, count) => write!(f, "one {call} in {count} fails"),
+        }?;
         if !self.files.is_empty() {
             write!(f, " for `{}*`", self.files)?;
         }

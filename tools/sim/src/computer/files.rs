@@ -76,6 +76,9 @@ impl Computer {
             errors.after -= 1;
             return Ok(());
         }
+        if self.random.below(errors.one_in.into()) > 0 {
+            return Ok(());
+        }
         self.errors.take_if(|it| it.once);
         self.failed_calls += 1;
         Err(io::Error::from_raw_os_error(EIO))

@@ -266,7 +266,7 @@ impl System for Os {
 
     fn note_made(&self, machine: &mut Machine) {
         if let Some(states) = &self.0.site.states {
-            lock(states).add(machine);
+            lock(states).add(machine, false);
         }
     }
 }

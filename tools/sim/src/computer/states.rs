@@ -2,11 +2,12 @@
 
 use pasc_host::machine::Machine;
 use pasc_host::replica::is_replicated;
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 #[derive(Default)]
 pub(crate) struct States {
-    digests: HashSet<u64>,
+    /// Each with whether a running node has had it.
+    digests: HashMap<u64, bool>,
     /// A process whose files have held an unknown state.
     pub(crate) mixed: Option<String>,
 }
@@ -21,12 +22,18 @@ fn digest(machine: &mut Machine) -> Option<u64> {
 }
 
 impl States {
-    pub(crate) fn add(&mut self, machine: &mut Machine) {
-        self.digests.extend(digest(machine));
+    pub(crate) fn add(&mut self, machine: &mut Machine, has_run: bool) {
+        if let Some(digest) = digest(machine) {
+            self.digests.entry(digest).or_insert(has_run);
+        }
+    }
+
+    pub(crate) fn has_run(&self, machine: &mut Machine) -> bool {
+        digest(machine).is_some_and(|it| self.digests.get(&it) == Some(&true))
     }
 
     pub(super) fn check(&mut self, address: &str, machine: &mut Machine) {
-        if digest(machine).is_some_and(|it| !self.digests.contains(&it)) {
+        if digest(machine).is_some_and(|it| !self.digests.contains_key(&it)) {
             self.mixed = Some(address.to_owned());
         }
     }

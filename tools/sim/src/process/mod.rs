@@ -51,6 +51,8 @@ pub(crate) struct Process<'c> {
     pub(crate) wary: bool,
     /// Whether its files are emptied before it starts again.
     pub(crate) anew: bool,
+    /// Whether its messages wait for the disk in this run of its node.
+    pub(crate) is_synced: bool,
 }
 
 impl<'c> Process<'c> {
@@ -79,6 +81,7 @@ impl<'c> Process<'c> {
             spoilt: false,
             wary: false,
             anew: false,
+            is_synced: false,
         }
     }
 

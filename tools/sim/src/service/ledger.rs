@@ -32,6 +32,14 @@ impl Ledger {
         self.0.last().map_or(ROOT, |it| it.point)
     }
 
+    /// The same before this time.
+    pub(crate) fn tip_before(&self, time: u64) -> usize {
+        self.0
+            .iter()
+            .rfind(|it| it.at < time)
+            .map_or(ROOT, |it| it.point)
+    }
+
     /// Checks an answer from this point, to a call that was sent at the time `asked`.
     pub(crate) fn check(
         &self,

@@ -14,7 +14,7 @@ use pasc_host::Span;
 const RECORD_BYTES: u64 = 512;
 
 /// When incidents begin in a service, in milliseconds.
-const SERVICE_WINDOW: [u64; 2] = [500, 20_000];
+const SERVICE_WINDOW: [u64; 2] = [0, 20_000];
 const MOST_INCIDENTS: u64 = 10;
 
 struct Author<'c> {
@@ -79,6 +79,7 @@ impl Author<'_> {
             log_bytes: RECORD_BYTES * u64::from(records.unwrap_or(1)),
             scrub_files: cluster.config.nodes.scrub_files,
             short_log: false,
+            bootstrap: false,
             steps: Vec::new(),
         }
     }
@@ -115,6 +116,7 @@ impl Author<'_> {
             members,
             log_bytes: self.one_of([1, 200 << 10, 1 << 20, 64 << 20]),
             scrub_files: Span(self.one_of([2, 7, 3600, 3600]) * 1_000_000),
+            bootstrap: self.random.chance(0.25),
             short_log: self.random.chance(0.5),
             steps: Vec::new(),
         }
@@ -132,6 +134,10 @@ impl Author<'_> {
 
     fn add_incident(&mut self, topic: Topic, [first, last]: [u64; 2]) {
         let mut at = Span(1000 * self.random.between(first, last));
+        // Founding a cluster takes only a moment.
+        if first == 0 && self.random.chance(0.1) {
+            at = Span(at.0 / 50_000 * 1000);
+        }
         let mut node = *self.random.pick(&self.nodes).unwrap_or(&0);
         if let Some(before) = self.steps.last().cloned()
             && self.random.chance(0.5)
@@ -156,9 +162,6 @@ impl Author<'_> {
                 lasts,
                 act: act.clone(),
             }));
-            if act == Act::Operator(Command::Backup) {
-                at.0 += lasts.0;
-            }
         }
     }
 
@@ -199,7 +202,7 @@ impl Author<'_> {
                 free_bytes: self.one_of([-8 << 20, -4 << 20, 0, 20_000, 300_000]),
             },
             Topic::SlowDisks => Act::SlowDisk {
-                by: Span(1000 * self.one_of([10, 50, 300, 6_000])),
+                by: Span(1000 * self.one_of([10, 50, 300, 6_000, 20_000])),
             },
             Topic::MemoryShortages => Act::LowMemory {
                 bytes: self.one_of([0, 20_000, 200_000]),
@@ -235,13 +238,16 @@ impl Author<'_> {
                 self.nodes = (0..self.cluster.served.min(self.nodes.len() + 1)).collect();
                 Act::Operator(Command::Add)
             }
+            Topic::Restores
+                if !self
+                    .steps
+                    .iter()
+                    .any(|it| it.act == Act::Operator(Command::Backup)) =>
+            {
+                Act::Operator(Command::Backup)
+            }
             Topic::Restores => {
-                return [
-                    Command::Backup,
-                    self.one_of([Command::Rejoin, Command::Restore]),
-                ]
-                .map(Act::Operator)
-                .into();
+                Act::Operator(self.one_of([Command::Backup, Command::Rejoin, Command::Restore]))
             }
         };
         // A start makes the most calls, and reads all files.
@@ -252,6 +258,7 @@ impl Author<'_> {
                 | Topic::DiskErrors
                 | Topic::FullDisks
                 | Topic::MemoryShortages
+                | Topic::Clocks
         );
         let is_certain = topic == Topic::DamagedDisks && self.cluster.service.is_none();
         let restarts = is_certain || suits_start && self.random.chance(0.6);
@@ -296,6 +303,7 @@ impl Author<'_> {
                 0
             },
             once,
+            one_in: self.one_of([1, 1, 5, 30]),
         }
     }
 }

@@ -22,6 +22,8 @@ pub struct Story {
     pub scrub_files: Span,
     /// Whether a service keeps so little of its log that members have to copy the state.
     pub short_log: bool,
+    /// Whether the operator leaves `--bootstrap` on, as long as a majority has its data.
+    pub bootstrap: bool,
     #[serde(default)]
     pub steps: Vec<Step>,
 }
@@ -88,6 +90,7 @@ pub enum Command {
     },
     Add,
     Remove,
+    /// Again and again, until the faults end.
     Backup,
     Rejoin,
     Restore,
@@ -195,7 +198,7 @@ impl Step {
                         format!("runs {node} with a list of {members} for {lasts}"),
                     Command::Add => "adds a member".to_owned(),
                     Command::Remove => format!("removes {node}"),
-                    Command::Backup => format!("backs {node} up"),
+                    Command::Backup => format!("backs {node} up from now on"),
                     Command::Rejoin => format!("restores {node} from the backup"),
                     Command::Restore => "restores all members from the backup".to_owned(),
                 }

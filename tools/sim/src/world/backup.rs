@@ -29,6 +29,15 @@ pub(super) struct Backup {
     files: Memory,
 }
 
+impl Backup {
+    pub(super) fn holds(&self, bytes: &[u8]) -> bool {
+        self.files
+            .files()
+            .values()
+            .any(|it| memchr::memmem::find(it, bytes).is_some())
+    }
+}
+
 impl Attempt {
     pub(super) fn new(node: usize, began: u64) -> Attempt {
         Attempt {
@@ -52,6 +61,9 @@ impl World<'_> {
     /// Returns the backup once the node's processes say that it is a replica with every acknowledged write. Otherwise asks again.
     pub(super) fn continue_backup(&mut self, attempt: &mut Attempt) -> Option<Backup> {
         let (node, began) = (attempt.node, attempt.began);
+        if self.time < began {
+            return None;
+        }
         match attempt.answer.as_ref().map(Receiver::try_recv) {
             Some(Err(TryRecvError::Empty)) => return None,
             Some(Ok(BackupAnswer::NotYet { since })) => attempt.since = Some(since),

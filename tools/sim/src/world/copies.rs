@@ -127,6 +127,7 @@ impl World<'_> {
     /// A process continues with the state of another one, or with its own after a switch.
     pub(super) fn note_copy(&mut self, member: usize, source: Option<&str>) {
         self.hosts[member].reload();
+        self.promises[member].excuse_waiting();
         if let Some(source) = source {
             let origin = self
                 .cluster

@@ -133,19 +133,18 @@ impl Driver for Wires<'_, '_> {
 
     fn send(&mut self, route: Route, frame: &[u8], _was_held: bool) {
         let world = &mut *self.world;
-        if route == Route::Front {
-            return world.take_answer(self.node, frame);
-        }
+
         let members = &world.nodes[self.node].members;
         // A fault may have damaged the sender.
         let from = members
             .iter()
             .find(|it| Some(world.cluster.address(**it).as_bytes()) == header::sender(frame));
-        world.send(
-            *from.unwrap_or(&members[0]),
-            frame,
-            world.time.max(world.busy[self.node]),
-        );
+        let from = *from.unwrap_or(&members[0]);
+        world.check_promises(from, frame);
+        match route {
+            Route::Front => world.take_answer(self.node, frame),
+            _ => world.send(from, frame, world.time.max(world.busy[self.node])),
+        }
     }
 
     /// The number of a connection holds its process and its client.

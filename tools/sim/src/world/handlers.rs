@@ -34,6 +34,7 @@ impl World<'_> {
         if hosted.is_replica() {
             self.locate_replica(node, hosted);
         }
+        self.check_founding(member, hosted, input);
         if self.over {
             return Err(Halt::Corrupted("the run is over".to_owned()));
         }
@@ -81,6 +82,7 @@ impl World<'_> {
         self.busy[node] = self.busy[node].max(self.time) + kind.takes;
         self.nodes[node].last_input = self.time;
         self.hosts[member].handled += 1;
+        self.promises[member].note_input(input);
         self.outcome.messages += 1;
         let crc = input.last_chunk().map_or(0, |crc| u32::from_le_bytes(*crc));
         self.outcome.digest =
@@ -182,10 +184,13 @@ impl World<'_> {
     ) -> Result<(), Halt> {
         let host = &mut self.hosts[member];
         host.epoch = hosted.machine().epoch();
+        if host.is_synced && self.site.states.is_some() {
+            self.promises[member].note_commit(results);
+        }
         if hosted.is_replica() {
             self.follow_replica(self.cluster.node_of(member), hosted, results);
         } else if let Some(states) = self.site.states.as_ref().filter(|_| host.options.records) {
-            lock(states).add(hosted.machine());
+            lock(states).add(hosted.machine(), true);
         }
         match self.hosts[member]
             .handled

@@ -18,6 +18,7 @@ mod liveness;
 mod net;
 mod node;
 mod outage;
+mod promises;
 mod queue;
 mod restore;
 mod sending;
@@ -151,6 +152,8 @@ struct World<'c> {
     homes: Vec<u16>,
     nodes: Vec<node::Node>,
     site: Arc<Site>,
+    /// By process. They are kept in the same runs as the states.
+    promises: Vec<promises::Promises>,
     links: links::Links,
     /// Present in the run of a service.
     service: Option<Box<service::Served<'c>>>,
@@ -234,6 +237,7 @@ impl<'c> World<'c> {
                     .collect(),
                 states: steps::checks_states(cluster, schedule, story).then(Mutex::default),
             }),
+            promises: vec![Default::default(); cluster.members.len()],
             links: links::Links::new(cluster),
             service: cluster
                 .service

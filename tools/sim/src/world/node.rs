@@ -187,6 +187,13 @@ impl<'c> World<'c> {
         match result {
             Some(Ok(value)) => return Some(value),
             Some(Err(_)) if self.over => {}
+            Some(Err(Halt::Corrupted(why))) if self.service.is_some() && !self.is_touched(node) => {
+                let name = &self.cluster.nodes[node];
+                self.violate(
+                    Wrong::Errors,
+                    format!("{name} reports corruption, but no bit has flipped: {why}"),
+                );
+            }
             Some(Err(Halt::Corrupted(why))) => self.fail(node, &why),
             Some(Err(Halt::Failed(failed))) => self.fail(node, &explain(&failed)),
             None => self.die(node, Ending::Panic),
@@ -352,8 +359,12 @@ impl<'c> World<'c> {
         self.nudge(node);
     }
 
+    fn is_touched(&self, node: usize) -> bool {
+        self.members_of(node).any(|it| self.hosts[it].is_touched())
+    }
+
     pub(super) fn die(&mut self, node: usize, ending: Ending) {
-        if ending == Ending::Panic && !self.members_of(node).any(|it| self.hosts[it].is_touched()) {
+        if ending == Ending::Panic && !self.is_touched(node) {
             self.violate(
                 Wrong::Errors,
                 format!(

@@ -5,7 +5,7 @@ use super::driver::Ports;
 use super::node::{Running, explain};
 use crate::check::history::Wrong;
 use crate::computer::{Disk, Ending, Jobs, Os, lock};
-use crate::config::When;
+use crate::config::{Durability, When};
 use crate::log::Sort;
 use crate::recording::Recording;
 use pasc_core::error::Failed;
@@ -51,6 +51,8 @@ impl World<'_> {
         };
         // The probed machine keeps no checksums, so a repair could not tell which copy is right.
         settings.repairs &= launch.is_some();
+        settings.bootstrap |=
+            self.story.bootstrap && self.service.as_ref().is_some_and(|it| !it.needs_restore);
         for (other, peer) in (0..)
             .filter(|other| *other != node)
             .zip(&mut settings.peers)
@@ -96,8 +98,10 @@ impl World<'_> {
 
     /// What the node lacks at its next start was not lost in a crash.
     pub(super) fn forget_epochs(&mut self, node: usize) {
-        self.members_of(node)
-            .for_each(|member| (self.hosts[member].epoch, self.hosts[member].anew) = (0, false));
+        for member in self.members_of(node) {
+            (self.hosts[member].epoch, self.hosts[member].anew) = (0, false);
+            self.promises[member] = Default::default();
+        }
     }
 
     /// Starts a node that was halted.
@@ -205,6 +209,7 @@ impl World<'_> {
                 host.begin(options);
             }
             host.reload();
+            host.is_synced = residents[process].durability == Durability::Synced;
             if self.settings.records == Some(member)
                 && let Some(log) = &mut self.log
             {
@@ -213,6 +218,7 @@ impl World<'_> {
                     .restarted(&host.options, ordinal);
             }
             self.take_verdicts(member);
+            self.recall_promises(member, machine);
             if self.time > 0 {
                 self.at(member, Sort::Up, String::new());
             }

@@ -20,7 +20,7 @@ pub(super) struct Plot {
     active: usize,
 }
 
-/// Whether to remember all states. That takes time, and cannot follow a state through a fault inside its process.
+/// Whether to remember all states and promises. That takes time, and cannot follow a state through a fault inside its process.
 pub(super) fn checks_states(cluster: &Cluster, schedule: &Schedule, story: &Story) -> bool {
     let corrupts = schedule
         .planned
@@ -111,6 +111,8 @@ impl World<'_> {
                     .disk
                     .damage(DIRECTORY.as_ref(), &mut Random::new(draw.into(), 0));
                 self.note_node(node, &text);
+                self.members_of(node)
+                    .for_each(|it| self.promises[it].excuse_waiting());
                 self.service.iter_mut().for_each(|it| it.note_damage(node));
             }
             Act::Wipe => self.wipe(node, lasts.0),

@@ -5,10 +5,13 @@ use crate::check::history::Wrong;
 use crate::cluster::label;
 use crate::log::Sort;
 use crate::service::MOST_MEMBERS;
+use crate::service::history::ROOT;
 use crate::service::ledger::{Conflict, Nodes};
 use crate::service::model::{Expected, Flaw};
+use crate::world::backup::Backup;
 use crate::world::start::DIRECTORY;
-use pasc_core::header::build_frame;
+use pasc_core::header::{self, build_frame};
+use pasc_host::control::{Control, HOST};
 use pasc_host::process::Hosted;
 use pasc_host::replica::Step;
 use pasc_host::replica::calls::{Answer, Outcome};
@@ -151,9 +154,58 @@ impl World<'_> {
             self.count("errors");
         }
         let member = &mut served.members[node];
+        member.answered = self.time;
         member.served = member.served.max(has_key.then_some(asked));
         (member.is_blank, member.stray) = (false, None);
         Ok(())
+    }
+
+    /// A backup that counts as complete has the last call with a key that was acknowledged before it began.
+    pub(super) fn check_backup(&mut self, served: &Served, backup: &Backup) {
+        let steps = served
+            .history
+            .ancestry(served.ledger.tip_before(backup.began))
+            .flat_map(|it| served.history.steps(it));
+        let call = steps
+            .filter_map(|step| step.call)
+            .find(|id| served.request(*id).is_some_and(|it| it.has_key));
+        if let Some(id) = call.filter(|id| !backup.holds(&id.to_le_bytes())) {
+            let (name, call) = (&self.cluster.nodes[backup.node], served.describe(id));
+            self.violate(
+                Wrong::Kept,
+                format!("a backup of {name} counts as complete, but lacks {call}"),
+            );
+        }
+    }
+
+    /// `Founding` tells a process that it has never voted. With a majority's data intact, that is false for a member that has lost its disk.
+    pub(in crate::world) fn check_founding(
+        &mut self,
+        process: usize,
+        hosted: &mut Hosted,
+        input: &[u8],
+    ) {
+        let Some(served) = &self.service else { return };
+        let (member, address) = (
+            &served.members[self.cluster.node_of(process)],
+            self.cluster.address(process),
+        );
+        let has_forgotten = member.is_blank
+            && member.answered > 0
+            && member.stray.is_none()
+            && !served.needs_restore
+            && served.ledger.tip() != ROOT;
+        if has_forgotten
+            && header::sender(input) == Some(HOST.as_bytes())
+            && Control::of(hosted.machine().program())
+                .founding(address)
+                .is_some_and(|it| it == input)
+        {
+            self.violate(
+                Wrong::Agreement,
+                format!("{address} has lost its votes, but may found the cluster again"),
+            );
+        }
     }
 
     /// The disks that hold the latest call of a point. If none does, no single disk excuses its loss.
@@ -164,10 +216,11 @@ impl World<'_> {
             .find_map(|it| history.steps(it).iter().find_map(|step| step.call));
         let holds = |node: &usize| {
             call.is_some_and(|id| {
-                self.nodes[*node]
-                    .computer()
-                    .disk
-                    .holds(DIRECTORY.as_ref(), &id.to_le_bytes())
+                self.nodes[*node].computer().disk.holds(
+                    DIRECTORY.as_ref(),
+                    &id.to_le_bytes(),
+                    64 << 10,
+                )
             })
         };
         match (0..MOST_MEMBERS).filter(holds).map(|node| 1 << node).sum() {

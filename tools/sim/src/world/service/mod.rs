@@ -59,6 +59,8 @@ pub(super) struct Member {
     waits_for: Option<(u64, u64)>,
     /// When the latest write was sent that it has answered in this run.
     served: Option<u64>,
+    /// When it last answered any call.
+    answered: u64,
     ready_since: Option<u64>,
     /// Why it was not ready at the last look.
     problems: Vec<String>,
@@ -70,7 +72,7 @@ pub(super) struct Served<'c> {
     /// The length of the right list of members.
     listed: usize,
     /// Whether a majority has lost its data, so that only a restore can help.
-    needs_restore: bool,
+    pub(super) needs_restore: bool,
     attempt: Option<Attempt>,
     backup: Option<Backup>,
     /// The id of a call is derived from its index.

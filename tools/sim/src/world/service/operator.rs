@@ -11,6 +11,7 @@ use pasc_vm::process::Outputs;
 
 /// How long a member is down when the operator restarts it, in microseconds.
 pub(super) const RESTART: u64 = 50_000;
+const BACKUP_PAUSE: u64 = 1_000_000;
 
 impl World<'_> {
     pub(in crate::world) fn command(&mut self, command: Command, node: usize, lasts: u64) {
@@ -65,12 +66,10 @@ impl World<'_> {
         let Some(served) = &mut self.service else {
             return;
         };
-        match command {
-            Command::WrongList { .. } if served.members[node].wrong_list.take().is_some() => {
-                self.stop(node, RESTART)
-            }
-            Command::Backup => served.attempt = None,
-            _ => {}
+        if matches!(command, Command::WrongList { .. })
+            && served.members[node].wrong_list.take().is_some()
+        {
+            self.stop(node, RESTART);
         }
     }
 
@@ -128,9 +127,11 @@ impl World<'_> {
             let backup = self
                 .continue_backup(&mut attempt)
                 .filter(|it| self.is_usable(it));
-            self.with_service(|_, served| match backup {
+            self.with_service(|world, served| match backup {
                 Some(backup) if served.members[backup.node].stray.is_none() => {
-                    served.backup = Some(backup)
+                    world.check_backup(served, &backup);
+                    served.attempt = Some(Attempt::new(backup.node, world.time + BACKUP_PAUSE));
+                    served.backup = Some(backup);
                 }
                 _ => served.attempt = Some(attempt),
             });

@@ -15,8 +15,8 @@ const LOOK: u64 = 5 * ROUND;
 const PATIENCE: [u64; 2] = [10_000_000, 40_000_000];
 const DEADLINE: u64 = 90_000_000;
 
-/// How long a member may be ready without answering a write.
-const FALSE_READINESS: u64 = 20_000_000;
+/// How long a member may be ready without answering a call, also during faults.
+const FALSE_READINESS: u64 = 15_000_000;
 
 /// How long all members must have served, and how late a timer may be then.
 const PROBATION: u64 = 6_000_000;
@@ -88,6 +88,19 @@ impl World<'_> {
             member.is_destroyed &= member.has_hidden_damage
                 || !member.ready_since.is_some_and(|since| member.serves(since));
             member.problems = problems;
+            if member.stray.is_none()
+                && member
+                    .ready_since
+                    .is_some_and(|since| self.time > since.max(member.answered) + FALSE_READINESS)
+            {
+                let (name, seconds) = (&self.cluster.nodes[node], FALSE_READINESS / 1_000_000);
+                self.violate(
+                    Wrong::Available,
+                    format!(
+                        "{name} says that it is ready, but has answered no call for {seconds} s"
+                    ),
+                );
+            }
         }
         Ok(())
     }
@@ -106,6 +119,7 @@ impl World<'_> {
         let Some(served) = &mut self.service else {
             return;
         };
+        served.attempt = None;
         served.stage = Stage::Recovering {
             since: self.time,
             well: None,
@@ -157,30 +171,10 @@ impl World<'_> {
         since: u64,
         well: Option<u64>,
     ) -> Result<(), (Wrong, String)> {
-        let members = || {
-            self.cluster
-                .nodes
-                .iter()
-                .zip(&served.members[..served.listed])
-        };
-        let is_false = |it: &Member| {
-            it.stray.is_none()
-                && it.ready_since.is_some_and(|ready| {
-                    self.time > ready.max(since).max(it.served.unwrap_or(0)) + FALSE_READINESS
-                })
-        };
-        if let Some((name, _)) = members().find(|(_, it)| is_false(it)) {
-            return Err((
-                Wrong::Available,
-                format!(
-                    "{name} says that it is ready, but has answered no write for {} s",
-                    FALSE_READINESS / 1_000_000
-                ),
-            ));
-        }
         let recent = since.max(self.time.saturating_sub(PROBATION));
-        let well = members()
-            .all(|(_, it)| it.serves(recent))
+        let well = served.members[..served.listed]
+            .iter()
+            .all(|it| it.serves(recent))
             .then(|| well.unwrap_or(self.time));
         served.stage = Stage::Recovering { since, well };
         match well {
@@ -209,7 +203,7 @@ impl World<'_> {
             let problem = member
                 .problems
                 .first()
-                .map_or("it has not been admitted", String::as_str);
+                .map_or("it answers no write, or is not admitted", String::as_str);
             text += &format!("   | {name}: {problem}\n");
             if !complaint.is_empty() {
                 text += &format!("   | {name} last logged: {complaint}\n");
