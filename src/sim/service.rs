@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
 /// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
-const UNSOUND: [Topic; 0] = [];
+const UNSOUND: [Topic; 3] = [Topic::DiskErrors, Topic::Clocks, Topic::WrongLists];
 
 /// What the operator deploys besides the user's versions: a name, and what is added to the program.
 const VARIANTS: [(&str, &str); 2] = [

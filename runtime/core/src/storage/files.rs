@@ -114,14 +114,19 @@ impl Files {
 
     /// Creates the directory and its missing parents, and syncs their names.
     pub fn create_directory(&self) -> io::Result<()> {
+        let above = self.at(parent(&self.directory));
         if self
             .system
             .metadata(&self.directory)
             .is_ok_and(|it| it.is_directory)
         {
-            return Ok(());
+            // Its creator may have been killed before the sync. A parent that is read-only or somebody else's needs none.
+            return match above.sync() {
+                Err(error) if error.raw_os_error() == Some(libc::EIO) => Err(error),
+                _ => Ok(()),
+            };
         }
-        let above = self.at(parent(&self.directory));
+
         if self.directory.parent().is_some() && above.directory != self.directory {
             above.create_directory()?;
         }

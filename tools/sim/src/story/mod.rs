@@ -165,7 +165,10 @@ impl Step {
                 } else {
                     "is killed"
                 };
-                format!("{node} {how} after {after} more changes of its disk")
+                format!(
+                    "{node} {how} before change {} of its disk from now on",
+                    after.saturating_add(1)
+                )
             }
             Act::Damage { .. } => format!("a file of {node} is damaged"),
             Act::DiskErrors(errors) => format!("on {node}, for {lasts}, {errors}"),

@@ -39,13 +39,15 @@ pub(super) struct Member {
     /// What its next start gets: a version, and a wrong number of members.
     version: usize,
     wrong_list: Option<usize>,
+    /// How many members its latest start was given.
+    list: usize,
     /// When it gets which version.
     deploy: Option<(u64, usize)>,
     /// Whether a fault has destroyed data on its disk, and it has not recovered since.
     is_destroyed: bool,
     /// Whether it has not been started since a file was damaged.
     has_hidden_damage: bool,
-    /// Whether it has been with no other member since it got an empty disk.
+    /// Whether it has answered no call since it got an empty disk.
     is_blank: bool,
     /// If it was started empty, and told of nobody who knows better: from when on it must not serve.
     stray: Option<u64>,
@@ -150,7 +152,7 @@ impl<'c> Served<'c> {
             member.served,
             member.ready_since,
         ) = (None, None, None, None);
-        member.has_hidden_damage = false;
+        (member.has_hidden_damage, member.list) = (false, listed);
         member.answers.clear();
     }
 
@@ -183,10 +185,10 @@ impl<'c> Served<'c> {
         const GRACE: u64 = 15_000_000;
         for [own, peer] in [[one, other], [other, one]] {
             self.members[own].is_refused = !is_accepted;
-            if !self.members[peer].is_blank {
-                let own = &mut self.members[own];
-                own.stray = own
-                    .stray
+            let is_outsider = self.members[peer].stray.is_none();
+            let stray = &mut self.members[own].stray;
+            if is_outsider {
+                *stray = stray
                     .map(|it| it.min(time + GRACE))
                     .filter(|_| !is_accepted);
             }

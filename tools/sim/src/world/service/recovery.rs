@@ -131,6 +131,7 @@ impl World<'_> {
         }
     }
 
+    /// Also restarts the members that are not ready and have a list from before the service grew.
     fn go_back(&mut self) {
         self.tell_operator("the operator goes back to the last version that served");
         let Some(served) = &mut self.service else {
@@ -140,7 +141,10 @@ impl World<'_> {
         served
             .members
             .iter_mut()
-            .filter(|it| it.version != version)
+            .filter(|it| {
+                it.version != version
+                    || (1..served.listed).contains(&it.list) && it.ready_since.is_none()
+            })
             .for_each(|it| it.deploy = Some((0, version)));
         // A removal may have taken effect after the operator gave up on it.
         served.members[..served.listed]
