@@ -46,7 +46,7 @@ pub(crate) struct SimArgs {
     /// Try all seeds, even after one has failed
     #[arg(long)]
     pub(crate) all: bool,
-    /// Stop each run after this much simulated time, such as `30s` [default: stop when all requests are answered]
+    /// Make each run last this much simulated time, such as `30s` [default: stop when all requests are answered]
     #[arg(long = "for", value_name = "DURATION", value_parser = Span::parse)]
     pub(crate) until: Option<Span>,
     /// Override a setting of the cluster file, such as `network.loss=0` or `process.replica.count=3`
@@ -142,6 +142,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     let report = pasc_sim::run(&cluster, &seeds).map_err(|error| Failed::in_file(path, error))?;
     drop(told);
     say(report::text(&report, since.elapsed()));
+    service::warn(&cluster);
     if let Some(path) = &args.json {
         whole_file(path, report::json(&report).as_bytes())?;
     }

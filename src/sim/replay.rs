@@ -151,6 +151,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     };
     let story = story.unwrap_or_else(|| Story::draw(&cluster, replay.schedule.seed));
     let outcome = show(&cluster, args, (&replay.schedule, &story), settings)?;
+    super::service::warn(&cluster);
     if !outcome.violations.is_empty() {
         say(wrong(&outcome).trim_end());
     }

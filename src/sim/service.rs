@@ -7,11 +7,10 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use pasc_console::exit::Failed;
 use pasc_console::report::{count, quoted, say};
-use pasc_host::members::Members;
 use pasc_host::replica;
 use pasc_lang::SourceFile;
 use pasc_sim::Cluster;
-use pasc_sim::service::{MOST_MEMBERS, Service, Topic, Version};
+use pasc_sim::service::{MOST_CALLS, MOST_MEMBERS, Remarks, Service, Topic, Version};
 use pasc_traces::{Reader, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -22,7 +21,7 @@ use std::path::{Path, PathBuf};
 /// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
 const UNSOUND: [Topic; 3] = [Topic::DiskErrors, Topic::Clocks, Topic::WrongLists];
 
-/// What the operator deploys besides the user's versions: a name, and what is added to the program.
+/// What the operator deploys if the user names no version: a name, and what is added to the program.
 const VARIANTS: [(&str, &str); 2] = [
     (
         "a version with one more variable",
@@ -46,6 +45,9 @@ pub(crate) struct ServiceArgs {
     /// Another version of the program for the operator to deploy; can be repeated
     #[arg(long, value_name = "PROGRAM")]
     upgrade: Vec<PathBuf>,
+    /// The calls that clients make once such a version is active [default: those of `--trace`]
+    #[arg(long, value_name = "FILE", requires = "upgrade")]
+    upgrade_trace: Option<PathBuf>,
     /// What may go wrong [default: everything that pasc itself survives]
     #[arg(long, value_name = "KIND,…", value_delimiter = ',')]
     #[arg(value_parser = PossibleValuesParser::new(["all", "none"].into_iter().chain(Topic::ALL.map(|it| it.0))))]
@@ -74,7 +76,10 @@ impl ServiceArgs {
     }
 
     pub(super) fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
-        self.trace.iter_mut().chain(&mut self.upgrade)
+        self.trace
+            .iter_mut()
+            .chain(&mut self.upgrade)
+            .chain(&mut self.upgrade_trace)
     }
 
     /// The options that `pasc serve` has too.
@@ -92,7 +97,8 @@ impl ServiceArgs {
             .trace
             .iter()
             .map(|it| ("--trace", it))
-            .chain(self.upgrade.iter().map(|it| ("--upgrade", it)));
+            .chain(self.upgrade.iter().map(|it| ("--upgrade", it)))
+            .chain(self.upgrade_trace.iter().map(|it| ("--upgrade-trace", it)));
         let mut words = Vec::from_iter(
             paths.flat_map(|(option, path)| [option.to_owned(), path.display().to_string()]),
         );
@@ -143,14 +149,46 @@ impl ServiceArgs {
         settings: &[String],
         build: Build,
     ) -> Result<Cluster, Failed> {
-        let versions = self.versions(path, build)?;
-        let (mut lists, mut longest) = (Vec::new(), toml::Table::new());
+        let (mut versions, mut files) = (self.versions(path, build)?, Vec::new());
+        for index in 0..versions.len() {
+            // A version does not get a parameter that only others have.
+            let has = |version: &Version, name: &str| {
+                version.ordinary.params.iter().any(|it| it.name == name)
+            };
+            let mut own = self.clone();
+            own.param.retain(|(name, _)| {
+                has(&versions[index], name) || !versions.iter().any(|it| has(it, name))
+            });
+            files.push(own.add_lists(path, &mut versions[index], settings)?);
+        }
+        let (config, additions, programs) =
+            cluster::load_unsaved(path, files.swap_remove(0), settings)?;
+        let mut cluster = Cluster::with_additions(config, additions, programs)
+            .map_err(|error| Failed::in_file(path, error))?;
+        cluster.service = Some(Service {
+            versions,
+            upgrades: self.upgrade.len(),
+            remarks: Remarks::default(),
+            topics: self.topics(),
+            members: self.nodes.map(usize::from),
+        });
+        Ok(cluster)
+    }
+
+    /// Gives a version its settings for each number of members, and returns the cluster file with the most.
+    fn add_lists(
+        &self,
+        path: &Path,
+        version: &mut Version,
+        settings: &[String],
+    ) -> Result<toml::Table, Failed> {
+        let mut longest = toml::Table::new();
         for count in 1..=MOST_MEMBERS {
             let hosts = Vec::from_iter((1..=count).map(|number| format!("host{number}"))).join(",");
             let options = ["--id=1".to_owned(), format!("--members={hosts}")]
                 .into_iter()
                 .chain(self.shared_options());
-            let (name, file) = cluster_file(path, &versions[0].ordinary, &Vec::from_iter(options))?;
+            let (name, file) = cluster_file(path, &version.ordinary, &Vec::from_iter(options))?;
             let short_log = [
                 &[format!("process.{name}-paxos.params.recent_bytes=0")],
                 settings,
@@ -158,31 +196,10 @@ impl ServiceArgs {
             .concat();
             let parse =
                 |settings| cluster::parse_unsaved(path, file.clone(), settings).map(|it| it.0);
-            lists.push([parse(settings)?, parse(&short_log)?]);
+            version.lists.push([parse(settings)?, parse(&short_log)?]);
             longest = file;
         }
-        let (config, additions, programs) = cluster::load_unsaved(path, longest, settings)?;
-        let mut cluster = Cluster::with_additions(config, additions, programs)
-            .map_err(|error| Failed::in_file(path, error))?;
-        for version in &versions {
-            let programs = cluster.kinds.iter().map(|kind| {
-                if replica::is_replicated(&kind.program) {
-                    &version.replicated
-                } else {
-                    &kind.program
-                }
-            });
-            Members::new(&cluster.config.process, &Vec::from_iter(programs))
-                .map_err(|error| Failed::usage(format!("{}: {error}", version.name)))?;
-        }
-        cluster.service = Some(Service {
-            versions,
-            upgrades: self.upgrade.len(),
-            lists,
-            topics: self.topics(),
-            members: self.nodes.map(usize::from),
-        });
-        Ok(cluster)
+        Ok(longest)
     }
 
     fn versions(&self, path: &Path, build: Build) -> Result<Vec<Version>, Failed> {
@@ -195,27 +212,46 @@ impl ServiceArgs {
         let (calls, others) = read_calls(trace, &ordinary, &address)?;
         if others > 0 {
             say(format!(
-                "note: {}: left out {} that no client can send",
+                "note: {}: left out {} that no client can send, such as timers",
                 trace.display(),
                 count(others, "input")
+            ));
+        }
+        if calls.len() > MOST_CALLS {
+            say(format!(
+                "warning: a run sends only the first {MOST_CALLS} calls, unless `--for` makes it longer"
             ));
         }
         let mut versions = vec![Version {
             name: path.display().to_string(),
             ordinary,
             replicated,
+            lists: Vec::new(),
             calls: calls.clone(),
         }];
         for path in &self.upgrade {
             let (ordinary, replicated) =
                 service::build_both(path, &service::source(path)?, build, true)?;
-            // If the trace does not fit this version, its clients go on with the messages of the first.
-            let calls =
-                read_calls(trace, &ordinary, &address).map_or_else(|_| calls.clone(), |it| it.0);
+            let calls = match read_calls(
+                self.upgrade_trace.as_ref().unwrap_or(trace),
+                &ordinary,
+                &address,
+            ) {
+                Err(_) if self.upgrade_trace.is_none() => {
+                    let advice = "its clients keep sending the old messages; name others with `--upgrade-trace`";
+                    say(format!(
+                        "warning: the trace does not fit {}, so {advice}",
+                        path.display()
+                    ));
+                    calls.clone()
+                }
+                read => read?.0,
+            };
             versions.push(Version {
                 name: path.display().to_string(),
                 ordinary,
                 replicated,
+                lists: Vec::new(),
                 calls,
             });
         }
@@ -224,14 +260,18 @@ impl ServiceArgs {
             .handlers
             .iter()
             .any(|it| it.kind == HandlerKind::Upgrade);
-        // A program's own `on upgrade` would run again for a variant.
-        for (name, addition) in VARIANTS.iter().filter(|_| !converts) {
+        // A program's own `on upgrade` would run again for a variant, and no upgrade could follow one.
+        for (name, addition) in VARIANTS
+            .iter()
+            .filter(|_| !converts && self.upgrade.is_empty())
+        {
             let (ordinary, replicated) =
                 service::build_both(path, &extended(&source, addition), build, false)?;
             versions.push(Version {
                 name: (*name).to_owned(),
                 ordinary,
                 replicated,
+                lists: Vec::new(),
                 calls: calls.clone(),
             });
         }
@@ -258,7 +298,7 @@ pub(super) fn check_settings(settings: &[String]) -> Result<(), Failed> {
     };
     match settings.iter().find(is_foreign) {
         Some(setting) => Err(Failed::usage(format!(
-            "`--set {setting}` needs a cluster file; with a program, use `--faults` and `--nodes`"
+            "`--set {setting}` needs a cluster file; with a program, use `--faults`, `--nodes` and `--for`"
         ))),
         None => Ok(()),
     }
@@ -291,5 +331,12 @@ fn read_calls(trace: &Path, program: &Program, own: &str) -> Result<(Vec<Vec<u8>
             "it has no message that the program handles",
         )),
         false => Ok((calls, others)),
+    }
+}
+
+/// Reports what the runs have shown about the program.
+pub(super) fn warn(cluster: &Cluster) {
+    for text in cluster.service.iter().flat_map(Service::warnings) {
+        say(format!("warning: {text}"));
     }
 }

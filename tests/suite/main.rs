@@ -42,6 +42,7 @@ mod servers;
 mod service;
 mod sim;
 mod sim_outages;
+mod sim_service;
 mod sim_small;
 mod sources;
 mod stdlib;

@@ -1,4 +1,4 @@
-//! A disk in memory, for the simulator and for tests. It can fail and lose power.
+//! A disk in memory, for simulated backups and for tests. It can fail and lose power.
 
 use crate::disk::{Append, Disk};
 use std::cell::{Cell, RefCell};

@@ -130,7 +130,7 @@ impl Default for Network {
 pub struct Disk {
     /// How long a record takes.
     pub sync: Range<Span>,
-    /// Whether the processes of a node share one log, even if no fault requires it.
+    /// Has no effect: the processes of a node always share one log.
     pub group_commit: bool,
 }
 

@@ -80,7 +80,7 @@ struct Run {
     refusals: AtomicU64,
 }
 
-/// Only one thread uses these, so a lock is never contended.
+/// A panic that was caught leaves these values usable.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

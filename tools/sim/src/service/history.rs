@@ -13,7 +13,7 @@ pub(crate) const ROOT: usize = 0;
 
 pub(crate) enum Change {
     Steps(Vec<Step>),
-    /// The version with this index takes over, at this time of the log.
+    /// The version with this index takes over, with this as the `now` of its `on upgrade`.
     Switch(usize, Box<Version>, u64),
 }
 
@@ -29,8 +29,8 @@ pub(crate) struct Point {
 pub(crate) struct History {
     pub(crate) points: Vec<Point>,
     by_digest: HashMap<u64, usize>,
-    /// By position and time of the log, which a switch keeps.
-    by_position: HashMap<[u64; 2], usize>,
+    /// The points that wait for a switch, each with the time of its last commit. By position and time of the log, which a switch keeps.
+    by_position: HashMap<[u64; 2], (usize, u64)>,
     pub(crate) refused_switches: u64,
 }
 
@@ -39,6 +39,17 @@ fn number(machine: &mut Machine, name: &str) -> Option<u64> {
         Ok(Some(Value::Int(value) | Value::Duration(value))) => Some(value as u64),
         _ => None,
     }
+}
+
+/// Why the latest version could not take over.
+pub(crate) fn refusal(machine: &mut Machine) -> Option<String> {
+    let Value::Tuple(parts) = machine.variable("pasc_refusal").ok()?? else {
+        return None;
+    };
+    parts.into_iter().find_map(|part| match part {
+        Value::Text(why) => Some(why),
+        _ => None,
+    })
 }
 
 fn position(machine: &mut Machine) -> Option<[u64; 2]> {
@@ -100,12 +111,13 @@ impl History {
         }
         let position = position(machine)?;
         // Only a switch makes a state that no entry of the log has led to.
-        let parent = self.by_position.remove(&position)?;
+        let (parent, time) = self.by_position.remove(&position)?;
         let active = Version::active(machine).ok()??;
         let version = service
             .versions
             .iter()
             .position(|it| it.replicated.identity() == active.program.identity())?;
+        service.remarks.note_active(version);
         let point = match parent != ROOT && version == self.points[parent].version {
             true => {
                 self.refused_switches += 1;
@@ -113,7 +125,7 @@ impl History {
             }
             false => self.add(Point {
                 parent,
-                change: Change::Switch(version, active.into(), position[1]),
+                change: Change::Switch(version, active.into(), time),
                 at,
                 version,
             }),
@@ -147,7 +159,8 @@ impl History {
         self.by_digest.insert(digest, point);
         if matches!(machine.variable("pasc_next"), Ok(Some(Value::Bytes(next))) if !next.is_empty())
         {
-            self.by_position.insert(position(machine)?, point);
+            self.by_position
+                .insert(position(machine)?, (point, machine.last_input().1));
         }
         Some(point)
     }

@@ -3,8 +3,10 @@
 pub(crate) mod history;
 pub(crate) mod ledger;
 pub(crate) mod model;
+mod remarks;
 mod topic;
 
+pub use remarks::Remarks;
 pub use topic::Topic;
 
 use crate::config::Config;
@@ -13,13 +15,15 @@ use pasc_vm::Program;
 /// The longest list of members.
 pub const MOST_MEMBERS: usize = 5;
 
+/// A run lasts until this much of the trace has been sent once.
+pub const MOST_CALLS: usize = 10_000;
+
 pub struct Service {
     /// The members start with the first.
     pub versions: Vec<Version>,
     /// How many versions after the first are the user's. Half of the runs deploy one of them for certain.
     pub upgrades: usize,
-    /// What `pasc serve` makes of a list of one member, of two, and so on: with the usual log, and with a short one.
-    pub lists: Vec<[Config; 2]>,
+    pub remarks: Remarks,
     /// What seeds choose from.
     pub topics: Vec<Topic>,
     /// How many members start. Otherwise the seed decides.
@@ -35,4 +39,6 @@ pub struct Version {
     pub replicated: Program,
     /// The frames of the calls, at least one.
     pub calls: Vec<Vec<u8>>,
+    /// What `pasc serve` makes of a list of one member, of two, and so on: with the usual log, and with a short one.
+    pub lists: Vec<[Config; 2]>,
 }

@@ -21,8 +21,8 @@ pub(crate) type Expected = (Outcome, u64, Vec<u8>);
 
 /// What is wrong with a history.
 pub(crate) enum Flaw {
-    /// Its name.
-    Invariant(String),
+    /// Its name, and the call that has broken it, if it was one.
+    Invariant(String, Option<u64>),
     /// The timer's order, and by how many microseconds.
     EarlyTimer(Vec<u8>, u64),
     /// The id of the call.
@@ -64,7 +64,9 @@ impl Model {
         for point in path.into_iter().rev() {
             let at = history.points[point].at;
             match &history.points[point].change {
-                Change::Steps(steps) => steps.iter().try_for_each(|step| self.apply(step, at))?,
+                Change::Steps(steps) => steps
+                    .iter()
+                    .try_for_each(|step| self.apply(step, at, service))?,
                 Change::Switch(index, version, time) => {
                     self.switch(&service.versions[*index], version, *time)?
                 }
@@ -79,7 +81,7 @@ impl Model {
         let mut machine = match self.machine.take() {
             None => Machine::start(ModeName::Plain, program, &options).map_err(impossible)?,
             Some(mut old) => {
-                // `on upgrade` sees the time of the log, which has moved on since the program's last input.
+                // `on upgrade` sees the time of the last commit, which may have been one of the service's own.
                 let difference = old.last_input().1 ^ time;
                 old.flip_everywhere(TIME, difference);
                 let restoring = Restoring::new(
@@ -100,18 +102,17 @@ impl Model {
             let generation = Order::parse(order).ok()?.0.now.generation;
             Some((generation, (before.get(&generation)?.0, order.to_vec())))
         }));
-        self.machine = Some(machine);
-        Ok(())
+        check_invariants(self.machine.insert(machine), None)
     }
 
-    fn apply(&mut self, step: &Step, at: u64) -> Result<(), Flaw> {
+    fn apply(&mut self, step: &Step, at: u64, service: &Service) -> Result<(), Flaw> {
         if let Ok((firing, _)) = Order::parse(&step.input)
             && let Some((due, order)) = self.timers.remove(&firing.now.generation)
             && due > at + EARLY
         {
             return Err(Flaw::EarlyTimer(order, due - at));
         }
-        let expected = self.run(step)?;
+        let expected = self.run(step, service)?;
         if let Some(call) = step.call
             && self.results.insert(call, expected).is_some()
         {
@@ -128,11 +129,13 @@ impl Model {
                     .insert(order.now.generation, (due, output.to_vec()));
             }
         }
-        self.machine.as_mut().map_or(Ok(()), check_invariants)
+        self.machine
+            .as_mut()
+            .map_or(Ok(()), |it| check_invariants(it, step.call))
     }
 
     /// Runs one step. A read changes nothing.
-    pub(crate) fn run(&mut self, step: &Step) -> Result<Expected, Flaw> {
+    pub(crate) fn run(&mut self, step: &Step, service: &Service) -> Result<Expected, Flaw> {
         let machine = self
             .machine
             .as_mut()
@@ -158,20 +161,29 @@ impl Model {
             }
             (Some(End::Done), None) => Outcome::Silent,
             (Some(End::Unhandled), _) => Outcome::Unhandled,
-            (Some(End::Failed(_)), _) => Outcome::Failed,
+            (Some(End::Failed(error)), _) => {
+                service.remarks.add(format!(
+                    "a handler fails at {} with {}: {}",
+                    error.place,
+                    error.code.code(),
+                    error.code
+                ));
+                Outcome::Failed
+            }
             (Some(End::Refused(_)), _) => Outcome::Refused,
         };
         Ok((outcome, 0, Vec::new()))
     }
 }
 
-fn check_invariants(machine: &mut Machine) -> Result<(), Flaw> {
+fn check_invariants(machine: &mut Machine, call: Option<u64>) -> Result<(), Flaw> {
     for index in 0..machine.program().handlers.len() {
         if machine.program().handlers[index].kind == HandlerKind::Invariant
             && !machine.holds(HandlerId(index as u32)).map_err(impossible)?
         {
             return Err(Flaw::Invariant(
                 machine.program().handlers[index].name.clone(),
+                call,
             ));
         }
     }

@@ -92,7 +92,7 @@ impl Author<'_> {
         for _ in 0..self.random.between(2, 6) {
             self.topics.extend(self.random.pick(&service.topics));
         }
-        if service.upgrades > 0 && service.topics.contains(&Topic::Deploys) && seed % 2 == 1 {
+        if service.upgrades > 0 && seed % 2 == 1 {
             let act = Act::Operator(Command::Deploy {
                 version: self.random.between(1, service.upgrades as u64) as usize,
             });
@@ -250,6 +250,17 @@ impl Author<'_> {
                 Act::Operator(self.one_of([Command::Backup, Command::Rejoin, Command::Restore]))
             }
         };
+        // A machine that is rebuilt is the likeliest to get a wrong list.
+        if topic == Topic::WrongLists
+            && self
+                .cluster
+                .service
+                .iter()
+                .any(|it| it.topics.contains(&Topic::LostDisks))
+            && self.random.chance(0.3)
+        {
+            return vec![Act::Wipe, act];
+        }
         // A start makes the most calls, and reads all files.
         let suits_start = matches!(
             topic,

@@ -114,7 +114,7 @@ impl Story {
         };
         match self.steps.iter().position(|step| !fits(step)) {
             Some(index) => Err(format!(
-                "step {} of the story does not fit this cluster",
+                "step {} of `story.steps` names a node, version or number that is out of range; nodes and versions count from 0",
                 index + 1
             )),
             None if !self.steps.is_sorted_by_key(|step| step.at.0) => {
@@ -165,10 +165,7 @@ impl Step {
                 } else {
                     "is killed"
                 };
-                format!(
-                    "{node} {how} before change {} of its disk from now on",
-                    after.saturating_add(1)
-                )
+                format!("{node} {how} in the middle of its disk operations, after {after} of them")
             }
             Act::Damage { .. } => format!("a file of {node} is damaged"),
             Act::DiskErrors(errors) => format!("on {node}, for {lasts}, {errors}"),

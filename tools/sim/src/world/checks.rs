@@ -33,6 +33,11 @@ impl World<'_> {
         }
         self.record_sizes();
         self.count_node_work();
+        if self.service.is_some() && self.outcome.operations == 0 {
+            self.outcome
+                .undecided
+                .get_or_insert_with(|| "the run ended before any call was answered".to_owned());
+        }
         let unanswered = self
             .outcome
             .history

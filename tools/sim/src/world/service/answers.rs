@@ -5,7 +5,7 @@ use crate::check::history::Wrong;
 use crate::cluster::label;
 use crate::log::Sort;
 use crate::service::MOST_MEMBERS;
-use crate::service::history::ROOT;
+use crate::service::history::{ROOT, refusal};
 use crate::service::ledger::{Conflict, Nodes};
 use crate::service::model::{Expected, Flaw};
 use crate::world::backup::Backup;
@@ -17,6 +17,11 @@ use pasc_host::replica::Step;
 use pasc_host::replica::calls::{Answer, Outcome};
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Outputs};
+
+/// A call that is being answered lies at most this far before the end of a log, as a rule.
+const RECENT_BYTES: usize = 64 << 10;
+
+const PAGE_WORDS: u64 = 64;
 
 type Verdict = Result<(), (Wrong, String)>;
 
@@ -45,6 +50,16 @@ impl World<'_> {
         served.members[node].point = Some(point);
         served.ledger.add_holder(&served.history, point, node);
         if served.history.refused_switches > refusals {
+            let (service, version) = (served.service, served.members[node].version);
+            if (1..=service.upgrades).contains(&version)
+                && let Some(why) = refusal(hosted.machine())
+            {
+                let [new, old] = [version, served.history.points[point].version]
+                    .map(|it| &service.versions[it].name);
+                service
+                    .remarks
+                    .add(format!("{new} cannot take over from {old}: {why}"));
+            }
             self.count("refused_switches");
         } else if point == points && served.history.ancestry(point).nth(1).is_some() {
             self.count("switches");
@@ -61,6 +76,9 @@ impl World<'_> {
         let Some(served) = &mut self.service else {
             return;
         };
+        served.most_words = served
+            .most_words
+            .max(hosted.machine().pages() as u64 * PAGE_WORDS);
         let (member, mut steps) = (&mut served.members[node], hosted.take_steps());
         if let Some(parent) = member.point.filter(|_| !results.records.is_empty()) {
             // Without a digest, the machine has trapped, and takes no further input.
@@ -113,6 +131,15 @@ impl World<'_> {
             return Ok(());
         };
         let (asked, has_key) = (request.asked, request.has_key);
+        if answer.outcome == Outcome::Refused
+            && request.version == served.history.points[point].version
+        {
+            let name = &served.service.versions[request.version].name;
+            served
+                .service
+                .remarks
+                .add(format!("{name} refuses calls of the trace"));
+        }
         let given = match answer.outcome {
             Outcome::Replied => (answer.outcome, answer.fingerprint, answer.body.to_vec()),
             outcome => (outcome, 0, Vec::new()),
@@ -133,7 +160,10 @@ impl World<'_> {
         let expected = served
             .expect(point, answer.id, read)
             .map_err(|flaw| served.explain_flaw(flaw))?;
-        if given != expected {
+        if given != expected && self.is_near_limit(served, node) {
+            let why = "the state is near the limit `state_words`, which counts the service's own data too; raise it";
+            (self.outcome.undecided, self.over) = (Some(why.to_owned()), true);
+        } else if given != expected {
             let (name, call) = (&self.cluster.nodes[node], served.describe(answer.id));
             let (given, expected) = (served.show(&given), served.show(&expected));
             return Err((
@@ -144,6 +174,7 @@ impl World<'_> {
             ));
         }
         if point > served.ledger.tip() {
+            self.check_saved(served, node, point, answer.id)?;
             served
                 .ledger
                 .promise(point, self.time, node, self.holders(served, point));
@@ -208,6 +239,43 @@ impl World<'_> {
         }
     }
 
+    /// The model has more room than the members, so they can fail where it does not.
+    fn is_near_limit(&self, served: &Served, node: usize) -> bool {
+        self.replica_on(node).is_some_and(|(it, _)| {
+            2 * served.most_words > self.hosts[it].options.limits.state_words
+        })
+    }
+
+    /// Some disk holds a call by the time that it is answered. One with a key is certain to be found, because it has its id twice.
+    fn check_saved(&self, served: &Served, node: usize, point: usize, id: u64) -> Verdict {
+        let is_new = served
+            .history
+            .steps(point)
+            .iter()
+            .any(|step| step.call == Some(id));
+        let is_due = is_new
+            && served.request(id).is_some_and(|it| it.has_key)
+            && served.nodes(|it| it.is_destroyed) == 0;
+        let is_within = |reach| {
+            self.nodes.iter().any(|it| {
+                it.computer()
+                    .disk
+                    .holds(DIRECTORY.as_ref(), &id.to_le_bytes(), reach)
+            })
+        };
+        if !is_due || is_within(RECENT_BYTES) || is_within(usize::MAX) {
+            return Ok(());
+        }
+        Err((
+            Wrong::Kept,
+            format!(
+                "{} answers before any disk has {}",
+                self.cluster.nodes[node],
+                served.describe(id)
+            ),
+        ))
+    }
+
     /// The disks that hold the latest call of a point. If none does, no single disk excuses its loss.
     fn holders(&self, served: &Served, point: usize) -> Nodes {
         let history = &served.history;
@@ -219,7 +287,7 @@ impl World<'_> {
                 self.nodes[*node].computer().disk.holds(
                     DIRECTORY.as_ref(),
                     &id.to_le_bytes(),
-                    64 << 10,
+                    RECENT_BYTES,
                 )
             })
         };
@@ -263,14 +331,18 @@ impl World<'_> {
 impl Served<'_> {
     /// What the model answers to a call at a point.
     fn expect(&mut self, point: usize, id: u64, read: Option<Step>) -> Result<Expected, Flaw> {
-        let target = if read.is_some() {
-            point
-        } else {
-            point.max(self.ledger.tip())
-        };
+        let target = point.max(self.ledger.tip());
         self.model.follow(&self.history, target, self.service)?;
         match read {
-            Some(read) => self.model.run(&read),
+            Some(read) => {
+                let model = if point == target {
+                    &mut self.model
+                } else {
+                    &mut self.reader
+                };
+                model.follow(&self.history, point, self.service)?;
+                model.run(&read, self.service)
+            }
             None => self.model.results.get(&id).cloned().ok_or_else(|| {
                 Flaw::Impossible(format!(
                     "{} has an answer, but never ran",
@@ -299,7 +371,11 @@ impl Served<'_> {
 
     pub(super) fn explain_flaw(&mut self, flaw: Flaw) -> (Wrong, String) {
         match flaw {
-            Flaw::Invariant(name) => {
+            Flaw::Invariant(name, call) => {
+                let cause = call.map_or(
+                    "a start, an upgrade, a timer or a message to itself".to_owned(),
+                    |id| self.describe(id),
+                );
                 let lines = self.model.machine.as_mut().and_then(|it| {
                     let state = it.state().ok()?;
                     Some(crate::check::state_lines(it.program(), &state))
@@ -307,7 +383,7 @@ impl Served<'_> {
                 (
                     Wrong::Invariant,
                     format!(
-                        "the invariant \"{name}\" does not hold\n{}",
+                        "the invariant \"{name}\" does not hold after {cause}\n{}",
                         lines.unwrap_or_default()
                     ),
                 )

@@ -19,7 +19,7 @@ const ID_MARK: u64 = 0x5ca1_1ed0 << 32;
 const RECENT_CALLS: u64 = 30;
 
 pub(super) struct Request {
-    version: usize,
+    pub(super) version: usize,
     /// Its index among the calls of that version.
     line: usize,
     pub(super) has_key: bool,
@@ -35,11 +35,11 @@ impl Served<'_> {
     /// A call as people read it.
     pub(super) fn describe(&self, id: u64) -> String {
         let text = self.request(id).and_then(|it| {
-            let version = &self.service.versions[it.version];
-            label::of_program(
-                &version.ordinary,
-                &Frame::parse(&version.calls[it.line]).ok()?,
-            )
+            let versions = &self.service.versions;
+            let frame = Frame::parse(&versions[it.version].calls[it.line]).ok()?;
+            versions
+                .iter()
+                .find_map(|version| label::of_program(&version.ordinary, &frame))
         });
         format!("call {}, {}", (id ^ ID_MARK) + 1, text.unwrap_or_default())
     }

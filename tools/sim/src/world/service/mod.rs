@@ -12,7 +12,7 @@ use crate::config::Config;
 use crate::service::history::History;
 use crate::service::ledger::{Ledger, Nodes};
 use crate::service::model::Model;
-use crate::service::{MOST_MEMBERS, Service};
+use crate::service::{MOST_CALLS, MOST_MEMBERS, Service};
 use crate::story::Story;
 use pasc_host::replica::Step;
 use pasc_vm::Program;
@@ -20,6 +20,9 @@ use std::collections::BTreeMap;
 
 /// The time between two rounds of the callers and the operator. All times are in microseconds.
 const ROUND: u64 = 200_000;
+
+/// Callers hurry through a long trace.
+const MOST_CALLS_PER_ROUND: usize = 20;
 
 /// Whether a node belongs to the service, as far as the operator knows.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -82,6 +85,10 @@ pub(super) struct Served<'c> {
     history: History,
     ledger: Ledger,
     model: Model,
+    /// A second one for reads, which often come from a member that is a little behind.
+    reader: Model,
+    /// The size of the largest state of any member.
+    most_words: u64,
     stage: recovery::Stage,
 }
 
@@ -107,6 +114,8 @@ impl<'c> Served<'c> {
             history: History::new(),
             ledger: Ledger::default(),
             model: Model::default(),
+            reader: Model::default(),
+            most_words: 0,
             stage: recovery::Stage::Faults,
         }
     }
@@ -120,9 +129,10 @@ impl<'c> Served<'c> {
 
     /// The cluster file and the program that a node gets.
     pub(super) fn launch(&self, node: usize, story: &Story) -> (&'c Config, &'c Program) {
+        let version = &self.service.versions[self.members[node].version];
         (
-            &self.service.lists[self.list_of(node) - 1][usize::from(story.short_log)],
-            &self.service.versions[self.members[node].version].replicated,
+            &version.lists[self.list_of(node) - 1][usize::from(story.short_log)],
+            &version.replicated,
         )
     }
 
@@ -131,6 +141,14 @@ impl<'c> Served<'c> {
             .filter(|node| is_wanted(&self.members[*node]))
             .map(|node| 1 << node)
             .sum()
+    }
+
+    fn unsent_calls(&self) -> usize {
+        self.service.versions[0]
+            .calls
+            .len()
+            .min(MOST_CALLS)
+            .saturating_sub(self.calls.len())
     }
 
     /// The version that callers have last seen.
@@ -185,10 +203,18 @@ impl<'c> Served<'c> {
         const GRACE: u64 = 15_000_000;
         for [own, peer] in [[one, other], [other, one]] {
             self.members[own].is_refused = !is_accepted;
-            let is_outsider = self.members[peer].stray.is_none();
-            let stray = &mut self.members[own].stray;
-            if is_outsider {
-                *stray = stray
+            let (stray, peer) = (self.members[own].stray, &mut self.members[peer]);
+            if stray.is_none() || peer.stray.is_some() {
+                continue;
+            }
+            // An empty peer knows no better, and takes the stray one's identity.
+            if is_accepted
+                && peer.is_blank
+                && (peer.is_destroyed || peer.standing == Standing::Joining)
+            {
+                peer.stray = stray;
+            } else {
+                self.members[own].stray = stray
                     .map(|it| it.min(time + GRACE))
                     .filter(|_| !is_accepted);
             }
@@ -230,7 +256,13 @@ impl<'c> World<'c> {
         } else {
             ROUND
         };
-        for node in (0..MOST_MEMBERS).filter(|node| self.nodes[*node].listens()) {
+        let pace = self.service.as_ref().map_or(0, |it| {
+            it.unsent_calls()
+                .div_ceil(100)
+                .clamp(1, MOST_CALLS_PER_ROUND)
+        });
+        let callers = (0..MOST_MEMBERS).filter(|node| self.nodes[*node].listens());
+        for node in callers.flat_map(|node| std::iter::repeat_n(node, pace)) {
             self.queue.push(
                 self.time + self.chance.below(spread),
                 Event::Call { node: node as u16 },

@@ -186,7 +186,7 @@ impl World<'_> {
                 Err((Wrong::Recovery, self.explain_outage(served, recent)))
             }
             Some(well) if self.time >= well + PROBATION => {
-                self.over = self.settings.until.is_none();
+                self.over = self.settings.until.is_none() && served.unsent_calls() == 0;
                 self.check_timers(served)
             }
             _ => Ok(()),

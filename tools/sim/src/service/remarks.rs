@@ -1,0 +1,41 @@
+//! What the runs of a service have shown about the program itself. None of it is a violation, but its author should know.
+
+use super::Service;
+use crate::computer::lock;
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+
+#[derive(Default)]
+pub struct Remarks {
+    texts: Mutex<BTreeSet<String>>,
+    activated: Mutex<BTreeSet<usize>>,
+}
+
+impl Remarks {
+    /// The text must name no data, so that there are only a few different ones.
+    pub(crate) fn add(&self, text: String) {
+        lock(&self.texts).insert(text);
+    }
+
+    pub(crate) fn note_active(&self, version: usize) {
+        lock(&self.activated).insert(version);
+    }
+}
+
+impl Service {
+    /// A sentence for each remark of the runs so far.
+    pub fn warnings(&self) -> Vec<String> {
+        let unused = (1..=self.upgrades).filter(|it| !lock(&self.remarks.activated).contains(it));
+        let unused = unused.map(|it| {
+            format!(
+                "{} did not take over in any run, so it is untested",
+                self.versions[it].name
+            )
+        });
+        lock(&self.remarks.texts)
+            .iter()
+            .cloned()
+            .chain(unused)
+            .collect()
+    }
+}
