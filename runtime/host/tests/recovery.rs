@@ -374,7 +374,7 @@ fn the_end_of_a_log_is_in_doubt_exactly_if_the_cache_was_lost_while_its_host_ran
 
     // The doubt outlasts crashes and stops, until a batch can hold what the processes make of it.
     Host::start_in(&disk, &origin, cache).unwrap();
-    let host = Host::start_in(&disk, &origin, cache).unwrap();
+    let mut host = Host::start_in(&disk, &origin, cache).unwrap();
     host.store.stop().unwrap();
     assert!(!is_certain(&disk, cache));
     let mut host = Host::start_in(&disk, &origin, cache).unwrap();

@@ -199,7 +199,7 @@ pub enum Level {
 /// Takes what the node tells: how much it matters, and a line for people.
 pub type Report = Box<dyn Fn(Level, &str) + Send + Sync>;
 
-/// Takes the residents over for the core.
+/// The core has types of its own, because the released ones can never gain a field.
 pub(crate) fn core_residents(residents: &[Resident]) -> Vec<pasc_core::settings::Resident> {
     let convert = |it: &Resident| pasc_core::settings::Resident {
         origin: it.origin.clone(),

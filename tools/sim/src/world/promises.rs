@@ -96,7 +96,8 @@ impl World<'_> {
     pub(super) fn check_promises(&mut self, member: usize, frame: &[u8]) {
         let (promises, address) = (&mut self.promises[member], self.cluster.address(member));
         if promises.owed.take().is_some() {
-            return self.violate(Wrong::Kept, format!("{address} has forgotten changes that others rely on, and its node has not told it"));
+            let what = "has forgotten changes that others rely on, and its node has not told it";
+            return self.violate(Wrong::Kept, format!("{address} {what}"));
         }
         let due = std::iter::from_fn(|| {
             promises
