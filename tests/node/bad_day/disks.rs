@@ -81,7 +81,9 @@ fn a_start_removes_half_written_files() {
 #[test]
 fn a_node_warns_if_the_end_of_its_log_is_in_doubt() {
     let cluster = Cluster::new("doubt", 1);
-    cluster.start(1, &[]).stop();
+    let node = cluster.start(1, &[]);
+    node.ask("count");
+    node.stop();
     assert_eq!(fs::read(cluster.data("p1/synced")).unwrap().len(), 12);
     fs::write(cluster.data("p1/synced"), "").unwrap();
     let running = cluster.spawn(crate::common::command(&[]), 1, &[]);

@@ -85,7 +85,7 @@ impl Node {
         let earlier =
             (0..processes.count()).flat_map(|process| core.journal.connections_of(process));
         monitor.begin(core.journal.notes().and(system.sync_latency.clone()));
-        listeners.watch(&poller, processes, &log)?;
+
         let mut sockets = Sockets {
             network: Network {
                 poller,
@@ -102,6 +102,9 @@ impl Node {
             log: log.clone(),
         };
         sockets.accept_settings();
+        drop((residents, setup.residents));
+        // This comes last, because whoever sees the addresses in the log takes the node for started.
+        listeners.watch(&sockets.network.poller, processes, &log)?;
         Ok(Node {
             sockets,
             listeners,
