@@ -8,6 +8,7 @@ use std::path::PathBuf;
 /// What to do when memory runs out.
 pub const MEMORY_ADVICE: &str = "raise the limit on the node's memory, add memory, or store less";
 
+/// Separate from `pasc_node::Failed`, which is released and cannot gain variants.
 #[derive(Debug)]
 pub enum Failed {
     /// The settings are wrong; a sentence.

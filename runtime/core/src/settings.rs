@@ -50,7 +50,7 @@ pub struct Resident {
 pub struct Peer {
     pub name: String,
     pub processes: Vec<String>,
-    /// Only a node with a data directory helps to found the cluster's identity.
+    /// Only a node with a data directory takes part in choosing the cluster's identity.
     pub has_disk: bool,
 }
 

@@ -41,7 +41,7 @@ pub fn respond(decision: Decision, source: &str, out: &mut impl Write) -> io::Re
     }
 }
 
-/// Why a copy breaks off.
+/// Why a copy fails.
 enum Broken {
     Connection(io::Error),
     Files(Unusable),

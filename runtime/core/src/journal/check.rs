@@ -1,4 +1,4 @@
-//! Reads the files of a running node back from the disk, slowly, and has damaged ones replaced.
+//! Slowly rereads a running node's files, so that damaged ones are found and replaced.
 
 use super::Journal;
 use super::writer::Shared;

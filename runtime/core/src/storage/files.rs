@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// What the names of files end with until they are complete.
+/// The suffix of a file that is still being written.
 pub const UNFINISHED: &str = ".new";
 /// So much is written before it is synced. When the log is synced, many file systems first complete whatever else
 /// waits, and clients wait as long.

@@ -32,7 +32,7 @@ pub type Work = Box<dyn FnMut() -> Next + Send>;
 /// Makes a job run again. Once the bell is dropped, the job runs at most once more.
 pub type Bell = Box<dyn Fn() + Send + Sync>;
 
-/// The result of a job that runs once. The loop gets a turn when it is there.
+/// The result of a job that runs once. The loop wakes up when it is ready.
 pub struct Pending<T>(Receiver<T>);
 
 impl<T: Send + 'static> Pending<T> {

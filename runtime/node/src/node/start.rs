@@ -103,7 +103,7 @@ impl Node {
         };
         sockets.accept_settings();
         drop((residents, setup.residents));
-        // This comes last, because whoever sees the addresses in the log takes the node for started.
+        // This comes last, because scripts treat the logged addresses as a sign that the node has started.
         listeners.watch(&sockets.network.poller, processes, &log)?;
         Ok(Node {
             sockets,

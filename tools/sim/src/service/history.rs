@@ -95,7 +95,7 @@ impl History {
         }
     }
 
-    /// Places a state that has been loaded. Returns `None` if no member can have had it.
+    /// Finds a loaded state in the history. Returns `None` if no member could have reached it.
     pub(crate) fn locate(
         &mut self,
         machine: &mut Machine,

@@ -12,7 +12,7 @@ pub struct Remarks {
 }
 
 impl Remarks {
-    /// The text must name no data, so that there are only a few different ones.
+    /// The text must not include data, which keeps the number of distinct texts small.
     pub(crate) fn add(&self, text: String) {
         lock(&self.texts).insert(text);
     }

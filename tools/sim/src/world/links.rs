@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 const GREETINGS_PER_TICK: usize = 8;
 
 struct Link {
-    /// The runs of both ends, and how often their identities had changed.
+    /// How often the node at each end had started, and how often its identity had changed.
     lives: [u32; 2],
     changes: [u32; 2],
     is_accepted: bool,

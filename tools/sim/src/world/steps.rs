@@ -13,7 +13,7 @@ use crate::random::Random;
 use crate::schedule::{Happening, Schedule};
 use crate::story::{Act, Step, Story};
 
-/// How far the story has come.
+/// How far the story has progressed.
 #[derive(Default)]
 pub(super) struct Plot {
     next: usize,
