@@ -9,6 +9,7 @@ use pasc_host::compact::Origin;
 use pasc_host::disk::Disk;
 use pasc_host::machine::Machine;
 use std::io;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::Path;
 
 /// Which cluster a new directory belongs to.
@@ -24,6 +25,10 @@ pub enum Lineage<'l> {
 
 /// The processes that keep their state. Errors are sentences.
 pub struct Offline(recovery::Offline);
+
+// These are part of the released API. The compiler cannot infer them through the core's `dyn System`.
+impl UnwindSafe for Offline {}
+impl RefUnwindSafe for Offline {}
 
 impl Default for Offline {
     fn default() -> Offline {
