@@ -116,6 +116,12 @@ impl Server {
 
     /// Starts the server's thread. `send` passes a batch of frames to the gateway, and must not block.
     pub fn start(self, send: impl Fn(&[u8]) + Send + 'static) -> io::Result<()> {
+        self.start_boxed(Box::new(send))
+    }
+
+    /// Has no type parameter, so that hyper and the routes are compiled here and not in the unoptimised `pasc` crate.
+    #[inline(never)]
+    fn start_boxed(self, send: Box<dyn Fn(&[u8]) + Send>) -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
