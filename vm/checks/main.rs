@@ -10,7 +10,11 @@
 
 #[cfg(pasc_threaded)]
 mod assembly;
+#[cfg(pasc_threaded)]
+mod disassembly;
 mod equality;
 mod exercise;
+#[cfg(pasc_threaded)]
+mod origins;
 mod programs;
 mod steps;

@@ -12,8 +12,10 @@ use std::collections::HashMap;
 use std::rc::Rc;
 
 /// Sites within an instruction, or within a phase.
-const INNER: [&str; 6] = [
+const INNER: [&str; 8] = [
     "fetched",
+    "checkpoint",
+    "advance",
     "read",
     "write",
     "grown",

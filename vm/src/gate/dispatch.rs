@@ -5,7 +5,7 @@ use crate::base::check::Check;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::lane::Lane;
-use crate::lane::exec::{Bases, Cpu, Next};
+use crate::lane::exec::{Bases, Cpu, NO_END, Next};
 use crate::lane::outbox::Outbox;
 use crate::memory::Role;
 use crate::memory::state::StateCopy;
@@ -24,8 +24,8 @@ pub trait Dispatcher: Send + Sync + 'static {
     /// One lane, no checks.
     fn plain(lane: &mut Lane, copy: &mut StateCopy, position: u32) -> Result<Next, Stop>;
 
-    /// Each basic block on the first lane, then on the second.
-    fn by_block(
+    /// Each instruction on the first lane, then on the second.
+    fn lockstep(
         lanes: &mut [Lane; 2],
         copies: &mut [StateCopy; 2],
         positions: [u32; 2],
@@ -49,11 +49,19 @@ pub(crate) type Fastest = super::stepped::Stepped;
 #[cfg(not(pasc_threaded))]
 pub(super) use super::portable::run_solo as alone;
 #[cfg(pasc_threaded)]
-pub(super) use super::threaded::alone;
+pub(super) use super::threaded::run_solo as alone;
 
 /// In place of a position that was gone on from: no code is that long. A position is used up when a lane
 /// goes on from it, so that control that jumps back finds nowhere to run the same block once more.
 pub(super) const NOWHERE: u32 = u32::MAX;
+
+/// The end of both lanes in lockstep. A lane that has not ended says less than the trap of one that has.
+pub(super) fn agree_on_ends(a: Result<Next, Stop>, b: Result<Next, Stop>) -> Result<Next, Stop> {
+    if a == NO_END && b.is_err_and(Stop::is_trap) {
+        return b;
+    }
+    agree(a, b, Trap::ControlFlow)
+}
 
 /// How one lane ended that ran for itself.
 pub(super) struct SoloRun {
@@ -101,11 +109,11 @@ impl<R: Role> Cpu<'_, R> {
     #[inline]
     pub(crate) fn addresses(&self) -> LaneAddresses {
         let [work, own] = self.context.memory.bases();
-        let lane = &*self.context.memory.work;
+        let lane = &self.context.memory.work;
         LaneAddresses {
             bases: [
                 std::ptr::from_ref::<[u64; REGISTERS]>(self.registers).addr(),
-                self.context.code.start().addr(),
+                self.code.start().addr(),
                 work,
                 std::ptr::from_ref::<Outbox>(self.context.outbox).addr(),
                 own,

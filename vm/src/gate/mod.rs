@@ -11,6 +11,7 @@ mod dispatch;
 #[cfg(pasc_probe)]
 mod drive;
 mod hardened;
+mod lockstep;
 pub(crate) mod mode;
 mod plain;
 mod portable;

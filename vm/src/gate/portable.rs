@@ -1,7 +1,7 @@
 //! The portable dispatcher: a `match` over the instruction table.
 
-use super::agree::agree;
-use super::dispatch::{Dispatcher, NOWHERE, SoloRun, lie_apart};
+use super::dispatch::{Dispatcher, NOWHERE, SoloRun, agree_on_ends, lie_apart};
+use super::lockstep::Lockstep;
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
 use crate::base::error::Cause;
@@ -11,102 +11,75 @@ use crate::lane::Lane;
 use crate::lane::exec::{Bases, Cpu, Next, Step};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Role, Second, Single};
-use crate::program::instructions::{Word, instruction_table};
+use crate::program::instructions::{Kind, Opcode, Word, instruction_table};
 use crate::program::signature;
 use crate::seam::{keeps, point, touch};
 
-/// The addresses of a lane's parts in a basic block.
-pub(crate) struct Course {
+/// Where a lane is in its code.
+pub(super) struct Course {
     /// The position at which the block starts.
-    start: u32,
-    /// The position of the next word.
-    pub(crate) position: u32,
-    /// The signature so far.
-    sum: u64,
+    pub(super) start: u32,
+    /// The position of the current instruction.
+    pub(super) position: u32,
 }
 
 impl Course {
     /// At the start of the block at this position.
     #[inline]
-    pub(crate) fn new(start: u32) -> Course {
+    pub(super) fn new(start: u32) -> Course {
         Course {
             start,
             position: start,
-            sum: signature::start(start),
         }
+    }
+
+    #[inline]
+    pub(super) fn advance(&mut self) {
+        self.position = self.position.wrapping_add(1);
     }
 
     #[cfg(pasc_probe)]
-    pub(crate) fn visit(&mut self, v: &mut crate::seam::Visitor) {
-        let Course {
-            start,
-            position,
-            sum,
-        } = self;
+    pub(super) fn visit(&mut self, v: &mut crate::seam::Visitor) {
+        let Course { start, position } = self;
         v.local("block.start", start);
         v.local("position", position);
-        v.local("signature", sum);
     }
 }
 
-/// Executes one instruction of a block: goes on to the next word, or leaves the block.
+/// Whether an opcode ends a block, if it is valid.
+#[inline]
+pub(super) fn ends_block(opcode: u8) -> Option<bool> {
+    Opcode::from_byte(opcode).map(|opcode| opcode.kind() == Kind::End)
+}
+
 macro_rules! run {
     ($cpu:ident, $word:ident, $course:ident, $method:ident, Straight) => {
-        match $cpu.step().$method($word) {
-            Ok(()) => {
-                $course.position = $course.position.wrapping_add(1);
-                Ok(None)
-            }
-            Err(stop) => Err($cpu.located(stop, $word, $course.position)),
-        }
+        $cpu.step().$method($word).map(|()| None)
     };
-    ($cpu:ident, $word:ident, $course:ident, $method:ident, End) => {
-        match $cpu.leave($course) {
-            Ok(()) => match $cpu.step().$method($word, $course.position.wrapping_add(2)) {
-                Ok(next) => Ok(Some(next)),
-                Err(stop) => Err($cpu.located(stop, $word, $course.position)),
-            },
-            Err(stop) => Err(stop),
-        }
-    };
+    ($cpu:ident, $word:ident, $course:ident, $method:ident, End) => {{
+        $cpu.leave($course)?;
+        $cpu.step()
+            .$method($word, $course.position.wrapping_add(2))
+            .map(Some)
+    }};
 }
 
 macro_rules! dispatcher {
     ($($method:ident = $code:literal, $name:ident, $kind:ident, $operands:tt, $effects:tt, $meaning:literal;)+) => {
         impl<R: Role> Cpu<'_, R> {
-            /// Executes one instruction. At the end of the block its signature is checked, unless the
-            /// lane is the only one, against the one that the assembler put there.
+            /// Executes `word` with the code of the opcode `entered`. Returns where the lane goes if that ends the block.
             #[inline]
-            pub(crate) fn instruction(&mut self, course: &mut Course) -> Result<Option<Next>, Stop> {
-                let Some(mut word) = self.context.code.get(course.position) else {
-                    return Err(Trap::Code.into());
-                };
-                if R::HARDENED {
-                    course.sum = signature::step(course.sum, word);
-                }
-                let mut entered = Word(word).opcode();
-                point!("fetched", |v: &mut crate::seam::Visitor| {
-                    v.side = R::SIDE;
-                    v.local("word", &mut word);
-                    v.local("entered", &mut entered);
-                });
-                let _ = &mut (&mut word, &mut entered);
-                let word = Word(word);
-                match entered {
-                    $($code => {
-                        // Control that comes here other than by the match finds another word.
-                        if R::HARDENED && black_box(word).opcode() != $code && keeps(Check::Opcode) {
-                            return Err(Trap::Opcode.into());
-                        }
-                        #[cfg(pasc_probe)]
-                        super::defect::miscalculate(word, self.registers, false);
-                        let next = run!(self, word, course, $method, $kind);
-                        #[cfg(pasc_probe)]
-                        super::defect::miscalculate(word, self.registers, true);
-                        next
-                    })+
+            pub(super) fn execute(&mut self, entered: u8, word: Word, course: &Course) -> Result<Option<Next>, Stop> {
+                #[cfg(pasc_probe)]
+                super::defect::miscalculate(word, self.registers, false);
+                let next = match entered {
+                    $($code => run!(self, word, course, $method, $kind),)+
                     _ => Err(Trap::Code.into()),
-                }
+                };
+                let next = next.map_err(|stop| self.located(stop, word, course.position));
+                #[cfg(pasc_probe)]
+                super::defect::miscalculate(word, self.registers, true);
+                next
             }
         }
     };
@@ -114,36 +87,58 @@ macro_rules! dispatcher {
 instruction_table!(dispatcher);
 
 impl<'m, R: Role> Cpu<'m, R> {
-    /// Runs the basic block at `start`.
-    pub(crate) fn block(&mut self, start: u32) -> Result<Next, Stop> {
-        let mut course = Course::new(start);
+    /// The current instruction. A lane that dispatches also gets its opcode in `entered`.
+    #[inline]
+    #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
+    pub(super) fn fetch(
+        &self,
+        course: &Course,
+        mut entered: Option<&mut u8>,
+    ) -> Result<Word, Stop> {
+        let mut word = self.code.get(course.position).ok_or(Trap::Code)?;
+        if let Some(entered) = &mut entered {
+            **entered = Word(word).opcode();
+        }
+        point!("fetched", |v: &mut crate::seam::Visitor| {
+            v.side = R::SIDE;
+            v.local("word", &mut word);
+            if let Some(entered) = &mut entered {
+                v.local("entered", *entered);
+            }
+        });
+        Ok(Word(word))
+    }
+
+    /// Runs the basic block at `start` on this lane alone.
+    fn block(&mut self, start: u32) -> Result<Next, Stop> {
+        let (mut course, mut sum, mut entered) = (Course::new(start), signature::start(start), 0);
         loop {
-            if let Some(next) = self.instruction(&mut course)? {
+            let word = self.fetch(&course, Some(&mut entered))?;
+            sum = signature::step(sum, word.0);
+            if let Some(next) = self.execute(entered, word, &course)? {
+                let expected = self.code.get(course.position.wrapping_add(1));
+                if R::HARDENED && expected != Some(sum) && keeps(Check::Signature) {
+                    return Err(Trap::Signature.into());
+                }
                 return Ok(next);
             }
+            course.advance();
         }
     }
 
-    #[inline]
-    fn step(&mut self) -> Step<'_, 'm, R> {
+    #[inline(always)]
+    pub(super) fn step(&mut self) -> Step<'_, 'm, R> {
         Step {
             registers: self.registers,
             context: &mut self.context,
         }
     }
 
-    /// Before a block is left: checks its signature, and takes its instructions from the fuel.
+    /// Before a block is left: takes its instructions from the fuel.
     #[inline]
     fn leave(&mut self, course: &Course) -> Result<(), Stop> {
-        let Course {
-            start,
-            position,
-            sum,
-        } = *course;
-        let expected = self.context.code.get(position.wrapping_add(1));
-        if R::HARDENED && expected != Some(sum) && keeps(Check::Signature) {
-            return Err(Trap::Signature.into());
-        }
+        let Course { start, position } = *course;
+        let expected = self.code.get(position.wrapping_add(1));
         touch(&self.context.memory.work.halt);
         self.context.memory.work.halt = (position, expected.unwrap_or(0));
         let steps = position.wrapping_add(1).wrapping_sub(start);
@@ -167,7 +162,12 @@ impl<'m, R: Role> Cpu<'m, R> {
 pub enum Portable {}
 
 /// Runs one lane from `position` to the end of its region.
-pub(super) fn run_solo<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> SoloRun {
+pub(super) fn run_solo<R: Role>(
+    lane: &mut Lane,
+    [own, other]: [&StateCopy; 2],
+    mut position: u32,
+) -> SoloRun {
+    let mut cpu = lane.cpu::<R>(own, other);
     let mut path = 0;
     let end = loop {
         let from = std::mem::replace(&mut position, black_box(NOWHERE));
@@ -192,33 +192,32 @@ pub(super) fn run_solo<R: Role>(mut cpu: Cpu<R>, mut position: u32) -> SoloRun {
 impl Dispatcher for Portable {
     #[inline]
     fn plain(lane: &mut Lane, copy: &mut StateCopy, position: u32) -> Result<Next, Stop> {
-        run_solo(lane.cpu::<Single>(copy, copy), position).end
+        run_solo::<Single>(lane, [copy, copy], position).end
     }
 
     #[inline]
-    fn by_block(
+    fn lockstep(
         [lane_a, lane_b]: &mut [Lane; 2],
         [copy_a, copy_b]: &mut [StateCopy; 2],
-        mut positions: [u32; 2],
+        positions: [u32; 2],
         apart: &Bases,
     ) -> Result<Next, Stop> {
         lane_a.begin_region();
         lane_b.begin_region();
         let mut a = lane_a.cpu::<First>(copy_a, copy_b);
         let mut b = lane_b.cpu::<Second>(black_box(copy_b), black_box(copy_a));
-        loop {
-            let from = std::mem::replace(&mut positions, black_box([NOWHERE; 2]));
-            let next_a = a.block(from[0]);
-            let next_b = b.block(black_box(from[1]));
-            match (next_a, next_b) {
-                (Ok(Next::Block(to_a)), Ok(Next::Block(to_b))) if to_a == to_b => {
-                    positions = [to_a, black_box(to_b)];
-                }
-                _ if !lie_apart(&a.addresses(), &b.addresses(), apart) => {
-                    return Err(Trap::Base.into());
-                }
-                _ => return agree(next_a, next_b, Trap::ControlFlow),
+        let mut turns = Lockstep::new(black_box(positions));
+        let [end_a, end_b] = loop {
+            turns.run_first(&mut a)?;
+            black_box(&mut turns).checkpoint([a.code, b.code])?;
+            black_box(&mut turns).run_second(&mut b)?;
+            if let Some(ends) = turns.advance(b.code)? {
+                break ends;
             }
+        };
+        if !lie_apart(&a.addresses(), &b.addresses(), apart) {
+            return Err(Trap::Base.into());
         }
+        agree_on_ends(end_a, end_b)
     }
 }

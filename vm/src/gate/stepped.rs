@@ -1,13 +1,12 @@
 //! The dispatcher of fault injection: between two instructions nothing is borrowed, so that a fault
 //! can change any part of both lanes and copies. Only in builds with `cfg(pasc_probe)`.
 //!
-//! It gives what [`super::dispatch`] gives, with the same instructions and the same comparisons.
+//! It takes the turns of [`super::lockstep`], in whichever order a fault chooses.
 //! Which lane's parts an instruction works on, a matter of base pointers elsewhere, is a number here.
 
-use super::agree::agree;
-use super::dispatch::{Dispatcher, LaneAddresses, NOWHERE, lie_apart};
+use super::dispatch::{Dispatcher, LaneAddresses, agree_on_ends, lie_apart};
+use super::lockstep::{Ends, Lockstep};
 use super::portable::Course;
-use crate::base::barrier::black_box;
 use crate::base::check::Check;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
@@ -15,7 +14,9 @@ use crate::lane::Lane;
 use crate::lane::exec::{Bases, Context, Cpu, Next};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Memory, Role, Second, Single};
-use crate::seam::session::{ANEW, at_instruction, is_jumping, pass, take_turn};
+use crate::seam::session::{
+    ADVANCE, ANEW, CHECKPOINT, LANE_A, LANE_B, at_instruction, is_jumping, pass, take_turn,
+};
 use crate::seam::{Visit, Visitor, keeps, point};
 
 /// The dispatcher of fault injection.
@@ -24,44 +25,39 @@ pub enum Stepped {}
 
 /// What the machine keeps while a region runs.
 struct Held {
-    positions: [u32; 2],
+    turns: Lockstep,
     apart: Bases,
     wires: [Wires; 2],
-    next: [Result<Next, Stop>; 2],
 }
 
 /// For registers, constants, code, work, outbox, own copy and the other: whether they are the other
 /// lane's.
 type Wires = [bool; 7];
 
-const NO_END: Result<Next, Stop> = Err(Stop::trap(Trap::ControlFlow));
-
 impl Held {
     fn new(positions: [u32; 2], apart: &Bases) -> Held {
         Held {
-            positions,
+            turns: Lockstep::new(positions),
             apart: *apart,
             wires: [[false; 7]; 2],
-            next: [NO_END; 2],
         }
     }
 
-    fn visit(&mut self, v: &mut Visitor) {
+    /// Shows it before an instruction of one lane.
+    fn visit(&mut self, v: &mut Visitor, running: u8) {
         let Held {
-            positions,
+            turns,
             apart,
             wires,
-            next,
         } = self;
-        let sides = positions.iter_mut().zip(wires).zip(next);
-        for (side, ((position, wires), next)) in sides.enumerate() {
-            v.side = side as u8;
-            v.local("turn.position", position);
+        for (side, wires) in (0..).zip(wires) {
+            v.side = side;
             v.local_slice("wire", wires);
-            v.local("turn.next", next);
         }
         v.side = crate::seam::visitor::SHARED;
         v.local_slice("apart", apart);
+        v.side = running;
+        turns.courses[usize::from(running)].visit(v);
     }
 }
 
@@ -110,8 +106,8 @@ fn wired<'m, R: Role>(
         } else {
             &mut a.registers
         },
+        code: code.guarded(),
         context: Context {
-            code: code.guarded(),
             constants,
             memory: Memory::new(work, &constants.limits, own, other),
             outbox: if second[4] {
@@ -123,67 +119,6 @@ fn wired<'m, R: Role>(
     }
 }
 
-/// Runs instructions as long as nothing can happen between them; gives how the block ends, if it does
-/// within. Most of a campaign's time goes here.
-#[inline]
-fn unwatched<R: Role>(
-    lanes: &mut [Lane; 2],
-    copies: &[StateCopy; 2],
-    held: &Held,
-    side: usize,
-    course: &mut Course,
-) -> Option<Result<Next, Stop>> {
-    if !pass() {
-        return None;
-    }
-    let mut cpu = wired::<R>(lanes, copies, side, held);
-    loop {
-        match cpu.instruction(course) {
-            Ok(None) if pass() => {}
-            Ok(None) => return None,
-            Ok(Some(next)) => return Some(Ok(next)),
-            Err(stop) => return Some(Err(stop)),
-        }
-    }
-}
-
-/// Runs the block at which a lane stands. The outer error ends the region at once: control left.
-fn block<R: Role>(
-    lanes: &mut [Lane; 2],
-    copies: &mut [StateCopy; 2],
-    held: &mut Held,
-    side: usize,
-) -> Result<Result<Next, Stop>, Stop> {
-    let from = std::mem::replace(&mut held.positions[side], NOWHERE);
-    let mut course = Course::new(from);
-    loop {
-        if let Some(end) = unwatched::<R>(lanes, copies, held, side, &mut course) {
-            return if is_jumping() {
-                Err(Trap::ControlFlow.into())
-            } else {
-                Ok(end)
-            };
-        }
-        at_instruction(side as u8, course.position);
-        point!("instruction", |v: &mut Visitor| {
-            visit_all(v, lanes, copies);
-            held.visit(v);
-            v.side = side as u8;
-            course.visit(v);
-        });
-        let mut cpu = wired::<R>(lanes, copies, side, held);
-        let end = cpu.instruction(&mut course);
-        if is_jumping() {
-            return Err(Trap::ControlFlow.into());
-        }
-        match end {
-            Ok(None) => {}
-            Ok(Some(next)) => return Ok(Ok(next)),
-            Err(stop) => return Ok(Err(stop)),
-        }
-    }
-}
-
 /// Whether the lanes' parts lie as far apart as they should, as their wires go.
 fn addresses(lanes: &mut [Lane; 2], copies: &[StateCopy; 2], held: &Held) -> [LaneAddresses; 2] {
     let a = wired::<First>(lanes, copies, 0, held).addresses();
@@ -191,74 +126,92 @@ fn addresses(lanes: &mut [Lane; 2], copies: &[StateCopy; 2], held: &Held) -> [La
     [a, b]
 }
 
-/// How a turn ends: the next one follows, or the region is over.
-type Turn = Result<Option<Result<Next, Stop>>, Stop>;
+/// Takes turns for as long as no fault can strike between them, and leaves the next one in `turn`. Most of a campaign's time goes here.
+fn take_quiet_turns(
+    [a, b]: &mut [Lane; 2],
+    [copy_a, copy_b]: &[StateCopy; 2],
+    turns: &mut Lockstep,
+    turn: &mut u32,
+) -> Result<Option<Ends>, Stop> {
+    let (mut a, mut b) = (a.cpu(copy_a, copy_b), b.cpu(copy_b, copy_a));
+    loop {
+        turns.run_first(&mut a)?;
+        stay()?;
+        turns.checkpoint([a.code, b.code])?;
+        if !pass() {
+            *turn = LANE_B;
+            return Ok(None);
+        }
+        turns.run_second(&mut b)?;
+        stay()?;
+        let ends = turns.advance(b.code)?;
+        if ends.is_some() || !pass() {
+            return Ok(ends);
+        }
+    }
+}
 
-/// The turn of a lane: it runs one block.
-fn take_block<R: Role>(
+/// Fails if a fault has made control leave.
+#[inline]
+fn stay() -> Result<(), Stop> {
+    if is_jumping() {
+        Err(Trap::ControlFlow.into())
+    } else {
+        Ok(())
+    }
+}
+
+/// The processor of a lane, after a fault has had its chance.
+fn watched<'m, R: Role>(
+    lanes: &'m mut [Lane; 2],
+    copies: &'m mut [StateCopy; 2],
+    held: &mut Held,
+) -> Result<Cpu<'m, R>, Stop> {
+    at_instruction(R::SIDE, held.turns.courses[usize::from(R::SIDE)].position);
+    point!("instruction", |v: &mut Visitor| {
+        visit_all(v, lanes, copies);
+        held.visit(v, R::SIDE);
+    });
+    Ok(wired(lanes, copies, R::SIDE.into(), held))
+}
+
+/// Takes at least one turn, and leaves the next one in `turn`.
+fn take_turns(
     lanes: &mut [Lane; 2],
     copies: &mut [StateCopy; 2],
     held: &mut Held,
-    side: usize,
-) -> Turn {
-    held.next[side] = block::<R>(lanes, copies, held, side)?;
-    Ok(None)
-}
-
-/// Runs a region: goes round its turns, the first lane's, the second's and the comparison, until one is
-/// the last. A fault can change which one comes next.
-fn region(
-    lanes: &mut [Lane; 2],
-    copies: &mut [StateCopy; 2],
-    positions: [u32; 2],
-    apart: &Bases,
-) -> Result<Next, Stop> {
-    let mut held = Held::new(positions, apart);
-    let mut next = ANEW;
-    loop {
-        let end = match next {
-            ANEW => {
-                held = Held::new(positions, apart);
-                lanes.iter_mut().for_each(Lane::begin_region);
-                Ok(None)
-            }
-            0 => take_block::<First>(lanes, copies, &mut held, 0),
-            1 => take_block::<Second>(lanes, copies, &mut held, 1),
-            _ => after_block(lanes, copies, &mut held),
-        };
-        if let Some(to) = take_turn() {
-            next = to;
-            continue;
+    turn: &mut u32,
+) -> Result<Option<Ends>, Stop> {
+    let code = |side: usize| {
+        lanes[side ^ usize::from(held.wires[side][2])]
+            .constants
+            .code
+            .guarded()
+    };
+    match *turn {
+        LANE_A if held.wires == [[false; 7]; 2] && pass() => {
+            return take_quiet_turns(lanes, copies, &mut held.turns, turn);
         }
-        match end? {
-            Some(end) => return end,
-            None if next == ANEW => next = 0,
-            None => next = (next + 1) % ANEW,
+        LANE_A => {
+            let mut a = watched(lanes, copies, held)?;
+            held.turns.run_first(&mut a)?;
+            *turn = CHECKPOINT;
+        }
+        CHECKPOINT => {
+            held.turns.checkpoint([code(0), code(1)])?;
+            *turn = LANE_B;
+        }
+        LANE_B => {
+            let mut b = watched(lanes, copies, held)?;
+            held.turns.run_second(&mut b)?;
+            *turn = ADVANCE;
+        }
+        _ => {
+            *turn = LANE_A;
+            return held.turns.advance(code(1));
         }
     }
-}
-
-/// The comparison at the end of a block.
-fn after_block(lanes: &mut [Lane; 2], copies: &mut [StateCopy; 2], held: &mut Held) -> Turn {
-    point!("block end", |v: &mut Visitor| {
-        visit_all(v, lanes, copies);
-        held.visit(v);
-    });
-    match held.next {
-        [Ok(Next::Block(to_a)), Ok(Next::Block(to_b))]
-            if to_a == to_b || !keeps(Check::Decision) =>
-        {
-            held.positions = [to_a, black_box(to_b)];
-            Ok(None)
-        }
-        [next_a, next_b] => {
-            let [a, b] = addresses(lanes, copies, held);
-            if !lie_apart(&a, &b, &held.apart) && keeps(Check::Bases) {
-                return Err(Trap::Base.into());
-            }
-            Ok(Some(agree(next_a, next_b, Trap::ControlFlow)))
-        }
-    }
+    stay().map(|()| None)
 }
 
 #[expect(private_interfaces, reason = "see the trait")]
@@ -273,10 +226,12 @@ impl Dispatcher for Stepped {
                     v.side = 0;
                     course.visit(v);
                 });
-                let end = lane.cpu::<Single>(copy, copy).instruction(&mut course)?;
-                if let Some(next) = end {
+                let (mut cpu, mut entered) = (lane.cpu::<Single>(copy, copy), 0);
+                let word = cpu.fetch(&course, Some(&mut entered))?;
+                if let Some(next) = cpu.execute(entered, word, &course)? {
                     break next;
                 }
+                course.advance();
             };
             match next {
                 Next::Block(to) => position = to,
@@ -285,12 +240,30 @@ impl Dispatcher for Stepped {
         }
     }
 
-    fn by_block(
+    fn lockstep(
         lanes: &mut [Lane; 2],
         copies: &mut [StateCopy; 2],
         positions: [u32; 2],
         apart: &Bases,
     ) -> Result<Next, Stop> {
-        region(lanes, copies, positions, apart)
+        let (mut held, mut turn) = (Held::new(positions, apart), ANEW);
+        let [end_a, end_b] = loop {
+            if turn == ANEW {
+                (held, turn) = (Held::new(positions, apart), LANE_A);
+                lanes.iter_mut().for_each(Lane::begin_region);
+            }
+            let ends = take_turns(lanes, copies, &mut held, &mut turn);
+            if let Some(to) = take_turn() {
+                held.turns.forget_jump();
+                turn = to;
+            } else if let Some(ends) = ends? {
+                break ends;
+            }
+        };
+        let [a, b] = addresses(lanes, copies, &held);
+        if !lie_apart(&a, &b, &held.apart) && keeps(Check::Bases) {
+            return Err(Trap::Base.into());
+        }
+        agree_on_ends(end_a, end_b)
     }
 }

@@ -1,5 +1,6 @@
 //! A lane's own copy of the code, with a guard behind it.
 
+use crate::program::signature;
 use crate::seam::touch;
 
 /// The guard: words that are no instruction, so that control which runs off the code traps. There are two:
@@ -55,6 +56,15 @@ impl Guarded<'_> {
         let word = self.0.get(position as usize)?;
         touch(word);
         Some(*word)
+    }
+
+    /// The signature of the instructions from the start of a block up to and including the one at `position`.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn signature(self, start: u32, position: u32) -> Option<u64> {
+        let words = self.0.get(start as usize..=position as usize)?;
+        touch(words);
+        Some(signature::of_block(start, words))
     }
 
     /// The place of a position, within the code or on its guard.

@@ -22,12 +22,12 @@ use crate::values::map::{self, MapType};
 fn reader<'a, R: Role>(
     lane: &'a mut Lane,
     [own, other]: [&'a StateCopy; 2],
-) -> (&'a Program, Memory<'a, R>) {
+) -> (&'a Program, &'a mut Memory<'a, R>) {
     lane.clear();
     let Constants {
         program, limits, ..
     } = &lane.constants;
-    lane.work.fuel = reading_fuel(&program.types, own);
+    lane.work.refuel(reading_fuel(&program.types, own));
     (program, Memory::new(&mut lane.work, limits, own, other))
 }
 
@@ -38,9 +38,9 @@ pub(crate) fn read_state<R: Role>(
     ty: TypeId,
     place: StateOffset,
 ) -> Result<Value, Stop> {
-    let (program, mut memory) = reader::<R>(lane, copies);
-    let value = values::value_at(&memory, &program.types, ty, u64::from(place.0))?;
-    host::read(&mut memory, &program.types, ty, value)
+    let (program, memory) = reader::<R>(lane, copies);
+    let value = values::value_at(memory, &program.types, ty, u64::from(place.0))?;
+    host::read(memory, &program.types, ty, value)
 }
 
 /// The orders of all timers that are set, one after another.
@@ -48,27 +48,27 @@ pub(crate) fn armed_timers<R: Role>(
     lane: &mut Lane,
     copies: [&StateCopy; 2],
 ) -> Result<Vec<u8>, Stop> {
-    let (program, mut memory) = reader::<R>(lane, copies);
+    let (program, memory) = reader::<R>(lane, copies);
     let types = &program.types;
     let mut orders = Vec::new();
     for timer in (0..program.timers.len() as u32).map(TimerId) {
         let (map, place) = program.timer_place(timer).ok_or(Trap::Code)?;
         let ty = MapType::of(types, map)?;
-        let map = values::value_at(&memory, types, map, u64::from(place.0))?;
-        let mut entry = map::first_entry(&memory, map)?;
+        let map = values::value_at(memory, types, map, u64::from(place.0))?;
+        let mut entry = map::first_entry(memory, map)?;
         while entry != 0 {
             let order = Order {
                 timer,
-                now: timer::read_setting(&memory, ty.value_of(entry))?,
+                now: timer::read_setting(memory, ty.value_of(entry))?,
                 before: Setting::NONE,
             };
             let start = orders.len();
             timer::write_order(order, &mut orders);
-            let key = values::value_at(&memory, types, ty.key, ty.key_of(entry))?;
-            wire::encode_body(&mut memory, types, ty.key, key, &mut orders, u64::MAX)?;
+            let key = values::value_at(memory, types, ty.key, ty.key_of(entry))?;
+            wire::encode_body(memory, types, ty.key, key, &mut orders, u64::MAX)?;
             frame::write_length(&mut orders, start);
             orders.extend(crc32(&orders[start..]).to_le_bytes());
-            entry = map::next_entry(&memory, entry)?;
+            entry = map::next_entry(memory, entry)?;
         }
     }
     Ok(orders)
@@ -78,18 +78,18 @@ pub(crate) fn armed_timers<R: Role>(
 pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) -> Option<Value> {
     let program = lane.constants.program.clone();
     copied!(program);
-    lane.work.fuel = lane.constants.limits.instructions;
-    let mut memory = lane.memory::<Single>(copy, copy);
-    host::read(&mut memory, &program.types, ty, value).ok()
+    lane.work.refuel(lane.constants.limits.instructions);
+    let memory = lane.memory::<Single>(copy, copy);
+    host::read(memory, &program.types, ty, value).ok()
 }
 
 /// How many words of the heap would still be in use after freeing all variables. Nothing is committed.
 pub(crate) fn unowned_words(lane: &mut Lane, copy: &StateCopy) -> Result<i64, Stop> {
-    let (program, mut memory) = reader::<Single>(lane, [copy, copy]);
+    let (program, memory) = reader::<Single>(lane, [copy, copy]);
     let (types, state) = (&program.types, program.state_record);
-    values::release(&mut memory, types, state, u64::from(ROOT))?;
+    values::release(memory, types, state, u64::from(ROOT))?;
     let fixed = u64::from(ROOT + types.width(state));
-    Ok(heap::used_words(&mut memory)?.wrapping_sub(fixed) as i64)
+    Ok(heap::used_words(memory)?.wrapping_sub(fixed) as i64)
 }
 
 /// The name of the variable that holds a word, or else those that take more than `steps` to search. `None` for a word of the
@@ -101,7 +101,7 @@ pub(crate) fn owners(
     steps: u64,
 ) -> Option<Result<String, Vec<String>>> {
     word.checked_sub(u64::from(ROOT))?;
-    let (program, mut memory) = reader::<Survey>(lane, [copy, copy]);
+    let (program, memory) = reader::<Survey>(lane, [copy, copy]);
     let mut unsearched = Vec::new();
     for (index, field) in program
         .types
@@ -110,8 +110,9 @@ pub(crate) fn owners(
         .enumerate()
     {
         let place = u64::from(program.state_offset(index).0);
-        (memory.work.result, memory.work.fuel) = (word, steps);
-        let searched = values::release(&mut memory, &program.types, field.ty, place);
+        memory.work.result = word;
+        memory.work.refuel(steps);
+        let searched = values::release(memory, &program.types, field.ty, place);
         let width = u64::from(program.types.width(field.ty));
         if memory.work.result == 0 || word.wrapping_sub(place) < width {
             return Some(Ok(field.name.clone()));

@@ -87,12 +87,25 @@ impl Constants {
     }
 }
 
+/// What the threaded dispatcher keeps in a lane while a region runs.
+#[cfg(pasc_threaded)]
+#[derive(Debug)]
+pub(crate) struct Run {
+    /// The address of the word before the current block.
+    pub(crate) before_block: usize,
+    pub(crate) end: Result<exec::Next, Stop>,
+}
+
 /// One lane.
 #[cfg_attr(pasc_probe, derive(Clone))]
 #[derive(Debug)]
+#[repr(C)]
 pub(crate) struct Lane {
-    pub(crate) constants: Constants,
+    /// They come first, so that the dispatcher reaches them through the lane's own pointer, which it verifies.
     pub(crate) registers: [u64; REGISTERS],
+    #[cfg(pasc_threaded)]
+    pub(crate) run: Run,
+    pub(crate) constants: Constants,
     /// How many registers the last message used.
     pub(crate) registers_used: u16,
     pub(crate) work: Work,
@@ -160,9 +173,8 @@ impl Lane {
 
         let words = LocalMemory::new(fixed, poison);
         let mut work = Work::new(words, Delta::new(poison), options.limits.instructions);
-        let mut memory: Memory<Single> = Memory::new(&mut work, &options.limits, &state, &state);
-        let record =
-            wire::decode_body(&mut memory, &program.types, program.params_record, &params)?;
+        let memory = Memory::<Single>::new(&mut work, &options.limits, &state, &state);
+        let record = wire::decode_body(memory, &program.types, program.params_record, &params)?;
         let values = (0..width as u64)
             .map(|word| memory.read(record + word))
             .collect::<Result<Vec<u64>, Stop>>()?;
@@ -175,6 +187,11 @@ impl Lane {
         let lane = Lane {
             constants,
             registers: [poison; REGISTERS],
+            #[cfg(pasc_threaded)]
+            run: Run {
+                before_block: 0,
+                end: exec::NO_END,
+            },
             registers_used: 0,
             work,
             outbox: Outbox::new(),
@@ -202,7 +219,7 @@ impl Lane {
         &'m mut self,
         own: &'m StateCopy,
         other: &'m StateCopy,
-    ) -> Memory<'m, R> {
+    ) -> &'m mut Memory<'m, R> {
         Memory::new(&mut self.work, &self.constants.limits, own, other)
     }
 
@@ -216,8 +233,8 @@ impl Lane {
         let constants = &self.constants;
         Cpu {
             registers: &mut self.registers,
+            code: constants.code.guarded(),
             context: Context {
-                code: constants.code.guarded(),
                 constants,
                 memory: Memory::new(&mut self.work, &constants.limits, own, other),
                 outbox: &mut self.outbox,
@@ -262,7 +279,12 @@ impl Lane {
     #[inline(never)]
     pub(crate) fn enter(&mut self, input: &Input, own: &StateCopy) {
         self.clear();
-        for word in [&self.ordinal, &self.work.time, &self.work.fuel, &self.epoch] {
+        for word in [
+            &self.ordinal,
+            &self.work.time,
+            &self.work.tally,
+            &self.epoch,
+        ] {
             touch(word);
         }
         touch(&self.crc);
@@ -273,7 +295,8 @@ impl Lane {
         self.crc = input.crc;
         self.frame.extend_from_slice(input.frame);
         touch(self.frame.as_slice());
-        self.work.fuel = self.constants.limits.instructions;
+        self.work.refuel(self.constants.limits.instructions);
+        self.work.tally = 0;
         self.epoch = own.epoch();
         self.start = mark(0, self.stamp());
         self.progress = self.start;
@@ -376,7 +399,7 @@ impl Lane {
         touch(&self.ordinal);
         touch(&self.work.time);
         let (ordinal, time, sent) = (self.ordinal, self.work.time, self.outbox.len() as u64);
-        let mut memory = self.memory::<R>(own, other);
+        let memory = self.memory::<R>(own, other);
         const { assert!(TIME == ORDINAL + 1 && SENT == ORDINAL + 2) };
         if sent == 0 {
             memory.write_words(ORDINAL, &[ordinal, time])?;

@@ -101,16 +101,16 @@ impl Lane {
         let constants = &self.constants;
         touch(&constants.own_address);
         let program = &constants.program;
-        let mut memory: Memory<R> = Memory::new(&mut self.work, &self.constants.limits, own, other);
-        if !bytes::equals_slice(&mut memory, constants.own_address, frame.destination)? {
+        let memory = Memory::<R>::new(&mut self.work, &self.constants.limits, own, other);
+        if !bytes::equals_slice(memory, constants.own_address, frame.destination)? {
             return Err(Refusal::Destination.into());
         }
         let Some(message) = program.find_fingerprint(frame.fingerprint) else {
             return self.receive_foreign::<R>(&frame, own, other);
         };
         let record = program.message_record(message).ok_or(Trap::Code)?;
-        let sender = bytes::new_inline(&mut memory, frame.sender)?;
-        let decoded = wire::decode_body(&mut memory, &program.types, record, frame.body)?;
+        let sender = bytes::new_inline(memory, frame.sender)?;
+        let decoded = wire::decode_body(memory, &program.types, record, frame.body)?;
         touch(&self.work.sender);
         touch(&self.work.message);
         (self.work.sender, self.work.message) = (sender, decoded);
@@ -140,9 +140,9 @@ impl Lane {
             .convert(program, frame.fingerprint, frame.body);
         let (message, body) = converted.ok_or(Refusal::UnknownMessage)?;
         let record = program.message_record(message).ok_or(Trap::Code)?;
-        let mut memory: Memory<R> = Memory::new(&mut self.work, &self.constants.limits, own, other);
-        let sender = bytes::new_inline(&mut memory, frame.sender)?;
-        let decoded = wire::decode_body(&mut memory, &program.types, record, &body)?;
+        let memory = Memory::<R>::new(&mut self.work, &self.constants.limits, own, other);
+        let sender = bytes::new_inline(memory, frame.sender)?;
+        let decoded = wire::decode_body(memory, &program.types, record, &body)?;
         (self.work.sender, self.work.message) = (sender, decoded);
         self.kind = Some(HandlerKind::Message(message));
         Ok(())
@@ -168,19 +168,19 @@ impl Lane {
         let (map, place) = program.timer_place(order.timer).ok_or(Trap::Code)?;
         let ty = MapType::of(&program.types, map)?;
         let place = u64::from(place.0);
-        let mut memory: Memory<R> = Memory::new(&mut self.work, &self.constants.limits, own, other);
-        let decoded = wire::decode_body(&mut memory, &program.types, schema.key, key)?;
+        let memory = Memory::<R>::new(&mut self.work, &self.constants.limits, own, other);
+        let decoded = wire::decode_body(memory, &program.types, schema.key, key)?;
         let entry = memory
             .read(place)
-            .and_then(|map| map::find(&mut memory, ty, map, decoded))?;
+            .and_then(|map| map::find(memory, ty, map, decoded))?;
         if entry == 0 {
             return Err(Refusal::Timer.into());
         }
-        let setting = timer::read_setting(&memory, ty.value_of(entry))?;
+        let setting = timer::read_setting(memory, ty.value_of(entry))?;
         if setting != order.now || time < setting.deadline {
             return Err(Refusal::Timer.into());
         }
-        map::remove(&mut memory, ty, place, decoded)?;
+        map::remove(memory, ty, place, decoded)?;
         touch(&self.work.message);
         self.work.message = decoded;
         self.kind = Some(HandlerKind::Timer(order.timer));
@@ -198,7 +198,7 @@ impl Lane {
         if bytes != timer::start_input() {
             return Err(Refusal::Crc.into());
         }
-        let mut memory = self.memory::<R>(own, other);
+        let memory = self.memory::<R>(own, other);
         if memory.read(STARTED)? != 0 {
             return Err(Refusal::Started.into());
         }

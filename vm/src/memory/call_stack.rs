@@ -44,7 +44,7 @@ impl CallStack {
     }
 
     /// Whether no call is open.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_empty(&self) -> bool {
         self.depth == 0
     }
@@ -95,7 +95,7 @@ impl CallStack {
     }
 
     /// Whether a call with this base needs no more memory than there is, and is not too deep.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn has_room(&self, base: u8, limit: u64) -> bool {
         touch(&self.depth);
         touch(&self.end);
@@ -128,7 +128,7 @@ impl CallStack {
 
     /// Opens a call for which there is room: saves the registers below `base`, moves `arguments` of
     /// those from it on to the first ones, and notes that the caller goes on at `after`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn call(
         &mut self,
         registers: &mut [u64; REGISTERS],
@@ -161,7 +161,7 @@ impl CallStack {
     /// Closes the last call: the caller has its registers back. The entry's mark, which holds the
     /// position at which the caller goes on and the base of the call; [`NO_CALL`] if no call is open.
     /// One word, so that it stays in a machine register.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn leave(&mut self, registers: &mut [u64; REGISTERS]) -> u64 {
         touch(&self.end);
         touch(&self.depth);

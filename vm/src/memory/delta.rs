@@ -23,6 +23,9 @@ const SPARE: usize = 1024;
 /// some kilobytes too far does not come to what both lanes logged.
 const ROOM: usize = 64;
 
+/// The entries of the filter. Fault injection has few, so that pages share them in small programs too.
+const FILTER: usize = if cfg!(pasc_probe) { 2 } else { 256 };
+
 /// Which message a log belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Stamp {
@@ -40,8 +43,8 @@ pub(crate) struct Delta {
     /// Pages in the order of their first write; those from `used` on are poisoned spares.
     pub(crate) pages: Vec<Page>,
     pub(crate) used: usize,
-    /// Bit `n % 64` is set if the page with number `n` may be in use.
-    pub(crate) filter: u64,
+    /// Entry `n % FILTER` has a bit for each word of page `n` that may have been written.
+    pub(crate) filter: [u64; FILTER],
     /// The number after that of the highest page.
     pub(crate) pages_end: u32,
     pub(crate) stamp: Stamp,
@@ -61,7 +64,7 @@ impl Delta {
             table: Vec::new(),
             pages: Vec::with_capacity(1),
             used: 0,
-            filter: 0,
+            filter: [0; FILTER],
             pages_end: 0,
             stamp,
             epoch: 0,
@@ -97,7 +100,6 @@ impl Delta {
             self.give_back();
         }
         self.used = 0;
-        self.filter = 0;
         self.pages_end = 0;
         self.stamp = Stamp::default();
     }
@@ -112,6 +114,8 @@ impl Delta {
                 written &= written - 1;
             }
             page.written = 0;
+            touch(&self.filter);
+            self.filter[page.number as usize % FILTER] = 0;
             if let Some(entry) = self.table.get_mut(page.number as usize) {
                 touch(entry);
                 *entry = 0;
@@ -128,32 +132,24 @@ impl Delta {
     }
 
     /// The word that was written to the address, if one was.
-    #[inline]
-    pub(crate) fn get(&self, address: u64) -> Option<u64> {
-        self.look_up::<false>(address)
-    }
-
-    /// The same as [`Delta::get`]. With `INLINE` it makes no call.
     #[inline(always)]
-    pub(crate) fn look_up<const INLINE: bool>(&self, address: u64) -> Option<u64> {
-        touch(&self.filter);
-        if self.filter >> (address / PAGE_WORDS % 64) & 1 == 0 {
+    pub(crate) fn get(&self, address: u64) -> Option<u64> {
+        if !self.may_have(address) {
             return None;
         }
-        if INLINE {
-            self.find_inline(address)
-        } else {
-            self.find(address)
-        }
+        // The barrier keeps the work for a hit out of the path for a miss.
+        self.find(opaque(address))
     }
 
-    #[inline(never)]
-    fn find(&self, address: u64) -> Option<u64> {
-        self.find_inline(address)
+    /// False only if nothing was written to the address.
+    #[inline(always)]
+    pub(crate) fn may_have(&self, address: u64) -> bool {
+        touch(&self.filter);
+        self.filter[(address / PAGE_WORDS) as usize % FILTER] & 1 << (address % PAGE_WORDS) != 0
     }
 
     #[inline(always)]
-    fn find_inline(&self, address: u64) -> Option<u64> {
+    fn find(&self, address: u64) -> Option<u64> {
         touch(&self.table);
         touch(&self.pages);
         touch(&self.used);
@@ -161,7 +157,8 @@ impl Delta {
         touch(entry);
         let index = *entry;
         let index = (index as usize).wrapping_sub(1);
-        let page = self.pages.get(index).filter(|_| index < self.used)?;
+        // A spare page has no written word.
+        let page = self.pages.get(index)?;
         let word = (address % PAGE_WORDS) as usize;
         touch(&page.written);
         touch(&page.words[word]);
@@ -171,21 +168,30 @@ impl Delta {
     /// Logs a write. The caller has checked the address against the limit of the state.
     #[inline(never)]
     pub(crate) fn set(&mut self, address: u64, value: u64) {
-        let number = (address / PAGE_WORDS) as usize;
+        if !self.try_set(address, value) {
+            self.set_with_room(address, value);
+        }
+    }
+
+    /// The same as [`Delta::set`] without a call; false if the log would have to grow.
+    #[inline(always)]
+    pub(crate) fn try_set(&mut self, address: u64, value: u64) -> bool {
         touch(&self.table);
         touch(&self.pages);
         touch(&self.used);
-        let entry = match self.table.get(number) {
-            None | Some(0) => return self.set_first(address, value),
-            Some(entry) => entry,
+        let Some(entry) = self.table.get((address / PAGE_WORDS) as usize) else {
+            return false;
         };
         touch(entry);
-        let index = *entry as usize - 1;
-        self.set_in(index, address, value);
+        match *entry as usize {
+            0 => return self.open_page(address, value),
+            entry => self.set_in(entry - 1, address, value),
+        }
+        true
     }
 
     /// Logs a write to the page with this index.
-    #[inline]
+    #[inline(always)]
     fn set_in(&mut self, index: usize, address: u64, value: u64) {
         // A corrupted table entry must not become a panic: the write is lost and the logs differ.
         let used = self.used;
@@ -193,21 +199,15 @@ impl Delta {
             let word = (address % PAGE_WORDS) as usize;
             touch(&page.written);
             touch(&page.words[word]);
+            touch(&self.filter);
+            self.filter[(address / PAGE_WORDS) as usize % FILTER] |= 1 << word;
             page.written |= 1 << word;
             page.words[word] = value;
         }
     }
 
-    /// Logs the first write to a page.
-    #[inline(never)]
-    fn set_first(&mut self, address: u64, value: u64) {
-        if !self.open_page(address, value) {
-            self.set_with_room(address, value);
-        }
-    }
-
     /// Opens the next page with this write; false if there is no room for it.
-    #[inline]
+    #[inline(always)]
     fn open_page(&mut self, address: u64, value: u64) -> bool {
         let (number, word) = (address / PAGE_WORDS, (address % PAGE_WORDS) as usize);
         let index = self.used;
@@ -225,7 +225,7 @@ impl Delta {
         page.written = 1 << word;
         page.words[word] = value;
         *entry = index as u32 + 1;
-        self.filter |= 1 << (number % 64);
+        self.filter[number as usize % FILTER] |= 1 << word;
         self.pages_end = self.pages_end.max(number as u32 + 1);
         self.used = index + 1;
         true
@@ -415,6 +415,8 @@ impl Delta {
                 *sum = sum.wrapping_add(change);
             }
             page.written = 0;
+            touch(&self.filter);
+            self.filter[page.number as usize % FILTER] = 0;
             if let Some(entry) = self.table.get_mut(page.number as usize) {
                 touch(entry);
                 *entry = 0;
@@ -473,6 +475,7 @@ impl Delta {
         let used = self.used;
         if let Some(page) = self.pages.get_mut(index).filter(|_| index < used) {
             page.written |= u64::MAX >> (PAGE_WORDS as usize - run.len()) << start;
+            self.filter[(address / PAGE_WORDS) as usize % FILTER] |= page.written;
             copy_words(&mut page.words[start..], run);
         }
     }

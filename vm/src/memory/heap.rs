@@ -125,7 +125,8 @@ pub(crate) fn free<R: Role>(memory: &mut Memory<R>, block: u64, size: u64) -> Re
     memory.charge(1)?;
     if R::SURVEYS {
         if memory.work.result.wrapping_sub(block) < size {
-            (memory.work.result, memory.work.fuel) = (0, 0);
+            memory.work.result = 0;
+            memory.work.refuel(0);
         }
         return Ok(());
     }

@@ -19,7 +19,7 @@ pub(crate) struct LocalMemory {
     pub(crate) words: Vec<u64>,
     /// The first word of the arena.
     pub(crate) arena: usize,
-    /// The first unused word of the arena.
+    /// The first unused word of the arena. It is never more than the length of `words`, which unsafe code relies on.
     pub(crate) top: usize,
     pub(crate) poison: u64,
     /// Room for work that is no part of any value; empty between instructions.
@@ -115,8 +115,24 @@ impl LocalMemory {
     }
 
     /// The fixed area and what the arena holds.
+    #[inline(always)]
+    #[allow(unsafe_code)]
     pub(crate) fn used(&self) -> &[u64] {
+        if cfg!(pasc_threaded) {
+            // SAFETY: `top` is raised only after `words` has room, and `words` shrinks only in `reset`, which then lowers it.
+            return unsafe { self.words.get_unchecked(..self.top) };
+        }
+        // An injected fault can raise the top.
         &self.words[..self.top.min(self.words.len())]
+    }
+
+    /// The same, to change it.
+    #[cfg(pasc_threaded)]
+    #[inline(always)]
+    #[allow(unsafe_code)]
+    pub(crate) fn used_mut(&mut self) -> &mut [u64] {
+        // SAFETY: as in `used`.
+        unsafe { self.words.get_unchecked_mut(..self.top) }
     }
 
     pub(crate) fn words_mut(&mut self) -> &mut [u64] {
@@ -168,8 +184,7 @@ impl LocalMemory {
     pub(super) fn block(&self, address: u64, size: u64) -> Result<&[u64], Stop> {
         self.touch_bounds();
         let start = (address ^ LANE) as usize;
-        let used = &self.words[..self.top.min(self.words.len())];
-        let block = used.get(start..start.saturating_add(size as usize));
+        let block = self.used().get(start..start.wrapping_add(size as usize));
         let block = block.ok_or(Stop::trap(Trap::Address))?;
         touch(block);
         Ok(block)

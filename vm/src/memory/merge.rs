@@ -161,7 +161,7 @@ mod tests {
         };
         let state = StateCopy::new(0, [1, 2], 0);
         let mut work = Work::new(LocalMemory::new(vec![0], 0), Delta::new(0), u64::MAX);
-        test(&mut Memory::new(&mut work, &limits, &state, &state));
+        test(Memory::new(&mut work, &limits, &state, &state));
     }
 
     #[test]

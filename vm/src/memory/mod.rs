@@ -9,22 +9,27 @@
 pub(crate) mod call_stack;
 pub(crate) mod checksum;
 pub(crate) mod delta;
+pub(crate) mod fuel;
 pub(crate) mod heap;
 pub(crate) mod held;
 mod instances;
 pub(crate) mod local;
 pub(crate) mod merge;
+#[cfg(pasc_threaded)]
+mod quick;
 pub(crate) mod recent;
 mod role;
 mod spans;
 pub(crate) mod state;
 mod tracking;
+mod view;
 pub(crate) mod work;
 
 pub use crate::program::abi::LANE;
 #[cfg(pasc_threaded)]
 pub(crate) use role::Paired;
 pub(crate) use role::{First, Role, Second, Single, Survey};
+pub(crate) use view::Memory;
 
 use crate::base::barrier::{keep_loop, opaque, prefetch};
 use crate::base::check::Check;
@@ -32,10 +37,10 @@ use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{copy_words, fill_words};
 use crate::base::limits::Limits;
 use crate::base::trap::Trap;
+use crate::program::signature;
 use crate::seam::{keeps, point, seen, tick, touch};
 use delta::Delta;
-use state::{PAGE_WORDS, StateCopy};
-use std::marker::PhantomData;
+use state::PAGE_WORDS;
 use work::Work;
 
 /// The address `offset` words after `base`. A corrupted base wraps and fails its next use.
@@ -44,50 +49,23 @@ pub(crate) fn at(base: u64, offset: u64) -> u64 {
     base.wrapping_add(offset)
 }
 
-/// The memory of the lane of role `R`, and what it may still take.
-pub(crate) struct Memory<'m, R: Role> {
-    pub(crate) work: &'m mut Work,
-    limits: &'m Limits,
-    own: &'m [u64],
-    other: &'m [u64],
-    role: PhantomData<R>,
-}
-
-impl<'m, R: Role> Memory<'m, R> {
-    /// `own` is the lane's copy of the state, `other` the other lane's.
-    #[inline]
-    pub(crate) fn new(
-        work: &'m mut Work,
-        limits: &'m Limits,
-        own: &'m StateCopy,
-        other: &'m StateCopy,
-    ) -> Memory<'m, R> {
-        Memory {
-            work,
-            limits,
-            own: own.words(),
-            other: other.words(),
-            role: PhantomData,
-        }
-    }
-
+impl<R: Role> Memory<'_, R> {
     /// The word at an address.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn read(&self, address: u64) -> Result<u64, Stop> {
-        self.read_with::<false>(address)
+        #[cfg(pasc_threaded)]
+        if let Some(word) = self.peek(address) {
+            return Ok(word);
+        }
+        self.read_any(address)
     }
 
-    /// The same as [`Memory::read`] with more code and no call, for loops that should keep their values in registers.
-    #[inline(always)]
-    pub(crate) fn read_inline(&self, address: u64) -> Result<u64, Stop> {
-        self.read_with::<true>(address)
-    }
-
-    #[inline(always)]
-    fn read_with<const INLINE: bool>(&self, address: u64) -> Result<u64, Stop> {
+    #[cfg_attr(pasc_threaded, inline(never))]
+    #[cfg_attr(not(pasc_threaded), inline)]
+    fn read_any(&self, address: u64) -> Result<u64, Stop> {
         #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
         let mut word = if address & LANE == 0 {
-            match self.work.delta.look_up::<INLINE>(address) {
+            match self.work.delta.get(address) {
                 Some(word) => word,
                 None => self.read_copies(address)?,
             }
@@ -116,14 +94,15 @@ impl<'m, R: Role> Memory<'m, R> {
     /// The word of the state at an address as it was before the message.
     #[inline(always)]
     pub(crate) fn read_copies(&self, address: u64) -> Result<u64, Stop> {
-        let Some(own) = self.own.get(address as usize) else {
+        let [own, other] = self.copies();
+        let Some(own) = own.get(address as usize) else {
             return Err(Trap::Address.into());
         };
         touch(own);
         let own = seen(own);
         if R::HARDENED {
             // The barrier keeps the compiler from taking the compared word for the lane's own.
-            let Some(other) = self.other.get(opaque(address) as usize) else {
+            let Some(other) = other.get(opaque(address) as usize) else {
                 return Err(Trap::State.into());
             };
             touch(other);
@@ -140,9 +119,10 @@ impl<'m, R: Role> Memory<'m, R> {
         if address & LANE != 0 {
             return prefetch(&self.work.local.words, address ^ LANE);
         }
-        prefetch(self.own, address);
+        let [own, other] = self.copies();
+        prefetch(own, address);
         if R::HARDENED {
-            prefetch(self.other, address);
+            prefetch(other, address);
         }
     }
 
@@ -157,15 +137,38 @@ impl<'m, R: Role> Memory<'m, R> {
             v.side = R::SIDE;
             v.local("address.write", &mut address);
             v.local("value.write", &mut word);
-            crate::seam::Visit::visit(self.work, v);
-            crate::seam::session::overlay(self.own, v, R::SIDE);
+            crate::seam::Visit::visit(&mut self.work, v);
+            crate::seam::session::overlay(self.copies()[0], v, R::SIDE);
             if R::HARDENED {
-                crate::seam::session::overlay(self.other, v, 1 - R::SIDE);
+                crate::seam::session::overlay(self.copies()[1], v, 1 - R::SIDE);
             }
         });
         if R::SURVEYS {
             return Ok(());
         }
+        #[cfg(pasc_threaded)]
+        return match self.poke_lane(address, word) {
+            Some(()) => Ok(()),
+            None => self.write_state(address, word),
+        };
+        #[cfg(not(pasc_threaded))]
+        self.write_any(address, word)
+    }
+
+    /// Most writes that come here only add a word to the log, for which no register has to be saved.
+    #[cfg(pasc_threaded)]
+    #[inline(never)]
+    fn write_state(&mut self, address: u64, word: u64) -> Result<(), Stop> {
+        match self.poke_state(address, word) {
+            Some(()) => Ok(()),
+            None => self.write_any(address, word),
+        }
+    }
+
+    #[cfg_attr(pasc_threaded, inline(never))]
+    #[cfg_attr(not(pasc_threaded), inline)]
+    fn write_any(&mut self, address: u64, word: u64) -> Result<(), Stop> {
+        self.tally(word);
         if address & LANE == 0 {
             touch(&self.work.delta.unnoted_end);
             if address == 0 || address >= self.work.delta.unnoted_end {
@@ -190,16 +193,20 @@ impl<'m, R: Role> Memory<'m, R> {
         Ok(())
     }
 
+    /// Adds a word that the lane stores to [`Work::tally`].
+    #[inline(always)]
+    pub(crate) fn tally(&mut self, word: u64) {
+        if R::HARDENED {
+            touch(&self.work.tally);
+            self.work.tally = signature::step(self.work.tally, word);
+        }
+    }
+
     /// Takes `steps` from the fuel.
     #[inline]
     pub(crate) fn charge(&mut self, steps: u64) -> Result<(), Stop> {
         tick()?;
-        touch(&self.work.fuel);
-        match self.work.fuel.checked_sub(steps) {
-            Some(rest) => self.work.fuel = rest,
-            None => return Err(ErrorCode::OutOfFuel.into()),
-        }
-        Ok(())
+        self.work.fuel.pay(steps).ok_or(ErrorCode::OutOfFuel.into())
     }
 
     /// The address of `size` new words in the arena, all 0.
@@ -214,16 +221,17 @@ impl<'m, R: Role> Memory<'m, R> {
     #[inline(always)]
     pub(crate) fn take_arena(&mut self, size: u64) -> Result<(u64, &mut [u64]), Stop> {
         self.charge(1 + size / 8)?;
-        touch(&self.limits.temporary_words);
-        let limit = self.limits.temporary_words;
+        touch(&self.untouched_limits().temporary_words);
+        let limit = self.untouched_limits().temporary_words;
         #[cfg(pasc_probe)]
         let before = self.work.local.words.len();
         let start = self.work.local.take(size, limit)?;
+        self.tally(start as u64);
         #[cfg(pasc_probe)]
         if self.work.local.words.len() != before {
             point!("grown", |v: &mut crate::seam::Visitor| {
                 v.side = R::SIDE;
-                crate::seam::Visit::visit(self.work, v);
+                crate::seam::Visit::visit(&mut self.work, v);
             });
         }
         let words = &mut self.work.local;
@@ -245,8 +253,8 @@ impl<'m, R: Role> Memory<'m, R> {
     #[inline]
     pub(crate) fn bases(&self) -> [usize; 2] {
         [
-            std::ptr::from_ref::<Work>(self.work).addr(),
-            self.own.as_ptr().addr(),
+            std::ptr::from_ref::<Work>(&self.work).addr(),
+            self.copies()[0].as_ptr().addr(),
         ]
     }
 
@@ -258,91 +266,10 @@ impl<'m, R: Role> Memory<'m, R> {
     }
 
     /// The limits of the process.
+    #[inline(always)]
     pub(crate) fn limits(&self) -> &Limits {
-        touch(self.limits);
-        self.limits
-    }
-}
-
-/// Reads and writes in the common case, for the threaded dispatcher. They give up where [`Memory::read`] or
-/// [`Memory::write`] has more to do: copies that differ, an address outside the memory.
-#[cfg(pasc_threaded)]
-impl<R: Role> Memory<'_, R> {
-    /// The word at an address, where nothing is wrong; else
-    /// [`Memory::read`] knows what there is to say. It makes no call, so that an instruction that asks
-    /// keeps all it has in machine registers.
-    #[inline(always)]
-    pub(crate) fn peek(&self, address: u64) -> Option<u64> {
-        if address & LANE == 0 {
-            self.peek_state(address)
-        } else {
-            self.peek_lane(address)
-        }
-    }
-
-    /// [`Memory::peek`] for words of the lane's own memory.
-    #[inline(always)]
-    pub(crate) fn peek_lane(&self, address: u64) -> Option<u64> {
-        let words = &self.work.local;
-        let index = (address ^ LANE) as usize;
-        if index >= words.top {
-            return None;
-        }
-        words.words.get(index).copied()
-    }
-
-    /// What is in use of the lane's own memory.
-    #[inline(always)]
-    pub(crate) fn peek_used(&self) -> Option<&[u64]> {
-        let words = &self.work.local;
-        words.words.get(..words.top)
-    }
-
-    /// [`Memory::peek`] for words of the state.
-    #[inline(always)]
-    pub(crate) fn peek_state(&self, address: u64) -> Option<u64> {
-        if let Some(word) = self.work.delta.look_up::<true>(address) {
-            return Some(word);
-        }
-        let own = *self.own.get(address as usize)?;
-        // The barrier: as in `read_copies`.
-        if R::HARDENED && own != *self.other.get(opaque(address) as usize)? {
-            return None;
-        }
-        Some(own)
-    }
-
-    /// A few new words in the arena, all 0, if it has room and there is fuel: what [`Memory::alloc_arena`] would give.
-    #[inline(always)]
-    pub(crate) fn quick_alloc(&mut self, size: u64) -> Option<u64> {
-        let work = &mut *self.work;
-        if size >= 8 {
-            return None;
-        }
-        let fuel = work.fuel.checked_sub(1)?;
-        let start = work.local.top;
-        let end = start.checked_add(size as usize)?;
-        if end.checked_sub(work.local.arena)? as u64 > self.limits.temporary_words {
-            return None;
-        }
-        crate::base::fill::fill_few_words(work.local.words.get_mut(start..end)?, 0).then_some(())?;
-        (work.local.top, work.fuel) = (end, fuel);
-        Some(LANE | start as u64)
-    }
-
-    /// Changes a word of the lane's own memory at once, as [`Memory::write`] does; whether it could.
-    #[inline(always)]
-    pub(crate) fn poke_lane(&mut self, address: u64, word: u64) -> bool {
-        let words = &mut self.work.local;
-        let index = (address ^ LANE) as usize;
-        if index < words.untracked || index >= words.top {
-            return false;
-        }
-        match words.words.get_mut(index) {
-            Some(place) => *place = word,
-            None => return false,
-        }
-        true
+        touch(self.untouched_limits());
+        self.untouched_limits()
     }
 }
 
@@ -363,17 +290,16 @@ impl<R: Role> Memory<'_, R> {
     /// machine itself writes there after the handler has ended.
     #[inline(always)]
     fn charge_writes(&mut self, count: u64) {
-        touch(&self.work.fuel);
-        self.work.fuel = self.work.fuel.saturating_sub(WRITE_FUEL * count);
+        self.work.fuel.drain(WRITE_FUEL * count);
     }
 
     /// What is asked before writes that the log has to note, or that go nowhere.
     #[cold]
     #[inline(never)]
     fn note_writes(&mut self, start: u64, count: u64) -> Result<(), Stop> {
-        touch(&self.limits.state_words);
+        touch(&self.untouched_limits().state_words);
         let end = start.saturating_add(count);
-        if start == 0 || end > self.limits.state_words {
+        if start == 0 || end > self.untouched_limits().state_words {
             return Err(Trap::Address.into());
         }
         if !self.work.attempts.is_empty() {
@@ -386,6 +312,7 @@ impl<R: Role> Memory<'_, R> {
     #[inline(always)]
     pub(crate) fn copy_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
         match (from & LANE, to & LANE) {
+            _ if count == 1 => self.write(to, self.read(from)?),
             (0, LANE) if !cfg!(pasc_probe) => self.load_words(from, to, count),
             (LANE, 0) if !cfg!(pasc_probe) => self.store_words(from, to, count),
             _ => self.move_words(from, to, count),
@@ -464,7 +391,7 @@ impl<R: Role> Memory<'_, R> {
     /// Fills `places` with the words of the state from an address on.
     pub(crate) fn read_words(&self, from: u64, places: &mut [u64]) -> Result<(), Stop> {
         if !cfg!(pasc_probe) {
-            return load::<R>(self.own, self.other, &self.work.delta, from, places);
+            return load::<R>(self.copies(), &self.work.delta, from, places);
         }
         for (place, offset) in places.iter_mut().zip(0..) {
             *place = self.read(at(from, offset))?;
@@ -475,8 +402,9 @@ impl<R: Role> Memory<'_, R> {
     /// From the state to the lane.
     fn load_words(&mut self, from: u64, to: u64, count: u64) -> Result<(), Stop> {
         self.prepare_lane_writes(to, count)?;
+        let copies = self.copies();
         let places = self.work.local.block_mut(to, count)?;
-        load::<R>(self.own, self.other, &self.work.delta, from, places)
+        load::<R>(copies, &self.work.delta, from, places)
     }
 
     /// Checks, notes and charges writes to a run of words of the state.
@@ -501,8 +429,7 @@ impl<R: Role> Memory<'_, R> {
 /// Fills `places` with the words of the state from an address on, as the lane sees them.
 #[inline]
 fn load<R: Role>(
-    own: &[u64],
-    other: &[u64],
+    [own, other]: [&[u64]; 2],
     delta: &Delta,
     mut address: u64,
     mut places: &mut [u64],
@@ -559,6 +486,7 @@ mod tests {
     use super::*;
     use crate::memory::delta::Stamp;
     use crate::memory::local::LocalMemory;
+    use crate::memory::state::StateCopy;
 
     struct Parts {
         work: Work,
@@ -584,7 +512,7 @@ mod tests {
             &'m mut self,
             own: &'m StateCopy,
             other: &'m StateCopy,
-        ) -> Memory<'m, R> {
+        ) -> &'m mut Memory<'m, R> {
             Memory::new(&mut self.work, &self.limits, own, other)
         }
     }
@@ -608,7 +536,7 @@ mod tests {
     fn a_written_word_is_read_from_the_log_and_the_state_stays() {
         let mut parts = parts();
         let own = state(&[0, 5]);
-        let mut memory = parts.memory::<First>(&own, &own);
+        let memory = parts.memory::<First>(&own, &own);
         memory.write(1, 9).unwrap();
         assert_eq!(memory.read(1), Ok(9));
     }
@@ -617,7 +545,7 @@ mod tests {
     fn addresses_outside_of_the_memory_trap_and_the_fixed_area_is_not_written() {
         let mut parts = parts();
         let own = state(&[0; 3]);
-        let mut memory = parts.memory::<First>(&own, &own);
+        let memory = parts.memory::<First>(&own, &own);
         let trap = Stop::trap(Trap::Address);
         assert_eq!(memory.read(64), Err(trap));
         assert_eq!(memory.read(LANE - 1), Err(trap));
@@ -632,7 +560,7 @@ mod tests {
     fn the_arena_ends_at_its_limit() {
         let mut parts = parts();
         let own = state(&[0; 3]);
-        let mut memory = parts.memory::<First>(&own, &own);
+        let memory = parts.memory::<First>(&own, &own);
         assert_eq!(memory.alloc_arena(4), Ok(LANE | 2));
         assert_eq!(
             memory.alloc_arena(1),
@@ -652,7 +580,7 @@ mod tests {
         delta.open(Stamp::default(), 0);
         let mut work = Work::new(LocalMemory::new(vec![0], 0), delta, 10_000);
         let limits = Limits::default();
-        let mut memory = Memory::<First>::new(&mut work, &limits, &state, &state);
+        let memory = Memory::<First>::new(&mut work, &limits, &state, &state);
         let lane = memory.alloc_arena(2 * LENGTH).unwrap();
         for index in 0..90 {
             memory.write(at(lane, index), index).unwrap();
@@ -670,7 +598,7 @@ mod tests {
         }
         assert_eq!(memory.read(61), Ok(1));
         assert_eq!(memory.read(70), Ok(1070));
-        let mut memory = Memory::<First>::new(&mut work, &limits, &state, &damaged);
+        let memory = Memory::<First>::new(&mut work, &limits, &state, &damaged);
         assert_eq!(memory.copy_words(100, lane, 50), Ok(()));
         let different = memory.copy_words(101, lane, 50);
         assert_eq!(different, Err(Trap::State.into()));

@@ -1,18 +1,28 @@
 //! What the instructions of a lane work on, besides registers and outbox.
 
 use super::delta::Delta;
+use super::fuel::Fuel;
 use super::instances::Instances;
 use super::local::LocalMemory;
+use super::view::View;
 use crate::base::error::ErrorPlace;
+use crate::seam::touch;
 
 /// The work of a lane on one message.
 #[cfg_attr(pasc_probe, derive(Clone))]
 #[derive(Debug)]
 pub(crate) struct Work {
+    pub(crate) view: View,
     pub(crate) local: LocalMemory,
     pub(crate) delta: Delta,
     /// Steps left for this message.
-    pub(crate) fuel: u64,
+    pub(crate) fuel: Fuel,
+    /// A running sum of the single words that the lane has written, its allocations, and the results of its native functions.
+    ///
+    /// A store that goes to the wrong lane is missing in one lane and overwrites a word of the other, so both can end up with the same
+    /// wrong value. But the lane that is ahead has already summed the right values. The other lane either computes those too, and is
+    /// right, or comes to another sum. Where the room in its buffers decides which code a lane takes, all ways must add the same words.
+    pub(crate) tally: u64,
     /// The input's time in microseconds.
     pub(crate) time: u64,
     /// Reference to the sender's address.
@@ -36,9 +46,11 @@ impl Work {
     /// Work on no message, with an empty arena and an empty log.
     pub(crate) fn new(local: LocalMemory, delta: Delta, fuel: u64) -> Work {
         Work {
+            view: View::NONE,
+            fuel: Fuel::new(fuel, local.poison),
+            tally: 0,
             local,
             delta,
-            fuel,
             time: 0,
             sender: 0,
             message: 0,
@@ -49,5 +61,12 @@ impl Work {
             error_place: ErrorPlace::default(),
             instances: Instances::default(),
         }
+    }
+
+    /// Gives the lane this many steps, whatever it had left.
+    pub(crate) fn refuel(&mut self, steps: u64) {
+        touch(&self.fuel);
+        touch(&self.local.poison);
+        self.fuel = Fuel::new(steps, self.local.poison);
     }
 }

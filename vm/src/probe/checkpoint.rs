@@ -2,7 +2,6 @@
 
 use crate::lane::Lane;
 use crate::memory::call_stack::CallStack;
-use crate::memory::delta::Delta;
 use crate::memory::work::Work;
 
 /// Makes `this` what `that` is, without giving up its memory. With `constants` also what never
@@ -57,9 +56,11 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
 
 fn copy_work(this: &mut Work, that: &Work) {
     let Work {
+        view: _,
         local,
         delta,
         fuel,
+        tally,
         time,
         sender,
         message,
@@ -90,6 +91,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     (delta.stamp, delta.epoch, delta.poison) =
         (that.delta.stamp, that.delta.epoch, that.delta.poison);
     *fuel = that.fuel;
+    *tally = that.tally;
     *time = that.time;
     *sender = that.sender;
     *message = that.message;
@@ -116,7 +118,7 @@ pub(crate) fn same_lane(a: &Lane, b: &Lane, constants: bool) -> bool {
 }
 
 fn same_work(a: &Work, b: &Work) -> bool {
-    let pages = |delta: &Delta| (delta.used, delta.filter);
+    // Spare bits in the filter of a log only cost time.
     a.local.words == b.local.words
         && (a.local.arena, a.local.top, a.local.poison)
             == (b.local.arena, b.local.top, b.local.poison)
@@ -132,7 +134,7 @@ fn same_work(a: &Work, b: &Work) -> bool {
             .iter()
             .zip(&b.delta.pages)
             .all(|(a, b)| a.words == b.words)
-        && pages(&a.delta) == pages(&b.delta)
+        && a.delta.used == b.delta.used
         && a.delta.poison == b.delta.poison
 }
 

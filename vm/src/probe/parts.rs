@@ -87,9 +87,12 @@ impl Visit for Lane {
 impl Visit for Work {
     fn visit(&mut self, v: &mut Visitor) {
         let Work {
+            // The dispatcher models these pointers as wires.
+            view: _,
             local,
             delta,
             fuel,
+            tally,
             time,
             sender,
             message,
@@ -105,7 +108,9 @@ impl Visit for Work {
         v.slice("attempts", attempts);
         v.length("attempts.length", attempts, 0);
         delta.visit(v);
-        v.scalar("fuel", fuel);
+        v.scalar("fuel", &mut fuel.marked);
+        v.scalar("fuel.excess", &mut fuel.excess);
+        v.scalar("tally", tally);
         v.scalar("time", time);
         v.scalar("sender", sender);
         v.scalar("message", message);
@@ -200,7 +205,7 @@ impl Visit for Delta {
             v.part_of("log.page.word", place * words.len(), words);
         }
         v.scalar("log.used", used);
-        v.scalar("log.filter", filter);
+        v.slice("log.filter", filter);
         v.scalar("log.pages_end", pages_end);
         let Stamp { ordinal, crc } = stamp;
         v.scalar("log.stamp.ordinal", ordinal);

@@ -196,8 +196,8 @@ fn arguments(
     let memory = lane.memory::<Single>(copy, copy);
     let list = list.or_else(|| memory.read(place?).ok());
     let length = match (list, bytes) {
-        (Some(list), _) => list::len(&memory, list).ok(),
-        (None, Some(bytes)) => bytes::len(&memory, bytes).ok(),
+        (Some(list), _) => list::len(memory, list).ok(),
+        (None, Some(bytes)) => bytes::len(memory, bytes).ok(),
         (None, None) => None,
     };
     shown.extend(length.map(|length| format!("length {length}")));

@@ -50,7 +50,7 @@ impl<M: Mode> Process<M> {
         lane.constants
             .limits
             .instructions
-            .saturating_sub(lane.work.fuel)
+            .saturating_sub(lane.work.fuel.left())
     }
 
     /// The parts of the lanes: the lanes themselves, then what they refer to. Nothing in plain.

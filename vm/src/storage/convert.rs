@@ -48,7 +48,7 @@ pub(super) fn read(
 }
 
 pub(super) struct Converter<'c> {
-    pub(super) old: Memory<'c, Single>,
+    pub(super) old: &'c mut Memory<'c, Single>,
     pub(super) old_types: &'c TypeTable,
     pub(super) lane: &'c mut Lane,
     pub(super) copy: &'c mut StateCopy,
@@ -59,21 +59,21 @@ impl Converter<'_> {
     /// Replaces the initial value of a variable with the old one.
     pub(super) fn variable(&mut self, change: &Change, from: Place, to: Place) -> Result<(), Stop> {
         self.open_log();
-        let (types, memory) = (self.types, &mut self.memory());
+        let (types, memory) = (self.types, self.memory());
         release(memory, types, to.0, to.1)?;
         (0..types.width(to.0)).try_for_each(|word| memory.write(at(to.1, word.into()), 0))?;
         self.value(change, from, to)?;
         self.apply_log()
     }
 
-    fn memory(&mut self) -> Memory<'_, Single> {
+    fn memory(&mut self) -> &mut Memory<'_, Single> {
         let limits = &self.lane.constants.limits;
         Memory::new(&mut self.lane.work, limits, self.copy, self.copy)
     }
 
     fn open_log(&mut self) {
         self.lane.enter(&Input::new(0, 0, &[]), self.copy);
-        self.lane.work.fuel = u64::MAX;
+        self.lane.work.refuel(u64::MAX);
     }
 
     fn apply_log(&mut self) -> Result<(), Stop> {
@@ -105,7 +105,7 @@ impl Converter<'_> {
             (_, Some(Type::Record { .. } | Type::Tuple { .. })) => self.fields(change, from, to),
             (_, Some(ty)) if ty.entries().is_some() => self.map(inner, from, to),
             _ => {
-                let value = read(&mut self.old, self.old_types, from)?;
+                let value = read(self.old, self.old_types, from)?;
                 self.write(&change.apply(value).ok_or(Trap::State)?, to)
             }
         }
@@ -113,7 +113,7 @@ impl Converter<'_> {
 
     fn write(&mut self, value: &Value, (ty, address): Place) -> Result<(), Stop> {
         let types = self.types;
-        host::write(&mut self.memory(), types, ty, address, value)
+        host::write(self.memory(), types, ty, address, value)
     }
 
     fn fields(&mut self, change: &Change, from: Place, to: Place) -> Result<(), Stop> {
@@ -139,10 +139,10 @@ impl Converter<'_> {
         let old_type = ListType::new(self.old_types, from.0);
         let new_type = ListType::new(self.types, to.0);
         let source = self.old.read(from.1)?;
-        for index in 0..list::len(&self.old, source)? {
+        for index in 0..list::len(self.old, source)? {
             self.begin_element()?;
-            let element = list::element(&self.old, old_type, source, index)?;
-            let slot = list::grow(&mut self.memory(), new_type, to.1)?;
+            let element = list::element(self.old, old_type, source, index)?;
+            let slot = list::grow(self.memory(), new_type, to.1)?;
             self.value(change, (from.0, element), (to.0, slot))?;
         }
         Ok(())
@@ -151,16 +151,16 @@ impl Converter<'_> {
     fn map(&mut self, change: &Change, from: Place, to: Place) -> Result<(), Stop> {
         let old = MapType::of(self.old_types, from.0)?;
         let new = MapType::of(self.types, to.0)?;
-        let mut entry = map::first_entry(&self.old, self.old.read(from.1)?)?;
+        let mut entry = map::first_entry(self.old, self.old.read(from.1)?)?;
         while entry != 0 {
             self.begin_element()?;
-            let key = read(&mut self.old, old.types, (old.key, old.key_of(entry)))?;
-            let memory = &mut self.memory();
+            let key = read(self.old, old.types, (old.key, old.key_of(entry)))?;
+            let memory = self.memory();
             let place = host::write_entry(memory, new.types, (to.0, new.key), to.1, &key)?;
             if let (Some(before), Some(after)) = (old.value, new.value) {
                 self.value(change, (before, old.value_of(entry)), (after, place))?;
             }
-            entry = map::next_entry(&self.old, entry)?;
+            entry = map::next_entry(self.old, entry)?;
         }
         Ok(())
     }

@@ -158,14 +158,14 @@ pub(crate) fn pass_old_state(
         let fuel = lane.work.fuel;
         let value = read_wanted(old, &schema, &change)?;
         let value = change.apply(value).ok_or(Trap::State)?;
-        lane.work.fuel = u64::MAX;
+        lane.work.refuel(u64::MAX);
         let Constants {
             program, limits, ..
         } = &lane.constants;
-        let mut memory: Memory<Single> = Memory::new(&mut lane.work, limits, copy, copy);
+        let memory = Memory::<Single>::new(&mut lane.work, limits, copy, copy);
         let width = u64::from(program.types.width(record)).max(1);
         let place = memory.alloc_arena(width)?;
-        host::write(&mut memory, &program.types, record, place, &value)?;
+        host::write(memory, &program.types, record, place, &value)?;
         lane.work.message = place;
         lane.work.fuel = fuel;
     }
@@ -176,7 +176,7 @@ pub(crate) fn pass_old_state(
 /// The old state as a record. The variables that the change leaves out are not read.
 fn read_wanted(old: &StateCopy, schema: &Schema, change: &Change) -> Result<Value, Stop> {
     let (mut reader, limits) = (reader(&schema.types, old), Limits::default());
-    let mut memory = Memory::new(&mut reader, &limits, old, old);
+    let memory = Memory::new(&mut reader, &limits, old, old);
     let is_wanted = |index| match change {
         Change::Fields { from, .. } => from
             .iter()
@@ -186,7 +186,7 @@ fn read_wanted(old: &StateCopy, schema: &Schema, change: &Change) -> Result<Valu
     let variable = |index| {
         let place = field(&schema.types, (schema.state, ROOT.into()), index)?;
         match is_wanted(index) {
-            true => read(&mut memory, &schema.types, place),
+            true => read(memory, &schema.types, place),
             false => Ok(Value::Bool(false)),
         }
     };

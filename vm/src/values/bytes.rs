@@ -53,19 +53,8 @@ fn append_words(words: &[u64], length: usize, out: &mut Vec<u8>) {
 
 /// The words for so many bytes, which are fewer than 2^32.
 #[inline(always)]
-fn words_of(length: u64) -> u64 {
+pub(super) fn words_of(length: u64) -> u64 {
     length.wrapping_add(7) / 8
-}
-
-/// The byte at an index of a block that lies where `word` reads.
-#[cfg(pasc_threaded)]
-#[inline(always)]
-fn quick_byte_by(word: impl Fn(u64) -> Option<u64>, block: u64, index: u64) -> Option<u64> {
-    if index >= word(block)? & 0xffff_ffff {
-        return None;
-    }
-    let eight = word(at(block, 1 + index / 8))?;
-    Some(eight >> (8 * (index % 8)) & 0xff)
 }
 
 /// The length in bytes.
@@ -90,19 +79,6 @@ pub(crate) fn byte_at(memory: &Memory<impl Role>, reference: u64, index: u64) ->
         return Err(Stop::error(ErrorCode::IndexOutOfRange));
     }
     byte(memory, reference, index)
-}
-
-/// The byte at an index, where it can be had by [`Memory::peek`].
-#[cfg(pasc_threaded)]
-#[inline(always)]
-pub(crate) fn quick_byte(memory: &Memory<impl Role>, reference: u64, index: u64) -> Option<u64> {
-    if reference & LANE == 0 {
-        quick_byte_by(|address| memory.peek_state(address), reference, index)
-    } else {
-        let used = memory.peek_used()?;
-        let word = |address: u64| used.get((address ^ LANE) as usize).copied();
-        quick_byte_by(word, reference, index)
-    }
 }
 
 /// Appends the bytes to `out`.
@@ -185,7 +161,7 @@ fn read_from_state(
     let (end, words) = (out.len() + length as usize, words_of(length));
     if words <= GROUP as u64 {
         for word in 0..words {
-            out.extend_from_slice(&memory.read_inline(at(reference, 1 + word))?.to_le_bytes());
+            out.extend_from_slice(&memory.read(at(reference, 1 + word))?.to_le_bytes());
         }
     } else {
         let mut buffer = [0; RUN];
@@ -328,27 +304,16 @@ pub(crate) fn compare(
     left: u64,
     right: u64,
 ) -> Result<Ordering, Stop> {
-    let (left_length, right_length) = (len_inline(memory, left)?, len_inline(memory, right)?);
+    let (left_length, right_length) = (len(memory, left)?, len(memory, right)?);
     // There are zeros behind the last byte, so a prefix is never greater, and the lengths decide a tie.
     for word in 1..1 + words_of(left_length.min(right_length)) {
         memory.charge(1)?;
-        let (a, b) = (
-            memory.read_inline(at(left, word))?,
-            memory.read_inline(at(right, word))?,
-        );
+        let (a, b) = (memory.read(at(left, word))?, memory.read(at(right, word))?);
         if a != b {
             return Ok(a.swap_bytes().cmp(&b.swap_bytes()));
         }
     }
     Ok(left_length.cmp(&right_length))
-}
-
-#[inline(always)]
-fn len_inline(memory: &Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
-    match reference {
-        0 => Ok(0),
-        _ => Ok(memory.read_inline(reference)? & 0xffff_ffff),
-    }
 }
 
 /// Whether two strings are equal.
@@ -364,13 +329,13 @@ pub(crate) fn equal_inline(
     left: u64,
     right: u64,
 ) -> Result<bool, Stop> {
-    let length = len_inline(memory, left)?;
-    if length != len_inline(memory, right)? {
+    let length = len(memory, left)?;
+    if length != len(memory, right)? {
         return Ok(false);
     }
     memory.charge(words_of(length))?;
     for word in 1..1 + words_of(length) {
-        if memory.read_inline(at(left, word))? != memory.read_inline(at(right, word))? {
+        if memory.read(at(left, word))? != memory.read(at(right, word))? {
             return Ok(false);
         }
     }

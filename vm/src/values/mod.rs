@@ -12,7 +12,11 @@ pub(crate) mod list;
 pub(crate) mod map;
 pub(crate) mod moves;
 pub(crate) mod native;
+#[cfg(all(test, pasc_threaded))]
+mod quick_tests;
 pub(crate) mod random;
+#[cfg(pasc_threaded)]
+pub(crate) mod short;
 pub(crate) mod sort;
 
 use crate::base::error::Stop;
@@ -70,6 +74,7 @@ pub(crate) fn for_parts<R: Role>(
 }
 
 /// Makes the place hold a deep copy of the value. What it held is freed or reused.
+#[inline(always)]
 pub(crate) fn assign(
     memory: &mut Memory<impl Role>,
     types: &TypeTable,
@@ -77,27 +82,48 @@ pub(crate) fn assign(
     place: u64,
     value: u64,
 ) -> Result<(), Stop> {
-    match types.kind(ty) {
-        Some(Kind::Int | Kind::Bool | Kind::Float) => memory.write(place, value),
-        Some(Kind::Bytes | Kind::Text | Kind::Address) => bytes::assign(memory, place, value),
-        Some(Kind::Container) => assign_container(memory, types, ty, place, value),
-        Some(Kind::InPlace) if types.is_plain(ty) => {
-            let width = u64::from(types.width(ty));
-            memory.charge(width)?;
-            memory.move_words(value, place, width)
-        }
-        Some(Kind::InPlace) => for_parts(memory, types, ty, |memory, slot, offset| {
-            let part = part_at(memory, slot, value)?;
-            match slot.kind {
-                Kind::Int | Kind::Bool | Kind::Float => memory.write(at(place, offset), part),
-                Kind::Bytes | Kind::Text | Kind::Address => {
-                    bytes::assign(memory, at(place, offset), part)
-                }
-                _ => assign(memory, types, slot.ty, at(place, offset), part),
-            }
-        }),
-        None => Err(Trap::Code.into()),
+    assign_by_kind(
+        memory,
+        types,
+        (ty, types.kind(ty).ok_or(Trap::Code)?),
+        place,
+        value,
+    )
+}
+
+#[inline(always)]
+fn assign_by_kind(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    (ty, kind): (TypeId, Kind),
+    place: u64,
+    value: u64,
+) -> Result<(), Stop> {
+    match kind {
+        Kind::Int | Kind::Bool | Kind::Float => memory.write(place, value),
+        Kind::Bytes | Kind::Text | Kind::Address => bytes::assign(memory, place, value),
+        Kind::Container => assign_container(memory, types, ty, place, value),
+        Kind::InPlace => assign_parts(memory, types, ty, place, value),
     }
+}
+
+#[inline(never)]
+fn assign_parts(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    ty: TypeId,
+    place: u64,
+    value: u64,
+) -> Result<(), Stop> {
+    if types.is_plain(ty) {
+        let width = u64::from(types.width(ty));
+        memory.charge(width)?;
+        return memory.move_words(value, place, width);
+    }
+    for_parts(memory, types, ty, |memory, slot, offset| {
+        let part = part_at(memory, slot, value)?;
+        assign_by_kind(memory, types, (slot.ty, slot.kind), at(place, offset), part)
+    })
 }
 
 #[inline(never)]
@@ -168,6 +194,7 @@ pub(crate) fn release(
             Type::Record { .. } | Type::Tuple { .. } | Type::Option { .. } | Type::Enum { .. },
         ) => for_parts(memory, types, ty, |memory, slot, offset| match slot.kind {
             Kind::Int | Kind::Bool | Kind::Float => Ok(()),
+            Kind::Bytes | Kind::Text | Kind::Address => bytes::free(memory, at(place, offset)),
             _ => release(memory, types, slot.ty, at(place, offset)),
         }),
         None => Err(Trap::Code.into()),
@@ -202,7 +229,13 @@ pub(crate) fn equal(
                 if same {
                     let left = part_at(memory, slot, left)?;
                     let right = part_at(memory, slot, right)?;
-                    same = equal(memory, types, slot.ty, left, right)?;
+                    same = match slot.kind {
+                        Kind::Int | Kind::Bool => left == right,
+                        Kind::Bytes | Kind::Text | Kind::Address => {
+                            bytes::equal(memory, left, right)?
+                        }
+                        _ => equal(memory, types, slot.ty, left, right)?,
+                    };
                 }
                 Ok(())
             })?;
@@ -278,7 +311,7 @@ pub(crate) fn compare(
                 if order.is_eq() {
                     let left = part_at(memory, slot, left)?;
                     let right = part_at(memory, slot, right)?;
-                    order = compare(memory, types, slot.ty, left, right)?;
+                    order = compare_by_kind(memory, types, (slot.ty, slot.kind), left, right)?;
                 }
                 Ok(())
             })?;
@@ -292,6 +325,23 @@ pub(crate) fn compare(
             Type::Set { .. } | Type::Map { .. } | Type::OrderedSet { .. } | Type::OrderedMap { .. },
         )
         | None => Err(Trap::Code.into()),
+    }
+}
+
+/// The same as [`compare`], without looking up the type of a number or a string.
+#[inline(always)]
+fn compare_by_kind(
+    memory: &mut Memory<impl Role>,
+    types: &TypeTable,
+    (ty, kind): (TypeId, Kind),
+    left: u64,
+    right: u64,
+) -> Result<Ordering, Stop> {
+    match kind {
+        Kind::Int => Ok(left.cast_signed().cmp(&right.cast_signed())),
+        Kind::Float => Ok(order_key(left).cmp(&order_key(right))),
+        Kind::Bytes | Kind::Text | Kind::Address => bytes::compare(memory, left, right),
+        _ => compare(memory, types, ty, left, right),
     }
 }
 
@@ -316,7 +366,13 @@ pub(crate) fn hash(
             let mut sum = sum;
             for_parts(memory, types, ty, |memory, slot, _| {
                 let part = part_at(memory, slot, value)?;
-                sum = hash(memory, types, slot.ty, part, keys, sum)?;
+                sum = match slot.kind {
+                    Kind::Int | Kind::Bool => mix(sum, part, keys[1]),
+                    Kind::Bytes | Kind::Text | Kind::Address => {
+                        map::hash_string(memory, part, keys[1], sum)?
+                    }
+                    _ => hash(memory, types, slot.ty, part, keys, sum)?,
+                };
                 Ok(())
             })?;
             Ok(sum)

@@ -4,12 +4,13 @@
 //! an assignment, but takes over each reference that the lane holds and copies only the others. What the lane still holds
 //! when the handler ends is freed, so every block has exactly one owner at all times, whatever the code does.
 
-use super::{assign, bytes, for_parts, release};
+use super::{assign, bytes, release};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::held::Held;
 use crate::memory::{LANE, Memory, Role, at, heap};
-use crate::program::types::{Kind, TypeId, TypeTable};
+use crate::program::types::{Kind, Slot, TypeId, TypeTable};
+use crate::seam::touch;
 
 /// How many of the latest held references an adoption searches, besides those that it adds itself. An older one is copied.
 const SEARCHED: usize = 64;
@@ -32,22 +33,36 @@ impl Leaf {
     }
 }
 
-type Visit<'a, R> = dyn FnMut(&mut Memory<R>, Leaf) -> Result<(), Stop> + 'a;
-
 /// Calls `visit` for each word of a value that starts at `offset`.
+#[inline(never)]
 fn for_leaves<R: Role>(
     memory: &mut Memory<R>,
     types: &TypeTable,
     ty: TypeId,
     offset: u64,
-    visit: &mut Visit<R>,
+    visit: &mut impl FnMut(&mut Memory<R>, Leaf) -> Result<(), Stop>,
 ) -> Result<(), Stop> {
-    match types.kind(ty).ok_or(Trap::Code)? {
-        Kind::InPlace => for_parts(memory, types, ty, |memory, slot, inner| {
-            for_leaves(memory, types, slot.ty, offset + inner, visit)
-        }),
-        kind => visit(memory, Leaf { offset, ty, kind }),
+    let kind = types.kind(ty).ok_or(Trap::Code)?;
+    // A leaf is its own only part, so that `visit` is called in one place, and inlined.
+    let mut parts = &[Slot {
+        offset: 0,
+        ty,
+        kind,
+        run: 0,
+    }][..];
+    if kind == Kind::InPlace {
+        parts = types.walk(ty);
+        memory.charge(parts.len() as u64)?;
     }
+    for part in parts {
+        touch(part);
+        let (offset, ty) = (offset + u64::from(part.offset), part.ty);
+        match part.kind {
+            Kind::InPlace => for_leaves(memory, types, ty, offset, visit)?,
+            kind => visit(memory, Leaf { offset, ty, kind })?,
+        }
+    }
+    Ok(())
 }
 
 /// The address of the words of a value, which a register holds.
@@ -151,7 +166,10 @@ pub(crate) fn adopt<R: Role>(
         if memory.read(to)? == word {
             return Ok(());
         }
-        if leaf.is_reference() && (word ^ place) & LANE == 0 {
+        if !leaf.is_reference() {
+            return memory.write(to, word);
+        }
+        if (word ^ place) & LANE == 0 {
             let searched = memory.work.local.held.len().saturating_sub(first);
             memory.charge(searched as u64 / 8)?;
             if memory.work.local.held.take(first, word) {

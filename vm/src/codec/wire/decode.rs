@@ -217,7 +217,7 @@ fn put<R: Role>(memory: &mut Memory<R>, mut index: usize, mut word: u64) -> Resu
         v.side = R::SIDE;
         v.local("address.write", &mut index);
         v.local("value.write", &mut word);
-        crate::seam::Visit::visit(memory.work, v);
+        crate::seam::Visit::visit(&mut memory.work, v);
     });
     let words = &mut memory.work.local;
     touch(&words.arena);

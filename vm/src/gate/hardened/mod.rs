@@ -1,4 +1,4 @@
-//! The hardened mode: two lanes on two copies of the state. They take turns by basic block, or each has a core.
+//! The hardened mode: two lanes on two copies of the state. They take turns by instruction, or each has a core.
 
 mod phases;
 mod two_cores;
@@ -50,7 +50,7 @@ impl<D: Dispatcher> HardenedGate<D> {
         loop {
             let end = match has_second_core() {
                 true => two_cores::run_region(&mut self.lanes, &self.copies, starts, &apart),
-                false => D::by_block(&mut self.lanes, &mut self.copies, starts, &apart),
+                false => D::lockstep(&mut self.lanes, &mut self.copies, starts, &apart),
             };
             if !end.is_err_and(Stop::is_error) {
                 return end;
@@ -253,9 +253,11 @@ impl<D: Dispatcher> HardenedGate<D> {
             return tokens;
         }
         let [a, b] = &self.lanes;
-        touch(&a.work.fuel);
-        touch(&b.work.fuel);
-        if a.work.fuel != b.work.fuel && keeps(Check::Fuel) {
+        touch(&a.poison);
+        touch(&b.poison);
+        let is_same = a.work.fuel.left() == b.work.fuel.left();
+        let is_own = a.work.fuel.belongs_to(a.poison) && b.work.fuel.belongs_to(b.poison);
+        if !(is_same && is_own) && keeps(Check::Fuel) {
             return Err(Trap::Fuel.into());
         }
         if !a.has_same_input(b) && keeps(Check::Input) {
@@ -266,6 +268,11 @@ impl<D: Dispatcher> HardenedGate<D> {
         }
         if !a.outbox.agrees_with(&b.outbox) && keeps(Check::Outputs) {
             return Err(Trap::Output.into());
+        }
+        touch(&a.work.tally);
+        touch(&b.work.tally);
+        if a.work.tally != b.work.tally && keeps(Check::Delta) {
+            return Err(Trap::Delta.into());
         }
         Ok(())
     }

@@ -90,7 +90,7 @@ impl Side<'_> {
         let mut start = region.start.0;
         loop {
             self.lane.begin_region();
-            let run = alone(self.lane.cpu::<First>(self.own, self.other), start);
+            let run = alone::<First>(self.lane, [self.own, self.other], start);
             self.path = signature::step(self.path, run.path);
             match run.end {
                 Err(stop) if stop.is_error() => {
@@ -136,8 +136,8 @@ pub(super) fn run_region(
     lane_a.begin_region();
     lane_b.begin_region();
     let (a, b) = on_each(
-        || alone(lane_a.cpu::<First>(copy_a, copy_b), start_a),
-        || alone(lane_b.cpu::<Second>(copy_b, copy_a), start_b),
+        || alone::<First>(lane_a, [copy_a, copy_b], start_a),
+        || alone::<Second>(lane_b, [copy_b, copy_a], start_b),
     );
     agree_on_runs(a, b, apart)
 }

@@ -1,173 +1,142 @@
-//! The common case of instructions that read or write memory: done without a call, so that nothing has
-//! to be saved on the way.
+//! The common cases of instructions. They make no call, so nothing has to be saved on the way.
 //!
-//! In: an instruction. Out: its whole effect, or none at all: then the meaning that all dispatchers
-//! share is executed. What is done here is what it would have done.
+//! A case has the whole effect and cost of the instruction's general meaning, or gives up without any effect. What follows its `else`
+//! is tried next. The last case that is listed for an instruction is tried first.
 
-use crate::base::error::Stop;
-use crate::lane::exec::Step;
-use crate::memory::{Role, at};
-use crate::program::instructions::Word;
-use crate::program::types::TypeId;
-use crate::values::{bytes, growing, list, native};
+pub(super) use super::operands::Quick;
+use super::operands::{A, B, C, D};
+use crate::memory::state::TOP;
+use crate::memory::{LANE, Role, at};
+use crate::values::list::quick as list;
+use crate::values::native::quick as native;
+use crate::values::short;
 
-impl<R: Role> Step<'_, '_, R> {
-    #[inline(always)]
-    fn put(self, word: Word, value: u64) -> Option<()> {
-        self.registers[usize::from(word.a().0)] = value;
-        Some(())
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_load(self, word: Word) -> Option<()> {
-        let address = at(self.get(word.b()), u64::from(word.immediate()));
-        let value = self.context.memory.peek(address)?;
-        self.put(word, value)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_load_state(self, word: Word) -> Option<()> {
-        let address = u64::from(word.immediate());
-        let value = self.context.memory.peek_state(address)?;
-        self.put(word, value)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_fixed(self, word: Word) -> Option<()> {
-        let index = u64::from(word.immediate());
-        let value = self.context.memory.peek_lane(crate::memory::LANE | index)?;
-        self.put(word, value)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_store(self, word: Word) -> Option<()> {
-        let address = at(self.get(word.a()), u64::from(word.immediate()));
-        let value = self.get(word.b());
-        self.context.memory.poke_lane(address, value).then_some(())
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_allocate(self, word: Word) -> Option<()> {
-        let address = self
-            .context
-            .memory
-            .quick_alloc(u64::from(word.immediate()))?;
-        self.put(word, address)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_bytes_len(self, word: Word) -> Option<()> {
-        let header = self.context.memory.peek(self.get(word.b()))?;
-        self.put(word, header & 0xffff_ffff)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_byte_at(self, word: Word) -> Option<()> {
-        let (bytes, index) = (self.get(word.b()), self.get(word.c()));
-        let byte = bytes::quick_byte(&self.context.memory, bytes, index)?;
-        self.put(word, byte)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_list_len(self, word: Word) -> Option<()> {
-        let counts = match self.get(word.b()) {
-            0 => 0,
-            list => self.context.memory.peek(list)?,
-        };
-        self.put(word, counts & 0xffff_ffff)
-    }
-
-    #[inline(always)]
-    fn stride(&self, ty: u32) -> u64 {
-        let types = &self.context.constants.program.types;
-        u64::from(types.stride(TypeId(ty)))
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_list_at(self, word: Word) -> Option<()> {
-        let stride = self.stride(word.immediate());
-        let (list, index) = (self.get(word.b()), self.get(word.c()));
-        let element = list::quick_element(&self.context.memory, stride, list, index)?;
-        self.put(word, element)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_list_load(self, word: Word) -> Option<()> {
-        let stride = u64::from(word.e());
-        let (list, index) = (self.get(word.b()), self.get(word.c()));
-        let offset = u64::from(word.d().0);
-        let memory = &self.context.memory;
-        let value = list::quick_element_word(memory, stride, list, index, offset)?;
-        self.put(word, value)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_list_load_in(self, word: Word) -> Option<()> {
-        let stride = u64::from(word.e());
-        let (place, index) = (self.get(word.b()), self.get(word.c()));
-        let offset = u64::from(word.d().0);
-        let memory = &self.context.memory;
-        let list = memory.peek(place)?;
-        let value = list::quick_element_word(memory, stride, list, index, offset)?;
-        self.put(word, value)
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_list_store_in(self, word: Word) -> Option<()> {
-        let stride = u64::from(word.e());
-        let (place, index) = (self.get(word.a()), self.get(word.b()));
-        let src = self.get(word.c());
-        let memory = &mut self.context.memory;
-        let list = memory.peek_lane(place)?;
-        let element = list::quick_lane_element(memory, stride, list, index)?;
-        let address = at(element, u64::from(word.d().0));
-        memory.poke_lane(address, src).then_some(())
-    }
-
-    #[inline(always)]
-    pub(super) fn quick_list_push(self, word: Word) -> Option<()> {
-        let types = &self.context.constants.program.types;
-        let list = TypeId(word.immediate());
-        let (place, value) = (self.get(word.a()), self.get(word.b()));
-        let is_shared = || growing::is_quickly_shared(&self.context.memory, value);
-        if !(types.has_scalar_elements(list) || types.has_string_elements(list) && is_shared()) {
-            return None;
+/// Defines a function for each case, and `case_table`, which passes their names to a dispatcher.
+macro_rules! cases {
+    (|$x:ident|
+        $($shape:ident $finish:ident -> $result:ty { $($case:ident else $group:ident::$fallback:ident => $value:expr;)+ })+
+        ; $($function:ident = $native:ident => $word:expr;)+
+    ) => {
+        $($(
+            #[inline(always)]
+            pub(super) fn $case(mut $x: Quick<impl Role>) -> Option<$result> {
+                let value = $value;
+                Some($x.$finish(value))
+            }
+        )+)+
+        $(
+            #[inline(always)]
+            pub(super) fn $function($x: &mut Quick<impl Role>) -> Option<u64> {
+                let word = $word;
+                Some(word)
+            }
+        )+
+        macro_rules! case_table {
+            ($callback:ident) => {
+                $callback! { $($shape { $($case else $group::$fallback,)+ })+ ; $($function = $native,)+ }
+            };
         }
-        list::quick_push(&mut self.context.memory, place, value)
-    }
+        pub(super) use case_table;
+    };
+}
 
-    #[inline(always)]
-    pub(super) fn quick_native(self, word: Word) -> Option<()> {
-        let value = native::on_words(word.wide(), self.get(word.b()), self.get(word.c()))?;
-        self.put(word, value)
+cases! { |x|
+    // The value for register A.
+    straight set_result -> () {
+        constant else general::constant => x.immediate().cast_unsigned();
+        fixed else general::fixed => x.memory.peek_index(x.offset())?;
+        address else general::address => LANE | x.offset();
+        copy else general::copy => x.get(B);
+        seal else general::seal => x.get(B);
+        own_address else general::own_address => x.constants.own_address;
+        sender else general::sender => x.memory.work.sender;
+        message else general::message => x.memory.work.message;
+        now else general::now => x.memory.work.time;
+        add else general::add => x.int(B).checked_add(x.int(C))?.cast_unsigned();
+        sub else general::sub => x.int(B).checked_sub(x.int(C))?.cast_unsigned();
+        mul else general::mul => x.int(B).checked_mul(x.int(C))?.cast_unsigned();
+        div else general::div => x.int(B).checked_div(x.int(C))?.cast_unsigned();
+        rem else general::rem => x.int(B).checked_rem(x.int(C))?.cast_unsigned();
+        negate else general::negate => x.int(B).checked_neg()?.cast_unsigned();
+        add_immediate else general::add_immediate => x.int(B).checked_add(x.immediate())?.cast_unsigned();
+        mul_immediate else general::mul_immediate => x.int(B).checked_mul(x.immediate())?.cast_unsigned();
+        div_immediate else general::div_immediate => x.int(B).checked_div(x.positive()?)?.cast_unsigned();
+        rem_immediate else general::rem_immediate => x.int(B).checked_rem(x.positive()?)?.cast_unsigned();
+        equal_word else general::equal_word => u64::from(x.get(B) == x.get(C));
+        unequal_word else general::unequal_word => u64::from(x.get(B) != x.get(C));
+        less_int else general::less_int => u64::from(x.int(B) < x.int(C));
+        less_equal_int else general::less_equal_int => u64::from(x.int(B) <= x.int(C));
+        equal_immediate else general::equal_immediate => u64::from(x.int(B) == x.immediate());
+        not else general::not => u64::from(x.get(B) == 0);
+        field else general::field => at(x.get(B), x.offset());
+        place else general::place => x.offset();
+        load_written else general::load => x.memory.peek_state(at(x.get(B), x.offset()))?;
+        load else common::load_written => x.memory.peek(at(x.get(B), x.offset()))?;
+        load_state_written else general::load_state => x.memory.peek_state(x.offset())?;
+        load_state else common::load_state_written => x.memory.peek_unchanged(x.offset())?;
+        allocate else general::allocate => x.allocate()?;
+        bytes_len else general::bytes_len => x.length()?;
+        list_len else general::list_len => x.length()?;
+        map_len else general::map_len => x.length()?;
+        byte_of_state else general::byte_at => short::byte(#[inline(always)] |address| x.memory.peek_state(address), x.get(B), x.get(C))?;
+        byte_at else common::byte_of_state => short::byte(#[inline(always)] |index| x.memory.peek_index(index), x.get(B) ^ LANE, x.get(C))?;
+        list_at_state else general::list_at => list::state_element(x.memory, x.get(B), x.get(C), x.stride())?;
+        list_at else common::list_at_state => LANE | list::lane_element(x.memory, x.get(B), x.get(C), || x.stride())?;
+        list_load_state else general::list_load => x.state_element_word(x.get(B))?;
+        list_load else common::list_load_state => x.memory.peek_index(x.lane_element(x.get(B), C)?)?;
+        list_load_in_state else general::list_load_in => x.state_element_word(x.memory.peek_state(x.get(B))?)?;
+        list_load_in else common::list_load_in_state => x.memory.peek_index(x.lane_element(x.memory.peek_lane(x.get(B))?, C)?)?;
+        equal_value else general::equal_value => short::equal(x.memory, x.string(B)?, x.get(C))?.into();
+        own else general::own => short::own(x.memory, x.string(B)?)?;
+        map_find else general::map_find => if x.get(B) == 0 { x.map_type().map(|_| 0)? } else { x.recent_value()? };
+        map_at else general::map_at => x.recent_value()?;
     }
-
-    /// Counts on: whether the number is below the bound then; none if it would be too large.
-    #[inline(always)]
-    pub(super) fn quick_next(self, word: Word) -> Option<bool> {
-        let next = self.int(word.b()).checked_add(1)?;
-        // Read before the write: the bound may stand in the register that is written.
-        let bound = self.int(word.c());
-        self.put(word, next.cast_unsigned())?;
-        Some(next < bound)
+    straight pass -> () {
+        store_logged else general::store => x.memory.poke_state(at(x.get(A), x.offset()), x.get(B))?;
+        store else common::store_logged => x.memory.poke_lane(at(x.get(A), x.offset()), x.get(B))?;
+        store_state else general::store_state => x.memory.poke_state(x.offset(), x.get(A))?;
+        assign else general::assign => x.memory.poke_lane(x.get(A), short::own(x.memory, x.string(B)?)?)?;
+        list_store_in else general::list_store_in => x.memory.poke_lane(LANE ^ x.lane_element(x.memory.peek_lane(x.get(A))?, B)?, x.get(C))?;
+        list_push else general::list_push => list::push(x.memory, x.get(A), x.word_element()?)?;
+        list_truncate else general::list_truncate => if x.stride() != 0 { list::truncate(x.memory, x.get(A), x.get(B))? } else { return None };
     }
-
-    /// Whether a call needs no more memory for its frame than there is.
-    #[inline(always)]
-    pub(super) fn has_room(&self, word: Word) -> bool {
-        let memory = &self.context.memory;
-        let limit = memory.limits().call_depth;
-        memory.work.local.calls.has_room(word.a().0, limit)
+    // Whether the jump is taken.
+    branch pass -> bool {
+        jump else general::jump => true;
+        jump_if else general::jump_if => x.get(A) != 0;
+        jump_unless else general::jump_unless => x.get(A) == 0;
+        jump_equal else general::jump_equal => x.get(A) == x.get(B);
+        jump_unequal else general::jump_unequal => x.get(A) != x.get(B);
+        jump_less else general::jump_less => x.int(A) < x.int(B);
+        jump_less_equal else general::jump_less_equal => x.int(A) <= x.int(B);
+        jump_equal_immediate else general::jump_equal_immediate => x.int(A) == x.narrow();
+        jump_unequal_immediate else general::jump_unequal_immediate => x.int(A) != x.narrow();
+        jump_less_immediate else general::jump_less_immediate => x.int(A) < x.narrow();
+        jump_greater_immediate else general::jump_greater_immediate => x.int(A) > x.narrow();
+        jump_next_less else general::jump_next_less => x.count()?;
     }
-
-    /// Opens a call for which there is room; where control goes.
-    #[inline(always)]
-    pub(super) fn quick_call(self, word: Word, after: u32) -> Result<u32, Stop> {
-        let (base, arguments) = (word.a().0, word.b().0);
-        let memory = &mut self.context.memory;
-        memory.charge(1 + u64::from(base) / 8)?;
-        let frames = &mut memory.work.local.calls;
-        frames.call(self.registers, (base, arguments), after)?;
-        Ok(word.immediate())
+    // The position of the next block.
+    transfer pass -> u32 {
+        call else general::call => x.call()?;
+        return_nothing else general::return_nothing => x.leave(None)?;
+        return_value else general::return_value => x.leave(Some(x.get(A)))?;
     }
+    ;
+    // The results of native functions.
+    wrapping_add = WrappingAdd => x.get(B).wrapping_add(x.get(C));
+    wrapping_sub = WrappingSub => x.get(B).wrapping_sub(x.get(C));
+    wrapping_mul = WrappingMul => x.get(B).wrapping_mul(x.get(C));
+    bit_and = BitAnd => x.get(B) & x.get(C);
+    bit_or = BitOr => x.get(B) | x.get(C);
+    bit_xor = BitXor => x.get(B) ^ x.get(C);
+    shift_left = ShiftLeft => if x.get(C) < 64 { x.get(B) << x.get(C) } else { return None };
+    shift_right = ShiftRight => if x.get(C) < 64 { x.get(B) >> x.get(C) } else { return None };
+    counted_end = CountedEnd => native::counted_end(x.memory, x.get(B), x.get(C), x.get(D))?;
+    counted_at = CountedAt => native::counted_at(x.memory, x.get(B), x.get(C))?;
+    slice_bytes = SliceBytes => native::slice_bytes(x.memory, x.get(B), x.get(C), x.get(D))?;
+    find = Find => native::find(x.memory, x.get(B), x.get(C), x.get(D))?;
+    to_upper = ToUpper => native::to_upper(x.memory, x.get(B))?;
+    to_bytes = ToBytes => short::own(x.memory, x.get(B))?;
+    remaining = Remaining => if x.get(B) == 0 { x.memory.work.fuel.left().min(i64::MAX as u64) } else { return None };
+    state_bytes = StateBytes => if x.get(B) == 1 { x.memory.peek_state(TOP)?.wrapping_mul(8) } else { return None };
 }

@@ -124,14 +124,14 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn less_value(mut self, word: Word) -> Result<(), Stop> {
         let (left, right) = (self.get(word.b()), self.get(word.c()));
         let types = self.types();
-        let order = values::compare(&mut self.context.memory, types, type_of(word), left, right)?;
+        let order = values::compare(self.context.memory, types, type_of(word), left, right)?;
         self.set_bool(word.a(), order.is_lt())
     }
 
     pub(crate) fn less_equal_value(mut self, word: Word) -> Result<(), Stop> {
         let (left, right) = (self.get(word.b()), self.get(word.c()));
         let types = self.types();
-        let order = values::compare(&mut self.context.memory, types, type_of(word), left, right)?;
+        let order = values::compare(self.context.memory, types, type_of(word), left, right)?;
         self.set_bool(word.a(), order.is_le())
     }
 }

@@ -20,7 +20,7 @@ fn branch(word: Word, taken: bool, after: u32) -> Result<Next, Stop> {
 
 /// When a jump is taken. `a` and `b` are its operands, `k` is a constant inside of it.
 #[derive(Clone, Copy)]
-pub(crate) enum Condition {
+enum Condition {
     Always,
     /// `a`
     IsTrue,
@@ -52,7 +52,7 @@ fn narrow(word: Word) -> i64 {
 impl<R: Role> Step<'_, '_, R> {
     /// Whether a conditional jump is taken.
     #[inline]
-    pub(crate) fn holds(&self, condition: Condition, word: Word) -> bool {
+    fn holds(&self, condition: Condition, word: Word) -> bool {
         if matches!(condition, Condition::Always) {
             return true;
         }

@@ -60,13 +60,13 @@ impl<R: Role> Step<'_, '_, R> {
         if bound <= 0 {
             return Err(Stop::error(ErrorCode::BadBound));
         }
-        let number = random::draw(&mut self.context.memory, bound.cast_unsigned())?;
+        let number = random::draw(self.context.memory, bound.cast_unsigned())?;
         self.set(word.a(), number)
     }
 
     pub(crate) fn load(mut self, word: Word) -> Result<(), Stop> {
         let address = at(self.get(word.b()), u64::from(word.immediate()));
-        let value = self.context.memory.read_inline(address)?;
+        let value = self.context.memory.read(address)?;
         self.set(word.a(), value)
     }
 
@@ -76,10 +76,7 @@ impl<R: Role> Step<'_, '_, R> {
     }
 
     pub(crate) fn load_state(mut self, word: Word) -> Result<(), Stop> {
-        let value = self
-            .context
-            .memory
-            .read_inline(u64::from(word.immediate()))?;
+        let value = self.context.memory.read(u64::from(word.immediate()))?;
         self.set(word.a(), value)
     }
 
@@ -117,43 +114,43 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn assign(self, word: Word) -> Result<(), Stop> {
         let (place, value) = (self.get(word.a()), self.get(word.b()));
         let types = self.types();
-        values::assign(&mut self.context.memory, types, type_of(word), place, value)
+        values::assign(self.context.memory, types, type_of(word), place, value)
     }
 
     pub(crate) fn own(mut self, word: Word) -> Result<(), Stop> {
         let value = self.get(word.b());
         let types = self.types();
-        let own = values::own(&mut self.context.memory, types, type_of(word), value)?;
+        let own = values::own(self.context.memory, types, type_of(word), value)?;
         self.set(word.a(), own)
     }
 
     pub(crate) fn bytes_len(mut self, word: Word) -> Result<(), Stop> {
-        let length = bytes::len(&self.context.memory, self.get(word.b()))?;
+        let length = bytes::len(self.context.memory, self.get(word.b()))?;
         self.set(word.a(), length)
     }
 
     pub(crate) fn byte_at(mut self, word: Word) -> Result<(), Stop> {
         let (bytes, index) = (self.get(word.b()), self.get(word.c()));
-        let byte = bytes::byte_at(&self.context.memory, bytes, index)?;
+        let byte = bytes::byte_at(self.context.memory, bytes, index)?;
         self.set(word.a(), byte)
     }
 
     pub(crate) fn concat(mut self, word: Word) -> Result<(), Stop> {
         let (left, right) = (self.get(word.b()), self.get(word.c()));
-        let joined = bytes::concat(&mut self.context.memory, left, right)?;
+        let joined = bytes::concat(self.context.memory, left, right)?;
         self.set(word.a(), joined)
     }
 
     pub(crate) fn append(self, word: Word) -> Result<(), Stop> {
         clear_direction();
         let (place, value) = (self.get(word.a()), self.get(word.b()));
-        bytes::append(&mut self.context.memory, place, value)
+        bytes::append(self.context.memory, place, value)
     }
 
     pub(crate) fn drop_front(self, word: Word) -> Result<(), Stop> {
         clear_direction();
         let (place, count) = (self.get(word.a()), self.get(word.b()));
-        bytes::drop_front(&mut self.context.memory, place, count)
+        bytes::drop_front(self.context.memory, place, count)
     }
 
     pub(crate) fn send(self, word: Word) -> Result<(), Stop> {
@@ -170,7 +167,6 @@ impl<R: Role> Step<'_, '_, R> {
             constants,
             memory,
             outbox,
-            ..
         } = self.context;
         if outbox.len() as u64 >= memory.limits().outputs {
             return Err(Stop::error(ErrorCode::TooManyOutputs));

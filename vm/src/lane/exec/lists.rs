@@ -8,14 +8,14 @@ use crate::values::list::{self, ListType};
 
 impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn list_len(mut self, word: Word) -> Result<(), Stop> {
-        let length = list::len(&self.context.memory, self.get(word.b()))?;
+        let length = list::len(self.context.memory, self.get(word.b()))?;
         self.set(word.a(), length)
     }
 
     pub(crate) fn list_at(mut self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (list, index) = (self.get(word.b()), self.get(word.c()));
-        let address = list::element(&self.context.memory, ty, list, index)?;
+        let address = list::element(self.context.memory, ty, list, index)?;
         self.set(word.a(), address)
     }
 
@@ -49,27 +49,27 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn list_push(self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (place, value) = (self.get(word.a()), self.get(word.b()));
-        list::push(&mut self.context.memory, ty, place, value)
+        list::push(self.context.memory, ty, place, value)
     }
 
     #[inline(never)]
     pub(crate) fn list_extend(self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (place, list) = (self.get(word.a()), self.get(word.b()));
-        list::extend(&mut self.context.memory, ty, place, list)
+        list::extend(self.context.memory, ty, place, list)
     }
 
     pub(crate) fn list_insert(self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (place, index) = (self.get(word.a()), self.get(word.b()));
         let value = self.get(word.c());
-        list::insert(&mut self.context.memory, ty, place, index, value)
+        list::insert(self.context.memory, ty, place, index, value)
     }
 
     pub(crate) fn list_remove(self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (place, index) = (self.get(word.a()), self.get(word.b()));
-        list::remove(&mut self.context.memory, ty, place, index)
+        list::remove(self.context.memory, ty, place, index)
     }
 
     pub(crate) fn list_truncate(self, word: Word) -> Result<(), Stop> {
@@ -79,20 +79,20 @@ impl<R: Role> Step<'_, '_, R> {
             return Err(Stop::error(ErrorCode::IndexOutOfRange));
         }
         let place = self.get(word.a());
-        list::truncate(&mut self.context.memory, ty, place, length.cast_unsigned())
+        list::truncate(self.context.memory, ty, place, length.cast_unsigned())
     }
 
     pub(crate) fn list_concat(mut self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (left, right) = (self.get(word.b()), self.get(word.c()));
-        let joined = list::concat(&mut self.context.memory, ty, left, right)?;
+        let joined = list::concat(self.context.memory, ty, left, right)?;
         self.set(word.a(), joined)
     }
 
     pub(crate) fn list_join(mut self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;
         let (list, separator) = (self.get(word.b()), self.get(word.c()));
-        let joined = list::join(&mut self.context.memory, ty, list, separator)?;
+        let joined = list::join(self.context.memory, ty, list, separator)?;
         self.set(word.a(), joined)
     }
 }

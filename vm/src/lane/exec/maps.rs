@@ -70,27 +70,27 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn map_remove(mut self, word: Word) -> Result<(), Stop> {
         let ty = MapType::of(self.types(), type_of(word))?;
         let (place, key) = (self.get(word.b()), self.get(word.c()));
-        let removed = map::remove(&mut self.context.memory, ty, place, key)?;
+        let removed = map::remove(self.context.memory, ty, place, key)?;
         self.set_bool(word.a(), removed)
     }
 
     pub(crate) fn map_len(mut self, word: Word) -> Result<(), Stop> {
-        let entries = map::len(&self.context.memory, self.get(word.b()))?;
+        let entries = map::len(self.context.memory, self.get(word.b()))?;
         self.set(word.a(), entries)
     }
 
     pub(crate) fn map_first(mut self, word: Word) -> Result<(), Stop> {
-        let entry = map::first_entry(&self.context.memory, self.get(word.b()))?;
+        let entry = map::first_entry(self.context.memory, self.get(word.b()))?;
         self.set(word.a(), entry)
     }
 
     pub(crate) fn map_next(mut self, word: Word) -> Result<(), Stop> {
-        let entry = map::next_entry(&self.context.memory, self.get(word.b()))?;
+        let entry = map::next_entry(self.context.memory, self.get(word.b()))?;
         self.set(word.a(), entry)
     }
 
     pub(crate) fn map_previous(mut self, word: Word) -> Result<(), Stop> {
-        let entry = map::previous_entry(&self.context.memory, self.get(word.b()))?;
+        let entry = map::previous_entry(self.context.memory, self.get(word.b()))?;
         self.set(word.a(), entry)
     }
 
@@ -98,14 +98,14 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn map_rank(mut self, word: Word) -> Result<(), Stop> {
         let ty = MapType::of(self.types(), TypeId(word.wide()))?;
         let (map, key) = (self.get(word.b()), self.get(word.c()));
-        let rank = map::rank(&mut self.context.memory, ty, map, key, word.d().0 != 0)?;
+        let rank = map::rank(self.context.memory, ty, map, key, word.d().0 != 0)?;
         self.set(word.a(), rank)
     }
 
     #[inline(never)]
     pub(crate) fn map_nth(mut self, word: Word) -> Result<(), Stop> {
         let (map, rank) = (self.get(word.b()), self.get(word.c()));
-        let entry = map::nth(&mut self.context.memory, map, rank)?;
+        let entry = map::nth(self.context.memory, map, rank)?;
         self.set(word.a(), entry)
     }
 
@@ -113,7 +113,7 @@ impl<R: Role> Step<'_, '_, R> {
     pub(crate) fn map_sample(mut self, word: Word) -> Result<(), Stop> {
         let ty = MapType::of(self.types(), type_of(word))?;
         let (map, seed) = (self.get(word.b()), self.get(word.c()));
-        let entry = map::sample(&mut self.context.memory, ty, map, seed)?;
+        let entry = map::sample(self.context.memory, ty, map, seed)?;
         self.set(word.a(), entry)
     }
 }

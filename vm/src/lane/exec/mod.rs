@@ -4,7 +4,7 @@
 //! The gate's dispatchers call these methods.
 
 mod arithmetic;
-pub(crate) mod control;
+mod control;
 mod data;
 mod lists;
 mod maps;
@@ -16,6 +16,7 @@ use super::Constants;
 use super::code::Guarded;
 use super::outbox::Outbox;
 use crate::base::error::{ErrorCode, ErrorPlace, Stop};
+use crate::base::trap::Trap;
 use crate::memory::{Memory, Role};
 use crate::program::Program;
 use crate::program::instructions::{REGISTERS, ROWS, Reg, Word};
@@ -33,17 +34,20 @@ pub(crate) enum Next {
     Result(u64),
 }
 
+/// Stands in for the end of a lane that has not ended.
+pub(crate) const NO_END: Result<Next, Stop> = Err(Stop::trap(Trap::ControlFlow));
+
 /// The processor of one lane while it handles a message.
 pub(crate) struct Cpu<'m, R: Role> {
     pub(crate) registers: &'m mut [u64; REGISTERS],
+    pub(crate) code: Guarded<'m>,
     pub(crate) context: Context<'m, R>,
 }
 
 /// What the instructions of a lane can reach besides its registers.
 pub(crate) struct Context<'m, R: Role> {
-    pub(crate) code: Guarded<'m>,
     pub(crate) constants: &'m Constants,
-    pub(crate) memory: Memory<'m, R>,
+    pub(crate) memory: &'m mut Memory<'m, R>,
     pub(crate) outbox: &'m mut Outbox,
 }
 

@@ -17,19 +17,19 @@ impl<R: Role> Step<'_, '_, R> {
     #[inline(never)]
     pub(crate) fn detach(mut self, word: Word) -> Result<(), Stop> {
         let (types, place) = (self.types(), self.get(word.b()));
-        let value = moves::detach(&mut self.context.memory, types, type_of(word), place)?;
+        let value = moves::detach(self.context.memory, types, type_of(word), place)?;
         self.set(word.a(), value)
     }
 
     pub(crate) fn adopt(self, word: Word) -> Result<(), Stop> {
         let (types, place, value) = (self.types(), self.get(word.a()), self.get(word.b()));
-        moves::adopt(&mut self.context.memory, types, type_of(word), place, value)
+        moves::adopt(self.context.memory, types, type_of(word), place, value)
     }
 
     #[inline(never)]
     pub(crate) fn hold(mut self, word: Word) -> Result<(), Stop> {
         let (types, value) = (self.types(), self.get(word.b()));
-        let place = moves::hold(&mut self.context.memory, types, type_of(word), value)?;
+        let place = moves::hold(self.context.memory, types, type_of(word), value)?;
         self.set(word.a(), place)
     }
 
@@ -44,7 +44,7 @@ impl<R: Role> Step<'_, '_, R> {
         let value = moves::shallow_copy(memory, ty.types, content, value)?;
         let entry = self.entry_for(type_of(word), place, key)?;
         moves::adopt(
-            &mut self.context.memory,
+            self.context.memory,
             ty.types,
             content,
             ty.value_of(entry),
@@ -89,6 +89,6 @@ impl<R: Role> Step<'_, '_, R> {
             return Ok(());
         }
         let types = self.types();
-        moves::free_held(&mut self.context.memory, types, 0)
+        moves::free_held(self.context.memory, types, 0)
     }
 }

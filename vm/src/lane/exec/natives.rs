@@ -49,7 +49,8 @@ impl<R: Role> Step<'_, '_, R> {
 #[inline(never)]
 fn run_native(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let arguments = [word.b(), word.c(), word.d()].map(|register| step.get(register));
-    let result = native::run(&mut step.context.memory, word.wide(), arguments)?;
+    let result = native::run(step.context.memory, word.wide(), arguments)?;
+    step.context.memory.tally(result);
     step.set(word.a(), result)
 }
 
@@ -58,7 +59,7 @@ fn slice(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let ty = ListType::of(step.types(), TypeId(word.wide()))?;
     let [list, from, to] = [word.b(), word.c(), word.d()].map(|register| step.get(register));
     let place = step.context.memory.alloc_arena(1)?;
-    list::slice(&mut step.context.memory, ty, place, list, from, to)?;
+    list::slice(step.context.memory, ty, place, list, from, to)?;
     let result = step.context.memory.read(place)?;
     step.set(word.a(), result)
 }
@@ -67,7 +68,7 @@ fn slice(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
 fn sort(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let ty = ListType::of(step.types(), type_of(word))?;
     let list = step.get(word.b());
-    let result = list::sorted(&mut step.context.memory, ty, list)?;
+    let result = list::sorted(step.context.memory, ty, list)?;
     step.set(word.a(), result)
 }
 
@@ -87,7 +88,7 @@ fn encode(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
 fn pack(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let (program, packing) = (step.program(), PackingId(word.immediate()));
     let value = step.get(word.b());
-    let result = packed::pack(&mut step.context.memory, program, packing, value)?;
+    let result = packed::pack(step.context.memory, program, packing, value)?;
     step.set(word.a(), result)
 }
 
@@ -95,6 +96,6 @@ fn pack(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
 fn unpack(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let (program, packing) = (step.program(), PackingId(word.immediate()));
     let [source, from] = [word.b(), word.c()].map(|register| step.get(register));
-    let result = packed::unpack(&mut step.context.memory, program, packing, source, from)?;
+    let result = packed::unpack(step.context.memory, program, packing, source, from)?;
     step.set(word.a(), result)
 }

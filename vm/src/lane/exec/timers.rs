@@ -30,11 +30,11 @@ impl<R: Role> Step<'_, '_, R> {
         self.context.memory.write(TIMERS_SET, generation)?;
         let key = self.get(word.a());
         let (entry, is_new) =
-            map::find_or_insert(&mut self.context.memory, ty, u64::from(place.0), key)?;
+            map::find_or_insert(self.context.memory, ty, u64::from(place.0), key)?;
         let value = ty.value_of(entry);
         let before = match is_new {
             true => Setting::NONE,
-            false => timer::read_setting(&self.context.memory, value)?,
+            false => timer::read_setting(self.context.memory, value)?,
         };
         self.context.memory.write(value, deadline)?;
         self.context.memory.write(at(value, 1), generation)?;
@@ -52,12 +52,12 @@ impl<R: Role> Step<'_, '_, R> {
         let key = self.get(word.a());
         let place = u64::from(place.0);
         let map = self.context.memory.read(place)?;
-        let entry = map::find(&mut self.context.memory, ty, map, key)?;
+        let entry = map::find(self.context.memory, ty, map, key)?;
         if entry == 0 {
             return Ok(());
         }
-        let before = timer::read_setting(&self.context.memory, ty.value_of(entry))?;
-        map::remove(&mut self.context.memory, ty, place, key)?;
+        let before = timer::read_setting(self.context.memory, ty.value_of(entry))?;
+        map::remove(self.context.memory, ty, place, key)?;
         let now = Setting::NONE;
         self.order(Order { timer, now, before }, key)
     }

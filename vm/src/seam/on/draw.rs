@@ -23,7 +23,7 @@ pub(super) fn draw(reach: &mut dyn FnMut(&mut Visitor), seed: u64, phases: u32) 
     let jumps = 2;
     let drawn = random.scaled(names.len() as u64 + jumps) as usize;
     let Some(name) = names.get(drawn) else {
-        let runs = names.contains(&"turn.position");
+        let runs = names.contains(&"wire") || names.contains(&"signature");
         return if runs && drawn > names.len() {
             Fault::Turn(random.scaled(u64::from(TURNS)) as u32)
         } else {

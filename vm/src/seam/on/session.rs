@@ -418,12 +418,16 @@ pub(crate) fn take_jump() -> Option<u32> {
     JUMP.take()
 }
 
-/// The turn of a region that is its start. It comes before the first lane's, which is 0, the second's
-/// and the comparison.
+// The turns of a region, by the numbers that faults use.
+pub(crate) const LANE_A: u32 = 0;
+pub(crate) const LANE_B: u32 = 1;
+pub(crate) const ADVANCE: u32 = 2;
+/// The start of the region.
 pub(crate) const ANEW: u32 = 3;
+pub(crate) const CHECKPOINT: u32 = 4;
 
 /// How many turns control can leave for within a region.
-pub const TURNS: u32 = ANEW + 1;
+pub const TURNS: u32 = CHECKPOINT + 1;
 
 /// The bit of a jump that says that it goes to a turn and not to a phase.
 const IS_TURN: u32 = 1 << 31;

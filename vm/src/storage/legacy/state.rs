@@ -94,10 +94,11 @@ impl LayoutCheck {
         lane.enter(&Input::new(0, 0, &[]), copy);
         let (program, limits) = (&lane.constants.program, &lane.constants.limits);
         let (types, state) = (&program.types, program.state_record);
-        lane.work.fuel = reading_fuel(types, copy).saturating_mul(FREEING_COST);
-        let mut memory: Memory<Single> = Memory::new(&mut lane.work, limits, copy, copy);
-        values::release(&mut memory, types, state, u64::from(ROOT))?;
+        lane.work
+            .refuel(reading_fuel(types, copy).saturating_mul(FREEING_COST));
+        let memory = Memory::<Single>::new(&mut lane.work, limits, copy, copy);
+        values::release(memory, types, state, u64::from(ROOT))?;
         let heap_start = u64::from(ROOT) + u64::from(types.width(state));
-        Ok(memory.read(TOP)?.checked_sub(heap_start) == Some(heap::free_words(&mut memory)?))
+        Ok(memory.read(TOP)?.checked_sub(heap_start) == Some(heap::free_words(memory)?))
     }
 }

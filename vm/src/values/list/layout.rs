@@ -60,7 +60,7 @@ pub(super) struct Header {
 
 impl Header {
     /// The header at an address.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read(
         memory: &Memory<impl Role>,
         address: u64,

@@ -2,10 +2,7 @@
 
 mod layout;
 #[cfg(pasc_threaded)]
-mod quick;
-
-#[cfg(pasc_threaded)]
-pub(crate) use quick::*;
+pub(crate) mod quick;
 
 use super::bytes;
 use super::halves::low;
@@ -368,9 +365,10 @@ pub(crate) fn join(
     list: u64,
     separator: u64,
 ) -> Result<u64, Stop> {
-    let mut joined = Vec::new();
+    // Most results then need only one allocation.
+    let mut joined = Vec::with_capacity(512);
     for index in 0..len(memory, list)? {
-        if index > 0 {
+        if index > 0 && separator != 0 {
             bytes::read(memory, separator, &mut joined)?;
         }
         let item = memory.read(element(memory, ty, list, index)?)?;

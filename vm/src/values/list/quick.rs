@@ -1,119 +1,90 @@
-//! The common cases of reading and appending, for the threaded dispatcher. They make no call, and give up if there is
-//! more to do.
+//! Common cases of lists, without a call. Each function has the effect and the cost of the general one, or gives up without any effect.
 
 use super::layout::{SEGMENT, head_of, segments_of};
+use crate::base::barrier::opaque;
 use crate::memory::{LANE, Memory, Role, at};
 use crate::values::halves::{high, low};
 
-/// The address of an element of a list that lies where `word` reads.
+/// The block that has a slot, and the slot's place in it, for a list that lies where `word` reads.
 #[inline(always)]
-fn quick_element_by(
-    word: impl Fn(u64) -> Option<u64>,
-    stride: u64,
-    list: u64,
-    index: u64,
-) -> Option<u64> {
-    if list == 0 || stride == 0 {
-        return None;
-    }
+fn locate(word: impl Fn(u64) -> Option<u64>, list: u64, index: u64) -> Option<(u64, u64)> {
     let counts = word(list)?;
     if index >= low(counts) {
         return None;
     }
-    let space = list & LANE;
-    let block = low(word(at(list, 1))?) | space;
-    let slot = index + head_of(counts);
-    if segments_of(counts) == 0 {
-        return Some(at(block, slot * stride));
+    let (block, slot) = (low(word(at(list, 1))?), index + head_of(counts));
+    // The barrier saves a register, which would hold a 64-bit mask.
+    if segments_of(opaque(high(counts)) << 32) == 0 {
+        return Some((block, slot));
     }
-    let segment = low(word(at(block, slot / SEGMENT))?) | space;
-    Some(at(segment, slot % SEGMENT * stride))
+    Some((low(word(block + slot / SEGMENT)?), slot % SEGMENT))
 }
 
-/// The word at an address of a lane's own memory, of which `used` is in use.
+/// The index of an element in the lane's own memory. The stride is asked for last, when registers are free again.
 #[inline(always)]
-fn lane_word(used: &[u64], address: u64) -> Option<u64> {
-    used.get((address ^ LANE) as usize).copied()
-}
-
-/// The address of an element, where all that leads to it can be had by [`Memory::peek`].
-#[inline(always)]
-pub(crate) fn quick_element(
+pub(crate) fn lane_element(
     memory: &Memory<impl Role>,
-    stride: u64,
     list: u64,
     index: u64,
+    stride: impl Fn() -> u32,
 ) -> Option<u64> {
-    if list & LANE == 0 {
-        quick_element_by(|address| memory.peek_state(address), stride, list, index)
-    } else {
-        quick_lane_element(memory, stride, list, index)
-    }
+    let (block, slot) = locate(
+        #[inline(always)]
+        |index| memory.peek_index(index),
+        list ^ LANE,
+        index,
+    )?;
+    (stride() != 0).then_some(block + slot * u64::from(stride()))
 }
 
-/// [`quick_element`] for lists in the lane's own memory.
+/// The address of an element in the state.
 #[inline(always)]
-pub(crate) fn quick_lane_element(
+pub(crate) fn state_element(
     memory: &Memory<impl Role>,
-    stride: u64,
     list: u64,
     index: u64,
+    stride: u32,
 ) -> Option<u64> {
-    let used = memory.peek_used()?;
-    quick_element_by(|address| lane_word(used, address), stride, list, index)
+    let (block, slot) = locate(
+        #[inline(always)]
+        |address| memory.peek_state(address),
+        list,
+        index,
+    )?;
+    (stride != 0).then_some(block + slot * u64::from(stride))
 }
 
-/// A word of an element, as [`quick_element`].
+/// Appends a word that needs no copy to a list of the lane's own memory, if its last block has room.
 #[inline(always)]
-pub(crate) fn quick_element_word(
-    memory: &Memory<impl Role>,
-    stride: u64,
-    list: u64,
-    index: u64,
-    offset: u64,
-) -> Option<u64> {
-    if list & LANE == 0 {
-        let word = |address| memory.peek_state(address);
-        let element = quick_element_by(word, stride, list, index)?;
-        word(at(element, offset))
-    } else {
-        let used = memory.peek_used()?;
-        let word = |address| lane_word(used, address);
-        let element = quick_element_by(word, stride, list, index)?;
-        word(at(element, offset))
-    }
-}
-
-/// Appends a word to the list in a place, if both lie in the lane's own memory, the elements are
-/// single words that need no copy, and the last block has room.
-#[inline(always)]
-pub(crate) fn quick_push(memory: &mut Memory<impl Role>, place: u64, value: u64) -> Option<()> {
-    let used = memory.peek_used()?;
-    let list = lane_word(used, place)?;
-    let counts = lane_word(used, list)?;
-    let block = lane_word(used, at(list, 1))?;
-    let (end, segments) = (low(counts) + head_of(counts), segments_of(counts));
-    let slot = if segments == 0 {
-        if end >= high(block).min(SEGMENT) {
-            return None;
+pub(crate) fn push(memory: &mut Memory<impl Role>, place: u64, value: u64) -> Option<()> {
+    let list = memory.peek_lane(place)? ^ LANE;
+    let (counts, block) = (memory.peek_index(list)?, memory.peek_index(list + 1)?);
+    let end = low(counts) + head_of(counts);
+    let slot = match segments_of(counts) {
+        0 if end < high(block).min(SEGMENT) => low(block) + end,
+        segments if end / SEGMENT < segments => {
+            low(memory.peek_index(low(block) + end / SEGMENT)?) + end % SEGMENT
         }
-        at(low(block), end)
-    } else {
-        if end >= segments * SEGMENT {
-            return None;
-        }
-        let segment = lane_word(used, at(low(block) | LANE, end / SEGMENT))?;
-        at(low(segment), end % SEGMENT)
+        _ => return None,
     };
-    // As much as the whole meaning takes.
-    if memory.work.fuel == 0 {
+    // Neither write may fail once the fuel is paid.
+    memory.peek_index(slot)?;
+    let untracked = memory.work.local.untracked as u64;
+    if list < untracked || slot < untracked {
         return None;
     }
-    if !memory.poke_lane(slot | LANE, value) {
+    memory.work.fuel.pay(1)?;
+    memory.poke_lane(LANE ^ list, counts + 1)?;
+    memory.poke_lane(LANE ^ slot, value)
+}
+
+/// Shortens a list of the lane's own memory.
+#[inline(always)]
+pub(crate) fn truncate(memory: &mut Memory<impl Role>, place: u64, length: u64) -> Option<()> {
+    let list = memory.peek_lane(place)?;
+    let counts = memory.peek_lane(list)?;
+    if length >= low(counts) {
         return None;
     }
-    // Read a moment ago, so it can be written.
-    memory.poke_lane(list, counts + 1).then_some(())?;
-    memory.work.fuel -= 1;
-    Some(())
+    memory.poke_lane(list, counts - low(counts) + length)
 }

@@ -6,8 +6,8 @@ use crate::memory::{Memory, Role, at};
 use crate::program::abi::ENTRY_KEY;
 use crate::program::types::{Entries, Kind, TypeId, TypeTable};
 use crate::seam::touch;
+use crate::values;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
-use crate::values::{self, bytes};
 use std::cmp::Ordering;
 use std::ops::Deref;
 
@@ -61,11 +61,7 @@ impl<'t> MapType<'t> {
         left: u64,
         right: u64,
     ) -> Result<Ordering, Stop> {
-        match self.key_kind {
-            Kind::Int => Ok(left.cast_signed().cmp(&right.cast_signed())),
-            Kind::Bytes | Kind::Text | Kind::Address => bytes::compare(memory, left, right),
-            _ => values::compare(memory, self.types, self.key, left, right),
-        }
+        values::compare_by_kind(memory, self.types, (self.key, self.key_kind), left, right)
     }
 
     /// The address of an entry's value.

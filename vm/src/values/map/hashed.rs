@@ -30,7 +30,7 @@ const ONE_BUCKET: u64 = 8;
 const CACHED_BUCKETS: u64 = 32_768;
 
 /// What it costs in instructions to find a key. Large maps are not in the processor's cache.
-const FIND_FUEL: u64 = 16;
+pub(super) const FIND_FUEL: u64 = 16;
 /// The links of a chain that cost nothing. Chance makes no longer ones: a bucket has 2 entries on average at most.
 pub(super) const USUAL_LINKS: u64 = 32;
 /// Sampling favours no entry among those of chains up to this length.
@@ -80,7 +80,7 @@ fn look_up<R: Role>(
             map,
             hash,
             #[inline(always)]
-            |memory, entry| Ok(memory.read_inline(ty.key_of(entry))? == key),
+            |memory, entry| Ok(memory.read(ty.key_of(entry))? == key),
         ),
         Kind::Bytes | Kind::Text | Kind::Address => follow_chain(
             memory,
@@ -88,7 +88,7 @@ fn look_up<R: Role>(
             hash,
             #[inline(always)]
             |memory, entry| {
-                let known = memory.read_inline(ty.key_of(entry))?;
+                let known = memory.read(ty.key_of(entry))?;
                 bytes::equal_inline(memory, known, key)
             },
         ),
@@ -115,14 +115,13 @@ fn follow_chain<R: Role>(
 ) -> Result<Found, Stop> {
     memory.charge(FIND_FUEL)?;
     let place = place_of(memory, map, hash)?;
+    memory.prefetch_for_other(place.word);
     let (mut before, mut links) = (0, 0);
-    let mut entry = whole(
-        low(memory.read_inline(place.word)? >> place.shift),
-        space(map),
-    );
+    let mut entry = whole(low(memory.read(place.word)? >> place.shift), space(map));
     while entry != 0 {
         charge_link(memory, &mut links)?;
-        let link = memory.read_inline(entry)?;
+        memory.prefetch_for_other(entry);
+        let link = memory.read(entry)?;
         if high(link) == hash && has_key(memory, entry)? {
             break;
         }
@@ -140,10 +139,10 @@ fn follow_chain<R: Role>(
 /// Where the bucket of a hash lies.
 #[inline(always)]
 fn place_of(memory: &Memory<impl Role>, map: u64, hash: u64) -> Result<Place, Stop> {
-    match high(memory.read_inline(map)?) {
+    match high(memory.read(map)?) {
         0 | 1 => bucket_place(memory, map, 0, 1, 0),
         buckets => {
-            let block = memory.read_inline(at(map, 2))?;
+            let block = memory.read(at(map, 2))?;
             bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))
         }
     }
@@ -219,7 +218,7 @@ fn bucket_place(
         let word = at(base, word);
         return Ok(Place { word, shift });
     }
-    let segment = memory.read_inline(at(base, word / SEGMENT))?;
+    let segment = memory.read(at(base, word / SEGMENT))?;
     let word = at(whole(segment, space(map)), word % SEGMENT);
     Ok(Place { word, shift })
 }
@@ -475,7 +474,7 @@ pub(crate) fn mix(hash: u64, word: u64, key: u64) -> u64 {
 
 /// The bucket of a hash among `buckets`, which are at least two.
 #[inline]
-fn bucket_of(hash: u64, buckets: u64) -> u64 {
+pub(super) fn bucket_of(hash: u64, buckets: u64) -> u64 {
     let mask = u64::MAX >> (buckets.wrapping_sub(1) | 1).leading_zeros();
     let bucket = hash & mask;
     if bucket < buckets {

@@ -20,6 +20,8 @@
 mod entry;
 mod hashed;
 mod ordered;
+#[cfg(pasc_threaded)]
+mod quick;
 
 pub(crate) use entry::{MapType, first_entry, len, next_entry, previous_entry};
 pub(crate) use hashed::{hash_string, mix};
@@ -43,6 +45,10 @@ pub(crate) fn find(
     map: u64,
     key: u64,
 ) -> Result<u64, Stop> {
+    #[cfg(pasc_threaded)]
+    if let Some(entry) = quick::find(memory, ty, map, key) {
+        return Ok(entry);
+    }
     match (map, ty.sorted) {
         (0, _) => Ok(0),
         (_, false) => hashed::find(memory, ty, map, key),

@@ -90,7 +90,7 @@ fn compare(
 ) -> Result<Ordering, Stop> {
     memory.charge(STEP_FUEL)?;
     if prefix != 0 {
-        let known = memory.read_inline(entry)?;
+        let known = memory.read(entry)?;
         if known != prefix && known != 0 {
             return Ok(known.cmp(&prefix));
         }
@@ -106,7 +106,7 @@ fn prefetch_keys(memory: &Memory<impl Role>, node: u64) -> Result<(), Stop> {
         memory.prefetch(at(node, line * LINE_WORDS));
     }
     for index in 0..spans_in(memory, node)? {
-        memory.prefetch(low(memory.read_inline(at(span_at(node, index), 1))?) | space(node));
+        memory.prefetch(low(memory.read(at(span_at(node, index), 1))?) | space(node));
     }
     Ok(())
 }
@@ -148,7 +148,7 @@ impl Search {
         map: u64,
         key: (u64, u64),
     ) -> Result<bool, Stop> {
-        let ends = memory.read_inline(at(map, 1))?;
+        let ends = memory.read(at(map, 1))?;
         let (first, last) = (low(ends) | space(map), high(ends) | space(map));
         touch(&memory.work.fuel);
         let fuel = memory.work.fuel;
@@ -211,7 +211,7 @@ impl Search {
             let (mut from, mut to) = (0, spans_in(memory, node)?);
             while from + 1 < to {
                 let middle = from.midpoint(to);
-                let first = low(memory.read_inline(at(span_at(node, middle), 1))?) | space(map);
+                let first = low(memory.read(at(span_at(node, middle), 1))?) | space(map);
                 match compare(memory, ty, first, (key, wanted))? {
                     Ordering::Greater => to = middle,
                     _ => from = middle,
@@ -229,7 +229,7 @@ impl Search {
                 }
                 Ordering::Greater => break,
             }
-            entry = high(memory.read_inline(at(entry, 1))?) | space(map);
+            entry = high(memory.read(at(entry, 1))?) | space(map);
         }
         Ok(())
     }

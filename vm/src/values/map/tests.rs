@@ -39,14 +39,14 @@ macro_rules! on_both {
         let $types = &bench.types;
         let [a, b] = &mut bench.sides;
         let limits = &bench.limits;
-        let mut first: Memory<First> = Memory::new(&mut a.work, limits, &a.copy, &b.copy);
-        let mut second: Memory<Second> = Memory::new(&mut b.work, limits, &b.copy, &a.copy);
+        let first = Memory::<First>::new(&mut a.work, limits, &a.copy, &b.copy);
+        let second = Memory::<Second>::new(&mut b.work, limits, &b.copy, &a.copy);
         let from_first = {
-            let $memory = &mut first;
+            let $memory = &mut *first;
             $body
         };
         let from_second = {
-            let $memory = &mut second;
+            let $memory = &mut *second;
             $body
         };
         assert_eq!(from_first, from_second);

@@ -8,7 +8,7 @@ use crate::memory::{Memory, Role};
 use crate::values::bytes;
 
 /// A marker, nine digits and CRLF.
-const LONGEST_HEADER: u64 = 12;
+pub(super) const LONGEST_HEADER: u64 = 12;
 const CRLF: &[u8; 2] = b"\r\n";
 
 /// The marker of the string at an index, and where its data begins and ends. `None` if its header is invalid, or it is incomplete.

@@ -12,7 +12,7 @@ pub(super) fn extension<R: Role>(
 ) -> Result<u64, Stop> {
     let (name, input) = (read(memory, name)?, read(memory, input)?);
     memory.charge(STEPS_PER_CALL)?;
-    let before = memory.work.fuel;
+    let before = memory.work.fuel.left();
     let mut fuel = before;
     let name = str::from_utf8(&name).map_err(|_| ErrorCode::BadArgument)?;
     let instance = memory.work.instances.get(name);

@@ -9,6 +9,8 @@ mod extension;
 mod float;
 mod hash;
 mod number;
+#[cfg(pasc_threaded)]
+pub(crate) mod quick;
 mod range;
 mod string;
 mod usage;
@@ -42,32 +44,6 @@ macro_rules! dispatch {
     };
 }
 native_table!(dispatch);
-
-/// The result of a function that needs no memory, unless it fails.
-#[cfg(pasc_threaded)]
-#[inline(always)]
-pub(crate) fn on_words(number: u32, a: u64, b: u64) -> Option<u64> {
-    use crate::program::natives::Native;
-    const ADD: u32 = Native::WrappingAdd as u32;
-    const SUB: u32 = Native::WrappingSub as u32;
-    const MUL: u32 = Native::WrappingMul as u32;
-    const AND: u32 = Native::BitAnd as u32;
-    const OR: u32 = Native::BitOr as u32;
-    const XOR: u32 = Native::BitXor as u32;
-    const LEFT: u32 = Native::ShiftLeft as u32;
-    const RIGHT: u32 = Native::ShiftRight as u32;
-    Some(match number {
-        ADD => a.wrapping_add(b),
-        SUB => a.wrapping_sub(b),
-        MUL => a.wrapping_mul(b),
-        AND => a & b,
-        OR => a | b,
-        XOR => a ^ b,
-        LEFT if b < 64 => a << b,
-        RIGHT if b < 64 => a >> b,
-        _ => return None,
-    })
-}
 
 /// A copy of the bytes of a string, for work that needs the memory meanwhile. Few bytes need no allocation.
 fn read<R: Role>(memory: &mut Memory<'_, R>, reference: u64) -> Result<SmallVec<[u8; 128]>, Stop> {

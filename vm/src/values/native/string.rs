@@ -87,23 +87,40 @@ fn first(whole: &[u8], part: &[u8]) -> Option<usize> {
 /// The same for one byte. It looks at eight at a time.
 #[inline(always)]
 fn first_byte(whole: &[u8], byte: u8) -> Option<usize> {
-    let each = |byte: u8| u64::from_ne_bytes([byte; 8]);
     let (words, rest) = whole.as_chunks::<8>();
     for (index, word) in words.iter().enumerate() {
-        let word = u64::from_le_bytes(*word) ^ each(byte);
-        let zeros = word.wrapping_sub(each(1)) & !word & each(0x80);
-        if zeros != 0 {
-            return Some(8 * index + zeros.trailing_zeros() as usize / 8);
+        if let Some(place) = byte_in(u64::from_le_bytes(*word), byte) {
+            return Some(8 * index + place);
         }
     }
     Some(8 * words.len() + rest.iter().position(|it| *it == byte)?)
 }
 
+const fn each(byte: u8) -> u64 {
+    u64::from_ne_bytes([byte; 8])
+}
+
+/// The first place of a byte among the eight of a word.
+#[inline(always)]
+pub(super) fn byte_in(word: u64, byte: u8) -> Option<usize> {
+    let word = word ^ each(byte);
+    let zeros = word.wrapping_sub(each(1)) & !word & each(0x80);
+    (zeros != 0).then_some(zeros.trailing_zeros() as usize / 8)
+}
+
+/// Eight bytes, with the 26 letters from `FIRST` on in the other case.
+#[inline(always)]
+pub(super) fn other_case<const FIRST: u8>(word: u64) -> u64 {
+    let at_least = |byte: u8| (word & each(0x7f)) + each(0x80 - byte);
+    let letters = at_least(FIRST) & !at_least(FIRST + 26) & !word & each(0x80);
+    word ^ letters >> 2
+}
+
 /// The index -1, which stands for none.
-const NOWHERE: u64 = u64::MAX;
+pub(super) const NOWHERE: u64 = u64::MAX;
 
 /// The least and the greatest number of places that a search pays for at once.
-const FIRST_STARTS: usize = 64;
+pub(super) const FIRST_STARTS: usize = 64;
 const MOST_STARTS: usize = 4096;
 
 /// The ranges in which a part of `part` bytes is looked for one after the other, from `start` on: a
@@ -220,7 +237,6 @@ pub(super) fn to_lower<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> R
 /// A copy in which the 26 letters from `FIRST` on have the other case. It changes eight bytes at a time.
 #[inline(always)]
 fn with_case<const FIRST: u8>(memory: &mut Memory<impl Role>, string: u64) -> Result<u64, Stop> {
-    let each = |byte: u8| u64::from_ne_bytes([byte; 8]);
     let length = bytes::len(memory, string)?;
     if length == 0 {
         return Ok(0);
@@ -231,9 +247,7 @@ fn with_case<const FIRST: u8>(memory: &mut Memory<impl Role>, string: u64) -> Re
     memory.write(copy, header(length, words))?;
     for index in 1..1 + words {
         let word = memory.read(at(string, index))?;
-        let at_least = |byte: u8| (word & each(0x7f)) + each(0x80 - byte);
-        let letters = at_least(FIRST) & !at_least(FIRST + 26) & !word & each(0x80);
-        memory.write(at(copy, index), word ^ letters >> 2)?;
+        memory.write(at(copy, index), other_case::<FIRST>(word))?;
     }
     Ok(copy)
 }

@@ -4,7 +4,6 @@ use super::Words;
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::state::TOP;
 use crate::memory::{Memory, Role, heap, merge};
-use crate::seam::touch;
 
 pub(super) fn state_bytes<R: Role>(
     memory: &mut Memory<'_, R>,
@@ -23,11 +22,10 @@ pub(super) fn remaining<R: Role>(
     memory: &mut Memory<'_, R>,
     [which, ..]: Words,
 ) -> Result<u64, Stop> {
-    touch(&memory.work.fuel);
     let taken = memory.work.local.taken();
     match which {
         // `on upgrade` has more than an `int` can hold.
-        0 => Ok(memory.work.fuel.min(i64::MAX as u64)),
+        0 => Ok(memory.work.fuel.left().min(i64::MAX as u64)),
         1 => Ok(memory
             .limits()
             .temporary_words
