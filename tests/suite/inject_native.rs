@@ -243,6 +243,32 @@ mod campaigns {
         assert_eq!(first.err, again(fault).err);
     }
 
+    /// A sample of `tests/aimed/campaign`. The programs take turns with the kinds of fault, because each command steps
+    /// through its reference run again.
+    #[test]
+    fn aimed_faults_are_silent_only_in_plain() {
+        let jumps = ["--only", "jumps", "--within", "interpreter"];
+        let kinds = [&["--only", "bases"][..], &jumps];
+        let samples = ["--samples", short_or_full("150", "5000")];
+        let programs = crate::aimed::programs();
+        for ((program, trace), kind) in programs.iter().zip(kinds.into_iter().cycle()) {
+            let inputs = short_or_full(1, usize::MAX);
+            let trace = text(&first_inputs(trace, "native_aimed", inputs));
+            let Some(ran) = allowed(pasc_at(program, &trace, &[kind, &samples].concat())) else {
+                return;
+            };
+            assert_eq!(ran.code, 0, "{program}: {}", ran.err);
+            assert!(ran.err.contains(" 0 silent: "), "{program}: {}", ran.err);
+        }
+        let control = pasc_at(
+            "tests/aimed/integers.pasc",
+            "tests/aimed/integers.jsonl",
+            &[&jumps[..], &["--mode", "plain", "--samples", "300"]].concat(),
+        );
+        assert_eq!(control.code, 1, "{}", control.err);
+        assert!(control.err.contains("--replay"), "{}", control.err);
+    }
+
     /// What the process does between two inputs must not show in them: times and inodes of files did, by way of the
     /// stack and of copies of values that have unused bytes.
     #[test]

@@ -11,6 +11,7 @@ mod extensions;
 #[path = "../released/f4d0b75/api.rs"]
 mod released_api;
 
+mod aimed;
 mod cluster_files;
 mod command;
 mod compare;

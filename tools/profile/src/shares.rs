@@ -3,6 +3,7 @@
 use crate::count::{At, Step};
 use pasc_vm::Program;
 use pasc_vm::instructions::{Instruction, Word};
+use pasc_vm::natives::Native;
 use pasc_vm::program::Region;
 use std::collections::{BTreeMap, HashMap};
 
@@ -20,6 +21,8 @@ pub(crate) enum Place {
         /// The name of the file and the number of the line.
         line: Option<(String, u32)>,
         opcode: &'static str,
+        /// The native function that it calls.
+        native: Option<Native>,
     },
     /// The machine around the instructions.
     Machine(&'static str),
@@ -123,6 +126,7 @@ fn place(program: &Program, handler: usize, at: At) -> Place {
     let mut functions = program.functions.iter();
     let source = program.debug.span_at(position).map(|span| span.0);
     let word = program.code.get(position as usize).copied().unwrap_or(0);
+    let instruction = Instruction::decode(Word(word));
     Place::Code {
         handler,
         function: functions.position(|function| within(function.region, position)),
@@ -131,6 +135,10 @@ fn place(program: &Program, handler: usize, at: At) -> Place {
             let line = program.debug.line_and_column(byte).0;
             (program.debug.file_at(byte).to_owned(), line)
         }),
-        opcode: Instruction::decode(Word(word)).map_or("?", |found| found.mnemonic()),
+        opcode: instruction.map_or("?", |found| found.mnemonic()),
+        native: match instruction {
+            Some(Instruction::Native { which, .. }) => Native::from_number(which.0),
+            _ => None,
+        },
     }
 }

@@ -73,6 +73,17 @@ fn by_opcode(shares: &Shares) -> Vec<Row> {
     })
 }
 
+/// The row of the opcode `native`, divided by function.
+fn by_native(shares: &Shares) -> Vec<Row> {
+    let all = shares.by(|place| match place {
+        Place::Code { native, .. } => *native,
+        Place::Machine(_) => None,
+    });
+    all.into_iter()
+        .filter_map(|(native, share)| Some(((native?.name().to_owned(), String::new()), share)))
+        .collect()
+}
+
 /// The phases of the machine around the instructions.
 fn by_phase(shares: &Shares) -> Vec<Row> {
     shares.by(|place| match place {
@@ -171,6 +182,7 @@ pub(crate) fn json(program: &Program, shares: &Shares, inputs: usize) -> String 
         "handlers": rows(by_handler(program, shares)),
         "lines": rows(by_line(program, shares)),
         "opcodes": rows(by_opcode(shares)),
+        "natives": rows(by_native(shares)),
         "phases": rows(by_phase(shares)),
     });
     format!("{whole}\n")
