@@ -143,11 +143,16 @@ pub(crate) struct InjectArgs {
     #[arg(long, value_name = "FILE", help_heading = CHOICE)]
     pub(crate) binary: Option<PathBuf>,
     /// Inject faults only during this phase or function, such as `apply_a`, `interpreter` or `map::insert`
+    ///
+    /// With `nearby`, each jump skips or repeats at most 128 instructions.
     #[arg(long, value_name = "PHASE", help_heading = NATIVE)]
     pub(crate) within: Option<String>,
     /// Inject faults into the machine code of the executable; the same as `--only code`
     #[arg(long, conflicts_with = "only", help_heading = NATIVE)]
     pub(crate) code: bool,
+    /// Test the code that runs each lane on its own core; here, the lanes run one after the other
+    #[arg(long, help_heading = NATIVE)]
+    pub(crate) two_cores: bool,
     /// Inject faults into the running server with this process ID (Linux on x86-64)
     #[arg(long, value_name = "PID", requires = "load", help_heading = SERVER)]
     pub(crate) attach: Option<i32>,

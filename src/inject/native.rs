@@ -8,7 +8,9 @@ use pasc_console::output;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, say};
 use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
-use pasc_inject_native::{NativeError, Only, Part, Preset, Progress, Report, Settings, Target};
+use pasc_inject_native::{
+    NativeError, Only, Part, Preset, Progress, Report, Settings, Setup, Target,
+};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -34,6 +36,10 @@ pub(super) fn inject(
         options,
         inputs,
     };
+    let setup = Setup {
+        repair,
+        two_cores: args.two_cores,
+    };
     let (mut reports, mut is_silent) = (Vec::new(), false);
     for &mode in &args.mode {
         let settings = Settings {
@@ -45,8 +51,8 @@ pub(super) fn inject(
             threads: args.threads.map_or(THREADS, usize::from),
         };
         match &args.replay {
-            Some(fault) => is_silent |= replay(&target, &settings, repair, fault)?,
-            None => reports.extend(campaign(&target, &settings, repair)?),
+            Some(fault) => is_silent |= replay(&target, &settings, setup, fault)?,
+            None => reports.extend(campaign(&target, &settings, setup)?),
         }
     }
     if args.replay.is_some() {
@@ -78,11 +84,7 @@ pub(super) fn executable(args: &InjectArgs) -> Result<PathBuf, Failed> {
 }
 
 /// Runs the campaign in one mode, and prints how long each part took.
-fn campaign(
-    target: &Target,
-    settings: &Settings,
-    repair: Option<&Workload>,
-) -> Result<Vec<Report>, Failed> {
+fn campaign(target: &Target, settings: &Settings, setup: Setup) -> Result<Vec<Report>, Failed> {
     let (line, mode) = (Shared::new(), settings.mode.label());
     let progress = |progress| {
         line.show(|_| match progress {
@@ -95,8 +97,7 @@ fn campaign(
             }
         });
     };
-    let reports =
-        pasc_inject_native::run_with_repair(target, settings, repair, &progress).map_err(failed)?;
+    let reports = pasc_inject_native::run_in(target, settings, setup, &progress).map_err(failed)?;
     for report in &reports {
         let rate = match report.faults_per_second {
             Some(rate) => format!("{rate:.0} a second"),
@@ -201,14 +202,8 @@ pub(super) fn failed(error: NativeError) -> Failed {
 }
 
 /// Injects one fault; whether it was silent.
-fn replay(
-    target: &Target,
-    settings: &Settings,
-    repair: Option<&Workload>,
-    fault: &str,
-) -> Result<bool, Failed> {
-    let replayed =
-        pasc_inject_native::replay_with_repair(target, settings, repair, fault).map_err(failed)?;
+fn replay(target: &Target, settings: &Settings, setup: Setup, fault: &str) -> Result<bool, Failed> {
+    let replayed = pasc_inject_native::replay_in(target, settings, setup, fault).map_err(failed)?;
     let is_silent = say_outcome(settings.mode.label(), replayed.outcome);
     replayed.story.iter().for_each(say);
     Ok(is_silent)

@@ -88,6 +88,9 @@ pub(super) fn command(args: &InjectArgs) -> String {
     if let Some(own) = &args.own {
         command += &format!(" --self {}", quoted(own));
     }
+    if args.two_cores {
+        command += " --two-cores";
+    }
     if let Some(seed) = args.repair {
         command += &format!(" --repair={seed}");
     }

@@ -111,6 +111,7 @@ fn is_given(args: &InjectArgs, option: &str) -> bool {
         "--only" => args.only.is_some(),
         "--within" => args.within.is_some(),
         "--code" => args.code,
+        "--two-cores" => args.two_cores,
         "--campaign" => args.campaign.is_some(),
         "--happening" => args.happening.is_some(),
         "--mutate" => args.mutate,
@@ -153,6 +154,7 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
             &[
                 "--happening",
                 "--repair",
+                "--two-cores",
                 "--within",
                 "--code",
                 "--mutate",
@@ -191,7 +193,7 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
             "`{option}` does not work with `--level native`, which runs the binary as it is"
         )));
     }
-    if !is_native && let Some(option) = first(&["--binary", "--within", "--code"]) {
+    if !is_native && let Some(option) = first(&["--binary", "--within", "--code", "--two-cores"]) {
         let or_host = if option == "--binary" {
             " or `--level host`"
         } else {

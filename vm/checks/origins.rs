@@ -54,8 +54,14 @@ impl Origins {
             self.set(written[0], LEFT_OVER);
             return Ok(0);
         } else if is(&["call"]) {
-            // A cursor is two arguments.
-            (read, written) = (vec!["%rdi", "%rsi"], vec!["%rax", "%rdx"]);
+            // A cursor is two arguments. The optimiser drops the second for instructions without operands.
+            let has_one = ["::keep>", "::track>"]
+                .iter()
+                .any(|name| read[0].ends_with(name));
+            (read, written) = (
+                vec!["%rdi", if has_one { "%rdi" } else { "%rsi" }],
+                vec!["%rax", "%rdx"],
+            );
         } else if is(&["cqto"]) {
             (read, written) = (vec!["%rax"], vec!["%rdx"]);
         } else if is(&["div", "idiv", "mul", "imul"]) && read.len() == 1 {

@@ -47,7 +47,7 @@ for names in "${all[@]}"; do
         # A register between the comparison of two places to go on at and the jump.
         turns=tools/inject/tests/programs/turns
         campaign "$names" $turns $turns lockstep --only registers --seed "${SEED:-77}" \
-            --within threaded::behind::jump_unequal_immediate --samples "${DIRECTED:-400000}"
+            --within lockstep::common::jump_unequal_immediate --samples "${DIRECTED:-400000}"
         ;;
     direction)
         copies=tools/inject/tests/programs/copies

@@ -1,12 +1,25 @@
 //! What a campaign runs, and which faults it draws.
 
-use pasc_inject::{ModeName, WorkloadInput, phases};
+use pasc_inject::{ModeName, Workload, WorkloadInput, phases};
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::path::PathBuf;
 
 /// The name of all instructions of the interpreter, for [`Part::within`].
 pub const INTERPRETER: &str = "interpreter";
+
+/// For [`Part::within`]: each jump skips or repeats only a few instructions.
+pub(crate) const NEARBY: &str = "nearby";
+
+/// How the process runs, beyond its [`Settings`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Default)]
+pub struct Setup<'w> {
+    /// The process repairs, and meets the old damage of this workload.
+    pub repair: Option<&'w Workload>,
+    /// The process runs the code for two cores.
+    pub two_cores: bool,
+}
 
 /// A program, how it starts, and what it is given.
 #[derive(Clone, Debug)]

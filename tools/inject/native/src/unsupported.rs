@@ -2,7 +2,7 @@
 
 use crate::error::NativeError;
 use crate::report::{Replayed, Report};
-use crate::settings::{Progress, Settings, Target};
+use crate::settings::{Progress, Settings, Setup, Target};
 use pasc_inject::Workload;
 use std::process::ExitCode;
 
@@ -43,5 +43,20 @@ pub fn replay_with_repair(
     _: Option<&Workload>,
     _: &str,
 ) -> Result<Replayed, NativeError> {
+    Err(NativeError::Unsupported)
+}
+
+#[doc(hidden)]
+pub fn run_in(
+    _: &Target,
+    _: &Settings,
+    _: Setup,
+    _: &(dyn Fn(Progress) + Sync),
+) -> Result<Vec<Report>, NativeError> {
+    Err(NativeError::Unsupported)
+}
+
+#[doc(hidden)]
+pub fn replay_in(_: &Target, _: &Settings, _: Setup, _: &str) -> Result<Replayed, NativeError> {
     Err(NativeError::Unsupported)
 }

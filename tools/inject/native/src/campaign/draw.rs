@@ -6,7 +6,7 @@
 use super::fault::{DIRECTION, FLAGS, Fault, Place};
 use super::reference::{Constant, Read, Steps};
 use crate::error::NativeError;
-use crate::settings::{INTERPRETER, Only, Part};
+use crate::settings::{INTERPRETER, NEARBY, Only, Part};
 use crate::tracer::code::Code;
 use crate::tracer::tracee::GENERAL;
 use crate::tracer::vector::Vector;
@@ -14,7 +14,14 @@ use pasc_vm::seeded::SplitMix64;
 use std::collections::BTreeSet;
 
 /// Where the functions of the interpreter are.
-const INTERPRETED: &[&str] = &["lane::exec::", "gate::threaded::", "gate::portable::"];
+const INTERPRETED: &[&str] = &[
+    "lane::exec::",
+    "gate::threaded::",
+    "gate::portable::",
+    "gate::lockstep::",
+];
+/// How many instructions a jump within [`NEARBY`] skips or repeats at most. That spans both lanes of a few bytecodes.
+const REACH: u64 = 128;
 
 /// The instructions, reads and flags from which the faults of one part are drawn.
 pub(crate) struct Candidates<'r> {
@@ -169,6 +176,15 @@ impl<'r> Candidates<'r> {
                 let (input, Constant { read, .. }) = draw.pick(&self.constants);
                 return in_word(input, read, Place::Constant(read.address), draw);
             }
+            Only::Jumps if self.part.within.as_deref() == Some(NEARBY) => {
+                let (input, step) = draw.pick(&self.steps);
+                let run = &self.reference[input as usize].addresses;
+                let to = (u64::from(step) + draw.scaled(2 * REACH + 1)).saturating_sub(REACH);
+                (
+                    (Place::Jump(run[(to as usize).min(run.len() - 1)]), 0),
+                    (input, step),
+                )
+            }
             Only::Jumps => {
                 let place = Place::Jump(draw.pick(&self.targets));
                 ((place, 0), draw.pick(&self.steps))
@@ -265,7 +281,7 @@ impl Scope {
         code: &Code,
         phases: &[&str],
     ) -> Result<Scope, NativeError> {
-        let Some(name) = name else {
+        let Some(name) = name.filter(|name| *name != NEARBY) else {
             return Ok(Scope::All);
         };
         let inside = |parts: &[&str]| -> BTreeSet<u64> {
@@ -286,7 +302,7 @@ impl Scope {
                 return Ok(Scope::At(found));
             }
             return Err(NativeError::NoFault(format!(
-                "no phase or executed function is called `{name}`; `--within` takes {INTERPRETER}, a function such \
+                "no phase or executed function is called `{name}`; `--within` takes {INTERPRETER}, {NEARBY}, a function such \
                  as `map::insert`, or one of {}",
                 phases.join(", ")
             )));

@@ -2,8 +2,8 @@
 
 use crate::child::protocol::{Event, Given, GivenInput, MOST_INPUTS};
 use crate::error::NativeError;
-use crate::settings::{Settings, Target};
-use pasc_inject::{ModeName, Workload};
+use crate::settings::{Settings, Setup, Target};
+use pasc_inject::ModeName;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
 
@@ -12,11 +12,11 @@ use pasc_vm::process::Options;
 const RECOVERIES: usize = 3;
 const RECORDS: usize = 3;
 
-/// The workload as the process takes it. With `repair`, the process repairs, and meets the old damage of that workload.
+/// The workload as the process takes it.
 pub(crate) fn given(
     target: &Target,
     settings: &Settings,
-    repair: Option<&Workload>,
+    Setup { repair, two_cores }: Setup,
 ) -> Result<Vec<u8>, NativeError> {
     match target.inputs.len() {
         0 => return Err(NativeError::NoInputs),
@@ -54,6 +54,7 @@ pub(crate) fn given(
         digest: options.digest,
         events,
         repairs: repair.is_some(),
+        two_cores,
     };
     postcard::to_stdvec(&given).map_err(|error| NativeError::Start(error.to_string()))
 }

@@ -16,7 +16,7 @@ mod subject;
 use crate::child::protocol::Event;
 use crate::error::NativeError;
 use crate::report::{Head, INSIDE, Report, Row, Silent, Time};
-use crate::settings::{Progress, Settings, Target};
+use crate::settings::{Progress, Settings, Setup, Target};
 use crate::tracer::code::Code;
 use crate::tracer::server::Server;
 use crate::tracer::watchdog::{Watch, with_watchdog};
@@ -58,9 +58,27 @@ pub fn run_with_repair(
     repair: Option<&Workload>,
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Result<Vec<Report>, NativeError> {
+    run_in(
+        target,
+        settings,
+        Setup {
+            repair,
+            two_cores: false,
+        },
+        progress,
+    )
+}
+
+#[doc(hidden)]
+pub fn run_in(
+    target: &Target,
+    settings: &Settings,
+    setup: Setup,
+    progress: OnProgress,
+) -> Result<Vec<Report>, NativeError> {
     let campaign = Campaign {
         settings,
-        given: given(target, settings, repair)?,
+        given: given(target, settings, setup)?,
         workers: Workers {
             threads: settings.threads.max(1),
             stack_bytes: STACK_BYTES,

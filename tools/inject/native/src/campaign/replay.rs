@@ -6,7 +6,7 @@ use super::reference::{self, Steps};
 use super::subject::Subject;
 use crate::error::NativeError;
 use crate::report::Replayed;
-use crate::settings::{Settings, Target};
+use crate::settings::{Settings, Setup, Target};
 use crate::tracer::code::{Code, Name};
 use crate::tracer::server::Server;
 use crate::tracer::tracee::Tracee;
@@ -33,8 +33,26 @@ pub fn replay_with_repair(
     repair: Option<&Workload>,
     fault: &str,
 ) -> Result<Replayed, NativeError> {
+    replay_in(
+        target,
+        settings,
+        Setup {
+            repair,
+            two_cores: false,
+        },
+        fault,
+    )
+}
+
+#[doc(hidden)]
+pub fn replay_in(
+    target: &Target,
+    settings: &Settings,
+    setup: Setup,
+    fault: &str,
+) -> Result<Replayed, NativeError> {
     let fault = parse(fault).map_err(NativeError::NoFault)?;
-    let given = given(target, settings, repair)?;
+    let given = given(target, settings, setup)?;
     let inputs = events(target, settings.recovery).len();
     if fault.input as usize >= inputs {
         let why = format!("the trace has inputs 1 to {inputs}");

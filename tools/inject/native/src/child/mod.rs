@@ -15,6 +15,7 @@ use host::{Host, Subject};
 use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{Signal, raise};
 use pasc_inject::ModeName;
+use pasc_vm::cores::{SecondCore, set_second_core};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Lockstep, Mode, Options, Plain};
 use protocol::{
@@ -106,6 +107,21 @@ fn detect_processor_features() {
     black_box(crc32fast::hash(black_box(&[0])));
 }
 
+/// Stands in for a second core, because a fault can be replayed only on one thread. The lane that is ahead changes with each event.
+struct InTurn;
+
+impl SecondCore for InTurn {
+    fn join(&self, here: &mut dyn FnMut(), there: &mut (dyn FnMut() + Send)) {
+        if label().is_multiple_of(2) {
+            here();
+            there();
+        } else {
+            there();
+            here();
+        }
+    }
+}
+
 /// Takes the workload, and runs it.
 fn started() -> Result<(), ()> {
     detect_processor_features();
@@ -120,6 +136,9 @@ fn started() -> Result<(), ()> {
     keep::<RECORDS>(numbered(records, RECORDS)?)?;
     let given = std::fs::read(next()?).map_err(drop)?;
     let given: Given = postcard::from_bytes(&given).map_err(drop)?;
+    if given.two_cores {
+        set_second_core(Some(&InTurn));
+    }
     let subject = match given.mode {
         ModeName::Plain => subject::<Plain>(&given),
         ModeName::Lockstep | ModeName::Sequential => subject::<Lockstep>(&given),

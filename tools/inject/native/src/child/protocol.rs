@@ -37,6 +37,8 @@ pub(crate) struct Given {
     pub(crate) events: Vec<Event>,
     /// Whether the process repairs, and scrubs after each input.
     pub(crate) repairs: bool,
+    /// Whether it runs the code for two cores.
+    pub(crate) two_cores: bool,
 }
 
 /// What the host does next.
