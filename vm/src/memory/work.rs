@@ -17,11 +17,14 @@ pub(crate) struct Work {
     pub(crate) delta: Delta,
     /// Steps left for this message.
     pub(crate) fuel: Fuel,
-    /// A running sum of the single words that the lane has written, its allocations, and the results of its native functions.
+    /// A running sum of the single words that the lane has written, its allocations, and the results of its instructions.
+    /// Common cases can leave out their results, which they store through the verified pointer to the lane.
     ///
     /// A store that goes to the wrong lane is missing in one lane and overwrites a word of the other, so both can end up with the same
     /// wrong value. But the lane that is ahead has already summed the right values. The other lane either computes those too, and is
-    /// right, or comes to another sum. Where the room in its buffers decides which code a lane takes, all ways must add the same words.
+    /// right, or comes to another sum.
+    ///
+    /// The lanes can differ in the room of their buffers and in the filters of their logs. No sum may depend on those.
     pub(crate) tally: u64,
     /// The input's time in microseconds.
     pub(crate) time: u64,

@@ -101,13 +101,21 @@ impl<'q, R: Role> Quick<'q, '_, R> {
         }
     }
 
+    /// The same in the state, whether or not this message has changed it.
+    #[inline(always)]
+    pub(super) fn written_length(&self) -> Option<u64> {
+        Some(self.memory.peek_state(self.get(B))? & 0xffff_ffff)
+    }
+
     /// A few new words in the arena, all 0.
     #[inline(always)]
     pub(super) fn allocate(&mut self) -> Option<u64> {
         let size = Some(self.offset() as u32).filter(|size| *size < 8)?;
         let (older, new) = self.memory.quick_take(size, 0)?;
         fill_few_words(new, 0);
-        Some(LANE | older.len() as u64)
+        let address = LANE | older.len() as u64;
+        self.memory.tally(address);
+        Some(address)
     }
 
     /// The index of a word of an element in the lane's own memory.

@@ -75,9 +75,12 @@ cases! { |x|
         load_state_written else general::load_state => x.memory.peek_state(x.offset())?;
         load_state else common::load_state_written => x.memory.peek_unchanged(x.offset())?;
         allocate else general::allocate => x.allocate()?;
-        bytes_len else general::bytes_len => x.length()?;
-        list_len else general::list_len => x.length()?;
-        map_len else general::map_len => x.length()?;
+        bytes_len_written else general::bytes_len => x.written_length()?;
+        bytes_len else common::bytes_len_written => x.length()?;
+        list_len_written else general::list_len => x.written_length()?;
+        list_len else common::list_len_written => x.length()?;
+        map_len_written else general::map_len => x.written_length()?;
+        map_len else common::map_len_written => x.length()?;
         byte_of_state else general::byte_at => short::byte(#[inline(always)] |address| x.memory.peek_state(address), x.get(B), x.get(C))?;
         byte_at else common::byte_of_state => short::byte(#[inline(always)] |index| x.memory.peek_index(index), x.get(B) ^ LANE, x.get(C))?;
         list_at_state else general::list_at => list::state_element(x.memory, x.get(B), x.get(C), x.stride())?;

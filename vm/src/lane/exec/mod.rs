@@ -86,6 +86,11 @@ impl<'m, R: Role> Step<'_, 'm, R> {
         let place = &mut self.registers[usize::from(register.0)];
         touch(place);
         *place = value;
+        // Through a wrong pointer, `x = (x == y)` runs twice in one lane and not in the other, which can leave both as they were.
+        // Fault injection goes without this check, because the common cases of the threaded dispatcher do.
+        if !cfg!(pasc_probe) {
+            self.context.memory.tally(value);
+        }
         Ok(())
     }
 

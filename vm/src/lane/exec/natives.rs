@@ -50,7 +50,6 @@ impl<R: Role> Step<'_, '_, R> {
 fn run_native(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let arguments = [word.b(), word.c(), word.d()].map(|register| step.get(register));
     let result = native::run(step.context.memory, word.wide(), arguments)?;
-    step.context.memory.tally(result);
     step.set(word.a(), result)
 }
 
