@@ -48,11 +48,10 @@ fn reached(program: &Program) -> BTreeSet<TypeId> {
     let types = &program.types;
     let fields = |record| types.fields(record).iter().map(|field| field.ty);
     let messages = program.messages.iter().map(|message| message.record);
-    let tables = messages
-        .clone()
-        .chain([program.state_record, program.params_record]);
+    let tables = messages.clone().chain([program.state_record]);
     let defaults = &program.lifetime.defaults;
     let mut wanted: Vec<TypeId> = tables.flat_map(fields).collect();
+    wanted.extend(program.params.iter().map(|param| param.ty));
     wanted.extend(messages.filter(|record| defaults.iter().any(|it| it.record == *record)));
     wanted.extend(program.lifetime.old);
     let mut reached = BTreeSet::new();

@@ -5,6 +5,7 @@ mod attempts;
 pub(crate) mod choice;
 pub(crate) mod code;
 pub(crate) mod exec;
+mod fixed;
 pub(crate) mod inspect;
 pub(crate) mod options;
 pub(crate) mod outbox;
@@ -17,13 +18,13 @@ use crate::base::fill::{GROUP, drop_bytes, fill_words};
 use crate::base::limits::Limits;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
+use crate::codec::params;
 use crate::codec::versions::OtherVersions;
-use crate::codec::{params, wire};
 use crate::memory::delta::{Delta, Stamp};
 use crate::memory::local::LocalMemory;
 use crate::memory::state::{ORDINAL, SENT, StateCopy, TIME};
 use crate::memory::work::Work;
-use crate::memory::{LANE, Memory, Role, Single};
+use crate::memory::{LANE, Memory, Role};
 use crate::program::instructions::REGISTERS;
 use crate::program::{FIXED_START, HandlerId, HandlerKind, MessageId, Program, abi};
 use crate::seam::touch;
@@ -159,15 +160,8 @@ impl Lane {
         fixed.extend(abi::block(options.own_address.as_bytes()));
 
         let words = LocalMemory::new(fixed, poison);
-        let mut work = Work::new(words, Delta::new(poison), options.limits.instructions);
-        let mut memory: Memory<Single> = Memory::new(&mut work, &options.limits, &state, &state);
-        let record =
-            wire::decode_body(&mut memory, &program.types, program.params_record, &params)?;
-        let values = (0..width as u64)
-            .map(|word| memory.read(record + word))
-            .collect::<Result<Vec<u64>, Stop>>()?;
-        work.local.words_mut()[start..start + width].copy_from_slice(&values);
-        work.local.freeze();
+        let work = Work::new(words, Delta::new(poison), options.limits.instructions);
+        let work = fixed::fill(work, &program, &params, &options.limits, &state)?;
         let constants = Constants::new(&options, program, own_address);
         if !black_box(&options).is_as_sealed() || !black_box(&constants.program).is_intact() {
             return Err(damaged);

@@ -53,6 +53,14 @@ impl<'p> Listing<'p> {
             let (at, ty) = (program.param_offset(index).0, types.name(param.ty));
             self.line(&format!("  @{at:<5} {}: {ty}{default}", param.name));
         }
+        if program.prebuilt().next().is_some() {
+            self.line("\nprebuilt constants");
+        }
+        for (field, default) in program.prebuilt() {
+            let at = program.param_offset(default.field as usize).0;
+            let (ty, value) = (types.name(field.ty), default.value.display(types, field.ty));
+            self.line(&format!("  @{at:<5} {}: {ty} = {value}", field.name));
+        }
         if !program.constants.is_empty() {
             let start = program.constants_offset().0;
             let end = start as usize + program.constants.len();

@@ -14,9 +14,12 @@ use super::{Program, legacy};
 
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
-/// The version of the format. It changes when the tables or the instruction set change.
-pub const VERSION: u32 = 6;
-/// The first version with these tables. Later ones have added types, instructions and native functions.
+/// The latest version of the format. It changes when the tables or the instruction set change.
+pub const VERSION: u32 = 7;
+/// A program without prebuilt constants keeps this version. The members of a service write their program into their
+/// state, so members of different releases must write the same bytes.
+const WITHOUT_PREBUILT: u32 = 6;
+/// The first version with these tables. Later ones have added types, instructions, native functions and prebuilt constants.
 const SAME_TABLES: u32 = 4;
 /// The greatest size of a program file in bytes.
 pub const MAX_FILE_BYTES: usize = 1 << 30;
@@ -62,7 +65,11 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let tables = postcard::to_stdvec(program).map_err(|_| FileError::Tables)?;
     let mut bytes = Vec::with_capacity(tables.len() + 12);
     bytes.extend(MAGIC);
-    bytes.extend(VERSION.to_le_bytes());
+    let version = match program.prebuilt().next() {
+        Some(_) => VERSION,
+        None => WITHOUT_PREBUILT,
+    };
+    bytes.extend(version.to_le_bytes());
     bytes.extend(tables);
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     if bytes.len() > MAX_FILE_BYTES {

@@ -17,6 +17,7 @@ mod legacy;
 #[doc(hidden)]
 pub mod natives;
 pub mod packing;
+mod prebuilt;
 pub mod signature;
 pub mod types;
 pub mod verify;
@@ -51,7 +52,8 @@ pub struct Program {
     pub name: String,
     /// All types.
     pub types: TypeTable,
-    /// The record type that holds the parameters, in the order of [`Program::params`].
+    /// The record type that holds the parameters, in the order of [`Program::params`]. Any further fields are constants
+    /// that are built when a process starts, from their values in [`Lifetime::defaults`].
     pub params_record: TypeId,
     /// The parameters.
     pub params: Vec<Param>,

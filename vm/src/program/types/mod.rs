@@ -160,6 +160,12 @@ impl TypeTable {
         Ok(TypeId(self.types.len() as u32 - 1))
     }
 
+    /// Whether a type is valid, and neither too wide nor too deep.
+    #[doc(hidden)]
+    pub fn can_lay_out(&self, ty: &Type) -> bool {
+        self.layout_of(ty).is_ok()
+    }
+
     fn layout_of(&self, ty: &Type) -> Result<Layout, TypeError> {
         let known = |id: TypeId| {
             self.layouts

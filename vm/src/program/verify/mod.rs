@@ -274,7 +274,10 @@ fn tables(program: &Program) -> Result<(), Fault> {
     let same = |(param, field): (&crate::program::Param, &crate::program::types::Field)| {
         param.ty == field.ty && param.name == field.name
     };
-    if params.len() != program.params.len() || !program.params.iter().zip(params).all(same) {
+    if program.settable_record().is_none()
+        || !program.has_prebuilt_values()
+        || !program.params.iter().zip(params).all(same)
+    {
         return fault(None, "the parameters do not match their record");
     }
     for param in &program.params {
