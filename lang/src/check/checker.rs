@@ -7,6 +7,7 @@ use pasc_vm::types::{TypeId, TypeTable};
 
 use super::inspect::Watch;
 use super::instances::Functions;
+use super::prebuilt::Prebuilt;
 use super::scope::{Region, Scope};
 use super::trees::ExprTypes;
 use super::uses::Uses;
@@ -25,6 +26,7 @@ pub(super) struct Checker<'a> {
     pub(super) functions: Functions,
     /// The size of all uses of constants so far, see [`crate::typed::constant::MAX_USED_BYTES`].
     pub(super) used_bytes: usize,
+    pub(super) prebuilt: Prebuilt,
     /// The module whose constant is being computed.
     pub(super) computing: &'a str,
     /// Whether that constant needs one of another module that has no value yet.
@@ -56,6 +58,7 @@ impl<'a> Checker<'a> {
             scope: Scope::new(Region::Constant),
             functions: Functions::default(),
             used_bytes: 0,
+            prebuilt: Prebuilt::default(),
             computing: "",
             is_waiting: false,
             defaults: BTreeMap::new(),

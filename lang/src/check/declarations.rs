@@ -10,7 +10,7 @@ use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::constant::{Constant, evaluate, size};
+use crate::typed::constant::{Constant, evaluate};
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
@@ -55,6 +55,7 @@ impl<'a> Checker<'a> {
             types: TypeTable::default(),
         };
         self.add_handlers(handlers?, &mut module)?;
+        self.add_prebuilt(&mut module)?;
         module.types = std::mem::take(&mut self.names.types);
         Some(module)
     }
@@ -138,10 +139,7 @@ impl<'a> Checker<'a> {
             return false;
         }
         self.names.constants[index].value = match value {
-            Some(value) => Constant::Known {
-                bytes: size(&value),
-                value,
-            },
+            Some(value) => Constant::Known(value),
             None => Constant::Wrong,
         };
         true

@@ -396,7 +396,7 @@ impl<'b> Builder<'b> {
         let span = expr.span;
         match &expr.kind {
             Int(_) | Float(_) | Bool(_) | Blob(_) | Empty => {}
-            Param(_) | SelfAddress | Sender | Now => {}
+            Param(_) | Prebuilt(..) | SelfAddress | Sender | Now => {}
             Local(_) | State(_) | Field(..) | Index(..) => self.read(expr, &[]),
             MapLen(collection) | ListLen(collection) => self.read(collection, KEYS),
             Contains(key, collection) => {

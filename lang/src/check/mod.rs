@@ -35,6 +35,7 @@ mod packed;
 mod passed;
 mod pattern;
 mod place;
+mod prebuilt;
 mod replaced;
 mod scope;
 mod service;

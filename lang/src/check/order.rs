@@ -59,7 +59,9 @@ pub(super) fn jumps(expr: &Expr) -> bool {
 /// The keys on the way to a part of a variable, from left to right; `None` for any other expression.
 fn keys_of(part: &mut Expr) -> Option<Vec<&mut Expr>> {
     match &mut part.kind {
-        ExprKind::Local(_) | ExprKind::State(_) | ExprKind::Param(_) => Some(Vec::new()),
+        ExprKind::Local(_) | ExprKind::State(_) | ExprKind::Param(_) | ExprKind::Prebuilt(..) => {
+            Some(Vec::new())
+        }
         ExprKind::Field(base, _) => keys_of(base),
         ExprKind::Index(base, key) => {
             let mut keys = keys_of(base)?;
@@ -100,6 +102,7 @@ impl Checker<'_> {
             | ExprKind::Blob(_)
             | ExprKind::Empty
             | ExprKind::Param(_)
+            | ExprKind::Prebuilt(..)
             | ExprKind::SelfAddress
             | ExprKind::Sender
             | ExprKind::Now => Haste::None,

@@ -407,7 +407,7 @@ const MAX_PUSHED: usize = 16;
 
 /// Whether `place += value` is the elements of a list as it is written, put at the end one by one.
 fn is_pushed(place: &Place, value: &Expr) -> bool {
-    let ExprKind::List(items) = &value.kind else {
+    let ExprKind::List(items) = &value.small_literal().unwrap_or(value).kind else {
         return false;
     };
     let mut steps = place.path.iter();

@@ -5,12 +5,12 @@ use pasc_vm::program::FieldDefault;
 use pasc_vm::types::TypeId;
 
 use super::checker::{Checker, DefaultValue};
+use super::prebuilt::Declaration;
 use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{self, declared_twice};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::constant::{literal_of, size};
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
@@ -94,13 +94,10 @@ impl<'a> Checker<'a> {
         span: Span,
     ) -> Option<Option<Expr>> {
         self.defaults.get(&(record, index))?;
-        let ty = self.types().fields(record).get(index)?.ty;
+        let field = self.types().fields(record).get(index)?.clone();
+        let declaration = Declaration::Default(record, index);
         let value = self.default_value(record, index);
-        let value = value.filter(|value| {
-            let name = self.types().fields(record)[index].name.clone();
-            self.use_bytes(&name, size(value), span)
-        });
-        Some(value.and_then(|value| literal_of(&value, ty, self.types(), span)))
+        Some(value.and_then(|value| self.use_constant(declaration, field, value, span)))
     }
 
     /// The variables of earlier versions that are given up, by their names in the state.

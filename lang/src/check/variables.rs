@@ -1,15 +1,16 @@
 //! Variables: declares locals, looks names up, and warns of those that are never used.
 
-use pasc_vm::types::TypeId;
+use pasc_vm::types::{Field, TypeId};
 
 use super::checker::Checker;
 use super::modules::how_to_use;
+use super::prebuilt::Declaration;
 use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{OWN_NAMES, declared_twice, reserved};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::constant::{Constant, MAX_USED_BYTES, literal_of};
+use crate::typed::constant::{Constant, MAX_USED_BYTES};
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -189,8 +190,13 @@ impl Checker<'_> {
         self.functions.used_constants.insert(index);
         let row = &self.names.constants[index];
         let ty = row.ty?;
-        let (value, bytes) = match &row.value {
-            Constant::Known { value, bytes } => (value, *bytes),
+        let declaration = Declaration::Constant(index);
+        // This saves cloning a large value at each use.
+        if let Some(known) = self.prebuilt_use(declaration, ty, span) {
+            return Some(known);
+        }
+        let value = match &row.value {
+            Constant::Known(value) => value,
             Constant::Wrong => return None,
             Constant::Later => {
                 self.is_waiting |= row.module != self.computing;
@@ -202,10 +208,7 @@ impl Checker<'_> {
             }
         };
         let (value, name) = (value.clone(), row.declared.name.text.clone());
-        if !self.use_bytes(&name, bytes, span) {
-            return None;
-        }
-        literal_of(&value, ty, self.types(), span)
+        self.use_constant(declaration, Field { name, ty }, value, span)
     }
 
     /// Counts one more use of a constant; false, which is reported, if there are too many.
@@ -221,7 +224,7 @@ impl Checker<'_> {
         );
         self.report(
             Diagnostic::new(&codes::CONSTANT_FAILS, span, message)
-                .hint("each use is a copy; let a handler compute large values"),
+                .hint("let a handler compute large values"),
         );
         false
     }

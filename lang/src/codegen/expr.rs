@@ -93,7 +93,11 @@ impl Code<'_, '_> {
                 let part = self.part_value(expr, first, wanted);
                 self.keep_part(slot, part)
             }
-            ExprKind::State(_) | ExprKind::Param(_) | ExprKind::Field(..) | ExprKind::Index(..) => {
+            ExprKind::State(_)
+            | ExprKind::Param(_)
+            | ExprKind::Prebuilt(..)
+            | ExprKind::Field(..)
+            | ExprKind::Index(..) => {
                 let location = self.location(expr);
                 self.read(location, expr.ty, wanted, span)
             }
@@ -262,7 +266,7 @@ impl Code<'_, '_> {
         let module = self.module();
         match &expr.kind {
             ExprKind::State(state) => Location::State(self.state_offset(*state)),
-            ExprKind::Param(param) => {
+            ExprKind::Param(param) | ExprKind::Prebuilt(param, _) => {
                 let offset = module.types.field_offset(module.params_record, param.0);
                 Location::Fixed(FixedOffset(program::FIXED_START + offset))
             }
@@ -300,7 +304,11 @@ impl Code<'_, '_> {
         }
         let is_variable = matches!(
             root.kind,
-            ExprKind::State(_) | ExprKind::Local(_) | ExprKind::Param(_) | ExprKind::Field(..)
+            ExprKind::State(_)
+                | ExprKind::Local(_)
+                | ExprKind::Param(_)
+                | ExprKind::Prebuilt(..)
+                | ExprKind::Field(..)
         );
         let held = (!is_variable).then(|| self.value(root));
         let indices: Vec<Operand> = indices.iter().rev().map(|it| self.value(it)).collect();

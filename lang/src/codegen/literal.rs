@@ -131,6 +131,11 @@ impl Code<'_, '_> {
             _ => {}
         }
         let is_copied = self.choice(self.site(field, Role::Value)) == Choice::Copy;
+        if let Some(literal) = field.small_literal()
+            && (is_copied || self.is_record(field.ty))
+        {
+            return self.fill_field(literal, base, at);
+        }
         if is_copied && self.is_record(field.ty) {
             let view = self.view(field, None);
             self.store(place, view, field.ty, None, field.span);

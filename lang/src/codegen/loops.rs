@@ -273,6 +273,7 @@ fn is_plain(condition: &Expr) -> bool {
         | ExprKind::Bool(_)
         | ExprKind::Local(_)
         | ExprKind::Param(_)
+        | ExprKind::Prebuilt(..)
         | ExprKind::State(_) => true,
         _ => false,
     }

@@ -102,7 +102,8 @@ impl Code<'_, '_> {
         if operator == Arithmetic::Join {
             return self.append(place, &[value], span);
         }
-        if let (Arithmetic::JoinLists(_), ExprKind::List(items)) = (operator, &value.kind) {
+        let written = value.small_literal().unwrap_or(value);
+        if let (Arithmetic::JoinLists(_), ExprKind::List(items)) = (operator, &written.kind) {
             return self.push_items(place, items, span);
         }
         // The right side first: it may be anything, and the place is to be found in

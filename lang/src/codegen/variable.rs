@@ -16,7 +16,7 @@ use crate::typed::*;
 impl Code<'_, '_> {
     pub(super) fn let_statement(&mut self, local: LocalId, value: &Expr) {
         let slot = if self.changed_in_place[local.0] && !self.is_scalar(value.ty) {
-            self.owning_slot(local, value)
+            self.owning_slot(local, value.small_literal().unwrap_or(value))
         } else {
             let by_parts = self.used_by_parts[local.0] || self.body.locals[local.0].parts_only;
             match by_parts.then(|| self.lookup(value)).flatten() {

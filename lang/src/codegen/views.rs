@@ -90,6 +90,9 @@ impl Code<'_, '_> {
             return self.copy_of(expr, wanted);
         }
         let mut value = self.noted(self.site(expr, Role::Value), expr.ty, expr.span);
+        if let (Choice::Copy, Some(literal)) = (value.choice, expr.small_literal()) {
+            return self.compute(literal, wanted);
+        }
         value.may_detach = self.has_address(expr);
         if value.choice == Choice::Detach && value.may_detach {
             let at = self.origin(expr);
@@ -258,6 +261,7 @@ pub(super) fn is_part_of_variable(expr: &Expr) -> bool {
         ExprKind::Local(_)
             | ExprKind::State(_)
             | ExprKind::Param(_)
+            | ExprKind::Prebuilt(..)
             | ExprKind::Field(..)
             | ExprKind::Index(..)
     )

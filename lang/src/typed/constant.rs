@@ -12,7 +12,7 @@ use super::tree::*;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 
-/// How large the constants of a program may be, counted at each use: a use is a copy.
+/// How large the constants of a program may be. A large prebuilt one counts once, and any other at each use.
 pub(crate) const MAX_USED_BYTES: usize = 16 << 20;
 /// What a number, and each list, record or other value with parts, counts as. The code for it takes more.
 const PART_BYTES: usize = 64;
@@ -24,11 +24,7 @@ pub(crate) enum Constant {
     Later,
     /// Its declaration has an error, which was reported.
     Wrong,
-    Known {
-        value: Value,
-        /// How much a use of it counts, see [`size`].
-        bytes: usize,
-    },
+    Known(Value),
 }
 
 /// How much a use of this value counts.

@@ -22,7 +22,7 @@ pub(crate) struct LocalId(pub(crate) usize);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct StateId(pub(crate) usize);
 
-/// A parameter: an index into [`Module::params`].
+/// A parameter or a prebuilt constant: a field of [`Module::params_record`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ParamId(pub(crate) usize);
 
@@ -517,6 +517,14 @@ impl Expr {
         Expr::new(ExprKind::Local(local), ty, span)
     }
 
+    /// The literal of a small prebuilt constant, which is cheaper to build than to copy.
+    pub(crate) fn small_literal(&self) -> Option<&Expr> {
+        match &self.kind {
+            ExprKind::Prebuilt(_, literal) => literal.as_deref(),
+            _ => None,
+        }
+    }
+
     /// An expression at `span` that runs the statements, and then gives this value.
     pub(crate) fn after(self, statements: Vec<Statement>, span: Span) -> Self {
         if statements.is_empty() {
@@ -578,6 +586,8 @@ pub(crate) enum ExprKind {
     Empty,
     Local(LocalId),
     Param(ParamId),
+    /// A constant that the machine has built, which is read like a parameter. A small one comes with its literal.
+    Prebuilt(ParamId, Option<Box<Expr>>),
     State(StateId),
     SelfAddress,
     Sender,

@@ -262,6 +262,7 @@ pub(crate) fn expr(visitor: &mut dyn Visitor, root: &Expr) {
         | ExprKind::Blob(_)
         | ExprKind::Local(_)
         | ExprKind::Param(_)
+        | ExprKind::Prebuilt(..)
         | ExprKind::State(_)
         | ExprKind::SelfAddress
         | ExprKind::Sender

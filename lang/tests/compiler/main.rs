@@ -6,6 +6,7 @@
 #![allow(clippy::disallowed_methods, reason = "a test reads its files")]
 
 mod code;
+mod constants;
 mod constructs;
 mod containers;
 mod copy_warnings;

@@ -38,6 +38,8 @@ impl Case {
 struct File {
     text: String,
     globals: Vec<Variable>,
+    /// Those that a `fn` sees too.
+    constants: Vec<Variable>,
 }
 
 pub(super) fn generate(seed: u64, is_daring: bool) -> Case {
@@ -65,6 +67,7 @@ pub(super) fn generate(seed: u64, is_daring: bool) -> Case {
     generator.timers(&mut lib);
     generator.handler(&mut lib, &mut inputs);
     main.globals = lib.globals.clone();
+    main.constants = lib.constants.clone();
     generator.state(&mut main, "", 3);
     for _ in 0..3 {
         generator.function(&mut main, "");
@@ -169,6 +172,21 @@ impl Generator {
         file.text += &format!("{word} {name}: {} = {}\n", self.types.name(ty), values[0]);
         fixed.text = format!("{prefix}{name}");
         file.globals.push(fixed);
+        if self.chance(60) {
+            self.large_constant(file, prefix);
+        }
+    }
+
+    /// Declares a constant that the machine builds once.
+    fn large_constant(&mut self, file: &mut File, prefix: &str) {
+        let (ty, n) = (self.large_type(), self.below(100));
+        let mut constant = self.variable(ty, false, false);
+        let (name, value) = (constant.text.replace('v', "c"), self.types.constant(ty, n));
+        file.text += &format!("const {name}: {} = {value}\n", self.types.name(ty));
+        constant.text = format!("{prefix}{name}");
+        constant.path = constant.text.clone();
+        file.globals.push(constant.clone());
+        file.constants.push(constant);
     }
 
     /// Starts a body that sees these variables, and that prefers one or two of them.
@@ -213,7 +231,15 @@ impl Generator {
     /// A function that is small enough to be inlined, a larger one, or a recursive one.
     fn function(&mut self, file: &mut File, prefix: &str) {
         let is_proc = self.chance(70);
-        self.begin(if is_proc { &file.globals } else { &[] }, is_proc, false);
+        self.begin(
+            if is_proc {
+                &file.globals
+            } else {
+                &file.constants
+            },
+            is_proc,
+            false,
+        );
         let name = format!("function{}", self.functions.len());
         let (mut parameters, mut written, mut passed_on) = (Vec::new(), Vec::new(), String::new());
         for hole in [self.pick(&['!', '!', '/', '%']), '%', '#'] {

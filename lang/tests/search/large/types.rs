@@ -223,6 +223,39 @@ impl Types {
         }
     }
 
+    /// A value for a `const`, which differs for each `n`. Its keys are seldom in ascending order.
+    pub(super) fn constant(&self, ty: Ty, n: usize) -> String {
+        let (kind, key, value) = self.0[ty];
+        let part = |i: usize| self.constant(value, 3 * n + i);
+        // A constant cannot call the function that gives `[]` or `none` its type.
+        let rotated = |ty| {
+            let literal = |it: &String| it.replace(&format!("lib.as{ty}"), "");
+            let mut all: Vec<String> = self.domain(ty).iter().map(literal).collect();
+            let first = n % all.len();
+            all.rotate_left(first);
+            all
+        };
+        match kind {
+            Int => (n % 100).to_string(),
+            _ if self.is_scalar(ty) => rotated(ty).swap_remove(0),
+            List => format!("[{}, {}, {}]", part(0), part(1), part(2)),
+            Set | OrderedSet => format!("{{{}}}", rotated(key).join(", ")),
+            Map | OrderedMap => {
+                let keys = rotated(key).into_iter().enumerate();
+                let entries: Vec<String> = keys.map(|(i, k)| format!("{k}: {}", part(i))).collect();
+                format!("{{{}}}", entries.join(", "))
+            }
+            Option if n.is_multiple_of(5) => "none".to_string(),
+            Option => format!("some({})", part(1)),
+            Record => {
+                let (a, b, c) = (part(0), self.constant(key, n + 1), part(1));
+                format!("Record{ty} {{ a: {a}, b: {b}, c: {c} }}")
+            }
+            Enum if n.is_multiple_of(2) => format!("Enum{ty}.B({})", part(1)),
+            _ => self.compound(ty, &self.constant(key, n + 1), &part(1)),
+        }
+    }
+
     /// What the module `lib` declares for a type, each with a word that shows whether it is used.
     pub(super) fn declarations(&self, ty: Ty) -> Vec<(String, String)> {
         let (kind, key, value) = self.0[ty];
