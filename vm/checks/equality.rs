@@ -46,6 +46,25 @@ fn each_opcode_gives_the_same_with_both_dispatchers() {
 }
 
 #[test]
+fn lanes_agree_whatever_room_each_has() {
+    for (row, side) in ROWS.iter().flat_map(|row| [(row, 0), (row, 1)]) {
+        let program = looping(9, &|types, code| exercise(row.opcode, types, code));
+        let cramped = || {
+            let (frame, mut process) = (frame(&program), start::<Hardened>(&program, 1_000_000));
+            let first = give(&mut process, 1, &frame);
+            process.cramp_lane(side);
+            (
+                vec![first, give(&mut process, 2, &frame)],
+                process.snapshot(),
+            )
+        };
+        let right = run::<Plain>(&program, 1_000_000, None);
+        assert_eq!(cramped(), right, "{row:?}");
+        assert_eq!(as_on_two_cores(cramped), right, "{row:?}");
+    }
+}
+
+#[test]
 fn errors_are_the_same_with_both_dispatchers() {
     use reg::{FIVE, INT, ZERO};
     let (dst, left, right) = (INT, FIVE, ZERO);

@@ -144,6 +144,8 @@ impl<M: Mode> Machine<'_, M> {
     }
 
     fn handle(&mut self, number: u64, turn: &Turn) -> Result<Outcome, String> {
+        // The lanes must agree even if they have different room. There is no third lane.
+        self.process.cramp_lane(number as usize % 3);
         let bytes = match &turn.input {
             Input::Start => start_input().to_vec(),
             Input::Timer(_) => {

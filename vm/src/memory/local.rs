@@ -119,7 +119,7 @@ impl LocalMemory {
     #[allow(unsafe_code)]
     pub(crate) fn used(&self) -> &[u64] {
         if cfg!(pasc_threaded) {
-            // SAFETY: `top` is raised only after `words` has room, and `words` shrinks only in `reset`, which then lowers it.
+            // SAFETY: `top` is raised only after `words` has room, and only `reset` shrinks `words` below it, and then lowers it.
             return unsafe { self.words.get_unchecked(..self.top) };
         }
         // An injected fault can raise the top.

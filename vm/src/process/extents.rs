@@ -44,6 +44,20 @@ impl<M: Mode> Process<M> {
         inspect::unowned_words(lane, copy).ok()
     }
 
+    /// For tests: frees the spare room of one lane and fills the filter of its log, so that it takes other code than its twin.
+    #[doc(hidden)]
+    pub fn cramp_lane(&mut self, side: usize) {
+        if let Some(lane) = self.gate.parts_mut().0.get_mut(side) {
+            lane.clear();
+            let (local, delta) = (&mut lane.work.local, &mut lane.work.delta);
+            local.words.truncate(local.top);
+            local.calls.words.clear();
+            delta.pages.clear();
+            delta.table.clear();
+            delta.filter.fill(u64::MAX);
+        }
+    }
+
     /// How much of the limit `instructions` the last input used.
     pub fn instructions_used(&mut self) -> u64 {
         let lane = self.gate.first().0;
