@@ -99,6 +99,7 @@ fn companions_of(name: &str, count: Value, node: Value, holds_answers: bool) -> 
         store = (gateway.clone())
         interval = 1
         linger = 0
+        overlaps_syncs = true
         lease = 0
         holds_answers = holds_answers
     };
