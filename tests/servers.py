@@ -52,6 +52,7 @@ LONG = {
     "damage": ["tests/disks.py --rounds 40 --seed 2"],
     "replicated": [
         "tests/services.py --rounds 3 --entries 500000",
+        "tests/service_upgrade.py --released f147907",
         "tests/service_flips.py",
         "tests/service_flips.py --unprotected --flips 300",
     ],
@@ -103,7 +104,7 @@ LONG = {
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
         "benches/figures.py cost",
         "benches/plots.py --quick zookeeper scaling redis",
-        "benches/services.py --seconds 2",
+        "benches/services.py --seconds 2 --rounds 1",
         f"docs/demo/record.py {shlex.quote(PASC)}",
     ],
 }

@@ -58,6 +58,7 @@ class Member(Server):
     def __init__(self, service, number):
         super().__init__(f"n{number}", service.ports + 10 * number)
         self.service, self.number, self.count, self.program = service, number, service.count, service.program
+        self.binary = PASC
 
     def command(self):
         service = self.service
@@ -65,7 +66,7 @@ class Member(Server):
         places = ["--data", self.data, "--port", self.port, "--members", members, "--id", self.number]
         security = ["--tls", service.directory / "tls", "--token-file", service.directory / "tokens"]
         return [
-            str(it) for it in [PASC, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]
+            str(it) for it in [self.binary, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]
         ]
 
     def page(self, path):

@@ -89,7 +89,7 @@ fn an_answer_before_the_disk_is_found_and_shrinks_to_its_cause() {
     expect(
         &pasc(&["sim", "--replay", &replay]),
         1,
-        "answers before any disk has",
+        "answers before a majority of the disks has",
     );
 }
 

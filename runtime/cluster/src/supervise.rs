@@ -83,10 +83,14 @@ fn serve_http(node: &mut Node, HttpPort { mut settings, tls }: HttpPort) -> Resu
         log::error!("corruption detected: {what}");
         restart::after(Cause::Trap, true)
     };
+    let on_corruption = settings.on_corruption;
     let server = pasc_http::Server::bind(settings, tls).map_err(Failed::io)?;
     let listen = server.local_address().unwrap_or(listen);
     let inlet = node.attach(&address, server.deliverer());
-    let started = server.start(move |frames| inlet.send(frames));
+    let started = server.start(move |frames| match pasc_host::replica::bundle(frames) {
+        Ok(bundles) => inlet.send(&bundles),
+        Err(damaged) => on_corruption(&damaged.to_string()),
+    });
     started.map_err(|error| Failed::io(format!("cannot start the HTTP server: {error}")))?;
     log::info!("`{service}` listens on {scheme}://{listen}");
     Ok(())

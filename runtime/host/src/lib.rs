@@ -46,6 +46,7 @@ pub mod outputs;
 pub mod process;
 #[doc(hidden)]
 pub mod replica;
+mod revision;
 pub mod salvage;
 mod span;
 pub mod store;

@@ -1,5 +1,6 @@
 //! A version of a service is everything that its members must have in common. It travels through the log, and stays in the state.
 
+use crate::revision::Revision;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
 use pasc_vm::record::bytes_variable;
@@ -8,9 +9,8 @@ use pasc_vm::{Program, Value, file};
 
 /// The variable that holds the active [`Version`].
 pub(crate) const VERSION: &str = "pasc_version";
-const FORMAT: u32 = 1;
 
-/// The format, the id, the name, the built program, the parameters, the limits, the hash key and the seed.
+/// The revision, the id, the name, the built program, the parameters, the limits, the hash key and the seed.
 type Stored<'b> = (
     u32,
     u64,
@@ -26,8 +26,9 @@ type Params = Vec<(String, Value)>;
 /// A program with its settings.
 #[derive(Clone, Debug)]
 pub struct Version {
-    /// A hash of the program, the name, the parameters and the limits. Never 0.
+    /// A hash of the program, the name, the parameters, the limits and the revision. Never 0.
     pub id: u64,
+    pub(crate) revision: Revision,
     /// What the program knows as `self`.
     pub name: String,
     /// The program, together with the service's own module.
@@ -55,7 +56,7 @@ impl Version {
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let limit = |name: &str| Some((name.to_owned(), self.limits.get(name)?));
         let stored: Stored = (
-            FORMAT,
+            self.revision as u32,
             self.id,
             self.name.clone(),
             &file::write(&self.program).ok()?,
@@ -76,10 +77,8 @@ impl Version {
     pub fn from_bytes(bytes: &[u8]) -> Option<Version> {
         let (bytes, crc) = bytes.split_last_chunk()?;
         let stored: Stored = postcard::from_bytes(bytes).ok()?;
-        let (FORMAT, id, name, program, params, named_limits, hash_key, random_seed) = stored
-        else {
-            return None;
-        };
+        let (revision, id, name, program, params, named_limits, hash_key, random_seed) = stored;
+        let revision = Revision::from_number(revision)?;
         let mut limits = Limits::default();
         for (name, value) in named_limits {
             limits.set(&name, value).ok()?;
@@ -87,6 +86,7 @@ impl Version {
         let program = file::read(program).ok()?;
         (crc32fast::hash(bytes) == u32::from_le_bytes(*crc)).then_some(Version {
             id,
+            revision,
             name,
             program,
             params,

@@ -75,10 +75,10 @@ impl Access {
     /// Refuses what a page of another site makes a browser send.
     fn check_site(&self, headers: &HeaderMap) -> Result<(), Problem> {
         let text = |name| Some(headers.get(name)?.to_str().unwrap_or_default());
-        let host = text(HOST.as_str());
+        let host = text(HOST);
         let is_foreign =
             |origin: &str| origin.split_once("://").is_none_or(|it| Some(it.1) != host);
-        let detail = if text(ORIGIN.as_str()).is_some_and(is_foreign) {
+        let detail = if text(ORIGIN).is_some_and(is_foreign) {
             "Origin: requests from other sites are refused"
         } else if self.checks_host && !host.is_none_or(is_loopback) {
             "Host: this port serves only `localhost` and loopback addresses"

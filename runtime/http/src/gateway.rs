@@ -158,6 +158,11 @@ impl Gateway {
         fits: impl Fn(&Catalog) -> bool,
     ) -> Option<Catalogs> {
         let is_ready = |it: &Option<Catalogs>| it.as_ref().is_some_and(|it| fits(&it[0]));
+        if let known @ Some(_) = &*self.catalogs.borrow()
+            && is_ready(known)
+        {
+            return known.clone();
+        }
         let mut changes = self.catalogs.subscribe();
         let found = timeout_at(deadline, changes.wait_for(is_ready)).await;
         found.ok()?.ok()?.clone()

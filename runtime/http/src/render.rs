@@ -10,7 +10,7 @@ pub(crate) fn reply(catalog: &Catalog, answer: &Answer) -> Page {
     if answer.outcome != Outcome::Replied {
         return without_reply(answer);
     }
-    let mut body = String::new();
+    let mut body = String::with_capacity(answer.body.len() + 128);
     match catalog.write(answer.fingerprint, answer.body, &mut body) {
         Some(()) => Page::new(StatusCode::OK, body + "\n"),
         None => {

@@ -7,14 +7,36 @@ use pasc_vm::types::{Field, Type, TypeTable};
 pub(super) struct Writer(pub(super) Vec<u8>);
 
 impl Writer {
+    /// An empty body with room for this field and a few short ones.
+    pub(super) fn with_room(longest: &[u8]) -> Writer {
+        Writer(Vec::with_capacity(longest.len() + 160))
+    }
+
     pub(super) fn int(mut self, value: u64) -> Writer {
         self.0.extend(value.to_le_bytes());
         self
     }
 
+    pub(super) fn flag(mut self, value: bool) -> Writer {
+        self.0.push(value.into());
+        self
+    }
+
+    /// The length of the list or the bytes that follow.
+    pub(super) fn length(mut self, length: usize) -> Writer {
+        self.0.extend((length as u32).to_le_bytes());
+        self
+    }
+
     pub(super) fn bytes(mut self, value: impl AsRef<[u8]>) -> Writer {
-        let value = value.as_ref();
-        self.0.extend((value.len() as u32).to_le_bytes());
+        self = self.length(value.as_ref().len());
+        self.0.extend_from_slice(value.as_ref());
+        self
+    }
+
+    /// A `u8 bytes` of a packed record.
+    pub(super) fn short_bytes(mut self, value: &[u8]) -> Writer {
+        self.0.push(value.len() as u8);
         self.0.extend_from_slice(value);
         self
     }
@@ -41,6 +63,11 @@ impl<'b> Reader<'b> {
     pub(super) fn bytes(&mut self) -> Option<&'b [u8]> {
         let length = u32::from_le_bytes(self.take()?);
         self.0.split_off(..length as usize)
+    }
+
+    pub(super) fn short_bytes(&mut self) -> Option<&'b [u8]> {
+        let [length] = self.take()?;
+        self.0.split_off(..usize::from(length))
     }
 
     pub(super) fn list<T>(&mut self, read: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {

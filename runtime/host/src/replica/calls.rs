@@ -7,7 +7,7 @@ use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type::{Address, Bytes, Int};
 use std::sync::LazyLock;
 
-static CALL: LazyLock<u64> = LazyLock::new(|| {
+pub(super) static CALL: LazyLock<u64> = LazyLock::new(|| {
     let who = [
         ("id", Int),
         ("version", Int),
@@ -18,7 +18,7 @@ static CALL: LazyLock<u64> = LazyLock::new(|| {
     fingerprint("PascCall", &[&who[..], &what].concat())
 });
 
-static ANSWER: LazyLock<u64> = LazyLock::new(|| {
+pub(super) static ANSWER: LazyLock<u64> = LazyLock::new(|| {
     let how = [("id", Int), ("version", Int), ("outcome", Int)];
     let what = [("fingerprint", Int), ("body", Bytes)];
     fingerprint("PascAnswer", &[&how[..], &what].concat())
@@ -51,7 +51,7 @@ pub struct Call {
 impl Call {
     /// The frame for a gateway. The error is a phrase.
     pub fn to_frame(&self, from: &str, gateway: &str) -> Result<Vec<u8>, String> {
-        let body = Writer::default().int(self.id).int(self.version);
+        let body = Writer::with_room(&self.body).int(self.id).int(self.version);
         let body = body.bytes(&self.caller).bytes(&self.key).int(self.checksum);
         let header = Header {
             fingerprint: *CALL,

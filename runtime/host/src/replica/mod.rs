@@ -6,13 +6,17 @@
 //! backup and copy brings it along.
 
 mod body;
+mod bundle;
 pub mod calls;
 mod check;
+mod entry;
 mod run;
 mod schedule;
 mod switch;
 
 pub use crate::version::{Version, is_replicated, most_state_words};
+#[doc(hidden)]
+pub use bundle::bundle;
 pub use check::{is_reserved, refusals, routes};
 pub use run::{Replica, Step};
 pub(crate) use switch::switch;

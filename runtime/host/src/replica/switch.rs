@@ -1,14 +1,17 @@
 //! Switches a service from one version to the next.
 
 use super::run::activate;
-use crate::compact::Origin;
+use crate::compact::{Origin, RESIDUE};
 use crate::config::ModeName;
+use crate::guard::Damaged;
 use crate::machine::{Machine, Restoring};
+use crate::revision::Revision;
 use crate::version::{VERSION, Version};
 use pasc_vm::Value;
 use pasc_vm::process::Failure;
 use pasc_vm::recovery::RecoverError;
 use std::hash::{DefaultHasher, Hasher};
+use std::hint::black_box;
 
 impl Version {
     /// The version that a member has been started with. Its name is the member's address without the number.
@@ -22,12 +25,14 @@ impl Version {
             name,
             &options.params,
             options.limits,
+            Revision::LATEST as u32,
         );
         // Members on different builds of pasc may compute different ids. They then wait for each other.
         let mut hasher = DefaultHasher::new();
         hasher.write(&postcard::to_stdvec(&identity).ok()?);
         Some(Version {
             id: hasher.finish() >> 16 | 1,
+            revision: Revision::LATEST,
             name: name.to_owned(),
             program: origin.program.clone(),
             params: options.params.clone(),
@@ -64,6 +69,9 @@ pub(crate) fn switch(mut old: Machine, mode: ModeName) -> Result<Machine, String
     let Some(next) = Version::in_state(&mut old, "pasc_next")? else {
         return Ok(old);
     };
+    let Ok(Some(Value::Bytes(logged))) = old.variable("pasc_next") else {
+        return Err("`pasc_next` cannot be read".to_owned());
+    };
     let active = Version::in_state(&mut old, VERSION)?;
     let mut number = |name| match old.variable(name) {
         Ok(Some(Value::Int(value) | Value::Duration(value))) => Ok(value as u64),
@@ -89,8 +97,11 @@ pub(crate) fn switch(mut old: Machine, mode: ModeName) -> Result<Machine, String
             (old.map_err(|error| error.to_string())?, active, problem)
         }
     };
-    activate(&mut machine, &version, position, time, &problem)?;
-    Ok(machine)
+    activate(&mut machine, &version, &logged, position, time, &problem)?;
+    match crc32fast::hash(black_box(&logged)) {
+        RESIDUE => Ok(machine),
+        _ => Err(Damaged("the program").to_string()),
+    }
 }
 
 /// The inner error is one that every member gets.

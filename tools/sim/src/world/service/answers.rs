@@ -246,7 +246,7 @@ impl World<'_> {
         })
     }
 
-    /// Some disk holds a call by the time that it is answered. One with a key is certain to be found, because it has its id twice.
+    /// A majority of the disks holds a call by the time that it is answered. One with a key is certain to be found, because it has its id twice.
     fn check_saved(&self, served: &Served, node: usize, point: usize, id: u64) -> Verdict {
         let is_new = served
             .history
@@ -257,11 +257,12 @@ impl World<'_> {
             && served.request(id).is_some_and(|it| it.has_key)
             && served.nodes(|it| it.is_destroyed) == 0;
         let is_within = |reach| {
-            self.nodes.iter().any(|it| {
+            let holders = self.nodes.iter().filter(|it| {
                 it.computer()
                     .disk
                     .holds(DIRECTORY.as_ref(), &id.to_le_bytes(), reach)
-            })
+            });
+            holders.count() >= served.least_quorum
         };
         if !is_due || is_within(RECENT_BYTES) || is_within(usize::MAX) {
             return Ok(());
@@ -269,7 +270,7 @@ impl World<'_> {
         Err((
             Wrong::Kept,
             format!(
-                "{} answers before any disk has {}",
+                "{} answers before a majority of the disks has {}",
                 self.cluster.nodes[node],
                 served.describe(id)
             ),

@@ -6,8 +6,10 @@ use super::{Served, World};
 use crate::cluster::label;
 use crate::log::Sort;
 use crate::world::driver::front_of;
+use pasc_host::replica::bundle;
 use pasc_host::replica::calls::Call;
 use pasc_vm::frame::Frame;
+use pasc_vm::process::Outputs;
 
 /// How long a caller waits for an answer, in microseconds.
 const PATIENCE: u64 = 2_000_000;
@@ -17,6 +19,9 @@ const ID_MARK: u64 = 0x5ca1_1ed0 << 32;
 
 /// A repeated call is one of the latest this many.
 const RECENT_CALLS: u64 = 30;
+
+/// Now and then a caller sends this many calls at once, which then share batches.
+const BURST: usize = 6;
 
 pub(super) struct Request {
     pub(super) version: usize,
@@ -47,20 +52,19 @@ impl Served<'_> {
 
 impl World<'_> {
     pub(in crate::world) fn call(&mut self, node: usize) -> Result<(), String> {
-        let call = self
-            .with_service(|world, served| world.next_call(served, node))
-            .flatten();
-        let (Some(call), Some((replica, gateway))) = (call, self.replica_on(node)) else {
+        let calls = self.with_service(|world, served| world.next_calls(served, node));
+        let (Some(calls), Some((replica, gateway))) = (calls, self.replica_on(node)) else {
             return Ok(());
         };
-        let frame = call.to_frame(
-            &front_of(self.cluster.address(replica)),
-            self.cluster.address(gateway),
-        )?;
-        self.hand(gateway, &frame, None)
+        let (front, mut frames) = (front_of(self.cluster.address(replica)), Vec::new());
+        for call in calls {
+            frames.extend(call.to_frame(&front, self.cluster.address(gateway))?);
+        }
+        let bundles = bundle(&frames).map_err(|damaged| damaged.to_string())?;
+        Outputs::new(&bundles).try_for_each(|frame| self.hand(gateway, frame, None))
     }
 
-    fn next_call(&mut self, served: &mut Served, node: usize) -> Option<Call> {
+    fn next_calls(&mut self, served: &mut Served, node: usize) -> Vec<Call> {
         let member = &served.members[node];
         // Nobody calls a service that has never been ready, so the trace begins at its first line.
         let is_new = served.calls.is_empty() && member.ready_since.is_none();
@@ -70,8 +74,15 @@ impl World<'_> {
                 .waits_for
                 .is_some_and(|(_, since)| self.time < since + PATIENCE)
         {
-            return None;
+            return Vec::new();
         }
+        let count = if self.chance.chance(0.05) { BURST } else { 1 };
+        (0..count)
+            .filter_map(|_| self.next_call(served, node))
+            .collect()
+    }
+
+    fn next_call(&mut self, served: &mut Served, node: usize) -> Option<Call> {
         let earlier = served
             .calls
             .len()

@@ -3,6 +3,8 @@
 //! The service's module makes the decisions, and asks this file for what no handler can do: run another handler, fire the timers that
 //! are due, and hash the state. Whatever this file builds from a frame, it builds twice, and then checks that frame's CRC again.
 
+mod batch;
+
 use super::body::{Reader, Writer};
 use super::calls::Outcome;
 use super::check::fingerprint_of;
@@ -11,6 +13,7 @@ use crate::compact::{Origin, RESIDUE};
 use crate::control::{Control, Event, HOST};
 use crate::guard::{Damaged, Guarded};
 use crate::machine::{End, Machine};
+use crate::revision::Revision;
 use crate::timers::Timers;
 use crate::version::{VERSION, Version, unlimited};
 use pasc_vm::error::{ErrorCode, RuntimeError};
@@ -48,6 +51,7 @@ struct Names {
     /// The address of this member, and the one that all members run under.
     address: String,
     shared: String,
+    revision: Revision,
     /// Fingerprints; 0 if the program lacks the message.
     apply: u64,
     activate: u64,
@@ -55,6 +59,8 @@ struct Names {
     candidate: u64,
     run: u64,
     ran: u64,
+    run_calls: u64,
+    ran_calls: u64,
     advance: u64,
     measure: u64,
     measured: u64,
@@ -96,6 +102,15 @@ fn call_of(ticket: &[u8]) -> Option<u64> {
     Reader(ticket.get(1 + usize::from(*ticket.first()?)..)?).int()
 }
 
+/// What a handler of the program has done.
+struct Ran {
+    /// An [`Outcome`] or [`NEEDS_LOG`]. `Replied` stands for any handler that has completed.
+    outcome: u64,
+    has_changed: bool,
+    /// Its messages, or the text of its error.
+    results: Vec<u8>,
+}
+
 /// One input in progress.
 struct Turn<'t> {
     replica: &'t mut Replica,
@@ -117,17 +132,27 @@ pub(super) fn is_local(error: &RuntimeError) -> bool {
     error.code == ErrorCode::OutOfMemory
 }
 
-/// Tells a new state which version it belongs to and where in the log it stands, or an old one why it stays.
+/// Tells a new state which version it belongs to and where in the log it stands, or an old one why it stays. `logged` is
+/// the new version as the log has it, because another release might encode it differently.
 pub(super) fn activate(
     machine: &mut Machine,
     version: &Version,
+    logged: &[u8],
     position: u64,
     time: u64,
     problem: &str,
 ) -> Result<(), String> {
-    let mut replica = Replica::running(machine, &version.name, &version.name, version.limits)?;
-    let bytes = version.to_bytes().ok_or(DAMAGED.to_string())?;
-    let body = Writer::default().int(version.id).bytes(bytes).int(position);
+    let mut replica = Replica::running(
+        machine,
+        &version.name,
+        &version.name,
+        version.limits,
+        version.revision,
+    )?;
+    let body = Writer::default()
+        .int(version.id)
+        .bytes(logged)
+        .int(position);
     let body = body.int(time).bytes(problem);
     let names = replica.names.unchecked();
     let input = names.frame(names.activate, OWN.as_bytes(), &body.0);
@@ -167,8 +192,20 @@ impl Replica {
     pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, String> {
         let address = &origin.options.own_address;
         let mut replica = match Version::in_state(machine, VERSION)? {
-            Some(active) => Replica::running(machine, address, &active.name, active.limits)?,
-            None => Replica::running(machine, address, address, origin.options.limits)?,
+            Some(active) => Replica::running(
+                machine,
+                address,
+                &active.name,
+                active.limits,
+                active.revision,
+            )?,
+            None => Replica::running(
+                machine,
+                address,
+                address,
+                origin.options.limits,
+                Revision::LATEST,
+            )?,
         };
         let candidate =
             || Version::of(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)));
@@ -182,6 +219,7 @@ impl Replica {
         address: &str,
         shared: &str,
         limits: Limits,
+        revision: Revision,
     ) -> Result<Replica, String> {
         machine.set_limits(&unlimited());
         let armed = machine.armed_timers().map_err(|it| it.to_string())?;
@@ -199,12 +237,15 @@ impl Replica {
         let names = Names {
             address: address.to_owned(),
             shared: shared.to_owned(),
+            revision,
             apply: find("PascApply"),
             activate: find("PascActivate"),
             propose: find("PascPropose"),
             candidate: find("PascCandidate"),
             run: find("PascRun"),
             ran: find("PascRan"),
+            run_calls: find("PascRunCalls"),
+            ran_calls: find("PascRanCalls"),
             advance: find("PascAdvance"),
             measure: find("PascMeasure"),
             measured: find("PascMeasured"),
@@ -342,6 +383,8 @@ impl Turn<'_> {
             self.emit(output)
         } else if frame.fingerprint == names.run {
             self.call(output)
+        } else if frame.fingerprint == names.run_calls && names.revision >= Revision::Batches {
+            self.run_calls(output)
         } else if frame.fingerprint == names.advance {
             self.advance(output)
         } else if frame.fingerprint == names.measure {
@@ -403,6 +446,13 @@ impl Turn<'_> {
         attempt: Setting,
         ticket: impl Fn() -> Option<Vec<u8>>,
     ) -> Result<bool, Stop> {
+        let ran = self.execute(input, || call_of(&ticket()?))?;
+        self.report(&ran, attempt, |_| ticket())?;
+        Ok(ran.outcome == Outcome::Replied as u64)
+    }
+
+    /// Runs a handler of the program under its limits. `call` gives the id of the call, if it is one.
+    fn execute(&mut self, input: &[u8], call: impl Fn() -> Option<u64>) -> Result<Ran, Stop> {
         let [limits, same] = self.replica.limits;
         if limits != same {
             return Err(Damaged("a limit").into());
@@ -416,7 +466,7 @@ impl Turn<'_> {
         self.machine.set_limits(&self.replica.unlimited);
         if let Some(steps) = &mut self.replica.steps {
             steps.push(Step {
-                call: ticket().as_deref().and_then(call_of),
+                call: call(),
                 time: *self.time.get()?,
                 input: input.to_vec(),
                 commits: self.commits,
@@ -437,26 +487,44 @@ impl Turn<'_> {
             }
             Some(End::Refused(_) | End::Stopped(_)) => return Err(DAMAGED.into()),
         };
-        let is_done = end == Some(End::Done);
-        if is_done {
+        if end == Some(End::Done) {
             results = self.take_orders(&results)?;
         }
-        for outcome in [outcome, NEEDS_LOG] {
-            let report = || {
-                let body = Writer::default().bytes(ticket()?).int(black_box(outcome));
+        Ok(Ran {
+            outcome,
+            has_changed,
+            results,
+        })
+    }
+
+    /// Sends the module a `PascRan`. It is built twice, and `ticket` gets the number of the copy.
+    fn report(
+        &mut self,
+        ran: &Ran,
+        attempt: Setting,
+        ticket: impl Fn(usize) -> Option<Vec<u8>>,
+    ) -> Result<(), Stop> {
+        for outcome in [ran.outcome, NEEDS_LOG] {
+            let report = |copy| {
+                let body = Writer::default()
+                    .bytes(ticket(copy)?)
+                    .int(black_box(outcome));
                 let body = body
-                    .int(has_changed.into())
+                    .int(ran.has_changed.into())
                     .int(attempt.deadline)
                     .int(attempt.generation);
-                self.names()
-                    .frame(self.names().ran, OWN.as_bytes(), &body.bytes(&results).0)
+                self.names().frame(
+                    self.names().ran,
+                    OWN.as_bytes(),
+                    &body.bytes(&ran.results).0,
+                )
             };
-            let report = report().filter(|first| Some(first) == report().as_ref());
+            let report = report(0).filter(|first| Some(first) == report(1).as_ref());
             if self.run_module(&report.ok_or(DAMAGED)?)? {
                 break;
             }
         }
-        Ok(is_done)
+        Ok(())
     }
 
     /// Handles the timer commands and log lines among a handler's outputs, and returns the remaining messages.

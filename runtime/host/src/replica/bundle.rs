@@ -1,0 +1,182 @@
+//! Packs the calls that a front has ready into a few `PascCalls`, so that the gateway runs one handler for each of these.
+
+use super::body::{Reader, Writer, fingerprint};
+use super::calls::CALL;
+use super::entry::Entry;
+use crate::guard::Damaged;
+use pasc_vm::frame::{self, Frame, Header, MAX_ADDRESS_BYTES};
+use pasc_vm::process::Outputs;
+use pasc_vm::types::Type::{Bool, Bytes, Int};
+use std::hint::black_box;
+use std::mem::take;
+use std::sync::LazyLock;
+
+/// The gateway takes or refuses a bundle as a whole, so one must be small beside its limits.
+const MOST_CALLS: u64 = 256;
+const MOST_BYTES: usize = 64 << 10;
+
+static CALLS: LazyLock<u64> = LazyLock::new(|| {
+    let fields = [
+        ("fingerprint", Int),
+        ("has_keys", Bool),
+        ("count", Int),
+        ("entries", Bytes),
+    ];
+    fingerprint("PascCalls", &fields)
+});
+
+/// What the calls of a bundle have in common. The gateway needs no more to tell reads from writes.
+#[derive(PartialEq)]
+struct Kind<'f> {
+    front: &'f str,
+    gateway: &'f str,
+    fingerprint: u64,
+    has_keys: bool,
+}
+
+struct Bundle<'f> {
+    kind: Kind<'f>,
+    count: u64,
+    entries: Writer,
+}
+
+/// Bundles the calls among these frames, and leaves the others as they are. It does so twice, and checks their CRCs each time.
+pub fn bundle(frames: &[u8]) -> Result<Vec<u8>, Damaged> {
+    let once = || bundle_once(black_box(frames));
+    let bundled = once().filter(|first| Some(first) == once().as_ref());
+    bundled.ok_or(Damaged("a call of a replicated service"))
+}
+
+fn bundle_once(frames: &[u8]) -> Option<Vec<u8>> {
+    let (mut bundles, mut out) = (Vec::<Bundle>::new(), Vec::new());
+    for bytes in Outputs::new(frames) {
+        let frame = Frame::parse(bytes).ok()?;
+        let Some(entry) = entry_of(&frame) else {
+            out.extend_from_slice(bytes);
+            continue;
+        };
+        let kind = Kind {
+            front: frame.sender,
+            gateway: frame.destination,
+            fingerprint: entry.fingerprint,
+            has_keys: !entry.key.is_empty(),
+        };
+        match bundles.iter_mut().rfind(|it| it.kind == kind) {
+            Some(open) if open.count < MOST_CALLS && open.entries.0.len() < MOST_BYTES => {
+                open.count += 1;
+                open.entries = entry.write(take(&mut open.entries));
+            }
+            _ => bundles.push(Bundle {
+                kind,
+                count: 1,
+                entries: entry.write(Writer::default()),
+            }),
+        }
+    }
+    for bundle in bundles {
+        out.extend(bundle.to_frame()?);
+    }
+    Some(out)
+}
+
+/// Reads a `PascCall`, unless it is large or the gateway has to refuse it.
+fn entry_of<'f>(frame: &Frame<'f>) -> Option<Entry<'f>> {
+    let mut body = Reader((frame.fingerprint == *CALL).then_some(frame.body)?);
+    let entry = Entry {
+        front: frame.sender.as_bytes(),
+        id: body.int()?,
+        version: body.int()?,
+        caller: body.bytes()?,
+        key: body.bytes()?,
+        checksum: body.int()?,
+        fingerprint: body.int()?,
+        body: body.bytes()?,
+    };
+    let is_valid = (1..=MAX_ADDRESS_BYTES).contains(&entry.caller.len())
+        && str::from_utf8(entry.caller).is_ok_and(|caller| !caller.starts_with('#'))
+        && u8::try_from(entry.key.len()).is_ok();
+    (is_valid && entry.body.len() < MOST_BYTES).then_some(entry)
+}
+
+impl Bundle<'_> {
+    fn to_frame(&self) -> Option<Vec<u8>> {
+        let header = Header {
+            fingerprint: *CALLS,
+            incarnation: 0,
+            number: 0,
+            sender: self.kind.front.as_bytes(),
+            destination: self.kind.gateway.as_bytes(),
+        };
+        let body = Writer::default()
+            .int(self.kind.fingerprint)
+            .flag(self.kind.has_keys);
+        frame::build(&header, &body.int(self.count).bytes(&self.entries.0).0).ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::super::calls::Call;
+    use super::*;
+
+    fn call(id: u64, fingerprint: u64, caller: &str, key: &[u8]) -> Vec<u8> {
+        let call = Call {
+            id,
+            version: 0,
+            caller: caller.to_owned(),
+            key: key.to_vec(),
+            checksum: 0,
+            fingerprint,
+            body: vec![7],
+        };
+        call.to_frame("shop1-http", "shop1-gateway").unwrap()
+    }
+
+    fn ids(bundle: &[u8]) -> Vec<u64> {
+        let mut body = Reader(&Frame::parse(bundle).unwrap().body[9..]);
+        let (count, mut entries) = (body.int().unwrap(), Reader(body.bytes().unwrap()));
+        (0..count)
+            .map(|_| Entry::read(&mut entries).unwrap().id)
+            .collect()
+    }
+
+    #[test]
+    fn only_calls_of_one_kind_share_a_bundle() {
+        let calls = [
+            call(1, 8, "ann", b""),
+            call(2, 9, "ann", b""),
+            call(3, 8, "ann", b"key"),
+            call(4, 8, "bob", b""),
+        ];
+        let bundles = bundle(&calls.concat()).unwrap();
+        assert!(
+            Outputs::new(&bundles)
+                .map(ids)
+                .eq([vec![1, 4], vec![2], vec![3]])
+        );
+        let bundles = bundle(&calls[0].repeat(300)).unwrap();
+        assert!(Outputs::new(&bundles).map(|it| ids(it).len()).eq([256, 44]));
+    }
+
+    #[test]
+    fn invalid_calls_are_left_to_the_gateway() {
+        for invalid in [
+            call(1, 8, "#node", b""),
+            call(1, 8, "", b""),
+            call(1, 8, "ann", &[0; 256]),
+        ] {
+            assert_eq!(bundle(&invalid), Ok(invalid));
+        }
+    }
+
+    #[test]
+    fn a_damaged_call_does_not_get_a_new_crc() {
+        let intact = call(1, 8, "ann", b"key");
+        for bit in 0..8 * intact.len() {
+            let mut damaged = intact.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert!(bundle(&damaged).unwrap_or_default().is_empty(), "bit {bit}");
+        }
+    }
+}
