@@ -51,6 +51,16 @@ fn leases_and_changes_of_members_keep_it_too() {
 }
 
 #[test]
+fn a_leader_may_crash_between_its_proposal_and_its_vote() {
+    let (code, report) = sim("power.toml --seed 1 --seeds 4");
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
+    assert!(
+        report["faults"]["power_cuts"].as_u64() > Some(0),
+        "{report}"
+    );
+}
+
+#[test]
 fn servers_that_lose_their_disks_come_back() {
     let (code, report) = sim("rejoin.toml --seed 1 --seeds 4 --set clients.operations=500");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
@@ -98,7 +108,7 @@ fn stores_copy_each_other_despite_faults_during_the_copies() {
 fn what_is_wrong_on_purpose_is_noticed() {
     // In plain mode some seeds set a timer that waits for hours of virtual time. With one thread, none of
     // them runs beside the first seed, which fails.
-    for name in ["forget", "quorum", "phase1", "order", "plain"] {
+    for name in ["forget", "quorum", "phase1", "order", "plain", "ballot"] {
         let (code, report) = runs(&format!("bad/{name}.toml --seeds 60 --threads 1"));
         assert_eq!(code, 1, "{name}: {report}");
         assert_ne!(kind(&report), "nothing", "{name}");

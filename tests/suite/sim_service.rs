@@ -94,6 +94,15 @@ fn an_answer_before_the_disk_is_found_and_shrinks_to_its_cause() {
 }
 
 #[test]
+fn a_leader_that_counts_its_unsaved_vote_is_found() {
+    let mistake = "--set process.shop-paxos.params.counts_unsaved_vote=true";
+    let ran = shop(&format!(
+        "--nodes 3 --faults power_cuts --seeds 30 {mistake}"
+    ));
+    expect(&ran, 1, "answers before a majority of the disks has");
+}
+
+#[test]
 fn a_bad_upgrade_fails_or_gets_a_warning() {
     let folder = folder("upgrades");
     let (old, trace) = (

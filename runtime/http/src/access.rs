@@ -35,7 +35,9 @@ fn guarded(name: String) -> Name {
 
 /// A name that no other request has, on any member.
 pub(crate) fn anonymous() -> Name {
-    guarded(format!("~{:016x}{:016x}", random(), random()))
+    let bits = u128::from(random()) << 64 | u128::from(random());
+    let digit = |place: u32| char::from(b"0123456789abcdef"[(bits >> (4 * place)) as usize % 16]);
+    guarded(std::iter::once('~').chain((0..32).map(digit)).collect())
 }
 
 /// The standard library seeds its hashers from the system's random numbers, and gives each one another key.

@@ -126,6 +126,10 @@ fn encode(types: &TypeTable, record: TypeId, value: &Value) -> Result<Vec<u8>, P
 /// The service stores this with a key, so it must not depend on the program's version, on spaces or on the order of fields.
 fn checksum(route: &str, mut body: Json) -> u64 {
     body.sort_all_objects();
-    let hash = Sha256::digest(format!("{route} {body}"));
+    let text = serde_json::to_vec(&body).unwrap_or_default();
+    let hash = Sha256::new_with_prefix(route)
+        .chain_update(" ")
+        .chain_update(text)
+        .finalize();
     u64::from_le_bytes(std::array::from_fn(|index| hash[index]))
 }

@@ -105,6 +105,7 @@ async fn serve(
     let connection = http1::Builder::new()
         .header_read_timeout(None)
         .half_close(true)
+        .writev(false)
         .max_buf_size(MOST_HEADER_BYTES)
         .serve_connection(TokioIo::new(&mut stream), service);
     let expiry = async {

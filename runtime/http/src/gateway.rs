@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// How long a call may take.
 pub(crate) const CALL_TIME: Duration = Duration::from_secs(10);
@@ -20,6 +20,8 @@ pub(crate) const CALL_TIME: Duration = Duration::from_secs(10);
 const RESEND_TIME: Duration = Duration::from_secs(1);
 /// The pause before the program's versions are asked for again.
 const DESCRIBE_PAUSE: Duration = Duration::from_millis(100);
+/// How much memory an emptied batch keeps.
+const KEPT_BYTES: usize = 64 << 10;
 
 /// Two copies, so that a flipped bit in a name or a type cannot affect both conversions.
 pub(crate) type Catalogs = Rc<[Catalog; 2]>;
@@ -90,9 +92,11 @@ impl Gateway {
                 self.has_unsent.notified().await;
                 // The other requests that are ready join this batch.
                 tokio::task::yield_now().await;
-                let frames = self.unsent.take();
+                let mut frames = self.unsent.borrow_mut();
                 if !frames.is_empty() {
                     send(&frames);
+                    frames.clear();
+                    frames.shrink_to(KEPT_BYTES);
                 }
             }
         };
@@ -154,7 +158,7 @@ impl Gateway {
     /// Waits until the program is known, in a version that `fits`.
     pub(crate) async fn catalogs(
         &self,
-        deadline: Instant,
+        patience: Duration,
         fits: impl Fn(&Catalog) -> bool,
     ) -> Option<Catalogs> {
         let is_ready = |it: &Option<Catalogs>| it.as_ref().is_some_and(|it| fits(&it[0]));
@@ -164,7 +168,8 @@ impl Gateway {
             return known.clone();
         }
         let mut changes = self.catalogs.subscribe();
-        let found = timeout_at(deadline, changes.wait_for(is_ready)).await;
+        // This rare wait is boxed to keep the future of every request small.
+        let found = Box::pin(timeout(patience, changes.wait_for(is_ready))).await;
         found.ok()?.ok()?.clone()
     }
 

@@ -9,7 +9,7 @@ use crate::problem::{Page, Problem};
 use crate::{openapi, render};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::{Body, Bytes, Incoming};
-use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue};
+use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::Damaged;
@@ -69,12 +69,15 @@ impl Front {
         let caching = (head.method != Method::POST).then_some((CACHE_CONTROL, "no-store"));
         let mut response = Response::new(Full::from(page.body));
         *response.status_mut() = page.status;
+        // hyper parses the next request into this map, so one allocation serves the whole connection.
         let headers = response.headers_mut();
+        *headers = head.headers;
+        headers.clear();
         for (name, value) in [content_type, caching, page.header].into_iter().flatten() {
             headers.insert(name, HeaderValue::from_static(value));
         }
         if let Some(Ok(digest)) = digest.map(HeaderValue::try_from) {
-            headers.insert(digest::HEADER, digest);
+            headers.insert(&digest::HEADER, digest);
         }
         response
     }
@@ -88,15 +91,14 @@ impl Front {
         let caller = self.access.admit(&head.headers, certified?)?;
         let path = head.uri.path();
         let route = path.strip_prefix('/').unwrap_or(path);
-        let deadline = Instant::now() + CALL_TIME;
-        let catalogs = self.gateway.catalogs(deadline, |_| true).await;
+        let catalogs = self.gateway.catalogs(CALL_TIME, |_| true).await;
         let catalogs = catalogs.ok_or_else(Problem::busy)?;
         let is_get = matches!(head.method, Method::GET | Method::HEAD);
         match (route, catalogs[0].route(route)) {
             ("openapi.json", _) if is_get => {
                 self.twice(head, |copy| Ok(self.describe(&catalogs[copy])))
             }
-            ("mailbox", _) if is_get => self.read_mailbox(head, caller).await,
+            ("mailbox", _) if is_get => Box::pin(self.read_mailbox(head, caller)).await,
             ("openapi.json" | "mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
             (_, Err(problem)) if catalogs[1].route(route).is_err() => Err(problem),
             _ if head.method != Method::POST => Err(Problem::wrong_method("POST")),
@@ -184,18 +186,15 @@ impl Front {
                 .call(id, &frame, !request.key.is_empty(), deadline)
                 .await?;
             may_have_run |= received.was_resent;
-            let (outcome, parsed_for) = (
-                self.intact(received.answer())?.outcome,
-                catalogs[0].active.id,
-            );
-            let newer = match outcome {
+            let (answer, parsed_for) = (self.intact(received.answer())?, catalogs[0].active.id);
+            let newer = match answer.outcome {
                 Outcome::Outdated => {
                     self.gateway
-                        .catalogs(deadline, |it| it.active.id != parsed_for)
+                        .catalogs(deadline - Instant::now(), |it| it.active.id != parsed_for)
                         .await
                 }
                 Outcome::Busy => None,
-                _ => return self.render(head, &received, render::reply).await,
+                _ => return self.render(head, &received, &answer, render::reply).await,
             };
             catalogs = newer.ok_or_else(if may_have_run {
                 Problem::unanswered
@@ -222,13 +221,14 @@ impl Front {
                 .call(id, &frame, true, Instant::now() + CALL_TIME)
                 .await;
             let received = received.map_err(|_| Problem::busy())?;
-            let is_empty = render::is_empty_mailbox(&self.intact(received.answer())?);
+            let answer = self.intact(received.answer())?;
+            let is_empty = render::is_empty_mailbox(&answer);
             if !is_empty || timeout_at(until, sleep(MAILBOX_POLL)).await.is_err() {
                 let page = |catalog: &Catalog, answer: &Answer| match query() {
                     Ok((after, _)) => render::mailbox(catalog, answer, after),
                     Err(problem) => problem.into(),
                 };
-                return self.render(head, &received, page).await;
+                return self.render(head, &received, &answer, page).await;
             }
         }
     }
@@ -238,16 +238,12 @@ impl Front {
         &self,
         head: &Parts,
         received: &Received,
+        answer: &Answer<'_>,
         page: impl Fn(&Catalog, &Answer) -> Page,
     ) -> Result<Sealed, Problem> {
-        let Answer {
-            version, outcome, ..
-        } = self.intact(received.answer())?;
-        let fits = |catalog: &Catalog| outcome != Outcome::Replied || catalog.knows(version);
-        let catalogs = self
-            .gateway
-            .catalogs(Instant::now() + CALL_TIME, fits)
-            .await;
+        let fits =
+            |catalog: &Catalog| answer.outcome != Outcome::Replied || catalog.knows(answer.version);
+        let catalogs = self.gateway.catalogs(CALL_TIME, fits).await;
         let catalogs = catalogs.ok_or_else(Problem::unanswered)?;
         self.twice(head, |copy| Ok(page(&catalogs[copy], &received.answer()?)))
     }
@@ -280,7 +276,8 @@ impl Front {
 
 /// The key, or nothing. The draft standard puts it in quotes, and most clients do not.
 fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
-    let mut values = headers.get_all("idempotency-key").iter();
+    static HEADER: HeaderName = HeaderName::from_static("idempotency-key");
+    let mut values = headers.get_all(&HEADER).iter();
     let Some(key) = values.next().map(HeaderValue::as_bytes) else {
         return Ok(&[]);
     };

@@ -15,7 +15,7 @@ const MAX_DEFAULT_BYTES: usize = 1 << 27;
 /// The value of type `ty` that `json` stands for; records need all their fields. The error is a sentence that begins
 /// with `place`.
 pub fn read(types: &TypeTable, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
-    value(&Context::new(types, &[]), ty, json, place)
+    value(&Context::new(types, &[]), ty, json, &place)
 }
 
 /// Like [`read`], but a field that is left out gets the default that the program declares, at any depth.
@@ -26,8 +26,11 @@ pub fn read_with_defaults(
     place: &str,
 ) -> Result<Value, String> {
     let context = Context::new(&program.types, &program.lifetime.defaults);
-    value(&context, ty, json, place)
+    value(&context, ty, json, &place)
 }
+
+/// Where a part stands within its value. Only an error formats it.
+type Place<'p> = &'p dyn std::fmt::Display;
 
 /// What is the same for all parts of a value.
 struct Context<'p> {
@@ -81,7 +84,7 @@ fn memory(value: &Value) -> usize {
     size_of::<Value>() + parts
 }
 
-fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
+fn value(context: &Context, ty: TypeId, json: &Json, place: Place) -> Result<Value, String> {
     let types = context.types;
     let wrong = || {
         format!(
@@ -160,9 +163,12 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Valu
                     .iter()
                     .enumerate()
                     .map(|(index, field)| match object.get(&field.name) {
-                        Some(json) => {
-                            self::value(context, field.ty, json, &format!("{place}.{}", field.name))
-                        }
+                        Some(json) => self::value(
+                            context,
+                            field.ty,
+                            json,
+                            &format_args!("{place}.{}", field.name),
+                        ),
                         None => context
                             .default(ty, index)
                             .map_err(|why| format!("{place}: {why}")),
@@ -180,9 +186,10 @@ fn read_items(
     context: &Context,
     element: TypeId,
     items: &[Json],
-    place: &str,
+    place: Place,
 ) -> Result<Vec<Value>, String> {
-    let item = |(index, item)| self::value(context, element, item, &format!("{place}[{index}]"));
+    let item =
+        |(index, item)| self::value(context, element, item, &format_args!("{place}[{index}]"));
     items.iter().enumerate().map(item).collect()
 }
 
@@ -191,7 +198,7 @@ fn read_map(
     context: &Context,
     (key_type, value_type): (TypeId, TypeId),
     json: &Json,
-    place: &str,
+    place: Place,
 ) -> Option<Result<Value, String>> {
     let types = context.types;
     let entry = |key: Value, value: &Json| {
@@ -213,7 +220,7 @@ fn read_map(
             .iter()
             .map(|pair| match pair.as_array().map(Vec::as_slice) {
                 Some([key, value]) => entry(
-                    self::value(context, key_type, key, &format!("{place}, a key"))?,
+                    self::value(context, key_type, key, &format_args!("{place}, a key"))?,
                     value,
                 ),
                 _ => Err(format!(
@@ -254,7 +261,7 @@ fn read_composite(
     context: &Context,
     ty: TypeId,
     json: &Json,
-    place: &str,
+    place: Place,
 ) -> Option<Result<Value, String>> {
     let types = context.types;
     match (types.get(ty)?, json) {
@@ -288,7 +295,7 @@ fn read_variant(
     ty: TypeId,
     name: &str,
     values: &[Json],
-    place: &str,
+    place: Place,
 ) -> Result<Value, String> {
     let types = context.types;
     let variants = types.variants(ty);
@@ -298,7 +305,7 @@ fn read_variant(
         return Err(format!("{place}: {of} has no variant `{name}`{hint}"));
     };
     let fields = &variants[index].fields;
-    match read_values(context, fields, values, &format!("{place}.{name}")) {
+    match read_values(context, fields, values, &format_args!("{place}.{name}")) {
         Some(values) => Ok(Value::Variant(index as u32, values?)),
         None => Err(format!(
             "{place}: the variant `{name}` carries {} values, not {}",
@@ -313,10 +320,10 @@ fn read_values(
     context: &Context,
     of: &[TypeId],
     items: &[Json],
-    place: &str,
+    place: Place,
 ) -> Option<Result<Vec<Value>, String>> {
     let read = |(index, (ty, item)): (usize, (&TypeId, &Json))| {
-        value(context, *ty, item, &format!("{place}[{index}]"))
+        value(context, *ty, item, &format_args!("{place}[{index}]"))
     };
     let pairs = of.iter().zip(items).enumerate();
     (of.len() == items.len()).then(|| pairs.map(read).collect())

@@ -125,7 +125,13 @@ pub(super) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
 
 /// Appends a JSON string.
 pub fn quote(text: &str, out: &mut String) {
-    out.push_str(&Json::from(text).to_string());
+    match text
+        .bytes()
+        .any(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))
+    {
+        true => out.push_str(&Json::from(text).to_string()),
+        false => out.extend(["\"", text, "\""]),
+    }
 }
 
 /// Two digits for each byte.

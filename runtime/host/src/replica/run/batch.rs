@@ -1,12 +1,13 @@
 //! Runs the calls of a `PascRunCalls`, and answers them. The module hears of them all at once, in `PascRanCalls`. Only a call that
-//! sends further messages, or a read that needs the log, gets a `PascRan` of its own.
+//! sends further messages, or a read that needs the log, gets a `PascRan` of its own. A batch with keys, or with calls that
+//! are not for the active program, first goes back to the module to be checked.
 //!
 //! Two copies of [`Progress`] go through the batch, and must build the same frames. Nothing leaves before the batch's CRC has been
 //! checked again. Which handlers run must not depend on whether this member answers, because the state counts them.
 
 use super::{DAMAGED, NEEDS_LOG, OWN, Ran, Stop, Turn};
 use crate::replica::body::{Reader, Writer};
-use crate::replica::calls::{ANSWER, Outcome};
+use crate::replica::calls::{ANSWER, DESCRIBE, MAILBOX, Outcome};
 use crate::replica::entry::Entry;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::timer::Setting;
@@ -21,6 +22,7 @@ struct Progress<'b> {
     /// Empty unless this member answers.
     gateway: &'b [u8],
     version: u64,
+    is_checked: bool,
     current: Option<Entry<'b>>,
     rest: Reader<'b>,
     /// For the next `PascRanCalls`.
@@ -43,12 +45,29 @@ impl<'b> Progress<'b> {
         Some(Progress {
             gateway: body.bytes()?,
             version: body.int()?,
+            is_checked: body.flag()?,
             current: None,
             rest: Reader(body.bytes()?),
             kept: Writer::default(),
             kept_count: 0,
             unchanged: BTreeSet::new(),
         })
+    }
+
+    fn needs_check(&self) -> bool {
+        let is_plain = |entry: Entry| {
+            entry.key.is_empty()
+                && ![DESCRIBE, MAILBOX].contains(&entry.fingerprint)
+                && self.version != 0
+                && [0, self.version].contains(&entry.version)
+        };
+        let mut rest = Reader(self.rest.0);
+        while !self.is_checked && !rest.0.is_empty() {
+            if !Entry::read(&mut rest).is_some_and(is_plain) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Notes the result of the current call. An answer becomes the output of `member` with this number.
@@ -133,6 +152,11 @@ impl Turn<'_> {
     pub(super) fn run_calls(&mut self, request: &[u8]) -> Result<(), Stop> {
         let begin = || Progress::new(request).ok_or(DAMAGED);
         let copies = &mut [begin()?, begin()?];
+        if agree(copies, |it| Some(it.needs_check()))? {
+            return self
+                .run_module(&self.addressed_to_module(request)?)
+                .map(drop);
+        }
         while agree(copies, |it| Some(!it.rest.0.is_empty()))? {
             self.run_next_call(copies)?;
             if agree(copies, |it| Some(it.kept.0.len() > MOST_KEPT_BYTES))? {

@@ -473,9 +473,9 @@ impl Turn<'_> {
             });
         }
         let has_changed = self.commits && needs_sync(&self.replica.step.records);
-        let (outcome, mut results) = match &end {
+        let (outcome, results) = match &end {
             None => (NEEDS_LOG, Vec::new()),
-            Some(End::Done) => (Outcome::Replied as u64, self.replica.step.frames.clone()),
+            Some(End::Done) => (Outcome::Replied as u64, self.take_orders()?),
             Some(End::Unhandled) => (Outcome::Unhandled as u64, Vec::new()),
             Some(End::Failed(error)) => {
                 let text = format!("{}\n{}\n{}", error.code.code(), error.place, error.code);
@@ -487,9 +487,6 @@ impl Turn<'_> {
             }
             Some(End::Refused(_) | End::Stopped(_)) => return Err(DAMAGED.into()),
         };
-        if end == Some(End::Done) {
-            results = self.take_orders(&results)?;
-        }
         Ok(Ran {
             outcome,
             has_changed,
@@ -527,9 +524,10 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Handles the timer commands and log lines among a handler's outputs, and returns the remaining messages.
-    fn take_orders(&mut self, outputs: &[u8]) -> Result<Vec<u8>, Stop> {
-        let (mut outputs, mut messages) = (Outputs::new(outputs), Vec::new());
+    /// Handles the timer commands and log lines among the last handler's outputs, and returns the remaining messages.
+    fn take_orders(&mut self) -> Result<Vec<u8>, Stop> {
+        let frames = std::mem::take(&mut self.replica.step.frames);
+        let (mut outputs, mut messages) = (Outputs::new(&frames), Vec::new());
         for output in &mut outputs {
             if crc32fast::hash(output) != RESIDUE {
                 return Err(DAMAGED.into());
@@ -543,7 +541,9 @@ impl Turn<'_> {
                 messages.extend_from_slice(output);
             }
         }
-        match outputs.bytes().is_empty() {
+        let is_whole = outputs.bytes().is_empty();
+        self.replica.step.frames = frames;
+        match is_whole {
             true => Ok(messages),
             false => Err(DAMAGED.into()),
         }
