@@ -28,6 +28,9 @@ SYSTEMS = ["hardened", "plain", "Redis", "hardened, three nodes"]
 
 def benchmark(server, name, pipeline, requests, keys):
     command = f"redis-benchmark --csv -p {server.port} -t {name} -P {pipeline} -n {requests}" + (f" -r {keys}" if keys else "")
+    # redis-benchmark fails at an error, but would also time reads that find nothing.
+    assert name != "GET" or server.client().dbsize() >= min(keys or 1, requests) / 2, "most keys are missing"
+    assert name != "RPOP" or server.client().llen("mylist") >= requests, "the list is too short"
     (result,) = csv.DictReader(subprocess.check_output(command.split(), text=True).splitlines())
     return float(result["rps"])
 
