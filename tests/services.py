@@ -66,7 +66,8 @@ class Member(Server):
         places = ["--data", self.data, "--port", self.port, "--members", members, "--id", self.number]
         security = ["--tls", service.directory / "tls", "--token-file", service.directory / "tokens"]
         return [
-            str(it) for it in [self.binary, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]
+            str(it)
+            for it in [self.binary, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]
         ]
 
     def page(self, path):

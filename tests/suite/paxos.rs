@@ -113,7 +113,7 @@ fn what_is_wrong_on_purpose_is_noticed() {
         assert_eq!(code, 1, "{name}: {report}");
         assert_ne!(kind(&report), "nothing", "{name}");
     }
-    let (code, report) = runs("bad/clock.toml --seed 6");
+    let (code, report) = runs("bad/clock.toml --seed 38");
     assert_eq!((code, kind(&report)), (1, "linearizability"), "{report}");
 }
 

@@ -34,6 +34,8 @@ use tokio::sync::{Semaphore, mpsc};
 const BACKLOG: i32 = 4096;
 const HEARTBEAT: Duration = Duration::from_millis(100);
 
+type SendFrames = Box<dyn Fn(&[u8]) + Send>;
+
 /// What a server needs to know.
 #[non_exhaustive]
 pub struct Settings {
@@ -121,7 +123,7 @@ impl Server {
 
     /// Has no type parameter, so that hyper and the routes are compiled here and not in the unoptimised `pasc` crate.
     #[inline(never)]
-    fn start_boxed(self, send: Box<dyn Fn(&[u8]) + Send>) -> io::Result<()> {
+    fn start_boxed(self, send: SendFrames) -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
