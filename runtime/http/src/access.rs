@@ -35,7 +35,9 @@ fn guarded(name: String) -> Name {
 
 /// A name that no other request has, on any member.
 pub(crate) fn anonymous() -> Name {
-    guarded(format!("~{:016x}{:016x}", random(), random()))
+    let bits = u128::from(random()) << 64 | u128::from(random());
+    let digit = |place: u32| char::from(b"0123456789abcdef"[(bits >> (4 * place)) as usize % 16]);
+    guarded(std::iter::once('~').chain((0..32).map(digit)).collect())
 }
 
 /// The standard library seeds its hashers from the system's random numbers, and gives each one another key.
@@ -75,10 +77,10 @@ impl Access {
     /// Refuses what a page of another site makes a browser send.
     fn check_site(&self, headers: &HeaderMap) -> Result<(), Problem> {
         let text = |name| Some(headers.get(name)?.to_str().unwrap_or_default());
-        let host = text(HOST.as_str());
+        let host = text(HOST);
         let is_foreign =
             |origin: &str| origin.split_once("://").is_none_or(|it| Some(it.1) != host);
-        let detail = if text(ORIGIN.as_str()).is_some_and(is_foreign) {
+        let detail = if text(ORIGIN).is_some_and(is_foreign) {
             "Origin: requests from other sites are refused"
         } else if self.checks_host && !host.is_none_or(is_loopback) {
             "Host: this port serves only `localhost` and loopback addresses"
