@@ -63,18 +63,20 @@ def summarise(name: str, ratios: list[float]) -> None:
 
 def pipelines(store: Store, command: str) -> float:
     """redis-benchmark fails if any reply is an error."""
-    ask = partial(store.call, COMMANDS[command].encode() or b"PING")
-    answer, before = ask(), seconds([store])
+    before = seconds([store])
     subprocess.run(f"redis-benchmark -p {store.port} -t {command} -P 16 -n {REQUESTS} -r {KEYS}".split(), check=True, capture_output=True)
-    spent = seconds([store]) - before
-    if COMMANDS[command] and ask() == answer:
-        raise SystemExit(f"error: {command} changed nothing")
-    return spent / REQUESTS
+    return (seconds([store]) - before) / REQUESTS
 
 
 def simplekv(binaries: list[str], rounds: int) -> None:
+    ratios = []
     with serving([BuiltInStore(binary, "simplekv", free_ports(), "--set=process.store.durability=none") for binary in binaries]) as stores:
-        summarise("SimpleKV", [compare(name, rounds, [partial(pipelines, store, name) for store in stores]) for name in COMMANDS])
+        for command, question in COMMANDS.items():
+            before = {store: store.call(question.encode()) for store in stores if question}
+            ratios.append(compare(command, rounds, [partial(pipelines, store, command) for store in stores]))
+            if any(store.call(question.encode()) == answer for store, answer in before.items()):
+                raise SystemExit(f"error: {command} changed nothing")
+    summarise("SimpleKV", ratios)
 
 
 def half_writes(servers: Sequence[Server]) -> float:

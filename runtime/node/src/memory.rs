@@ -100,7 +100,13 @@ static ALLOCATOR: Allocator = Allocator;
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller has the same duties.
-        checked(unsafe { System.alloc(layout) }, layout.size())
+        unsafe {
+            with_huge_pages(
+                checked(System.alloc(layout), layout.size()),
+                layout.align(),
+                layout.size(),
+            )
+        }
     }
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
@@ -118,8 +124,38 @@ unsafe impl GlobalAlloc for Allocator {
             return checked(std::ptr::null_mut(), size);
         }
         // SAFETY: the caller has the same duties.
-        checked(unsafe { System.realloc(block, layout, size) }, size)
+        unsafe {
+            with_huge_pages(
+                checked(System.realloc(block, layout, size), size),
+                layout.align(),
+                size,
+            )
+        }
     }
+}
+
+/// Asks for huge pages for a large array of words, such as a state. It is read at random, so most reads would miss the TLB.
+///
+/// # Safety
+/// The block is null, or a new one from the system's allocator.
+#[inline(always)]
+#[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
+unsafe fn with_huge_pages(block: *mut u8, align: usize, size: usize) -> *mut u8 {
+    #[cfg(target_os = "linux")]
+    if size >= LARGE_BYTES && align == align_of::<u64>() && !block.is_null() {
+        // The advice must cover the block's whole mapping. Otherwise that splits, and `realloc` has to copy instead of remapping.
+        // SAFETY: `malloc` made the block. The advice changes no content, and may fail.
+        unsafe {
+            let before = block.addr() % libc::sysconf(libc::_SC_PAGESIZE) as usize;
+            let length = before + libc::malloc_usable_size(block.cast());
+            libc::madvise(
+                block.wrapping_sub(before).cast(),
+                length,
+                libc::MADV_HUGEPAGE,
+            );
+        }
+    }
+    block
 }
 
 /// Only a state is an array of words that grows by less than doubling, and it can do without. Both of its copies get the

@@ -19,7 +19,7 @@ pub(crate) struct LocalMemory {
     pub(crate) words: Vec<u64>,
     /// The first word of the arena.
     pub(crate) arena: usize,
-    /// The first unused word of the arena. It is never more than the length of `words`, which unsafe code relies on.
+    /// The first unused word of the arena.
     pub(crate) top: usize,
     pub(crate) poison: u64,
     /// Room for work that is no part of any value; empty between instructions.
@@ -115,24 +115,8 @@ impl LocalMemory {
     }
 
     /// The fixed area and what the arena holds.
-    #[inline(always)]
-    #[allow(unsafe_code)]
     pub(crate) fn used(&self) -> &[u64] {
-        if cfg!(pasc_threaded) {
-            // SAFETY: `top` is raised only after `words` has room, and only `reset` shrinks `words` below it, and then lowers it.
-            return unsafe { self.words.get_unchecked(..self.top) };
-        }
-        // An injected fault can raise the top.
         &self.words[..self.top.min(self.words.len())]
-    }
-
-    /// The same, to change it.
-    #[cfg(pasc_threaded)]
-    #[inline(always)]
-    #[allow(unsafe_code)]
-    pub(crate) fn used_mut(&mut self) -> &mut [u64] {
-        // SAFETY: as in `used`.
-        unsafe { self.words.get_unchecked_mut(..self.top) }
     }
 
     pub(crate) fn words_mut(&mut self) -> &mut [u64] {

@@ -29,11 +29,18 @@ impl<R: Role> Memory<'_, R> {
     /// The same, by its index there.
     #[inline(always)]
     pub(crate) fn peek_index(&self, index: u64) -> Option<u64> {
-        let word = self.work.local.used().get(index as usize);
+        let word = self.peek_used()?.get(index as usize);
         if word.is_none() {
             cold_path();
         }
         word.copied()
+    }
+
+    /// What is in use of the lane's own memory.
+    #[inline(always)]
+    pub(crate) fn peek_used(&self) -> Option<&[u64]> {
+        let local = &self.work.local;
+        local.words.get(..local.top)
     }
 
     /// A word of the state.
@@ -71,10 +78,10 @@ impl<R: Role> Memory<'_, R> {
     #[inline(always)]
     pub(crate) fn poke_lane(&mut self, address: u64, word: u64) -> Option<()> {
         let (local, index) = (&mut self.work.local, (address ^ LANE) as usize);
-        if index < local.untracked {
+        if index >= local.top || index < local.untracked {
             return None;
         }
-        *local.used_mut().get_mut(index)? = word;
+        *local.words.get_mut(index)? = word;
         self.tally(word);
         Some(())
     }
@@ -105,7 +112,12 @@ impl<R: Role> Memory<'_, R> {
             .pay(u64::from(steps) + 1 + u64::from(size) / 8)?;
         self.work.local.top = end;
         self.tally(start as u64);
-        let (older, new) = self.work.local.used_mut().split_at_mut_checked(start)?;
+        let (older, new) = self
+            .work
+            .local
+            .words
+            .get_mut(..end)?
+            .split_at_mut_checked(start)?;
         Some((older, new))
     }
 }

@@ -52,10 +52,10 @@ fn for_leaves<R: Role>(
     }][..];
     if kind == Kind::InPlace {
         parts = types.walk(ty);
+        parts.iter().for_each(touch);
         memory.charge(parts.len() as u64)?;
     }
     for part in parts {
-        touch(part);
         let (offset, ty) = (offset + u64::from(part.offset), part.ty);
         match part.kind {
             Kind::InPlace => for_leaves(memory, types, ty, offset, visit)?,

@@ -13,9 +13,7 @@ pub(super) fn string<'m>(
     reference: u64,
 ) -> Option<(&'m [u64], u64)> {
     let (header, rest) = memory
-        .work
-        .local
-        .used()
+        .peek_used()?
         .get((reference ^ LANE) as usize..)?
         .split_first()?;
     Some((rest.get(..words_of(low(*header)) as usize)?, low(*header)))
