@@ -16,11 +16,27 @@ from harness import PASC, ROOT, Server, argument_parser, free_ports, heading, is
 from harness.simplekv import Store
 from harness.zookeeper import ZooKeeper
 
-PROGRAMS = {"loop": 10_000_000, "fib": 31, "sieve": 2_000_000, "parse": 100, "map": 1_000_000, "records": 3_000, "sort": 200_000, "strings": 30_000}
+PROGRAMS = {
+    "loop": 10_000_000,
+    "fib": 31,
+    "sieve": 2_000_000,
+    "parse": 100,
+    "map": 1_000_000,
+    "records": 3_000,
+    "sort": 200_000,
+    "strings": 30_000,
+}
 KEYS, REQUESTS = 100_000, 48_000
 # Each command, and a question whose answer shows that it has changed the data. They run in this order, so GET and RPOP find data.
 COMMANDS = {
-    "SET": "DBSIZE", "GET": "", "INCR": "DBSIZE", "HSET": "HLEN myhash", "SADD": "SCARD myset", "LPUSH": "LLEN mylist", "RPOP": "LLEN mylist", "ZADD": "ZCARD myzset",
+    "SET": "DBSIZE",
+    "GET": "",
+    "INCR": "DBSIZE",
+    "HSET": "HLEN myhash",
+    "SADD": "SCARD myset",
+    "LPUSH": "LLEN mylist",
+    "RPOP": "LLEN mylist",
+    "ZADD": "ZCARD myzset",
 }
 
 
@@ -52,7 +68,7 @@ def compare(name: str, rounds: int, samplers: Sequence[Callable[[], float]]) -> 
         for side in (turn % 2, 1 - turn % 2):
             times[side].append(1e6 * samplers[side]())
     ratios = [other / ours for other, ours in zip(*times, strict=True)]
-    ratio = statistics.median(ratios)
+    ratio: float = statistics.median(ratios)
     row(name, *(f"{statistics.median(taken):,.1f}" for taken in times), f"{ratio:.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}")
     return ratio
 
@@ -81,7 +97,9 @@ def simplekv(binaries: list[str], rounds: int) -> None:
 
 def half_writes(servers: Sequence[Server]) -> float:
     before, addresses = seconds(servers), ",".join(server.address for server in servers)
-    report = pasc_json("bench", f"--load=zookeeper={addresses}", "--size=1024", "--writes=50", "--clients=96", "--keys=10", "--for=3s", "--warmup=0s")
+    report = pasc_json(
+        "bench", f"--load=zookeeper={addresses}", "--size=1024", "--writes=50", "--clients=96", "--keys=10", "--for=3s", "--warmup=0s"
+    )
     return (seconds(servers) - before) / (3 * float(report["per_second"]))
 
 
@@ -99,7 +117,14 @@ def run_program(binary: str, name: str, results: dict[str, str]) -> float:
     body: dict[str, object] = {"size": PROGRAMS[name]}
     if name == "parse":
         body["data"] = "".join(f"key{line % 97}={line * 7919}\n" if line % 8 else "# comment\n" for line in range(4_500))
-    command = [binary, "run", f"{ROOT}/benches/programs/{name}/program.pasc", "--trace=-", "--limit=instructions=1000000000000", "--limit=temporary_words=268435456"]
+    command = [
+        binary,
+        "run",
+        f"{ROOT}/benches/programs/{name}/program.pasc",
+        "--trace=-",
+        "--limit=instructions=1000000000000",
+        "--limit=temporary_words=268435456",
+    ]
     before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     ran = subprocess.run(command, input=json.dumps({"from": "a", "type": "Run", "body": body}), capture_output=True, text=True, check=True)
     if '"Done"' not in ran.stdout or ran.stdout != results.setdefault(name, ran.stdout):
@@ -109,7 +134,9 @@ def run_program(binary: str, name: str, results: dict[str, str]) -> float:
 
 def programs(binaries: list[str], rounds: int) -> None:
     results: dict[str, str] = {}
-    summarise("programs", [compare(name, rounds, [partial(run_program, binary, name, results) for binary in binaries]) for name in PROGRAMS])
+    summarise(
+        "programs", [compare(name, rounds, [partial(run_program, binary, name, results) for binary in binaries]) for name in PROGRAMS]
+    )
 
 
 def main() -> None:

@@ -11,7 +11,7 @@ pub trait Client: 'static {
     async fn put(&mut self, key: String, value: Rc<[u8]>) -> Result<(), Failed>;
 }
 
-/// Lets each client write `size` bytes to one of `keys` keys, again and again. Returns writes per second and their median
+/// Lets each client write `size` new bytes to one of `keys` keys, again and again. Returns writes per second and their median
 /// latency in ms.
 pub async fn load<C: Client>(
     clients: Vec<C>,
@@ -20,13 +20,11 @@ pub async fn load<C: Client>(
     warmup: Duration,
     time: Duration,
 ) -> Result<(f64, f64), Failed> {
-    let value: Rc<[u8]> = vec![b'x'; size].into();
     let start = Instant::now() + warmup;
     let end = start + time;
     let tasks = LocalSet::new();
     let mut running = Vec::new();
     for (index, mut client) in clients.into_iter().enumerate() {
-        let value = Rc::clone(&value);
         running.push(tasks.spawn_local(async move {
             let mut latencies = Vec::new();
             for number in index.. {
@@ -36,8 +34,9 @@ pub async fn load<C: Client>(
                 }
                 // As long as the keys of `pasc bench`.
                 let key = format!("k{}", 1_000_000_000 + number * 7 % keys);
+                let value = format!("{:x<size$}", format!("{index}:{number}"));
                 client
-                    .put(key, Rc::clone(&value))
+                    .put(key, value.as_bytes().into())
                     .await
                     .map_err(|error| error.to_string())?;
                 let answered = Instant::now();
