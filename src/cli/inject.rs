@@ -144,7 +144,7 @@ pub(crate) struct InjectArgs {
     pub(crate) binary: Option<PathBuf>,
     /// Inject faults only during this phase or function, such as `apply_a`, `interpreter` or `map::insert`
     ///
-    /// With `nearby`, each jump skips or repeats at most 128 instructions.
+    /// With `--only jumps --within nearby`, each jump skips or repeats at most 128 instructions.
     #[arg(long, value_name = "PHASE", help_heading = NATIVE)]
     pub(crate) within: Option<String>,
     /// Inject faults into the machine code of the executable; the same as `--only code`

@@ -202,6 +202,19 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
         let why = format!("`{option}` needs `--level native`{or_host}");
         return Err(Failed::usage(why));
     }
+    if args.two_cores
+        && args
+            .mode
+            .iter()
+            .all(|mode| *mode == pasc_inject::ModeName::Plain)
+    {
+        return Err(Failed::usage(
+            "`--two-cores` has no effect in mode `plain`, which has one lane",
+        ));
+    }
+    if args.within.as_deref() == Some("nearby") && args.only.as_deref() != Some("jumps") {
+        return Err(Failed::usage("`--within nearby` needs `--only jumps`"));
+    }
     let task = Task::of(args);
     if args.repair.is_some()
         && (args.is_recovery() || matches!(task, Task::Messages | Task::Damage))

@@ -97,6 +97,16 @@ fn what_is_no_fault_of_this_level_is_refused_with_a_reason() {
     let empty = crate::common::file(&folder("native_empty"), "empty.jsonl", "");
     let ran = pasc_at(PROGRAM, &empty, &[]);
     refused(&ran, REFUSED, "the trace has no inputs");
+    refused(
+        &pasc_at(PROGRAM, &trace, &["--within", "nearby"]),
+        2,
+        "needs `--only jumps`",
+    );
+    refused(
+        &pasc_at(PROGRAM, &trace, &["--two-cores", "--mode", "plain"]),
+        2,
+        "has one lane",
+    );
     if let Some(ran) = inject(&trace, &["--within", "apply_c"]) {
         refused(&ran, 2, "no phase or executed function is called `apply_c`");
     }
@@ -248,7 +258,13 @@ mod campaigns {
     #[test]
     fn aimed_faults_are_silent_only_in_plain() {
         let jumps = ["--only", "jumps", "--within", "interpreter"];
-        let kinds = [&["--only", "bases"][..], &jumps];
+        let nearby = ["--only", "jumps", "--within", "nearby"];
+        let kinds = [
+            &["--only", "bases"][..],
+            &jumps,
+            &nearby,
+            &["--only", "bases", "--two-cores"],
+        ];
         let samples = ["--samples", short_or_full("150", "5000")];
         let programs = crate::aimed::programs();
         for ((program, trace), kind) in programs.iter().zip(kinds.into_iter().cycle()) {
@@ -267,6 +283,24 @@ mod campaigns {
         );
         assert_eq!(control.code, 1, "{}", control.err);
         assert!(control.err.contains("--replay"), "{}", control.err);
+    }
+
+    /// Here, a store to the wrong lane can leave both with the same wrong fuel, or the same wrong register.
+    #[test]
+    fn stores_to_the_wrong_lane_are_not_silent() {
+        for (name, function) in [
+            ("attempts", "::note_lane_writes"),
+            ("floats", "meanings::equal_value"),
+        ] {
+            let [program, trace] =
+                ["pasc", "jsonl"].map(|kind| format!("tests/aimed/{name}.{kind}"));
+            let options = ["--only", "bases", "--within", function, "--samples", "2000"];
+            let Some(ran) = allowed(pasc_at(&program, &trace, &options)) else {
+                return;
+            };
+            assert_eq!(ran.code, 0, "{program}: {}", ran.err);
+            assert!(ran.err.contains(" 0 silent: "), "{program}: {}", ran.err);
+        }
     }
 
     /// What the process does between two inputs must not show in them: times and inodes of files did, by way of the

@@ -26,6 +26,9 @@ const ROOM: usize = 64;
 /// The entries of the filter. Fault injection has few, so that pages share them in small programs too.
 const FILTER: usize = if cfg!(pasc_probe) { 2 } else { 256 };
 
+/// The epoch of a log that has lost a write. One stray store can make both logs lose the same one, so comparing them is not enough.
+const INCOMPLETE: u64 = u64::MAX - 1;
+
 /// Which message a log belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Stamp {
@@ -193,7 +196,6 @@ impl Delta {
     /// Logs a write to the page with this index.
     #[inline(always)]
     fn set_in(&mut self, index: usize, address: u64, value: u64) {
-        // A corrupted table entry must not become a panic: the write is lost and the logs differ.
         let used = self.used;
         if let Some(page) = self.pages.get_mut(index).filter(|_| index < used) {
             let word = (address % PAGE_WORDS) as usize;
@@ -203,7 +205,17 @@ impl Delta {
             self.filter[(address / PAGE_WORDS) as usize % FILTER] |= 1 << word;
             page.written |= 1 << word;
             page.words[word] = value;
+        } else {
+            self.lose_write();
         }
+    }
+
+    /// A fault has left the log without the page for a write. It can now neither agree with another log nor be applied.
+    #[inline(always)]
+    fn lose_write(&mut self) {
+        std::hint::cold_path();
+        touch(&self.epoch);
+        self.epoch = INCOMPLETE;
     }
 
     /// Opens the next page with this write; false if there is no room for it.
@@ -251,8 +263,9 @@ impl Delta {
                 words,
             });
         }
-        // No page if `used` was corrupted: the write is lost and the logs differ.
-        self.open_page(address, value);
+        if !self.open_page(address, value) {
+            self.lose_write();
+        }
     }
 
     /// Which message the log belongs to.
@@ -314,6 +327,7 @@ impl Delta {
         let same = self.used == other.used
             && self.stamp == other.stamp
             && self.epoch == other.epoch
+            && self.epoch != INCOMPLETE
             && self.pages.len() >= self.used
             && other.pages.len() >= other.used;
         if !same {
@@ -477,6 +491,8 @@ impl Delta {
             page.written |= u64::MAX >> (PAGE_WORDS as usize - run.len()) << start;
             self.filter[(address / PAGE_WORDS) as usize % FILTER] |= page.written;
             copy_words(&mut page.words[start..], run);
+        } else {
+            self.lose_write();
         }
     }
 }
@@ -660,6 +676,16 @@ mod tests {
         let mut late = log(&[(195, 6)]);
         assert_eq!(late.apply(STAMP, &mut copy), Err(Trap::Epoch.into()));
         assert_eq!(copy.words()[195], 5);
+    }
+
+    #[test]
+    fn logs_that_lost_the_same_write_neither_agree_nor_apply() {
+        let mut delta = log(&[(195, 5)]);
+        delta.table[0] = 2;
+        delta.set(5, 1);
+        assert!(!delta.agrees_with(&delta.clone()));
+        let applied = delta.apply(STAMP, &mut StateCopy::new(10, [1, 2], 0));
+        assert_eq!(applied, Err(Trap::Epoch.into()));
     }
 
     #[test]
