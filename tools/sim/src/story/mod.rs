@@ -97,6 +97,14 @@ pub enum Command {
 }
 
 impl Story {
+    /// Whether a member can ever be, or believe that it is, the only one.
+    pub(crate) fn may_leave_one_member(&self) -> bool {
+        let acts = || self.steps.iter().map(|step| &step.act);
+        let removals = acts().filter(|act| matches!(act, Act::Operator(Command::Remove)));
+        removals.count() + 1 >= self.members
+            || acts().any(|act| matches!(act, Act::Operator(Command::WrongList { members: 1 })))
+    }
+
     /// Checks a story from a file. The error is a sentence.
     pub(crate) fn check(&self, cluster: &Cluster) -> Result<(), String> {
         let (nodes, service) = (cluster.served, cluster.service.as_ref());

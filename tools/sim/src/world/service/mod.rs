@@ -76,7 +76,7 @@ pub(super) struct Served<'c> {
     pub(super) members: [Member; MOST_MEMBERS],
     /// The length of the right list of members.
     listed: usize,
-    /// The smallest majority that it can ever have. A service cannot shrink below two members.
+    /// No majority in this story is smaller.
     least_quorum: usize,
     /// Whether a majority has lost its data, so that only a restore can help.
     pub(super) needs_restore: bool,
@@ -109,7 +109,7 @@ impl<'c> Served<'c> {
             service,
             members: std::array::from_fn(member),
             listed: story.members,
-            least_quorum: story.members.min(2),
+            least_quorum: if story.may_leave_one_member() { 1 } else { 2 },
             needs_restore: false,
             attempt: None,
             backup: None,
