@@ -20,7 +20,7 @@ use crate::typed::*;
 const MAX_INLINE_WRITES: usize = 8;
 /// Code that needs its own copy of a constant up to this size builds it from the literal.
 const MAX_SMALL_WRITES: usize = 16;
-/// The most that the parts of all prebuilt constants take. With headers and spare room, they still fit the machine's bound.
+/// The limit on the total size of all prebuilt constants. With headers and spare room, they still fit the machine's bound.
 const MAX_PREBUILT_WORDS: usize = 1 << 21;
 
 /// Where a constant value is declared.

@@ -24,7 +24,7 @@ pub(crate) struct Work {
     /// wrong value. But the lane that is ahead has already summed the right values. The other lane either computes those too, and is
     /// right, or comes to another sum.
     ///
-    /// The lanes can differ in the room of their buffers and in the filters of their logs. No sum may depend on those.
+    /// The sum must not depend on buffer capacities or log filters, which can differ between the lanes.
     pub(crate) tally: u64,
     /// The input's time in microseconds.
     pub(crate) time: u64,

@@ -200,7 +200,7 @@ macro_rules! or_fall_back {
 }
 
 /// The functions of an instruction: for its general meaning by its kind, or for a common case by its shape. `start` begins with
-/// lane A, and `second` with lane B. The lanes can take different cases, because their buffers need not have the same room.
+/// lane A, and `second` with lane B. The lanes can take different cases, because their buffers may differ in capacity.
 macro_rules! functions {
     (Straight) => {
         function!(pub(in super::super) start(mut pair) {

@@ -1,4 +1,4 @@
-//! What the common case of an instruction can reach, and the steps that take more than a line.
+//! Operand access and helpers for the common cases of instructions.
 
 use crate::base::fill::fill_few_words;
 use crate::lane::Constants;

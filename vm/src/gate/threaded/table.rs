@@ -101,7 +101,7 @@ macro_rules! common_modules {
             table
         };
 
-        /// By the lowest byte of the function's number.
+        /// Indexed by the lowest byte of the function's number.
         static NATIVES: [Function; 256] = {
             let mut table: [Function; 256] = [general::native::start; 256];
             $(table[Native::$native as usize] = common::$function::start;)+
