@@ -105,6 +105,7 @@ LONG = {
         "benches/figures.py cost",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",
+        f"benches/versions.py {shlex.quote(PASC)} --rounds 1",
         f"docs/demo/record.py {shlex.quote(PASC)}",
     ],
 }
