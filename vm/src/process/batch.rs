@@ -5,6 +5,7 @@
 //! stops, and the buffers hold what the inputs before gave.
 
 use super::{Failure, Handled, Input, Mode, Outputs, Process};
+use crate::base::barrier::black_box;
 use crate::base::error::{Refusal, RuntimeError};
 use crate::base::fill::drop_bytes;
 use crate::base::trap::Trap;
@@ -43,6 +44,11 @@ pub enum End {
 }
 
 impl Batch {
+    #[inline]
+    fn lengths(&self) -> [usize; 2] {
+        [self.records.len(), self.frames.len()]
+    }
+
     /// Whether a record must be synced before the frames leave.
     pub fn needs_sync(&self) -> bool {
         Outputs::new(&self.records).any(record::needs_sync)
@@ -65,7 +71,7 @@ impl<M: Mode> Process<M> {
         batch: &mut Batch,
     ) -> Result<(), Failure> {
         for input in inputs {
-            let sent = self.sent();
+            let (sent, lengths) = (self.sent(), batch.lengths());
             let end = match self.handle(&input) {
                 Ok(Handled::Done { handler, .. }) => End::Handled(handler),
                 Ok(Handled::Unhandled(kind)) => End::Unhandled(kind),
@@ -74,7 +80,7 @@ impl<M: Mode> Process<M> {
                 Err(failure) => return Err(failure),
             };
             if let End::Handled(_) = end {
-                self.append(sent, batch)?;
+                self.append(sent, lengths, batch)?;
             }
             batch.ends.push(end);
         }
@@ -82,7 +88,12 @@ impl<M: Mode> Process<M> {
     }
 
     /// Hands over what a handled message gave, if all of it is there and intact.
-    fn append(&mut self, sent_before: u64, batch: &mut Batch) -> Result<(), Failure> {
+    fn append(
+        &mut self,
+        sent_before: u64,
+        lengths: [usize; 2],
+        batch: &mut Batch,
+    ) -> Result<(), Failure> {
         let sent = self.sent().wrapping_sub(sent_before);
         let makes_records = self.gate.first().0.makes_records();
         let (frames, record) = (&self.out.frames, &self.out.record);
@@ -95,10 +106,17 @@ impl<M: Mode> Process<M> {
         if intact.count() as u64 != sent || !has_record {
             return Err(self.fail(Trap::Output.into()));
         }
+        let expected = [lengths[0] + record.len(), lengths[1] + frames.len()];
         batch.records.extend_from_slice(record);
         batch.frames.extend_from_slice(frames);
         batch.epoch = self.epoch();
         self.spoil();
+        // A jump back can append the same bytes twice.
+        if black_box(&*batch).lengths() != expected {
+            batch.records.truncate(lengths[0]);
+            batch.frames.truncate(lengths[1]);
+            return Err(self.fail(Trap::Output.into()));
+        }
         Ok(())
     }
 }
@@ -112,14 +130,17 @@ mod tests {
 
     /// What a message that sent one frame left to be handed over.
     fn append(frames: &[u8], record: &[u8]) -> (Result<(), Failure>, Batch) {
+        append_to(Batch::default(), frames, record)
+    }
+
+    fn append_to(mut batch: Batch, frames: &[u8], record: &[u8]) -> (Result<(), Failure>, Batch) {
         let mut options = options();
         options.records = true;
         let mut process = Process::<Hardened>::start(&program(), &options).expect("it starts");
         let before = process.sent().wrapping_sub(1);
         process.out.frames.extend(frames);
         process.out.record.extend(record);
-        let mut batch = Batch::default();
-        (process.append(before, &mut batch), batch)
+        (process.append(before, [0; 2], &mut batch), batch)
     }
 
     #[test]
@@ -137,6 +158,11 @@ mod tests {
         assert_eq!(
             (end, &batch.frames, &batch.records),
             (Ok(()), &frame, &frame)
+        );
+        let (end, repeated) = append_to(batch, &frame, &frame);
+        assert_eq!(
+            (end, repeated.lengths()),
+            (Err(Failure::Trap(Trap::Output)), [0; 2])
         );
         let mut damaged = frame.clone();
         damaged[9] ^= 1;

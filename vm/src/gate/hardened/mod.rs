@@ -7,7 +7,7 @@ use super::agree::{agree, both};
 use super::dispatch::{Dispatcher, distances};
 use super::record::needs_sync;
 use super::{Emission, Gate, Outcome, Prepare, words_needed};
-use crate::base::barrier::black_box;
+use crate::base::barrier::{black_box, opaque};
 use crate::base::check::Check;
 use crate::base::cores::has_second_core;
 use crate::base::error::{ErrorCode, Stop};
@@ -306,7 +306,8 @@ impl<D: Dispatcher> HardenedGate<D> {
         let [a, b] = &self.lanes;
         let [copy_a, copy_b] = &mut self.copies;
         let (room_a, room_b) = (words_needed(a, copy_a)?, words_needed(b, copy_b)?);
-        if room_a != room_b {
+        // If the optimiser knew them to be equal, one register would decide the length of both copies.
+        if opaque(room_a as u64) != opaque(room_b as u64) {
             return Err(Trap::Delta.into());
         }
         if !copy_a.reserve(room_a) || !copy_b.reserve(room_b) {

@@ -163,7 +163,9 @@ where
         }
         let before: Vec<u64> = self.before(index).iter().map(|copy| copy.epoch).collect();
         let commits = right.handled.epochs != before;
-        let stands_still = commits && piece.handled.epochs == before;
+        // Old damage that has not been repaired yet may be in one copy's epoch.
+        let has_any = |epochs: &[u64]| piece.handled.epochs.iter().any(|it| epochs.contains(it));
+        let stands_still = commits && has_any(&before) && !has_any(&right.handled.epochs);
         match is_done {
             (true, true) => {
                 // Plain may count its commits wrongly and do all else right.
