@@ -60,9 +60,13 @@ pub mod record {
     pub use crate::gate::record::{RECORD_MAGIC, needs_sync};
     pub use crate::storage::RecoveryError;
     pub use crate::storage::merge::Merge;
-    #[doc(hidden)]
-    pub use crate::storage::snapshot::bytes_variable;
     pub use crate::storage::snapshot::{SNAPSHOT_MAGIC, SNAPSHOT_VERSION, snapshot_of};
+    #[doc(hidden)]
+    pub use crate::storage::{
+        redo::{each_run, epoch_after, following},
+        snapshot::bytes_variable,
+        stream,
+    };
 }
 
 /// The dispatcher of this build: `threaded`, or `match` where the compiler does not turn tail calls into jumps.

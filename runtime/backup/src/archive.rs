@@ -116,12 +116,9 @@ fn open_file(path: &Path, salvages: bool) -> io::Result<Archive> {
 }
 
 fn open_directory(plan: &Plan, path: &Path, salvages: bool) -> io::Result<Archive> {
-    let has_files = salvages && pasc_node::has_state(path)?;
-    let Ok(mark) = fs::metadata(if has_files {
-        path.into()
-    } else {
-        path.join(MARK)
-    }) else {
+    let marks = [MARK, "manifest"].map(|name| path.join(name)).into_iter();
+    let mut marks = marks.chain((salvages && pasc_node::has_state(path)?).then(|| path.to_owned()));
+    let Some(mark) = marks.find_map(|path| fs::metadata(path).ok()) else {
         return Err(io::Error::other(format!(
             "this is not the directory of a node, which has the files `{MARK}` and `snapshot-…`"
         )));

@@ -4,7 +4,7 @@ use crate::archive::{Archive, Saved};
 use crate::load::{is_subset, kinds_on, load_heirs, load_part};
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
-use pasc_node::{Lineage, Offline, has_state, set_state_aside};
+use pasc_node::{Lineage, Offline, has_state};
 use std::fs::{File, TryLockError};
 use std::io;
 use std::path::PathBuf;
@@ -151,15 +151,19 @@ impl<'r> Restore<'r> {
         };
         let offline = offline.map_err(|error| self.archive.error(error))?;
         let failed = |error| Failed::write(directory.display(), &error);
-        let is_taken = self.replaces && has_state(&directory).map_err(failed)?;
-        let aside = is_taken.then(|| set_state_aside(&directory)).transpose();
-        let aside = aside.map_err(failed)?;
+
         let lineage = match self.rejoins {
             true => Lineage::Same,
             false => Lineage::Restored(backup),
         };
-        let saved = offline.save(&directory, &self.plan.config.name, name, lineage);
-        saved.map_err(failed)?;
+        let saved = offline.save_over(
+            &directory,
+            &self.plan.config.name,
+            name,
+            lineage,
+            self.replaces,
+        );
+        let aside = saved.map_err(failed)?;
         Ok(Restored {
             node: name,
             source: source.map(|saved| saved.part.node.as_str()),

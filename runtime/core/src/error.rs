@@ -2,6 +2,7 @@
 
 use pasc_host::compact::Lost;
 use pasc_host::guard::Damaged;
+use pasc_host::log::Unusable;
 use std::io;
 use std::path::PathBuf;
 
@@ -24,6 +25,21 @@ pub enum Failed {
 pub fn is_full(error: &io::Error) -> bool {
     use io::ErrorKind::{QuotaExceeded, StorageFull};
     matches!(error.kind(), StorageFull | QuotaExceeded)
+}
+
+/// Whether the disk has failed to deliver or store something. It may succeed later.
+pub fn is_unreadable(error: &io::Error) -> bool {
+    error.raw_os_error() == Some(libc::EIO)
+}
+
+/// Keeps the kind of the error, which tells its cause.
+pub(crate) fn into_io(lost: impl Into<Lost>) -> io::Error {
+    let lost = lost.into();
+    match &lost {
+        Lost::Files(Unusable::Io(_, error)) => io::Error::new(error.kind(), lost),
+        Lost::Files(Unusable::Memory(_)) => io::Error::new(io::ErrorKind::InvalidData, lost),
+        _ => io::Error::other(lost),
+    }
 }
 
 /// Whether the process or the system may open no more files. An error that was given a context has lost its number.

@@ -12,7 +12,7 @@
 //! | `membership.rs`, `identity.rs` | nodes of other clusters are refused |
 //! | `processes.rs` | no output gets lost unnoticed |
 //! | `journal/` | an output waits for exactly the records before it, and the log stays bounded |
-//! | `storage/` | files are private, and are replaced atomically and durably |
+//! | `storage/` | files are private, a directory changes in one step, and there is room to do so |
 #![doc(hidden)]
 
 pub mod clock;

@@ -6,6 +6,8 @@ use crate::header;
 use crate::journal::Snapshots;
 use crate::logbook::Logbook;
 use crate::settings::Resident;
+use crate::storage::change::{Change, Pace};
+use crate::storage::volume::Volume;
 use crate::system::Level;
 use crate::system::System;
 use pasc_host::config::Durability;
@@ -15,6 +17,7 @@ use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
 use pasc_vm::Program;
+use pasc_vm::error::ErrorCode;
 use pasc_vm::process::Statistics;
 use pasc_vm::timer::start_input;
 use pasc_vm::trap::Trap;
@@ -267,21 +270,49 @@ impl Processes {
         self.iter().map(audit).sum()
     }
 
-    /// Takes a snapshot of each process that keeps its state, and calls `progress` after each.
-    pub fn snapshots(&mut self, progress: impl Fn()) -> Result<Snapshots, Halt> {
-        let mut snapshots = Vec::new();
+    /// Stages a snapshot of each process that keeps its state, and calls `beat` now and then.
+    pub(crate) fn snapshots(
+        &mut self,
+        volume: &Arc<Volume>,
+        beat: &dyn Fn(),
+    ) -> io::Result<Snapshots> {
+        let (mut change, mut epochs) = (Change::new(volume), Vec::new());
         for process in &mut self.all {
             if process.durability()? != Durability::None {
-                let address = process.address.clone();
-                let snapshot = process.hosted.machine().snapshot();
-                let snapshot =
-                    snapshot.map_err(|why| Halt::Corrupted(format!("{address}: {why}")))?;
-                snapshots.push((address, snapshot));
-                progress();
+                change.put_machine(&process.address, process.hosted.machine(), Pace::Beat(beat))?;
+                epochs.push((process.address.clone(), process.hosted.machine().epoch()));
+                beat();
             }
         }
-        Ok(snapshots)
+        Ok(Snapshots { change, epochs })
     }
+
+    /// About what their snapshots would take.
+    pub(crate) fn saved_bytes(&mut self) -> u64 {
+        let kept = self
+            .all
+            .iter_mut()
+            .filter(|it| *it.durability.unchecked() != Durability::None);
+        kept.map(|process| saved_bytes(&mut process.hosted)).sum()
+    }
+
+    pub(crate) fn hosted(&mut self, process: usize) -> &mut Hosted {
+        &mut self.all[process].hosted
+    }
+
+    /// Whether the latest handler that failed lacked room in the state.
+    pub(crate) fn was_state_full(&self) -> bool {
+        matches!(&self.rejection, Some(End::Failed(error)) if error.code == ErrorCode::StateFull)
+    }
+}
+
+pub(crate) fn saved_bytes(process: &mut Hosted) -> u64 {
+    // A flipped bit in the first copy must not make the reserve take the whole disk.
+    8 * process
+        .machine()
+        .usage()
+        .saved
+        .min(64 * process.machine().pages() as u64)
 }
 
 fn out_of_memory(address: &str) -> Halt {

@@ -18,7 +18,8 @@
 //! synced, and damage in the middle of a log is not taken for the end that a crash left.
 
 use crc32fast::Hasher;
-use pasc_vm::record::RECORD_MAGIC;
+use pasc_vm::record::{RECORD_MAGIC, epoch_after};
+use std::collections::BTreeSet;
 
 const MAGIC: [u8; 4] = *b"PSCB";
 const HEADER_BYTES: usize = 16;
@@ -46,7 +47,7 @@ impl Entry<'_> {
     /// The epoch of the process after this entry, if it is a record.
     pub(crate) fn epoch(&self) -> Option<u64> {
         match self {
-            Entry::Record(record) => word(record, 8)?.checked_add(1),
+            Entry::Record(record) => epoch_after(record),
             Entry::Opened(_) | Entry::Closed(_) => None,
         }
     }
@@ -106,6 +107,10 @@ impl Batch {
     /// The CRC of its entries, which tells it from other batches.
     pub fn checksum(&self) -> u32 {
         self.hasher.clone().finalize()
+    }
+
+    pub(crate) fn has_entries_of(&self, other: &Batch) -> bool {
+        self.bytes == other.bytes
     }
 
     /// Makes it ready to be written.
@@ -191,6 +196,18 @@ impl<'b> Sealed<'b> {
             Entry::Opened(_) | Entry::Closed(_) => true,
         };
         entries.by_ref().all(|(_, entry)| is_intact(entry)) && entries.rest.is_empty()
+    }
+
+    /// Brings the epoch of each process, and the open connections, up to date.
+    pub(crate) fn track(&self, epochs: &mut [u64], connections: &mut BTreeSet<(usize, u64)>) {
+        for (process, entry) in self.entries() {
+            match (entry, epochs.get_mut(process)) {
+                (Entry::Opened(number), _) => _ = connections.insert((process, number)),
+                (Entry::Closed(number), _) => _ = connections.remove(&(process, number)),
+                (Entry::Record(_), Some(epoch)) => *epoch = entry.epoch().unwrap_or(0),
+                (Entry::Record(_), None) => {}
+            }
+        }
     }
 
     /// The entries, each with the number of its process.

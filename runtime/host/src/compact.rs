@@ -1,21 +1,21 @@
 //! Snapshots: writing them, restoring processes from them, and merging the log into them.
 //!
-//! Compaction reads only files, so a background thread can do it while the processes keep running.
+//! The functions that write are for hosts with a [`Disk`] of their own. A node changes its files through a manifest instead.
 
 use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
 use crate::guard::Damaged;
-use crate::log::{Log, SPARE, Unusable, header, name, present, scan};
-use crate::machine::{Machine, Restoring};
+use crate::log::{Log, SPARE, Unusable, header, name, present, unreadable};
+use crate::machine::{Machine, Restoring, Saved, verified};
+use crate::merge::{self, Merge};
 use crate::version;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
-use pasc_vm::record::Merge;
+use pasc_vm::record::stream::{Image, Reader, flaw};
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use std::fmt;
-use std::hint::black_box;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, Read};
 use std::ops::Range;
 
 /// What names of snapshots begin with.
@@ -25,8 +25,8 @@ pub(crate) const RESIDUE: u32 = 0x2144_df1c;
 
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
 pub(crate) const EPOCH_AT: usize = 32;
-/// Where a snapshot has the state of the random generator, which is the words 8 to 11.
-const RANDOM: Range<usize> = 88..120;
+/// The words of the state that hold the random generator.
+pub(crate) const RANDOM: Range<usize> = 8..12;
 
 /// What a process is made from.
 #[derive(Clone, Debug)]
@@ -37,6 +37,12 @@ pub struct Origin {
     pub mode: ModeName,
     /// Its address is among them.
     pub options: Options,
+}
+
+impl Origin {
+    fn restoring(&self, saved: Saved) -> Result<Restoring, RecoverError> {
+        Restoring::of_saved(self.mode, verified(&self.program)?, &self.options, saved)
+    }
 }
 
 /// Why a process does not come back.
@@ -98,6 +104,17 @@ pub fn write_snapshot<D: Disk>(disk: &D, address: &str, machine: &mut Machine) -
 
 /// Replaces the old snapshot, but only after the new one has been read back intact.
 fn replace_snapshot<D: Disk>(disk: &D, address: &str, snapshot: &[u8]) -> Result<(), Lost> {
+    // If this is a node's directory, its manifest would not accept the new file. The node can do without one.
+    let names = disk
+        .list()
+        .map_err(|error| Unusable::Io(".".to_owned(), error))?;
+    for name in names
+        .into_iter()
+        .filter(|name| ["manifest", "manifest-copy"].contains(&name.as_str()))
+    {
+        disk.replace(&name, &[])
+            .map_err(|error| Unusable::Io(name, error))?;
+    }
     let name = snapshot_name(address);
     let written = disk.replace_checked(&name, snapshot, &|file| Ok(crc_of(file)? == RESIDUE));
     written.map_err(|error| Unusable::Io(name, error).into())
@@ -114,22 +131,42 @@ pub(crate) fn crc_of(mut file: impl Read) -> io::Result<u32> {
     }
 }
 
-/// Reads the snapshot of a process, reusing the memory of `buffer`.
-fn read_snapshot<D: Disk>(
-    disk: &D,
-    address: &str,
-    mut buffer: Vec<u8>,
-) -> Result<Vec<u8>, Unusable> {
+/// Explains an error from reading the snapshot of a process.
+pub(crate) fn bad_snapshot(address: &str, error: io::Error) -> Lost {
+    match flaw(&error) {
+        Some(flaw) => Lost::Process(address.to_owned(), RecoverError::Data(flaw)),
+        None => unreadable(&snapshot_name(address), error).into(),
+    }
+}
+
+/// Checks the snapshot of a process, without loading it.
+#[doc(hidden)]
+pub fn check_snapshot(disk: &impl Disk, address: &str) -> Result<(), Lost> {
     let name = snapshot_name(address);
-    buffer.clear();
     let read = disk
         .reader(&name)
-        .and_then(|mut file| file.read_to_end(&mut buffer));
-    match read {
-        Ok(_) => Ok(buffer),
-        Err(error) if error.kind() == ErrorKind::NotFound => Err(Unusable::Missing(name)),
-        Err(error) => Err(Unusable::Io(name, error)),
-    }
+        .and_then(|mut file| Reader::new(&mut file)?.finish());
+    read.map(drop).map_err(|error| bad_snapshot(address, error))
+}
+
+fn begin_restoring(disk: &impl Disk, address: &str, origin: &Origin) -> Result<Restoring, Lost> {
+    let (name, whole) = (snapshot_name(address), &mut Vec::new());
+    let saved = match disk
+        .reader(&name)
+        .and_then(|mut file| Image::read(&mut file))
+    {
+        // Format 1 cannot be read in pieces.
+        Err(error) if flaw(&error) == Some(RecoveryError::Version) => {
+            *whole = disk
+                .read(&name)
+                .map_err(|error| bad_snapshot(address, error))?;
+            Saved::Bytes(whole)
+        }
+        image => Saved::Image(image.map_err(|error| bad_snapshot(address, error))?),
+    };
+    origin
+        .restoring(saved)
+        .map_err(|error| Lost::Process(address.to_owned(), error))
 }
 
 /// The process as it was after the last batch of a log. If another version of the program wrote it, the converted state
@@ -156,15 +193,10 @@ pub fn load_from<D: Disk>(
     origin: &Origin,
 ) -> Result<(Machine, bool), Lost> {
     let lost = |error| Lost::Process(address.to_owned(), error);
-    let snapshot = read_snapshot(disk, address, Vec::new())?;
-    let restoring = Restoring::new(origin.mode, &origin.program, &origin.options, &snapshot);
-    // Damage can look like another version, or like a state beyond the limits.
-    let mut restoring = restoring.map_err(|error| match crc32fast::hash(&snapshot) {
-        RESIDUE => lost(error),
-        _ => lost(RecoverError::Data(RecoveryError::Damaged)),
+    let mut restoring = begin_restoring(disk, address, origin)?;
+    log.replay(disk, address, |record| {
+        restoring.replay(record).map_err(lost)
     })?;
-    drop(snapshot);
-    log.each_record(address, |record| restoring.replay(record).map_err(lost))?;
     let is_upgrade = restoring.is_upgrade();
     let machine = restoring.finish().map_err(lost)?;
     // The conversion counts as a commit.
@@ -177,7 +209,7 @@ pub fn load_from<D: Disk>(
 
 /// Gives a process the random generator that it would have after a first start. Otherwise, all processes that are
 /// restored from one backup would draw the same numbers, and repeat those that the original has drawn since.
-pub fn reseed(mut machine: Machine, origin: &Origin) -> Result<Machine, RecoverError> {
+pub fn reseed(machine: Machine, origin: &Origin) -> Result<Machine, RecoverError> {
     let Origin {
         program,
         mode,
@@ -187,25 +219,16 @@ pub fn reseed(mut machine: Machine, origin: &Origin) -> Result<Machine, RecoverE
     if version::is_replicated(program) {
         return Ok(machine);
     }
-    let mut fresh = Machine::start(*mode, program, options).map_err(RecoverError::Start)?;
-    let fresh = fresh.snapshot().map_err(RecoverError::Failure)?;
-    let mut snapshot = machine.snapshot().map_err(RecoverError::Failure)?;
-    drop(machine);
-    // The CRC is patched by the difference, so that it still reveals damage elsewhere.
-    let end = snapshot.len() - 4;
-    let rest = (end - RANDOM.end) as u64;
-    let effect = |snapshot: &[u8]| {
-        let mut hasher = crc32fast::Hasher::new();
-        hasher.update(&snapshot[RANDOM]);
-        hasher.combine(&crc32fast::Hasher::new_with_initial_len(0, rest));
-        hasher.finalize()
-    };
-    let change = effect(&snapshot) ^ effect(&fresh);
-    snapshot[RANDOM].copy_from_slice(&fresh[RANDOM]);
-    for (byte, change) in snapshot[end..].iter_mut().zip(change.to_le_bytes()) {
-        *byte ^= change;
+    let fresh = Machine::start(*mode, program, options).map_err(RecoverError::Start)?;
+    let fresh = fresh.into_image().map_err(RecoverError::Failure)?;
+    let image = machine.into_image().map_err(RecoverError::Failure)?;
+    let differences =
+        Vec::from_iter(RANDOM.map(|word| (word, image.words[word] ^ fresh.words[word])));
+    let mut machine = origin.restoring(Saved::Image(image))?.finish()?;
+    for (word, difference) in differences {
+        machine.flip_everywhere(word, difference);
     }
-    Restoring::new(*mode, program, options, &snapshot)?.finish()
+    Ok(machine)
 }
 
 /// Replaces the snapshots and the log's files before `before`, which may be damaged, with snapshots taken from memory.
@@ -218,16 +241,13 @@ pub fn rewrite<D: Disk>(
     for (address, snapshot) in snapshots {
         replace_snapshot(disk, address, snapshot)?;
     }
-    check_snapshots_reach(disk, before)?;
-    retire(
-        disk,
-        present(disk)?.into_iter().filter(|file| *file < before),
-    )
+    retire(disk, before)
 }
 
 /// Checks that the snapshots on the disk need no file of the log before this one. It takes nothing else from memory, because a
 /// fault can empty a list of snapshots, or make a write report success although it has not happened.
-fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
+#[doc(hidden)]
+pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
     let stored = header(disk, file)?;
     let processes = stored.header.processes.iter();
     for address in processes.filter(|it| stored.epoch_of(it) > Some(0)) {
@@ -243,9 +263,14 @@ fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
     Ok(())
 }
 
-/// Drops files of the log, and keeps the last one for reuse.
-fn retire<D: Disk>(disk: &D, files: impl IntoIterator<Item = u64>) -> Result<(), Lost> {
-    for name in files.into_iter().map(name) {
+/// Drops the files of the log before this one, and keeps the last of them for reuse.
+fn retire<D: Disk>(disk: &D, before: u64) -> Result<(), Lost> {
+    check_snapshots_reach(disk, before)?;
+    for name in present(disk)?
+        .into_iter()
+        .filter(|file| *file < before)
+        .map(name)
+    {
         disk.rename(&name, SPARE)
             .map_err(|error| Unusable::Io(name, error))?;
     }
@@ -269,64 +294,21 @@ pub fn compact_with<D: Disk>(
     before_run: impl Fn(usize),
 ) -> Result<u64, Lost> {
     before_run(0);
-    let (first, files) = merge(disk, processes, before, Vec::new())?;
-    let crcs: Vec<Option<[u8; 4]>> = first
-        .iter()
-        .map(|bytes| bytes.last_chunk().copied())
-        .collect();
+    let planned = merge::plan(disk, processes, before)?;
     before_run(1);
-    let (second, same_files) = merge(disk, black_box(processes), black_box(before), first)?;
-    let (mut replaced, mut size) = (0, 0);
-    for ((origin, mut snapshot), crc) in processes.iter().zip(second).zip(&crcs) {
-        if let (Some(end), Some(crc)) = (snapshot.last_chunk_mut(), crc) {
-            *end = *crc;
-            replace_snapshot(disk, &origin.options.own_address, &snapshot)?;
-            replaced = black_box(replaced + 1);
-            size += snapshot.len() as u64;
-        }
+    let mut size = 0;
+    for (merge, planned) in Merge::of_all(disk, processes, before)?
+        .into_iter()
+        .zip(planned)
+    {
+        let (address, mut sparse, mut snapshot) = (merge.address, Vec::new(), Vec::new());
+        merge.write(&mut sparse, planned)?;
+        let expanded =
+            Reader::new(&mut sparse.as_slice()).and_then(|reader| reader.expand(&mut snapshot));
+        expanded.map_err(|_| Unusable::Memory(snapshot_name(address)))?;
+        replace_snapshot(disk, address, &snapshot)?;
+        size += snapshot.len() as u64;
     }
-    if files != same_files || replaced != black_box(processes).len() {
-        return Err(Unusable::Memory(name(before)).into());
-    }
-    check_snapshots_reach(disk, before)?;
-    retire(disk, files)?;
+    retire(disk, before)?;
     Ok(size)
-}
-
-/// Returns a new snapshot for each process, and the numbers of the files that they cover. Reuses `buffers`.
-fn merge<D: Disk>(
-    disk: &D,
-    processes: &[Origin],
-    before: u64,
-    buffers: Vec<Vec<u8>>,
-) -> Result<(Vec<Vec<u8>>, Vec<u64>), Lost> {
-    let lost = |address: &str, error| Lost::Process(address.to_owned(), RecoverError::Data(error));
-    let mut buffers = buffers.into_iter();
-    let mut merges = Vec::new();
-    for origin in processes {
-        let address = origin.options.own_address.as_str();
-        let snapshot = read_snapshot(disk, address, buffers.next().unwrap_or_default())?;
-        let merge = Merge::new(
-            snapshot,
-            version::most_state_words(&origin.program, &origin.options),
-        );
-        merges.push((address, merge.map_err(|error| lost(address, error))?));
-    }
-    let files = scan(disk, before, |address, record| {
-        match merges.iter_mut().find(|(own, _)| *own == address) {
-            Some((_, merge)) => merge.apply(record).map_err(|error| lost(address, error)),
-            None => Ok(()),
-        }
-    })?;
-    let next = header(disk, before)?;
-    let mut snapshots = Vec::new();
-    for (address, merge) in merges {
-        let snapshot = merge.finish();
-        if word(&snapshot, EPOCH_AT) < next.epoch_of(address) {
-            let oldest = files.first().unwrap_or(&before);
-            return Err(Unusable::Missing(name(oldest - 1)).into());
-        }
-        snapshots.push(snapshot);
-    }
-    Ok((snapshots, files))
 }

@@ -256,3 +256,13 @@ pub(crate) fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<V
     };
     frame::build(&header, body).ok()
 }
+
+/// The input that tells the Paxos server of a restored service how far the program has executed the log.
+#[doc(hidden)]
+pub fn executed(program: &Program, to: &str, slot: i64) -> Option<Vec<u8>> {
+    input(
+        find_message(program, "PascExecuted", &[("slot", Some(&Type::Int))]),
+        to,
+        &slot.to_le_bytes(),
+    )
+}

@@ -6,20 +6,16 @@
 //!
 //! It is never the default: an application without such checkpoints would lose commands that its log has dropped.
 
-use crate::batch::{Batch, Entry, Sealed, word};
+use crate::batch::{Batch, Entry, Sealed};
 use crate::config::Durability;
 use crate::guard::Damaged;
+use crate::records::{CRC_BYTES, Page, RECORD_HEADER};
 use pasc_vm::record::needs_sync;
 use std::collections::HashMap;
 use std::hint::black_box;
 
 /// Entries are saved once they take this much. It bounds both their memory and the pause for trimming them.
 const MOST_BYTES: usize = 8 << 20;
-
-/// The sizes of the parts of a redo record; see [`pasc_vm::record`].
-const RECORD_HEADER: usize = 40;
-const PAGE_HEADER: usize = 16;
-const CRC_BYTES: usize = 4;
 
 /// The entries that wait, in order.
 #[derive(Default)]
@@ -94,54 +90,11 @@ fn trim(batch: Sealed, mut visit: impl FnMut(&[u8])) {
         while let Some(page) = Page::take(&mut pages) {
             let overwritten = later.entry((process, page.number)).or_default();
             page.append_except(*overwritten, &mut trimmed);
-            *overwritten |= page.written;
+            *overwritten |= if page.clears() { 0 } else { page.written };
         }
         let length = (trimmed.len() + CRC_BYTES) as u32;
         trimmed[4..8].copy_from_slice(&length.to_le_bytes());
         visit(&trimmed);
-    }
-}
-
-/// What a record writes to one page of the state.
-struct Page<'r> {
-    number: u64,
-    /// One bit for each of the words.
-    written: u64,
-    words: &'r [u8],
-}
-
-impl<'r> Page<'r> {
-    /// Takes the first page off the pages of a record.
-    fn take(pages: &mut &'r [u8]) -> Option<Page<'r>> {
-        let (number, written) = (word(pages, 0)?, word(pages, 8)?);
-        let length = 8 * written.count_ones() as usize;
-        let (words, rest) = pages[PAGE_HEADER..].split_at_checked(length)?;
-        *pages = rest;
-        Some(Page {
-            number,
-            written,
-            words,
-        })
-    }
-
-    /// Appends the page to a record without the words in a mask, unless none is left.
-    fn append_except(&self, mask: u64, record: &mut Vec<u8>) {
-        let kept = self.written & !mask;
-        if kept == 0 {
-            return;
-        }
-        record.extend(self.number.to_le_bytes());
-        record.extend(kept.to_le_bytes());
-        if kept == self.written {
-            return record.extend_from_slice(self.words);
-        }
-        let mut left = self.written;
-        for word in self.words.as_chunks::<8>().0 {
-            if kept >> left.trailing_zeros() & 1 == 1 {
-                record.extend_from_slice(word);
-            }
-            left &= left - 1;
-        }
     }
 }
 

@@ -6,12 +6,13 @@
 //! | `cluster_file/` | nodes and the simulator read, merge and check a cluster file in the same way |
 //! | `machine.rs`, `known.rs` | the one place that knows how the machine is called |
 //! | `process.rs`, `timers.rs`, `outputs.rs` | no order about a timer is lost, and no damaged output leaves |
-//! | `batch.rs`, `log.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
+//! | `batch.rs`, `log.rs`, `segment.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
 //! | `mark.rs` | a host knows whether the end of its log is certain |
 //! | `salvage.rs` | damaged files give up everything before the damage |
 //! | `commit.rs` | an output waits for exactly the changes before it |
 //! | `deferred.rs` | volatile changes that nobody waits for are saved late, and only their last values |
-//! | `compact.rs` | the log stays bounded while processes go on |
+//! | `records.rs` | an idle process saves next to nothing |
+//! | `compact.rs`, `merge.rs` | the log stays bounded while processes go on |
 //! | `verify.rs` | damage to the files is found before a restart needs them |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
@@ -42,12 +43,17 @@ pub mod mark;
 pub mod members;
 pub mod memory;
 #[doc(hidden)]
+pub mod merge;
+#[doc(hidden)]
 pub mod outputs;
 pub mod process;
+#[doc(hidden)]
+pub mod records;
 #[doc(hidden)]
 pub mod replica;
 mod revision;
 pub mod salvage;
+mod segment;
 mod span;
 pub mod store;
 pub mod timers;

@@ -19,14 +19,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, BufReader, ErrorKind, Read};
 
+pub use crate::segment::Segment;
+
 /// The file that holds the number of the last synced batch.
 pub const MARK: &str = "synced";
 /// A compacted file of the log, which the next one overwrites.
 pub const SPARE: &str = "spare";
 const PREFIX: &str = "log-";
 const MAGIC: [u8; 4] = *b"PSCL";
-/// Version 1 has no epochs in its headers. From version 3 on, records use the memory layout of snapshot 3.
-const VERSION: u32 = 3;
+/// Version 1 has no epochs in its headers. From version 3 on, records use the memory layout of snapshot 3. From version 4 on,
+/// headers are chained, and records may clear pages or stand for several commits.
+const VERSION: u32 = 4;
 /// How much [`scan`] reads at once.
 const BUFFER: usize = 128 << 10;
 
@@ -104,6 +107,47 @@ impl Unusable {
 
 impl std::error::Error for Unusable {}
 
+/// The error for a file that is intact, but of another history than the files around it.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Foreign;
+
+impl fmt::Display for Foreign {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("it comes from another node or another time than the other files")
+    }
+}
+
+impl std::error::Error for Foreign {}
+
+pub(crate) fn unreadable(file: &str, error: io::Error) -> Unusable {
+    match error.kind() {
+        ErrorKind::NotFound => Unusable::Missing(file.to_owned()),
+        ErrorKind::UnexpectedEof => damaged(file, 0),
+        _ => Unusable::Io(file.to_owned(), error),
+    }
+}
+
+/// The number of a file of the log.
+#[doc(hidden)]
+pub fn number_of(name: &str) -> Option<u64> {
+    name.strip_prefix(PREFIX)?.parse().ok()
+}
+
+/// The CRC of the header that a file begins with, if that is intact.
+#[doc(hidden)]
+pub fn header_checksum(mut file: impl Read) -> io::Result<Option<u32>> {
+    let mut bytes = Vec::new();
+    match read_item(&mut file, &mut bytes) {
+        Err(error) if error.kind() != ErrorKind::UnexpectedEof => Err(error),
+        _ => Ok(Stored::parse(&bytes).map(|_| crc_at_end(&bytes))),
+    }
+}
+
+pub(crate) fn crc_at_end(bytes: &[u8]) -> u32 {
+    bytes.last_chunk().map_or(0, |crc| u32::from_le_bytes(*crc))
+}
+
 /// What a file of the log begins with: `PSCL`, its length in 4 bytes, this as JSON, and the CRC-32 of it all.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Header {
@@ -127,6 +171,12 @@ pub(crate) struct Stored {
     /// The epoch that each process had reached. It reveals missing records even if this file has no later ones.
     #[serde(default)]
     pub(crate) epochs: Vec<u64>,
+    /// The CRC of the previous file's header.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) previous: Option<u32>,
+    /// Random at each start, so that the files of two copies of a directory differ from then on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) nonce: Option<u64>,
 }
 
 impl Header {
@@ -144,7 +194,13 @@ impl Header {
     /// Its bytes.
     pub fn to_bytes(&self) -> io::Result<Vec<u8>> {
         let (header, epochs) = (self.clone(), Vec::new());
-        Stored { header, epochs }.to_bytes()
+        Stored {
+            header,
+            epochs,
+            previous: None,
+            nonce: None,
+        }
+        .to_bytes()
     }
 
     /// Whether its file begins with it. A bit may have flipped before it got its CRC.
@@ -214,61 +270,6 @@ impl Stored {
     }
 }
 
-/// One file of a log.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Segment {
-    /// What it begins with.
-    pub header: Header,
-    epochs: Vec<u64>,
-    bytes: Vec<u8>,
-    /// Where the batches that count begin and end.
-    batches: std::ops::Range<usize>,
-    /// The last batch that counts.
-    last: u64,
-}
-
-impl Segment {
-    /// Takes the intact batches from `start` on, up to the batch `end`.
-    pub(crate) fn read(stored: Stored, start: usize, bytes: Vec<u8>, end: Option<u64>) -> Segment {
-        let (mut at, mut last) = (start, stored.header.after);
-        while end.is_none_or(|end| last < end)
-            && let Some(batch) = Sealed::parse(&bytes[at..])
-            && batch.number == last + 1
-        {
-            last = batch.number;
-            at += batch.bytes.len();
-        }
-        Segment {
-            header: stored.header,
-            epochs: stored.epochs,
-            bytes,
-            batches: start..at,
-            last,
-        }
-    }
-
-    pub(crate) fn last(&self) -> u64 {
-        self.last
-    }
-
-    /// Drops the batches after this one, which the next file repeats.
-    pub(crate) fn end_at(&mut self, last: u64) {
-        let kept = self.batches().take_while(|batch| batch.number <= last);
-        self.batches.end = self.batches.start + kept.map(|it| it.bytes.len()).sum::<usize>();
-        self.last = last;
-    }
-
-    /// The batches that count.
-    pub fn batches(&self) -> impl Iterator<Item = Sealed<'_>> {
-        let mut rest = &self.bytes[self.batches.clone()];
-        std::iter::from_fn(move || {
-            let batch = Sealed::parse(rest)?;
-            rest = &rest[batch.bytes.len()..];
-            Some(batch)
-        })
-    }
-}
-
 /// A log that was read.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Log {
@@ -308,29 +309,26 @@ impl Log {
         address: &str,
         mut hand: impl FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        for segment in &self.segments {
-            let own = segment
-                .header
-                .processes
-                .iter()
-                .position(|known| known == address);
-            let mut last = segment.header.after;
-            for batch in segment.batches() {
-                last = batch.number;
-                for (of, entry) in batch.entries() {
-                    if let Entry::Record(record) = entry
-                        && Some(of) == own
-                    {
-                        hand(record)?;
-                    }
-                }
-            }
-            if last != segment.last {
-                let file = name(segment.header.file);
-                return Err(Unusable::Memory(file).into());
-            }
-        }
-        Ok(())
+        self.segments
+            .iter()
+            .try_for_each(|segment| segment.each_record(address, &mut hand))
+    }
+
+    /// Like [`Log::each_record`], but reads the files again whose batches are no longer in memory.
+    pub(crate) fn replay<E: From<Unusable>>(
+        &self,
+        disk: &impl Disk,
+        address: &str,
+        mut hand: impl FnMut(&[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.segments
+            .iter()
+            .try_for_each(|segment| match segment.is_shed {
+                true => scan_file(disk, segment.header.file, segment.last, |of, record| {
+                    if of == address { hand(record) } else { Ok(()) }
+                }),
+                false => segment.each_record(address, &mut hand),
+            })
     }
 
     /// The connections that processes have not been told to be closed.
@@ -366,7 +364,8 @@ impl Log {
     }
 
     /// The epoch that each of these processes had reached after the batch `last`, or 0 if the log does not tell.
-    pub(crate) fn epochs(&self, processes: &[String], last: u64) -> Vec<u64> {
+    #[doc(hidden)]
+    pub fn epochs(&self, processes: &[String], last: u64) -> Vec<u64> {
         let mut reached = BTreeMap::<&String, u64>::new();
         for segment in &self.segments {
             let addresses = &segment.header.processes;
@@ -385,7 +384,7 @@ impl Log {
     pub fn length(&self) -> u64 {
         self.segments
             .iter()
-            .map(|segment| segment.batches.end as u64)
+            .map(|segment| segment.length as u64)
             .sum()
     }
 
@@ -397,6 +396,16 @@ impl Log {
 
     /// Reads all files of the log.
     pub fn read<D: Disk>(disk: &D) -> Result<Log, Unusable> {
+        Log::read_with(disk, |_| ())
+    }
+
+    /// Checks all files of the log, but keeps only what it takes to load processes and to continue.
+    #[doc(hidden)]
+    pub fn outline<D: Disk>(disk: &D) -> Result<Log, Unusable> {
+        Log::read_with(disk, Segment::shed)
+    }
+
+    fn read_with<D: Disk>(disk: &D, finish: fn(&mut Segment)) -> Result<Log, Unusable> {
         let numbers = numbers(disk, u64::MAX)?;
         let mark = match disk.read(MARK) {
             Ok(bytes) => Some(bytes),
@@ -408,45 +417,34 @@ impl Log {
         }
         // A mark that cannot be read is no mark.
         let synced = mark.and_then(|bytes| crate::mark::synced(&bytes));
-        let mut files = Vec::new();
-        for number in numbers {
-            let name = name(number);
-            let bytes = disk
-                .read(&name)
-                .map_err(|e| Unusable::Io(name.clone(), e))?;
-            let (stored, start) = Stored::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
-            stored.check_version()?;
-            files.push((stored, start, bytes));
-        }
-        Log::of(files, synced.unwrap_or(0))
-    }
-
-    fn of(files: Vec<(Stored, usize, Vec<u8>)>, synced: u64) -> Result<Log, Unusable> {
-        let ends: Vec<u64> = files
-            .iter()
-            .skip(1)
-            .map(|(next, ..)| next.header.after)
-            .collect();
         let mut log = Log {
             segments: Vec::new(),
-            synced,
+            synced: synced.unwrap_or(0),
         };
-        for (index, (stored, start, bytes)) in files.into_iter().enumerate() {
-            let end = ends.get(index).copied();
-            let segment = Segment::read(stored, start, bytes, end);
-            let (last, offset) = (segment.last, segment.batches.end);
-            // Each batch shows that the one before it was synced.
-            let witnessed = segment.header.after.max(last.saturating_sub(1));
-            log.synced = log.synced.max(witnessed);
-            let rest = &segment.bytes[offset..];
-            let has_later = || Sealed::find(rest, last + 1).is_some();
-            if last < end.unwrap_or(log.synced) || end.is_none() && has_later() {
-                let file = name(segment.header.file);
-                return Err(match rest.is_empty() {
-                    true => Unusable::Cut(file),
-                    false => Unusable::Damaged { file, offset },
-                });
+        for (index, number) in numbers.iter().enumerate() {
+            let name = name(*number);
+            let bytes = disk.read(&name).map_err(|error| unreadable(&name, error))?;
+            let (stored, start) = Stored::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
+            stored.check_version()?;
+            let next = numbers
+                .get(index + 1)
+                .map(|next| header(disk, *next))
+                .transpose()?;
+            let end = next.as_ref().map(|next| next.header.after);
+            let mut segment = Segment::read(stored, start, bytes, end);
+            if next.is_some_and(|next| !segment.precedes(&next)) {
+                return Err(unreadable(
+                    &self::name(number + 1),
+                    io::Error::other(Foreign),
+                ));
             }
+            // Each batch shows that the one before it was synced.
+            log.synced = log
+                .synced
+                .max(segment.header.after)
+                .max(segment.last.saturating_sub(1));
+            segment.check_end(end, log.synced)?;
+            finish(&mut segment);
             log.segments.push(segment);
         }
         Ok(log)
@@ -456,8 +454,7 @@ impl Log {
 /// The numbers of the log's files, in order.
 pub(crate) fn present<D: Disk>(disk: &D) -> Result<Vec<u64>, Unusable> {
     let names = disk.list().map_err(|e| Unusable::Io(".".to_owned(), e))?;
-    let numbers = names.iter().filter_map(|name| name.strip_prefix(PREFIX));
-    let mut numbers: Vec<u64> = numbers.filter_map(|number| number.parse().ok()).collect();
+    let mut numbers: Vec<u64> = names.iter().filter_map(|name| number_of(name)).collect();
     numbers.sort_unstable();
     Ok(numbers)
 }
@@ -480,23 +477,36 @@ pub(crate) fn scan<D: Disk, E: From<Unusable>>(
     mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
 ) -> Result<Vec<u64>, E> {
     let files = numbers(disk, before)?;
-    let mut bytes = Vec::new();
     for file in &files {
-        let (file, next) = (name(*file), name(file + 1));
-        let next = open(disk, &next)?.0.header;
-        let (Stored { header, .. }, mut offset, mut reader) = open(disk, &file)?;
-        for number in header.after + 1..=next.after {
-            read_item(&mut reader, &mut bytes).map_err(|e| Unusable::Io(file.clone(), e))?;
-            let batch = Sealed::parse(&bytes).filter(|batch| batch.number == number);
-            for (of, entry) in batch.ok_or_else(|| damaged(&file, offset))?.entries() {
-                if let (Some(address), Entry::Record(record)) = (header.processes.get(of), entry) {
-                    visit(address, record)?;
-                }
-            }
-            offset += bytes.len();
-        }
+        scan_file(
+            disk,
+            *file,
+            header(disk, file + 1)?.header.after,
+            &mut visit,
+        )?;
     }
     Ok(files)
+}
+
+fn scan_file<E: From<Unusable>>(
+    disk: &impl Disk,
+    file: u64,
+    last: u64,
+    mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
+) -> Result<(), E> {
+    let (file, mut bytes) = (name(file), Vec::new());
+    let (Stored { header, .. }, mut offset, mut reader) = open(disk, &file)?;
+    for number in header.after + 1..=last {
+        read_item(&mut reader, &mut bytes).map_err(|error| unreadable(&file, error))?;
+        let batch = Sealed::parse(&bytes).filter(|batch| batch.number == number);
+        for (of, entry) in batch.ok_or_else(|| damaged(&file, offset))?.entries() {
+            if let (Some(address), Entry::Record(record)) = (header.processes.get(of), entry) {
+                visit(address, record)?;
+            }
+        }
+        offset += bytes.len();
+    }
+    Ok(())
 }
 
 pub(crate) fn header<D: Disk>(disk: &D, file: u64) -> Result<Stored, Unusable> {
@@ -505,7 +515,7 @@ pub(crate) fn header<D: Disk>(disk: &D, file: u64) -> Result<Stored, Unusable> {
 
 /// Returns the header of a file, the header's length, and a reader for the batches.
 fn open<D: Disk>(disk: &D, file: &str) -> Result<(Stored, usize, impl Read), Unusable> {
-    let failed = |error| Unusable::Io(file.to_owned(), error);
+    let failed = |error| unreadable(file, error);
     let mut reader = BufReader::with_capacity(BUFFER, disk.reader(file).map_err(failed)?);
     let (header, length) = read_header(&mut reader, file)?;
     Ok((header, length, reader))
@@ -514,7 +524,7 @@ fn open<D: Disk>(disk: &D, file: &str) -> Result<(Stored, usize, impl Read), Unu
 /// The header at the start of a file, and its length.
 pub(crate) fn read_header(reader: &mut impl Read, file: &str) -> Result<(Stored, usize), Unusable> {
     let mut bytes = Vec::new();
-    read_item(reader, &mut bytes).map_err(|error| Unusable::Io(file.to_owned(), error))?;
+    read_item(reader, &mut bytes).map_err(|error| unreadable(file, error))?;
     Stored::parse(&bytes).ok_or_else(|| damaged(file, 0))
 }
 
@@ -530,30 +540,4 @@ pub(crate) fn read_item(reader: &mut impl Read, bytes: &mut Vec<u8>) -> io::Resu
 pub(crate) fn damaged(file: &str, offset: usize) -> Unusable {
     let file = file.to_owned();
     Unusable::Damaged { file, offset }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-    use crate::batch::Batch;
-
-    #[test]
-    fn a_log_that_is_damaged_after_it_was_read_is_not_taken_for_a_shorter_one() {
-        let mut bytes = Header::new(1, 0, vec!["p".to_owned()]).to_bytes().unwrap();
-        for number in 1..=3 {
-            let mut batch = Batch::default();
-            batch.push(0, Entry::Opened(number));
-            bytes.extend_from_slice(batch.seal(number));
-        }
-        let (header, start) = Stored::parse(&bytes).unwrap();
-        let mut log = Log::of(vec![(header, start, bytes)], 3).unwrap();
-        let none = |_: &[u8]| Ok::<(), Unusable>(());
-        assert!(log.each_record("p", none).is_ok());
-        *log.segments[0].bytes.last_mut().unwrap() ^= 1;
-        assert!(matches!(
-            log.each_record("p", none),
-            Err(Unusable::Memory(_))
-        ));
-    }
 }

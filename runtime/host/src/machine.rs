@@ -2,15 +2,18 @@
 
 use crate::config::ModeName;
 use crate::known;
-use crate::version::{self, Version};
+use crate::version::{self, VERSION, Version};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
+use pasc_vm::memory::reclaim::{Reclaim, Usage};
 use pasc_vm::process::{
     self, Batch, Damage, Failure, Input, Location, Lockstep, Options, Owner, Plain, Process,
     Sequential, StartError, Statistics,
 };
 use pasc_vm::program::HandlerId;
-use pasc_vm::recovery::{RecoverError, Recovery, Released};
+use pasc_vm::record::bytes_variable;
+use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
+use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 use std::ops::Range;
@@ -250,6 +253,54 @@ impl Machine {
     }
 }
 
+/// See the methods of [`Process`] with the same names.
+#[doc(hidden)]
+impl Machine {
+    pub fn usage(&self) -> Usage {
+        each!(Machine, self, process => process.usage())
+    }
+
+    pub(crate) fn usage_after_query(&self) -> Usage {
+        each!(Machine, self, process => process.usage_after_query())
+    }
+
+    pub fn reclaim(&mut self, reclaim: Reclaim) -> Result<Option<Vec<u8>>, Failure> {
+        each!(Machine, self, process => process.reclaim(reclaim))
+    }
+
+    pub(crate) fn shrink_buffers(&mut self, most_bytes: usize) {
+        each!(Machine, self, process => process.shrink_buffers(most_bytes));
+    }
+
+    pub fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure> {
+        each!(Machine, self, process => process.snapshot_parts())
+    }
+
+    pub(crate) fn into_image(self) -> Result<Image, Failure> {
+        each!(Machine, self, process => process.into_image())
+    }
+}
+
+/// A saved state.
+pub(crate) enum Saved<'s> {
+    Bytes(&'s [u8]),
+    Image(Image),
+}
+
+impl Saved<'_> {
+    fn recover<M: process::Mode>(
+        self,
+        program: Verified,
+        options: &Options,
+    ) -> Result<Box<Recovery<M>>, RecoverError> {
+        let recovery = match self {
+            Saved::Bytes(snapshot) => Recovery::of_verified(program, options, snapshot),
+            Saved::Image(image) => Recovery::of_image(program, options, image),
+        };
+        recovery.map(Box::new)
+    }
+}
+
 /// A process that comes back from a snapshot and the records after it.
 pub enum Restoring {
     /// One copy of the state.
@@ -268,9 +319,7 @@ impl Restoring {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Restoring, RecoverError> {
-        let program = known::verify(program)
-            .map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
-        Restoring::of_verified(mode, program, options, snapshot)
+        Restoring::of_verified(mode, verified(program)?, options, snapshot)
     }
 
     /// Like [`Restoring::new`], for a program that is already verified.
@@ -280,44 +329,56 @@ impl Restoring {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Restoring, RecoverError> {
+        let saved = match is_sparse(snapshot) {
+            true => Saved::Image(
+                Image::read(&mut &*snapshot)
+                    .map_err(|_| RecoverError::Data(RecoveryError::Damaged))?,
+            ),
+            false => Saved::Bytes(snapshot),
+        };
+        Restoring::of_saved(mode, program, options, saved)
+    }
+
+    pub(crate) fn of_saved(
+        mode: ModeName,
+        program: Verified,
+        options: &Options,
+        saved: Saved,
+    ) -> Result<Restoring, RecoverError> {
         if !version::is_replicated(program.program()) {
-            return Restoring::exactly(mode, program, options, snapshot);
+            return Restoring::exactly(mode, program, options, saved);
         }
         // A replicated service goes on with the program in its state.
-        if let Some(active) = version::active_in(snapshot)? {
-            return Restoring::of_version(mode, &active, snapshot);
+        let variable = match &saved {
+            Saved::Bytes(snapshot) => bytes_variable(snapshot, VERSION),
+            Saved::Image(image) => image.bytes_variable(VERSION),
+        };
+        if let Some(active) = version::active_in(variable)? {
+            return Restoring::of_version(mode, &active, saved);
         }
         let mut options = options.clone();
         options.limits = version::unlimited();
-        Restoring::exactly(mode, program, &options.sealed(), snapshot)
+        Restoring::exactly(mode, program, &options.sealed(), saved)
     }
 
     pub(crate) fn of_version(
         mode: ModeName,
         version: &Version,
-        snapshot: &[u8],
+        saved: Saved,
     ) -> Result<Restoring, RecoverError> {
-        let program = known::verify(&version.program)
-            .map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
-        Restoring::exactly(mode, program, &version.options(), snapshot)
+        Restoring::exactly(mode, verified(&version.program)?, &version.options(), saved)
     }
 
     fn exactly(
         mode: ModeName,
         program: Verified,
         options: &Options,
-        snapshot: &[u8],
+        saved: Saved,
     ) -> Result<Restoring, RecoverError> {
         Ok(match mode {
-            ModeName::Plain => {
-                Restoring::Plain(Recovery::of_verified(program, options, snapshot)?.into())
-            }
-            ModeName::Lockstep => {
-                Restoring::Lockstep(Recovery::of_verified(program, options, snapshot)?.into())
-            }
-            ModeName::Sequential => {
-                Restoring::Sequential(Recovery::of_verified(program, options, snapshot)?.into())
-            }
+            ModeName::Plain => Restoring::Plain(saved.recover(program, options)?),
+            ModeName::Lockstep => Restoring::Lockstep(saved.recover(program, options)?),
+            ModeName::Sequential => Restoring::Sequential(saved.recover(program, options)?),
         })
     }
 
@@ -343,4 +404,8 @@ impl Restoring {
             }
         })
     }
+}
+
+pub(crate) fn verified(program: &Program) -> Result<Verified<'_>, RecoverError> {
+    known::verify(program).map_err(|fault| RecoverError::Start(StartError::Program(fault)))
 }

@@ -6,7 +6,7 @@ use crate::compact::Origin;
 use crate::guard::Guarded;
 use crate::machine::{End, Machine};
 use crate::outputs;
-use crate::replica::{Replica, Step, is_replicated};
+use crate::replica::{Allowance, Replica, Step, is_replicated};
 use crate::timers::Timers;
 use pasc_vm::process::{Batch, Failure, Input};
 use pasc_vm::trap::Trap;
@@ -65,6 +65,23 @@ impl Hosted {
     #[doc(hidden)]
     pub fn is_replica(&self) -> bool {
         self.replica.is_some()
+    }
+
+    /// Tells a member of a replicated service how much room it has.
+    #[doc(hidden)]
+    pub fn allow(&mut self, allowance: Option<Allowance>) {
+        if let Some(replica) = &mut self.replica {
+            replica.allowance = allowance;
+        }
+    }
+
+    /// Returns the memory that an unusually large record has taken.
+    #[doc(hidden)]
+    pub fn shrink_buffers(&mut self, most_bytes: usize) {
+        self.machine.shrink_buffers(most_bytes);
+        if let Some(replica) = &mut self.replica {
+            replica.shrink_buffers(most_bytes);
+        }
     }
 
     /// The handlers of a replicated program that have run since the last call. The first call starts to collect them.

@@ -3,7 +3,7 @@
 use crate::batch::Sealed;
 use crate::compact::{Lost, Origin, load_from};
 use crate::disk::Disk;
-use crate::log::{Log, MARK, Segment, Stored, Unusable, name, present};
+use crate::log::{Foreign, Log, MARK, Segment, Stored, Unusable, name, present};
 use crate::machine::Machine;
 use crate::mark;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
@@ -17,10 +17,14 @@ pub fn is_damage(lost: &Lost) -> bool {
     use RecoveryError::{Damaged, Forgetful, Gap};
     match lost {
         Lost::Files(Unusable::Damaged { .. } | Unusable::Cut(_) | Unusable::Missing(_)) => true,
-        Lost::Files(Unusable::Io(_, error)) => is_unreadable(error),
+        Lost::Files(Unusable::Io(_, error)) => is_unreadable(error) || is_foreign(error),
         Lost::Process(_, RecoverError::Data(Damaged | Gap { .. } | Forgetful { .. })) => true,
         _ => false,
     }
+}
+
+fn is_foreign(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<Foreign>())
 }
 
 fn is_unreadable(error: &io::Error) -> bool {
@@ -40,6 +44,16 @@ pub struct Salvage {
 impl Salvage {
     /// Reads whatever files there are. It fails only if something other than damage is in the way.
     pub fn read(disk: &impl Disk) -> Result<Salvage, Unusable> {
+        Salvage::read_with(disk, |_| ())
+    }
+
+    /// Like [`Log::outline`].
+    #[doc(hidden)]
+    pub fn outline(disk: &impl Disk) -> Result<Salvage, Unusable> {
+        Salvage::read_with(disk, Segment::shed)
+    }
+
+    fn read_with(disk: &impl Disk, finish: fn(&mut Segment)) -> Result<Salvage, Unusable> {
         let mut salvage = Salvage {
             log: Log::default(),
             newest: mark::synced(&read_until_damage(disk, MARK)?).unwrap_or(0),
@@ -55,9 +69,12 @@ impl Salvage {
             let after = stored.header.after;
             salvage.newest = salvage.newest.max(last_anywhere(&bytes[start..], after));
             if let Some(previous) = salvage.log.segments.last_mut() {
-                is_broken |= previous.header.file + 1 != file || previous.last() < after;
+                is_broken |= previous.header.file + 1 != file
+                    || previous.last < after
+                    || !previous.precedes(&stored);
                 if !is_broken {
                     previous.end_at(after);
+                    finish(previous);
                 }
             }
             if !is_broken {
@@ -65,6 +82,7 @@ impl Salvage {
                 salvage.log.segments.push(segment);
             }
         }
+        salvage.log.segments.last_mut().into_iter().for_each(finish);
         salvage.log.synced = salvage.log.last();
         Ok(salvage)
     }
@@ -100,7 +118,11 @@ fn read_until_damage(disk: &impl Disk, name: &str) -> Result<Vec<u8>, Unusable> 
     let mut bytes = Vec::new();
     let reader = disk.reader(name);
     match reader.and_then(|mut file| file.read_to_end(&mut bytes)) {
-        Err(error) if error.kind() != ErrorKind::NotFound && !is_unreadable(&error) => {
+        Err(error)
+            if error.kind() != ErrorKind::NotFound
+                && !is_unreadable(&error)
+                && !is_foreign(&error) =>
+        {
             Err(Unusable::Io(name.to_owned(), error))
         }
         _ => Ok(bytes),

@@ -1,9 +1,11 @@
 //! Writing the log: one sync for many messages.
 
-use crate::batch::{Batch, Entry, Sealed};
+use crate::batch::{Batch, Sealed};
 use crate::disk::{Append, Disk};
 use crate::guard::{Damaged, Guarded};
-use crate::log::{Header, Log, MARK, SPARE, Stored, Unusable, mark, name};
+use crate::log::{
+    Header, Log, MARK, SPARE, Stored, Unusable, crc_at_end, header_checksum, mark, name,
+};
 use crate::mark::{self, Cache};
 use std::collections::BTreeSet;
 use std::hint::black_box;
@@ -48,12 +50,128 @@ pub struct Run {
     pub is_end_certain: bool,
 }
 
+/// The file with which a host continues its log, before it is written.
+#[doc(hidden)]
+pub struct Beginning {
+    stored: Stored,
+    checksum: Guarded<u32>,
+    pub bytes: Vec<u8>,
+    epochs: Guarded<Vec<u64>>,
+    /// Two copies of the last batch's number.
+    last: [u64; 2],
+    run: Option<Run>,
+}
+
+impl Beginning {
+    /// See [`Store::begin`]. The last argument is the number of the file, and a random number for its header.
+    pub fn new(
+        log: &Log,
+        processes: Vec<String>,
+        connections: Vec<(usize, u64)>,
+        run: Option<Run>,
+        (file, nonce): (u64, Option<u64>),
+    ) -> Result<Beginning, Unusable> {
+        let last = log.last();
+        let synced = log.synced.min(last);
+        let failed = |error| Unusable::Io(name(file), error);
+        let stored = Stored {
+            // The later batches are repeated in this file, so the earlier files need not have them.
+            epochs: log.epochs(&processes, synced),
+            header: Header {
+                connections,
+                ..Header::new(file, synced, processes)
+            },
+            previous: log.segments.last().map(|segment| segment.checksum),
+            nonce,
+        };
+        let mut bytes = stored.to_bytes().map_err(failed)?;
+        let checksum = Guarded::new("the header of the log", crc_at_end(&bytes));
+        let mut repeated = synced;
+        for segment in &log.segments {
+            for batch in segment.batches().filter(|batch| batch.number > synced) {
+                let mut again = Batch::default();
+                for (process, entry) in batch.entries() {
+                    let address = segment.header.processes.get(process);
+                    let number = stored
+                        .header
+                        .processes
+                        .iter()
+                        .position(|own| Some(own) == address);
+                    number
+                        .into_iter()
+                        .for_each(|number| again.push(number, entry));
+                }
+                repeated = batch.number;
+                let sealed = seal(&mut again, batch.number, black_box(&batch).number);
+                bytes.extend_from_slice(sealed.map_err(failed)?);
+            }
+        }
+        if repeated != last {
+            return Err(Unusable::Memory(name(file)));
+        }
+        Ok(Beginning {
+            epochs: Guarded::new(
+                "an epoch in the log",
+                log.epochs(&stored.header.processes, last),
+            ),
+            stored,
+            checksum,
+            bytes,
+            last: [last, black_box(log).last()],
+            run,
+        })
+    }
+
+    pub fn name(&self) -> String {
+        name(self.stored.header.file)
+    }
+
+    /// The content of [`MARK`] that goes with it.
+    pub fn mark(&self) -> Vec<u8> {
+        mark_of(self.last[0], self.last[1], self.run, false)
+    }
+
+    /// Whether the file reads back with the right header, and that names the previous file on the disk.
+    pub fn is_right(&self, disk: &impl Disk, file: &mut dyn io::Read) -> io::Result<bool> {
+        let previous = || header_checksum(disk.reader(&name(self.stored.header.file - 1))?);
+        Ok(Stored::begins(file, |read| *read == self.stored)?
+            && (self.stored.previous.is_none() || self.stored.previous == previous()?))
+    }
+
+    /// Call this once the file and the mark are on the disk.
+    pub fn open<D: Disk>(self, disk: D) -> Result<Store<D>, Unusable> {
+        let (name, header) = (self.name(), self.stored.header);
+        let failed = |error| Unusable::Io(name.clone(), error);
+        let mut store = Store {
+            file: disk.open(&name, self.bytes.len()).map_err(failed)?,
+            mark: disk.open(MARK, 0).map_err(failed)?,
+            disk,
+            connections: header.connections.iter().copied().collect(),
+            header: Guarded::new("the header of the log", header),
+            checksum: self.checksum,
+            epochs: self.epochs,
+            last: self.last[0],
+            before: !self.last[1],
+            length: self.bytes.len() as u64,
+            run: self.run,
+        };
+        if store.run.is_some() {
+            store
+                .note_mark(true)
+                .map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
+        }
+        Ok(store)
+    }
+}
+
 /// The log of a host, open for writing.
 pub struct Store<D: Disk> {
     disk: D,
     file: D::File,
     mark: D::File,
     header: Guarded<Header>,
+    /// Its CRC.
+    checksum: Guarded<u32>,
     /// The epoch of each process, and the open connections, for the next header.
     epochs: Guarded<Vec<u64>>,
     connections: BTreeSet<(usize, u64)>,
@@ -86,60 +204,12 @@ impl<D: Disk> Store<D> {
         connections: Vec<(usize, u64)>,
         run: Option<Run>,
     ) -> Result<Store<D>, Unusable> {
-        let last = log.last();
-        let synced = log.synced.min(last);
-        let header = Header {
-            connections,
-            ..Header::new(log.newest() + 1, synced, processes)
-        };
-        let name = name(header.file);
-        let failed = |error| Unusable::Io(name.clone(), error);
-        let epochs = log.epochs(&header.processes, last);
-        let stored = Stored {
-            header: header.clone(),
-            // The later batches are repeated in this file, so the earlier files need not have them.
-            epochs: log.epochs(&header.processes, synced),
-        };
-        let mut bytes = stored.to_bytes().map_err(failed)?;
-        let mut repeated = synced;
-        for segment in &log.segments {
-            for batch in segment.batches().filter(|batch| batch.number > synced) {
-                let mut again = Batch::default();
-                for (process, entry) in batch.entries() {
-                    let address = segment.header.processes.get(process);
-                    let number = header.processes.iter().position(|own| Some(own) == address);
-                    number
-                        .into_iter()
-                        .for_each(|number| again.push(number, entry));
-                }
-                repeated = batch.number;
-                let sealed = seal(&mut again, batch.number, black_box(&batch).number);
-                bytes.extend_from_slice(sealed.map_err(failed)?);
-            }
-        }
-        if repeated != last {
-            return Err(Unusable::Memory(name));
-        }
-        create(&disk, &stored, &bytes).map_err(failed)?;
-        let mark_failed = |error| Unusable::Io(MARK.to_owned(), error);
-        let noted = disk.replace(MARK, &mark_of(last, black_box(log).last(), run, false));
-        noted.map_err(mark_failed)?;
-        let mut store = Store {
-            file: disk.open(&name, bytes.len()).map_err(failed)?,
-            mark: disk.open(MARK, 0).map_err(failed)?,
-            disk,
-            connections: header.connections.iter().copied().collect(),
-            header: Guarded::new("the header of the log", header),
-            epochs: Guarded::new("an epoch in the log", epochs),
-            last,
-            before: !last,
-            length: bytes.len() as u64,
-            run,
-        };
-        if run.is_some() {
-            store.note_mark(true).map_err(mark_failed)?;
-        }
-        Ok(store)
+        let beginning = Beginning::new(log, processes, connections, run, (log.newest() + 1, None))?;
+        create(&disk, &beginning.stored, &beginning.bytes)
+            .map_err(|error| Unusable::Io(beginning.name(), error))?;
+        disk.replace(MARK, &beginning.mark())
+            .map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
+        beginning.open(disk)
     }
 
     fn mark_bytes(&self, is_cached: bool) -> Vec<u8> {
@@ -191,7 +261,8 @@ impl<D: Disk> Store<D> {
             let text = "a record was damaged in memory before it was written";
             return Err(io::Error::new(ErrorKind::InvalidData, text));
         };
-        self.track(sealed)?;
+        self.epochs
+            .update(|epochs| sealed.track(epochs, &mut self.connections))?;
         self.length += bytes.len() as u64;
         self.last += 1;
         self.before = !self.last;
@@ -199,19 +270,6 @@ impl<D: Disk> Store<D> {
             run.is_end_certain = true;
         }
         self.note_mark(true)
-    }
-
-    fn track(&mut self, batch: Sealed) -> io::Result<()> {
-        Ok(self.epochs.update(|epochs| {
-            for (process, entry) in batch.entries() {
-                match (entry, epochs.get_mut(process)) {
-                    (Entry::Opened(number), _) => _ = self.connections.insert((process, number)),
-                    (Entry::Closed(number), _) => _ = self.connections.remove(&(process, number)),
-                    (Entry::Record(_), Some(epoch)) => *epoch = entry.epoch().unwrap_or(0),
-                    (Entry::Record(_), None) => {}
-                }
-            }
-        })?)
     }
 
     /// The connections that are open after the last batch: process and number.
@@ -261,8 +319,19 @@ impl<D: Disk> Store<D> {
             return Err(Damaged("the number of the last batch").into());
         }
         let (file, epochs) = (header.file, self.epochs.get()?.clone());
-        let stored = Stored { header, epochs };
+        let stored = Stored {
+            header,
+            epochs,
+            previous: Some(*self.checksum.get()?),
+            nonce: None,
+        };
         let (bytes, name) = (stored.to_bytes()?, name(file));
+        let previous = self
+            .checksum
+            .update(|checksum| std::mem::replace(checksum, crc_at_end(&bytes)))?;
+        if black_box(&stored).previous != Some(previous) {
+            return Err(Damaged("the header of the log").into());
+        }
         if reuses {
             let mut spare = self.disk.open(SPARE, 0)?;
             spare.append(&bytes)?;

@@ -21,7 +21,7 @@ pub fn verify(files: impl IntoIterator<Item = (String, impl Read)>) -> Result<()
             let stored = verify_log(&file, &mut reader, last_batch)?;
             last_batch = stored.header.after;
             oldest = Some(stored);
-        } else if let Some(Stored { header, epochs }) = &oldest
+        } else if let Some(Stored { header, epochs, .. }) = &oldest
             && let Some(process) = header
                 .processes
                 .iter()

@@ -3,7 +3,6 @@
 use crate::revision::Revision;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
-use pasc_vm::record::bytes_variable;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::{Program, Value, file};
 
@@ -120,9 +119,9 @@ pub fn most_state_words(program: &Program, options: &Options) -> u64 {
     }
 }
 
-/// The version in the snapshot of a service; `None` until the log has named the first one.
-pub(crate) fn active_in(snapshot: &[u8]) -> Result<Option<Version>, RecoverError> {
-    match bytes_variable(snapshot, VERSION) {
+/// The version in the variable [`VERSION`] of a saved state; `None` until the log has named the first one.
+pub(crate) fn active_in(variable: Option<&[u8]>) -> Result<Option<Version>, RecoverError> {
+    match variable {
         Some([]) => Ok(None),
         Some(bytes) => {
             (Version::from_bytes(bytes).map(Some)).ok_or(RecoverError::Data(RecoveryError::Version))

@@ -1,6 +1,7 @@
 //! Work on a data directory while no node is running in it.
 
 use crate::system::offline;
+use pasc_core::storage::aside;
 use pasc_core::storage::directory::{self, Lock};
 use pasc_core::storage::files::Files;
 use pasc_host::disk::Disk;
@@ -34,7 +35,7 @@ pub fn has_state(directory: &Path) -> io::Result<bool> {
 /// Moves the saved state into a directory beside this one, or inside it if it is a mount point or a link. Returns its path, and
 /// fails if a node is running.
 pub fn set_state_aside(directory: &Path) -> io::Result<PathBuf> {
-    directory::set_state_aside(&files(directory))
+    aside::set_state_aside(&files(directory))
 }
 
 /// Deletes the saved state in these data directories, and nothing else. If a node is running in any of them, nothing is

@@ -1,6 +1,6 @@
 //! Why a node does not start, or stops before it is asked to.
 
-use pasc_core::error::{self, is_full, lacks_descriptors};
+use pasc_core::error::{self, is_full, is_unreadable, lacks_descriptors};
 use pasc_host::compact::Lost;
 use pasc_host::log::{MARK, Unusable};
 use pasc_host::salvage::is_damage;
@@ -42,7 +42,13 @@ impl fmt::Display for Failed {
                 f,
                 "the log cannot be written: {error}. Everything that was acknowledged is on disk; fix the cause and start the node again"
             ),
-            Failed::Lost(directory, lost) if is_damage(lost) => write!(
+            Failed::Lost(directory, lost @ Lost::Files(Unusable::Io(_, error))) if is_unreadable(error) => write!(
+                f,
+                "{}: {lost}. Nothing was discarded. Check the disk, and start the node again. If the error lasts, a member of a cluster \
+                 heals once the others are ready; a single node needs a backup, or `pasc restore --salvage`",
+                directory.display()
+            ),
+Failed::Lost(directory, lost) if is_damage(lost) => write!(
                 f,
                 "{}: {lost}. Nothing was changed. Check the disk. Then put back what is missing, restore a backup, \
                  or keep everything before the damage with `pasc restore --salvage`",

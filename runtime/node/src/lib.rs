@@ -21,6 +21,7 @@
 
 pub mod backup;
 mod caller;
+mod cgroup;
 mod clients;
 mod copy;
 mod cores;

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 /// What to do about it.
 pub const ADVICE: &str = pasc_core::error::MEMORY_ADVICE;
 
-/// A state may grow only if there is room for this much, and for a third copy, which recovery needs.
+/// A state may grow only if there is room for this much, and for the eighth of it that merging the log needs.
 const SPARE_BYTES: usize = 32 << 20;
 /// Smaller states fit in the spare room of any machine.
 const LARGE_BYTES: usize = 8 << 20;
@@ -79,8 +79,12 @@ pub(crate) fn thread_refused(name: &str, error: &io::Error) -> io::Error {
     io::Error::new(io::ErrorKind::OutOfMemory, text)
 }
 
-/// Whether the system would grant this much more memory.
+/// Whether the system would grant this much more memory, and let the node use it.
 pub(crate) fn has_room(bytes: usize) -> bool {
+    crate::cgroup::has_room(bytes) && can_map(bytes)
+}
+
+fn can_map(bytes: usize) -> bool {
     let access = libc::PROT_READ | libc::PROT_WRITE;
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
     // SAFETY: nothing else knows of the new mapping, and it is removed whole.
@@ -166,7 +170,7 @@ fn takes_spare_room(old: Layout, size: usize) -> bool {
     if !is_state || POLICY.get() != Policy::Spare || GRANTED.take() == size {
         return false;
     }
-    let fits = has_room(2 * (size - old.size()) + size + SPARE_BYTES);
+    let fits = has_room(2 * (size - old.size()) + size / 8 + SPARE_BYTES);
     GRANTED.set(if fits { size } else { 0 });
     !fits
 }

@@ -14,6 +14,9 @@
 //!
 //! Integers are little-endian. The bytes come from the first lane and the CRC from the second, so a record that one
 //! lane spoilt is refused.
+//!
+//! Hosts make two further kinds. A count in place of the zero bytes clears the masked words of that many pages, and no words follow.
+//! A record that stands for several commits begins with a page that sets only the epoch, to the one before the last commit.
 
 use crate::base::fill::{append_many, make_room};
 use crate::codec::frame::CRC_BYTES;

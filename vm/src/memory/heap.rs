@@ -28,7 +28,7 @@ const _: () = assert!(SPAN_LISTS + spans::LISTS <= SPARE_WORDS && MERGE + 5 <= R
 pub(super) const FULL: Stop = Stop::error(ErrorCode::StateFull);
 
 /// The bits of a link that hold the address of a block.
-const BLOCK: u64 = u32::MAX as u64;
+pub(super) const BLOCK: u64 = u32::MAX as u64;
 
 /// The smallest class whose blocks have `size` words, and the size of its blocks.
 fn class_of(size: u64) -> (u64, u64) {
@@ -141,7 +141,7 @@ pub(crate) fn free<R: Role>(memory: &mut Memory<R>, block: u64, size: u64) -> Re
 }
 
 /// The size of the blocks of a class.
-fn size_of_class(class: u64) -> u64 {
+pub(super) fn size_of_class(class: u64) -> u64 {
     match class.checked_sub(EXACT) {
         None => class + 1,
         Some(quarters) => (5 + quarters % 4) << (3 + quarters / 4),

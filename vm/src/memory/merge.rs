@@ -15,7 +15,7 @@ const BITMAP: u64 = MERGE;
 /// The words of the bitmap.
 const LENGTH: u64 = MERGE + 1;
 /// Counts through the stages: the words to clear, the size classes, the spans, and the words to scan. 0 between merges.
-const CURSOR: u64 = MERGE + 2;
+pub(super) const CURSOR: u64 = MERGE + 2;
 /// The start of the span whose end the scan has yet to find; else 0.
 const OPEN: u64 = MERGE + 3;
 /// The fewest words that the size classes have had since the last merge.

@@ -18,6 +18,7 @@ pub(crate) mod merge;
 #[cfg(pasc_threaded)]
 mod quick;
 pub(crate) mod recent;
+pub mod reclaim;
 mod role;
 mod spans;
 pub(crate) mod state;

@@ -1,7 +1,7 @@
 //! Spans: stretches of free memory of any size, from which the allocator cuts blocks before it takes new memory.
 //!
 //! A span's first word is `next span:32, size:32`. There is one list for each power of two, and one word with a bit for
-//! each list that is not empty. Only `merge.rs` makes spans.
+//! each list that is not empty. Only `merge.rs` and `reclaim.rs` make spans.
 
 use super::state::{SPAN_LISTS, SPAN_MASK, SPARE_WORDS};
 use super::{Memory, Role};
@@ -13,7 +13,7 @@ pub(super) const SHORTEST: u64 = 32;
 /// The lists are for the powers of two from [`SHORTEST`] to 2^31.
 pub(super) const LISTS: u64 = 27;
 
-fn list_of(size: u64) -> u64 {
+pub(super) fn list_of(size: u64) -> u64 {
     u64::from((size / SHORTEST).max(1).ilog2()).min(LISTS - 1)
 }
 

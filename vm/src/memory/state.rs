@@ -22,6 +22,7 @@
 //! | 156 … | heads of the lists of spans (`spans.rs`) |
 //! | 183 | the words of spans, of a merge's bitmap, and of the blocks that it has taken |
 //! | 184 … 188 | the progress of a merge (`merge.rs`) |
+//! | 189 … 191 | what the host has reclaimed (`reclaim.rs`) |
 //! | [`ROOT`] … | the state's variables, then the heap, up to a multiple of the size of a page of the log |
 
 use super::checksum::{self, PageWords};
@@ -63,6 +64,8 @@ pub(super) const SPAN_LISTS: u64 = 156;
 pub(super) const SPARE_WORDS: u64 = 183;
 /// The address of the words of a merge.
 pub(super) const MERGE: u64 = 184;
+/// The address of the words of `reclaim.rs`.
+pub(super) const RECLAIM: u64 = 189;
 /// A copy that grows gets room for one of this many parts of it more. Little, for the copies are most of
 /// what a process takes; growing costs a bounded part of filling all the same.
 const SPARE: usize = 8;
@@ -185,6 +188,19 @@ impl StateCopy {
         if let Some(sum) = self.sums.first_mut() {
             touch(sum);
             *sum = sum.wrapping_add(checksum::change(EPOCH as usize, old, *epoch));
+        }
+    }
+
+    /// Overwrites words of one page, and keeps its checksum up to date. Words beyond the state are ignored.
+    pub(crate) fn overwrite(&mut self, start: usize, bytes: &[u8]) {
+        let (words, mut change) = (self.words.get_mut(start..).unwrap_or_default(), 0u64);
+        for ((place, word), new) in (start..).zip(words).zip(bytes.as_chunks().0) {
+            let new = u64::from_le_bytes(*new);
+            change =
+                change.wrapping_add(checksum::change(place, std::mem::replace(word, new), new));
+        }
+        if let Some(sum) = self.sums.get_mut(start / PAGE_WORDS as usize) {
+            *sum = sum.wrapping_add(change);
         }
     }
 

@@ -14,6 +14,7 @@ pub mod recovery;
 mod repair;
 #[doc(hidden)]
 pub mod trial;
+mod upkeep;
 
 use crate::base::error::Cause;
 use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};

@@ -8,12 +8,13 @@ use crate::base::barrier::black_box;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::gate::Gate;
-use crate::memory::state::{StateCopy, TIME};
+use crate::memory::state::{HASH_KEY, StateCopy, TIME};
 use crate::program::verify::Verified;
 use crate::program::{HandlerKind, Program};
 pub use crate::storage::RecoveryError;
 use crate::storage::legacy::state::LayoutCheck;
 use crate::storage::snapshot::{self, Schema};
+use crate::storage::stream::{Image, in_memory, is_sparse};
 use crate::storage::upgrade::{self, Plan};
 use crate::storage::{legacy, redo};
 use std::cell::Cell;
@@ -75,11 +76,55 @@ impl<M: Mode> Recovery<M> {
             recovery.legacy = Some(check);
             return Ok(recovery);
         }
-        let own = with_key(options, snapshot)?;
+        if is_sparse(snapshot) {
+            return Recovery::of_image(
+                program,
+                options,
+                in_memory(snapshot, Image::read).map_err(RecoverError::Data)?,
+            );
+        }
+        let own = with_key(options, || snapshot::hash_key(black_box(snapshot)))?;
+        let is_other = snapshot::schema(snapshot) != Some(program.program().schema());
+        let other = is_other.then(|| Schema::of_snapshot(snapshot)).transpose();
+        let mut recovery: Recovery<M> =
+            Recovery::without_state(program, &own, other.map_err(RecoverError::Data)?)?;
+        snapshot::restore(&mut recovery.process.gate, snapshot).map_err(RecoverError::Data)?;
+        Ok(recovery)
+    }
+
+    /// Begins with a snapshot that has been read in pieces.
+    #[doc(hidden)]
+    pub fn of_image(
+        program: Verified,
+        options: &Options,
+        image: Image,
+    ) -> Result<Recovery<M>, RecoverError> {
+        let own = with_key(options, || {
+            black_box(&image)
+                .words
+                .get(HASH_KEY as usize..)?
+                .first_chunk()
+                .copied()
+        })?;
+        let is_other = image.head.schema != program.program().schema();
+        let other = is_other
+            .then(|| Schema::from_bytes(&image.tail.types).ok_or(RecoveryError::Damaged))
+            .transpose();
+        let mut recovery: Recovery<M> =
+            Recovery::without_state(program, &own, other.map_err(RecoverError::Data)?)?;
+        snapshot::restore_image(&mut recovery.process.gate, image).map_err(RecoverError::Data)?;
+        Ok(recovery)
+    }
+
+    /// `other` has the types of the saved state, unless they are those of the program.
+    fn without_state(
+        program: Verified,
+        own: &Options,
+        other: Option<Schema>,
+    ) -> Result<Recovery<M>, RecoverError> {
         let mut known = program.program().schema();
         let mut upgrade = None;
-        if snapshot::schema(snapshot) != Some(known) {
-            let schema = Schema::of_snapshot(snapshot).map_err(RecoverError::Data)?;
+        if let Some(schema) = other {
             known = schema.identity();
             Plan::new(&schema, program.program()).map_err(RecoverError::Upgrade)?;
             upgrade = Some(Upgrade {
@@ -88,11 +133,8 @@ impl<M: Mode> Recovery<M> {
                 types: schema.to_bytes(),
             });
         }
-        let started = Process::without_state(program, &own);
-        let mut process: Process<M> = started.map_err(RecoverError::Start)?;
-        snapshot::restore(&mut process.gate, snapshot).map_err(RecoverError::Data)?;
         Ok(Recovery {
-            process,
+            process: Process::without_state(program, own).map_err(RecoverError::Start)?,
             schema: known,
             upgrade,
             legacy: None,
@@ -161,16 +203,19 @@ impl<M: Mode> Recovery<M> {
 }
 
 /// The options with the hash key of a snapshot, so that maps among the parameters can be read with it.
-fn with_key(options: &Options, snapshot: &[u8]) -> Result<Options, RecoverError> {
+fn with_key(
+    options: &Options,
+    read_key: impl Fn() -> Option<[u64; 2]>,
+) -> Result<Options, RecoverError> {
     let damaged = RecoverError::Data(RecoveryError::Damaged);
-    let Some(hash_key) = snapshot::hash_key(snapshot) else {
+    let Some(hash_key) = read_key() else {
         return Err(damaged);
     };
     let mut own = options.clone();
     own.hash_key = hash_key;
     let own = own.sealed();
     // A fault before the options were sealed would affect both lanes.
-    if snapshot::hash_key(black_box(snapshot)) != Some(own.hash_key) {
+    if read_key() != Some(own.hash_key) {
         return Err(damaged);
     }
     let mut given = black_box(&own).clone();
@@ -193,10 +238,9 @@ impl Upgrade {
         let converted = self.convert_copies(&mut new.gate, old.gate.parts_mut().1);
         drop(old);
         converted.map_err(|stop| RecoverError::Failure(new.fail(stop)))?;
-        let snapshot = new.snapshot().map_err(RecoverError::Failure)?;
-        drop(new);
+        let image = new.into_image().map_err(RecoverError::Failure)?;
         let mut process: Process<M> = self.start(&self.options)?;
-        let restored = snapshot::restore(&mut process.gate, &snapshot);
+        let restored = snapshot::restore_image(&mut process.gate, image);
         restored.map_err(RecoverError::Data)?;
         Ok(process)
     }

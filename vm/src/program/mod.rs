@@ -308,19 +308,31 @@ impl Program {
 
     /// The names of the extensions that the program calls.
     pub fn extensions(&self) -> BTreeSet<String> {
-        let mut names = BTreeSet::new();
+        self.native_calls()
+            .into_iter()
+            .filter_map(|which| self.extension_name(which))
+            .collect()
+    }
+
+    /// Whether it calls `merge_free_memory()`.
+    #[doc(hidden)]
+    pub fn merges_free_memory(&self) -> bool {
+        self.native_calls()
+            .contains(&NativeId(natives::Native::MergeFreeMemory as _))
+    }
+
+    fn native_calls(&self) -> Vec<NativeId> {
+        let mut calls = Vec::new();
         let mut words = self.code.iter();
         while let Some(word) = words.next() {
             match Instruction::decode(Word(*word)) {
-                Some(Instruction::Native { which, .. }) => {
-                    names.extend(self.extension_name(which));
-                }
+                Some(Instruction::Native { which, .. }) => calls.push(which),
                 // A signature follows, which may look like an instruction.
                 Some(last) if last.opcode().kind() == Kind::End => _ = words.next(),
                 _ => {}
             }
         }
-        names
+        calls
     }
 
     /// The name of the extension that a number stands for.

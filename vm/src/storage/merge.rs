@@ -3,8 +3,9 @@
 //!
 //! A merge is not hardened. To detect faults, merge twice and compare the CRCs.
 
-use super::redo::{each_run, following};
+use super::redo::{each_run, epoch_after, following};
 use super::snapshot::{SNAPSHOT_HEADER, split_snapshot};
+use super::stream::{Reader, in_memory, is_sparse};
 use super::{RecoveryError, word_at};
 use crate::codec::frame::CRC_BYTES;
 use crate::memory::state::{EPOCH, PAGE_WORDS};
@@ -27,6 +28,11 @@ pub struct Merge {
 impl Merge {
     /// Starts from a snapshot. The state may grow to `limit_words`.
     pub fn new(mut snapshot: Vec<u8>, limit_words: u64) -> Result<Merge, RecoveryError> {
+        if is_sparse(&snapshot) {
+            in_memory(&std::mem::take(&mut snapshot), |input| {
+                Reader::new(input)?.expand(&mut snapshot)
+            })?;
+        }
         let types = split_snapshot(&snapshot)?.1.to_vec();
         snapshot.truncate(snapshot.len() - CRC_BYTES - types.len());
         Ok(Merge {
@@ -54,7 +60,7 @@ impl Merge {
                 fits = false;
             }
         })?;
-        self.epoch = self.epoch.wrapping_add(1);
+        self.epoch = epoch_after(record).ok_or(RecoveryError::Damaged)?;
         fits.then_some(()).ok_or(RecoveryError::TooLarge)
     }
 

@@ -7,6 +7,8 @@ pub mod legacy;
 pub(crate) mod merge;
 pub(crate) mod redo;
 pub(crate) mod snapshot;
+#[doc(hidden)]
+pub mod stream;
 pub mod upgrade;
 
 use crate::codec::frame::CRC_BYTES;

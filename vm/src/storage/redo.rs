@@ -4,8 +4,10 @@ use super::{RecoveryError, checked, word_at};
 use crate::base::barrier::black_box;
 use crate::gate::Gate;
 use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC};
-use crate::memory::state::{PAGE_WORDS, StateCopy};
+use crate::memory::state::{EPOCH, PAGE_WORDS, StateCopy};
 use crate::seam::rest;
+
+const ZEROS: &[u8] = &[0; 8 * PAGE_WORDS as usize];
 
 /// Applies a record to each copy. After an error the copies may differ, and the gate is of no more use.
 pub(crate) fn replay(
@@ -20,7 +22,7 @@ pub(crate) fn replay(
 }
 
 /// The content of a record, if it is intact and is the next one for a state with this schema and epoch.
-pub(super) fn following(bytes: &[u8], schema: u64, state: u64) -> Result<&[u8], RecoveryError> {
+pub fn following(bytes: &[u8], schema: u64, state: u64) -> Result<&[u8], RecoveryError> {
     let content = checked(bytes, RECORD_MAGIC, RECORD_HEADER)?;
     let record = word_at(content, 8).ok_or(RecoveryError::Damaged)?;
     if record != state {
@@ -30,6 +32,21 @@ pub(super) fn following(bytes: &[u8], schema: u64, state: u64) -> Result<&[u8], 
         return Err(RecoveryError::Program);
     }
     Ok(content)
+}
+
+/// The epoch that a record leads to.
+pub fn epoch_after(record: &[u8]) -> Option<u64> {
+    let page = [0, 8].map(|offset| word_at(record, RECORD_HEADER + offset));
+    let has_several_commits = page == [Some(0), Some(1 << EPOCH)];
+    word_at(
+        record,
+        if has_several_commits {
+            RECORD_HEADER + 16
+        } else {
+            8
+        },
+    )?
+    .checked_add(1)
 }
 
 /// Applies a record to a copy: everything or nothing.
@@ -72,30 +89,35 @@ fn each_word(content: &[u8], mut visit: impl FnMut(u64, u64)) -> Result<u64, Rec
     })
 }
 
-/// Like [`each_word`], but visits consecutive words of a page together, as bytes.
-pub(super) fn each_run(
-    content: &[u8],
-    mut visit: impl FnMut(u64, &[u8]),
-) -> Result<u64, RecoveryError> {
+/// Visits the consecutive words that a record without its CRC writes to each page. Returns the address after the highest one.
+pub fn each_run(content: &[u8], mut visit: impl FnMut(u64, &[u8])) -> Result<u64, RecoveryError> {
     let damaged = RecoveryError::Damaged;
     let mut at = RECORD_HEADER;
     let mut end = 0;
     while at < content.len() {
-        let number = word_at(content, at).ok_or(damaged)?;
-        let mut written = word_at(content, at + 8).ok_or(damaged)?;
-        if number > u64::from(u32::MAX) / PAGE_WORDS {
+        let first = word_at(content, at).ok_or(damaged)?;
+        let mask = word_at(content, at + 8).ok_or(damaged)?;
+        let (first, cleared) = (first & u64::from(u32::MAX), first >> 32);
+        let pages = first..first + cleared.max(1);
+        if pages.end > (1 << 32) / PAGE_WORDS {
             return Err(damaged);
         }
         at += 16;
-        while written != 0 {
-            let first = written.trailing_zeros();
-            let count = (written >> first).trailing_ones();
-            let address = number * PAGE_WORDS + u64::from(first);
-            let bytes = content.get(at..at + 8 * count as usize).ok_or(damaged)?;
-            visit(address, bytes);
-            end = end.max(address + u64::from(count));
-            at += bytes.len();
-            written &= u64::MAX.unbounded_shl(first + count);
+        for number in pages {
+            let mut written = mask;
+            while written != 0 {
+                let place = written.trailing_zeros();
+                let count = (written >> place).trailing_ones();
+                let address = number * PAGE_WORDS + u64::from(place);
+                let mut bytes = &ZEROS[..8 * count as usize];
+                if cleared == 0 {
+                    bytes = content.get(at..at + bytes.len()).ok_or(damaged)?;
+                    at += bytes.len();
+                }
+                visit(address, bytes);
+                end = end.max(address + u64::from(count));
+                written &= u64::MAX.unbounded_shl(place + count);
+            }
         }
     }
     Ok(end)

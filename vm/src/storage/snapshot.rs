@@ -13,6 +13,7 @@
 //! Integers are little-endian. The bytes come from the first copy and the CRC from the second, so a snapshot that one
 //! copy spoilt is refused.
 
+use super::stream::{Image, Reader, in_memory};
 use super::{RecoveryError, checked, word_at};
 use crate::base::barrier::black_box;
 use crate::base::cores::on_each;
@@ -36,7 +37,7 @@ pub(crate) const SNAPSHOT_HEADER: usize = 24;
 /// The version of the snapshot format.
 pub const SNAPSHOT_VERSION: u32 = 3;
 /// The version before, which is read unchanged: its lists begin in their first slot, and it has fewer types.
-const PREVIOUS_VERSION: u32 = 2;
+pub(super) const PREVIOUS_VERSION: u32 = 2;
 
 /// Takes a snapshot, after comparing the copies and the lanes' programs.
 pub(crate) fn take(gate: &impl Gate) -> Result<Vec<u8>, Stop> {
@@ -124,6 +125,10 @@ pub fn bytes_variable<'s>(snapshot: &'s [u8], name: &str) -> Option<&'s [u8]> {
     let count = usize::try_from(word_at(snapshot, 16)?).ok()?;
     let data = snapshot.get(SNAPSHOT_HEADER..snapshot.len().checked_sub(CRC_BYTES)?)?;
     let (words, types) = data.split_at_checked(count.checked_mul(8)?)?;
+    find_bytes(words, types, name)
+}
+
+pub(super) fn find_bytes<'w>(words: &'w [u8], types: &[u8], name: &str) -> Option<&'w [u8]> {
     let Schema { types, state } = Schema::from_bytes(types)?;
     let is_wanted = |field: &Field| field.name == name && types.get(field.ty) == Some(&Type::Bytes);
     let index = types.fields(state).iter().position(is_wanted)?;
@@ -147,15 +152,42 @@ pub(crate) fn hash_key(snapshot: &[u8]) -> Option<[u64; 2]> {
     Some([word_at(snapshot, at)?, word_at(snapshot, at + 8)?])
 }
 
-/// The copy in the words of a snapshot whose variables take `width` words.
-fn read_snapshot(words: &[u8], width: u32, limit_words: u64) -> Result<StateCopy, RecoveryError> {
-    let count = words.len() as u64 / 8;
-    if count < u64::from(ROOT + width) {
+/// Makes an image the first copy of the state, and clones it for the second. The last one must have the image's checksum.
+pub(crate) fn restore_image(
+    gate: &mut impl Gate,
+    Image { head, words, tail }: Image,
+) -> Result<(), RecoveryError> {
+    let schema = Schema::from_bytes(&tail.types).ok_or(RecoveryError::Damaged)?;
+    let (lanes, copies) = gate.parts_mut();
+    check_length(
+        words.len() as u64,
+        schema.width(),
+        lanes[0].constants.limits.state_words,
+    )?;
+    copies[0] = StateCopy::from_words(words);
+    if let [first, second] = copies {
+        *second = first.clone();
+    }
+    let last = copies
+        .last()
+        .and_then(|copy| copy.words().get(..head.words));
+    let is_intact = last.is_some_and(|words| head.checksum(words, &tail.types) == tail.checksum);
+    is_intact.then_some(()).ok_or(RecoveryError::Damaged)
+}
+
+fn check_length(words: u64, width: u32, limit_words: u64) -> Result<(), RecoveryError> {
+    if words < u64::from(ROOT + width) {
         return Err(RecoveryError::Damaged);
     }
-    if count > limit_words.next_multiple_of(PAGE_WORDS) {
+    if words > limit_words.next_multiple_of(PAGE_WORDS) {
         return Err(RecoveryError::TooLarge);
     }
+    Ok(())
+}
+
+/// The copy in the words of a snapshot whose variables take `width` words.
+fn read_snapshot(words: &[u8], width: u32, limit_words: u64) -> Result<StateCopy, RecoveryError> {
+    check_length(words.len() as u64 / 8, width, limit_words)?;
     let words = words.as_chunks::<8>().0.iter().map(|bytes| {
         #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
         let mut word = u64::from_le_bytes(*bytes);
@@ -186,8 +218,8 @@ impl Schema {
 
     /// The types of the state in a snapshot.
     pub fn of_snapshot(snapshot: &[u8]) -> Result<Schema, RecoveryError> {
-        let (_, types) = split_snapshot(snapshot)?;
-        Schema::from_bytes(types).ok_or(RecoveryError::Damaged)
+        let tail = in_memory(snapshot, |input| Reader::new(input)?.finish())?;
+        Schema::from_bytes(&tail.types).ok_or(RecoveryError::Damaged)
     }
 
     /// Its bytes in a snapshot. Fails only without memory.

@@ -1,20 +1,19 @@
 //! Fetches a copy, in a job of its own: receives it, prepares it, and makes it the snapshot on the disk.
 
-use super::wire::{self, Answer, Ask, PIECE_BYTES};
+use super::wire::{self, Answer, Ask, PieceReader};
 use crate::header::closed;
 use crate::identity::Identity;
 use crate::journal::Adopter;
+use crate::storage::change::Change;
 use crate::system::System;
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_host::copy::{CopyFailure, CopyRequest, Receiver, SourceState};
 use pasc_host::process::Hosted;
 use pasc_host::replica::most_state_words;
+use pasc_vm::record::stream::{Image, MOST_TYPE_BYTES, Reader};
 use std::io::{self, Read};
 use std::sync::Arc;
-
-/// A snapshot holds this much at most besides the words of the state.
-const MOST_TYPE_BYTES: u64 = 16 << 20;
 
 /// Sends a request to the node of a source, and returns the connection on which the answer comes.
 pub type Connect = Box<dyn FnOnce(Ask) -> Result<Box<dyn Read>, CopyFailure> + Send>;
@@ -30,7 +29,7 @@ pub(crate) struct Path {
 pub(crate) enum Source {
     Peer(Path),
     /// A snapshot of the process itself, which a replicated service converts when it switches to another program.
-    Own(Vec<u8>),
+    Own(Image),
 }
 
 /// One attempt, with the facts about the receiver at its start.
@@ -59,21 +58,22 @@ impl Fetch {
     pub(super) fn run(&self, source: Source) -> Outcome {
         let address = &self.origin.options.own_address;
         match self.stage(address, source) {
-            Ok((mut hosted, bytes)) => {
-                match self.adopter.adopt(address, hosted.machine().epoch()) {
+            Ok((mut hosted, change)) => {
+                let bytes = 8 * hosted.machine().usage().saved as usize;
+                match self
+                    .adopter
+                    .adopt(change, address, hosted.machine().epoch())
+                {
                     Ok(()) => Outcome::Adopted { hosted, bytes },
                     Err(error) => Outcome::Undecided(error),
                 }
             }
-            Err(failure) => {
-                self.adopter.discard(address);
-                Outcome::Failed(failure)
-            }
+            Err(failure) => Outcome::Failed(failure),
         }
     }
 
-    /// Returns the process as it was loaded from its new file, and the size of that.
-    fn stage(&self, address: &str, source: Source) -> Result<(Box<Hosted>, usize), CopyFailure> {
+    /// Returns the process as it was loaded from its new file, and the change that holds that file.
+    fn stage(&self, address: &str, source: Source) -> Result<(Box<Hosted>, Change), CopyFailure> {
         let receiver = Receiver {
             mode: self.origin.mode,
             program: pasc_host::known::verify(&self.origin.program)?,
@@ -88,7 +88,7 @@ impl Fetch {
             Source::Peer(path) => self.receive(address, path)?,
             Source::Own(snapshot) => SourceState {
                 snapshot,
-                records: Vec::new(),
+                records: Box::new(std::iter::empty()),
                 epoch: self.epoch,
                 closings: Vec::new(),
             },
@@ -97,14 +97,15 @@ impl Fetch {
         let (mut source, mut prepared) = (Some(source), None);
         self.system
             .catch_panic(&mut || prepared = source.take().map(|it| receiver.prepare(it)));
-        let snapshot = prepared.ok_or("the copy is damaged")??;
-        let snapshot = self.adopter.stage(address, snapshot)?;
-        let mut machine = receiver.load(&snapshot)?;
+        let change = self
+            .adopter
+            .stage(address, prepared.ok_or("the copy is damaged")??)?;
+        let mut machine = receiver.load(Image::read(&mut change.snapshot(address)?)?)?;
         self.system.note_made(&mut machine);
         if self.repairs {
             machine.enable_repair();
         }
-        Ok((Box::new(Hosted::of(machine, &self.origin)?), snapshot.len()))
+        Ok((Box::new(Hosted::of(machine, &self.origin)?), change))
     }
 
     fn receive(&self, address: &str, path: Path) -> Result<SourceState, CopyFailure> {
@@ -114,6 +115,7 @@ impl Fetch {
             source: self.request.source.clone(),
             receiver: address.to_owned(),
             note: self.request.note.clone(),
+            takes_sparse: true,
         })?;
         let (offer, length) = match wire::read_json(&mut input)? {
             Answer::Refusal(failure) => return Err(failure),
@@ -123,36 +125,55 @@ impl Fetch {
             } => (offer, snapshot_bytes),
         };
         path.own_identity.check(&offer.identity)?;
-        let most_bytes =
-            8 * most_state_words(&self.origin.program, &self.origin.options) + MOST_TYPE_BYTES;
-        if length > most_bytes {
-            return Err("its state exceeds the limit `state_words` of this process".into());
-        }
         self.adopter.check_room(length)?;
-        // At the peak, each copy of the state exists as words and as a snapshot.
-        let (length, is_plain) = (length as usize, self.origin.mode == ModeName::Plain);
-        if !self
-            .system
-            .has_memory(if is_plain { 2 * length } else { 4 * length })
-        {
-            return Err("this node has too little memory for the copy".into());
-        }
-        let mut snapshot = Vec::with_capacity(length);
-        while snapshot.len() < length {
-            if wire::read_piece(&mut input, PIECE_BYTES, &mut snapshot)? == 0 {
-                return Err("the snapshot ends early".into());
-            }
-        }
-        let (mut records, mut record) = (Vec::new(), Vec::new());
-        while wire::read_piece(&mut input, 2 * most_bytes as usize, &mut record)? > 0 {
-            records.push(std::mem::take(&mut record));
-        }
+        let most_words = most_state_words(&self.origin.program, &self.origin.options);
+        let snapshot = self.receive_snapshot(
+            &mut PieceReader(&mut input, Default::default()).take(length),
+            most_words,
+        )?;
+        let records = Box::new(std::iter::from_fn(move || {
+            let mut record = Vec::new();
+            let length = wire::read_piece(
+                &mut input,
+                (16 * most_words + MOST_TYPE_BYTES) as usize,
+                &mut record,
+            );
+            length
+                .map(|length| (length > 0).then_some(record))
+                .transpose()
+        }));
         let closed = |from: &String| closed(&self.origin.program, from, address);
         Ok(SourceState {
             snapshot,
             records,
             epoch: offer.epoch,
             closings: offer.connections.iter().filter_map(closed).collect(),
+        })
+    }
+
+    fn receive_snapshot(
+        &self,
+        input: &mut dyn Read,
+        most_words: u64,
+    ) -> Result<Image, CopyFailure> {
+        let (mut reader, mut words) = (Reader::new(input)?, Vec::new());
+        if reader.head.words as u64 > most_words.next_multiple_of(64) {
+            return Err("its state exceeds the limit `state_words` of this process".into());
+        }
+        let copies = if self.origin.mode == ModeName::Plain {
+            1
+        } else {
+            2
+        };
+        // The ninth byte of each word is for checksums, and for what the records add.
+        if !self.system.has_memory(9 * copies * reader.head.words) {
+            return Err("this node has too little memory for the copy".into());
+        }
+        while reader.read(&mut words)? {}
+        Ok(Image {
+            head: reader.head,
+            words,
+            tail: reader.finish()?,
         })
     }
 }

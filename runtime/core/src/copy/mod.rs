@@ -8,7 +8,7 @@ pub mod wire;
 
 pub use fetch::Connect;
 pub(crate) use fetch::{Outcome, Path, Source};
-pub use send::{Decision, Inquiry, respond};
+pub use send::{Decision, Grant, Inquiry, respond};
 
 use crate::clock::Clock;
 use crate::header;

@@ -3,18 +3,25 @@
 //! The loop checks who is asking, asks the process, and opens the files as for a backup. A job of the driver then sends the
 //! snapshot and the records of that one process, so nothing of the others leaves the node.
 
-use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES};
+use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES, PieceWriter};
 use crate::journal::Adopter;
-use crate::storage::cut::Cut;
+use crate::storage::cut::{Content, Cut};
+use crate::storage::view::RESIDUE;
 use pasc_host::compact::snapshot_name;
 use pasc_host::copy::{CopyFailure, each_record};
 use pasc_host::log::Unusable;
+use pasc_host::records::for_earlier_release;
+use pasc_vm::record::stream::Reader;
 use std::io::{self, Read, Write};
 
-/// The CRC-32 of any bytes that end with their own CRC-32.
-const RESIDUE: u32 = 0x2144_df1c;
+pub type Decision = Result<Grant, CopyFailure>;
 
-pub type Decision = Result<(Offer, Cut, Adopter), CopyFailure>;
+pub struct Grant {
+    pub(crate) offer: Offer,
+    pub(crate) cut: Cut,
+    pub(crate) adopter: Adopter,
+    pub(crate) takes_sparse: bool,
+}
 
 /// A request that waits for the loop.
 pub struct Inquiry {
@@ -27,11 +34,16 @@ pub struct Inquiry {
 
 /// Writes the refusal, or the state of the process `source`.
 pub fn respond(decision: Decision, source: &str, out: &mut impl Write) -> io::Result<()> {
-    let (offer, cut, adopter) = match decision {
+    let Grant {
+        offer,
+        cut,
+        adopter,
+        takes_sparse,
+    } = match decision {
         Ok(granted) => granted,
         Err(failure) => return wire::write_json(&Answer::Refusal(failure), out),
     };
-    match send(offer, cut, source, out) {
+    match send(offer, cut, source, takes_sparse, out) {
         Ok(()) => out.flush(),
         Err(Broken::Connection(error)) => Err(error),
         Err(Broken::Files(problem)) => {
@@ -57,30 +69,73 @@ fn send(
     offer: Offer,
     Cut(mut files): Cut,
     source: &str,
+    takes_sparse: bool,
     out: &mut impl Write,
 ) -> Result<(), Broken> {
     let name = snapshot_name(source);
     let found = files.iter_mut().find(|(file, ..)| *file == name);
     let (_, length, snapshot) = found.ok_or_else(|| Unusable::Missing(name.clone()))?;
-    let answer = Answer::Offer {
-        offer: Box::new(offer),
-        snapshot_bytes: *length,
+    let snapshot_bytes = if takes_sparse {
+        *length
+    } else {
+        expanded_length(snapshot).map_err(|error| Unusable::Io(name.clone(), error))?
     };
-    wire::write_json(&answer, out).map_err(Broken::Connection)?;
+    wire::write_json(
+        &Answer::Offer {
+            offer: Box::new(offer),
+            snapshot_bytes,
+        },
+        out,
+    )
+    .map_err(Broken::Connection)?;
+    match takes_sparse {
+        true => send_file(&name, snapshot, *length, out)?,
+        false => Reader::new(snapshot)
+            .and_then(|reader| reader.expand(&mut PieceWriter(out)))
+            .map_err(Broken::Connection)?,
+    }
+    let files = files
+        .into_iter()
+        .map(|(name, length, file)| (name, file.take(length)));
+    let mut send_record = |record: &[u8]| {
+        let expanded = if takes_sparse {
+            None
+        } else {
+            for_earlier_release(record)?
+        };
+        wire::write_piece(expanded.as_deref().unwrap_or(record), out)
+    };
+    each_record(files, source, |record| {
+        send_record(record).map_err(Broken::Connection)
+    })?;
+    wire::write_piece(&[], out).map_err(Broken::Connection)
+}
+
+/// Checks a snapshot, and returns its length in the format of earlier releases.
+fn expanded_length(snapshot: &mut Box<dyn Content>) -> io::Result<u64> {
+    const HEADER_AND_CRC_BYTES: usize = 28;
+    let reader = Reader::new(snapshot)?;
+    let length = HEADER_AND_CRC_BYTES + 8 * reader.head.words + reader.finish()?.types.len();
+    snapshot.rewind().map(|()| length as u64)
+}
+
+fn send_file(
+    name: &str,
+    snapshot: &mut impl Read,
+    length: u64,
+    out: &mut impl Write,
+) -> Result<(), Broken> {
     let (mut piece, mut hasher) = (vec![0; PIECE_BYTES], crc32fast::Hasher::new());
-    let unreadable = |error| Unusable::Io(name.clone(), error);
-    for start in (0..*length).step_by(PIECE_BYTES) {
-        let piece = &mut piece[..(*length - start).min(PIECE_BYTES as u64) as usize];
+    let (unreadable, mut broken) = (|error| Unusable::Io(name.to_owned(), error), None);
+    for start in (0..length).step_by(PIECE_BYTES) {
+        let piece = &mut piece[..(length - start).min(PIECE_BYTES as u64) as usize];
         snapshot.read_exact(piece).map_err(unreadable)?;
         hasher.update(piece);
-        wire::write_piece(piece, out).map_err(Broken::Connection)?;
+        // The receiver may have hung up because the file is damaged, so it is read to its end in any case.
+        broken = broken.or_else(|| wire::write_piece(piece, out).err());
     }
-    if hasher.finalize() != RESIDUE {
-        return Err(unreadable(io::Error::other("its checksum does not match")).into());
+    match hasher.finalize() {
+        RESIDUE => broken.map_or(Ok(()), |error| Err(Broken::Connection(error))),
+        _ => Err(unreadable(io::Error::other("its checksum does not match")).into()),
     }
-    let files = files.into_iter();
-    let files = files.map(|(name, length, file)| (name, file.take(length)));
-    let mut send_piece = |piece: &[u8]| wire::write_piece(piece, out).map_err(Broken::Connection);
-    each_record(files, source, &mut send_piece)?;
-    send_piece(&[])
 }

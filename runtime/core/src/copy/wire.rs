@@ -12,7 +12,7 @@ use crate::identity::Identity;
 use pasc_host::copy::CopyFailure;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, Cursor, ErrorKind, Read, Write};
 
 pub const PIECE_BYTES: usize = 256 << 10;
 const MOST_JSON_BYTES: usize = 16 << 20;
@@ -26,6 +26,9 @@ pub struct Ask {
     pub source: String,
     pub receiver: String,
     pub note: Vec<u8>,
+    /// Whether it reads snapshot 4, and records that clear pages. Earlier releases do not say.
+    #[serde(default)]
+    pub takes_sparse: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -70,6 +73,37 @@ pub fn read_piece(
     match read_word(input)? == crc32fast::hash(&into[start..]) {
         true => Ok(length),
         false => Err(damaged()),
+    }
+}
+
+/// Sends what is written to it in pieces.
+pub(super) struct PieceWriter<'w, W>(pub(super) &'w mut W);
+
+impl<W: Write> Write for PieceWriter<'_, W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        bytes
+            .chunks(PIECE_BYTES)
+            .try_for_each(|piece| write_piece(piece, self.0))
+            .map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+/// Reads the content of pieces as one stream, up to an empty one.
+pub(super) struct PieceReader<'r, R>(pub(super) &'r mut R, pub(super) Cursor<Vec<u8>>);
+
+impl<R: Read> Read for PieceReader<'_, R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let PieceReader(input, piece) = self;
+        if piece.position() == piece.get_ref().len() as u64 {
+            piece.set_position(0);
+            piece.get_mut().clear();
+            read_piece(input, PIECE_BYTES, piece.get_mut())?;
+        }
+        piece.read(into)
     }
 }
 

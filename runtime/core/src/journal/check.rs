@@ -5,7 +5,8 @@ use super::writer::Shared;
 use crate::error::lacks_descriptors;
 use crate::storage::cut::Cut;
 use crate::storage::files::Files;
-use crate::system::{Bell, Next, System, Task};
+use crate::storage::notes::MANIFEST;
+use crate::system::{Bell, Level, Next, System, Task};
 use pasc_host::log::Unusable;
 use pasc_host::verify::verify;
 use std::io::{self, ErrorKind, Read};
@@ -35,7 +36,7 @@ impl FileChecker {
         let Some(disk) = journal.disk.as_ref().filter(|_| !period.is_zero()) else {
             return Ok(None);
         };
-        let (shared, files) = (disk.writer.shared(), disk.writer.files().clone());
+        let (shared, files) = (disk.writer.shared(), disk.writer.volume().files.clone());
         let ((cuts, to_check), (checked, results)) = (channel(), channel());
         let system = files.system().clone();
         let work = move || {
@@ -81,6 +82,11 @@ impl FileChecker {
 /// Returns whether the check came to a result. It must not keep the directory of a node that has stopped.
 fn check(shared: &Weak<Shared>, files: &Files, cut: io::Result<Cut>) -> bool {
     let system = &**files.system();
+    let names = Vec::from_iter(
+        cut.iter()
+            .flat_map(|cut| &cut.0)
+            .map(|(name, ..)| name.clone()),
+    );
     let verified = match cut {
         Ok(Cut(all)) => verify(all.into_iter().map(|(name, length, file)| {
             system.drop_from_cache(&files.path().join(&name));
@@ -88,7 +94,13 @@ fn check(shared: &Weak<Shared>, files: &Files, cut: io::Result<Cut>) -> bool {
         })),
         Err(error) => Err(Unusable::Io("the data directory".to_owned(), error)),
     };
-    match (verified, shared.upgrade()) {
+    let shared = shared.upgrade();
+    let verified = verified.and_then(|()| {
+        shared
+            .iter()
+            .try_for_each(|shared| check_manifest(shared, &names))
+    });
+    match (verified, shared) {
         (Err(Unusable::Io(_, error)), _)
             if lacks_descriptors(&error) || error.kind() == ErrorKind::OutOfMemory =>
         {
@@ -100,6 +112,21 @@ fn check(shared: &Weak<Shared>, files: &Files, cut: io::Result<Cut>) -> bool {
         _ => {}
     }
     true
+}
+
+fn check_manifest(shared: &Shared, names: &[String]) -> Result<(), Unusable> {
+    if shared
+        .needs
+        .volume
+        .check(names)
+        .map_err(|error| Unusable::Io(MANIFEST.to_owned(), error))?
+    {
+        shared.needs.logbook.write(
+            Level::Error,
+            &format!("`{MANIFEST}` or its copy was damaged or deleted; it has been written again"),
+        );
+    }
+    Ok(())
 }
 
 struct Slow<'s, R>(R, &'s dyn System);

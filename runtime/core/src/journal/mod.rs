@@ -5,17 +5,20 @@
 
 mod adopt;
 mod check;
+mod compactor;
 mod writer;
 
 pub use adopt::Adopter;
 pub(crate) use check::FileChecker;
 pub(crate) use writer::{Needs, Snapshots};
 
-use crate::error::{Failed, Halt};
+use crate::error::{Failed, Halt, is_full};
+use crate::processes::Processes;
 use crate::storage::cut::CutReceiver;
 use crate::storage::directory::Lock;
 use crate::storage::files::Files;
 use crate::storage::notes::{self, Notes};
+use crate::storage::room::MARGIN;
 use pasc_host::batch::{Batch, Entry};
 use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
@@ -23,6 +26,7 @@ use pasc_host::config::Durability;
 use pasc_host::deferred::Deferred;
 use pasc_host::guard::Damaged;
 use pasc_host::log::Log;
+use pasc_host::records::squash;
 use pasc_host::store::Store;
 use pasc_vm::record::needs_sync;
 use std::collections::BTreeSet;
@@ -39,12 +43,20 @@ const MOST_LAZY_BYTES: usize = 32 << 20;
 /// A disk that takes longer for one batch counts as hung.
 const HUNG: Duration = Duration::from_secs(5);
 
+/// A batch is squashed if it has gathered for this many microseconds, which shows that the node has time for that.
+const QUIET: u64 = 50_000;
+const MOST_SQUASHED_BYTES: usize = 512 << 10;
+/// The pause between two attempts to replace damaged files on a full disk, in microseconds.
+const REPAIR_PAUSE: u64 = 1_000_000;
+
 /// The jobs that write to a directory, and its lock.
 pub(crate) struct OpenDisk {
     writer: Writer,
     notes: Arc<Notes>,
     /// Whether this start has replaced damaged files.
     pub(crate) is_healed: bool,
+    /// At the start.
+    state_bytes: u64,
     _lock: Lock,
 }
 
@@ -52,13 +64,18 @@ impl OpenDisk {
     pub(crate) fn start(
         store: Store<Files>,
         log: &Log,
+        state_bytes: u64,
         needs: Needs,
         lock: Lock,
     ) -> io::Result<OpenDisk> {
         Ok(OpenDisk {
-            notes: Arc::new(Notes::start(needs.files.clone(), needs.logbook.clone())?),
-            writer: Writer::start(store, log, needs)?,
+            notes: Arc::new(Notes::start(
+                needs.volume.files.at(needs.volume.files.path()),
+                needs.logbook.clone(),
+            )?),
+            writer: Writer::start(store, log, state_bytes, needs)?,
             is_healed: false,
+            state_bytes,
             _lock: lock,
         })
     }
@@ -85,9 +102,13 @@ pub struct Journal {
     cuts: Vec<CutReceiver>,
     /// The connections that processes believe to be open: process and number.
     connections: BTreeSet<(usize, u64)>,
+    /// The size of the states after the last batch that was handed over.
+    state_bytes: u64,
     sync_started: u64,
     syncs: u64,
     repairs: u64,
+    /// While damaged files cannot be replaced for lack of room, the time of the next attempt.
+    next_repair: Option<u64>,
 }
 
 impl Journal {
@@ -97,6 +118,7 @@ impl Journal {
         may_defer: &[usize],
     ) -> Journal {
         Journal {
+            state_bytes: disk.as_ref().map_or(0, |disk| disk.state_bytes),
             repairs: disk.iter().filter(|disk| disk.is_healed).count() as u64,
             disk,
             group: GroupCommit::default(),
@@ -112,6 +134,7 @@ impl Journal {
             connections: connections.iter().copied().collect(),
             sync_started: 0,
             syncs: 0,
+            next_repair: None,
         }
     }
 
@@ -202,39 +225,95 @@ impl Journal {
     }
 
     /// Starts to sync the batch if it is due and the disk is idle. If the files are damaged, snapshots replace them.
-    pub fn commit(
+    pub(crate) fn commit(
         &mut self,
         now: u64,
-        take_snapshots: impl FnOnce() -> Result<Snapshots, Halt>,
+        processes: &mut Processes,
+        beat: &dyn Fn(),
     ) -> Result<Vec<u8>, Halt> {
-        if self.is_syncing() {
+        if self.is_syncing() || self.next_repair.is_some_and(|time| now < time) {
             return Ok(Vec::new());
         }
-        let is_damaged = (self.disk.as_ref()).is_some_and(|disk| disk.writer.is_damaged());
-        if is_damaged {
-            self.save_deferred();
-        }
-        if let Some(disk) = &self.disk {
-            let snapshots = is_damaged.then(take_snapshots).transpose()?;
-            if self.is_due(now) || is_damaged {
-                self.syncing = self.batch.checksum();
-                disk.writer.commit(Order {
-                    batch: replace(&mut self.batch, take(&mut self.spare)),
-                    sets_aside: take(&mut self.sets_aside),
-                    snapshots,
-                    cuts: take(&mut self.cuts),
-                });
-                self.group.start_sync();
-                self.awaited = 0;
-                self.sync_started = now;
-                self.repairs += u64::from(is_damaged);
+        let Some(disk) = &self.disk else {
+            return self.commit_without_disk();
+        };
+        let volume = disk.writer.volume();
+        let snapshots = match disk
+            .writer
+            .is_damaged()
+            .then(|| processes.snapshots(volume, beat))
+            .transpose()
+        {
+            Err(error) if is_full(&error) && volume.room.is_patient() => {
+                self.next_repair = Some(now + REPAIR_PAUSE);
+                self.group.force();
                 return Ok(Vec::new());
             }
-        } else if !self.batch.is_empty() {
-            // Only a node with a disk has records, and one flipped bit can make `disk` look empty.
-            return Err(Damaged("the handle of the log").into());
+            snapshots => snapshots.map_err(Failed::Disk)?,
+        };
+        if snapshots.is_some() {
+            self.save_deferred();
+            (self.repairs, self.next_repair) = (self.repairs + 1, None);
+        } else if !self.is_due(now) {
+            return Ok(take(&mut self.group.outputs));
         }
-        Ok(take(&mut self.group.outputs))
+        self.start_sync(now, snapshots, processes.saved_bytes())?;
+        Ok(Vec::new())
+    }
+
+    fn commit_without_disk(&mut self) -> Result<Vec<u8>, Halt> {
+        // Only a node with a disk has records, and one flipped bit can make `disk` look empty.
+        match self.batch.is_empty() {
+            true => Ok(take(&mut self.group.outputs)),
+            false => Err(Damaged("the handle of the log").into()),
+        }
+    }
+
+    fn start_sync(
+        &mut self,
+        now: u64,
+        snapshots: Option<Snapshots>,
+        state_bytes: u64,
+    ) -> Result<(), Damaged> {
+        let mut batch = replace(&mut self.batch, take(&mut self.spare));
+        if now.saturating_sub(self.sync_started) > QUIET && batch.length() < MOST_SQUASHED_BYTES {
+            batch = squash(batch)?;
+        }
+        self.syncing = batch.checksum();
+        let order = Order {
+            batch,
+            state_bytes,
+            sets_aside: take(&mut self.sets_aside),
+            snapshots,
+            cuts: take(&mut self.cuts),
+        };
+        self.disk
+            .as_ref()
+            .ok_or(Damaged("the handle of the log"))?
+            .writer
+            .commit(order);
+        self.group.start_sync();
+        (self.awaited, self.sync_started, self.state_bytes) = (0, now, state_bytes);
+        Ok(())
+    }
+
+    /// Saves lazy records if they free much, because only then can a merge give that space back.
+    pub(crate) fn note_state_bytes(&mut self, bytes: u64) {
+        if bytes + bytes / 16 + MARGIN < self.state_bytes {
+            self.force_sync();
+        }
+    }
+
+    /// Whether outputs must wait, whatever the current batch holds.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.is_syncing() || self.next_repair.is_some()
+    }
+
+    /// Says that the node has all its data, so files that it has set aside may go if room is lacking.
+    pub(crate) fn allow_deleting_aside(&self) {
+        self.disk
+            .iter()
+            .for_each(|disk| disk.writer.allow_deleting_aside());
     }
 
     /// Completes the running sync if the disk is done with it.
@@ -277,10 +356,12 @@ impl Journal {
     }
 
     fn is_due(&self, now: u64) -> bool {
-        let bytes = match self.lacks_room() {
-            true => self.batch.length().saturating_sub(MOST_LAZY_BYTES),
-            false => self.batch.length(),
+        let lazy_bytes = if self.lacks_room() {
+            MOST_LAZY_BYTES
+        } else {
+            0
         };
+        let bytes = self.batch.length().saturating_sub(lazy_bytes);
         self.sets_aside
             || self.awaited > 0
             || !self.cuts.is_empty()
@@ -289,6 +370,7 @@ impl Journal {
 
     /// Makes the last batch due. From now on, a write fails instead of waiting for room.
     pub(crate) fn begin_stop(&mut self) {
+        self.next_repair = None;
         self.force_sync();
         self.disk
             .iter()
@@ -307,24 +389,25 @@ impl Journal {
         }
     }
 
-    /// Whether the disk is so full that the log uses its reserve, or waits.
+    /// Whether the disk is so full that the states must not grow.
     pub fn lacks_room(&self) -> bool {
-        (self.disk.as_ref()).is_some_and(|disk| disk.writer.lacks_room())
+        self.next_repair.is_some()
+            || (self.disk.as_ref()).is_some_and(|disk| disk.writer.lacks_room())
     }
 
     /// Whether a commit would start a sync or release outputs.
     pub fn needs_commit(&self, now: u64) -> bool {
-        !self.is_syncing() && (self.is_due(now) || !self.group.outputs.is_empty())
+        !self.is_busy() && (self.is_due(now) || !self.group.outputs.is_empty())
     }
 
     /// When the batch becomes due by itself.
     pub fn deadline(&self) -> Option<u64> {
-        self.group.deadline().filter(|_| !self.is_syncing())
+        self.group.deadline().filter(|_| !self.is_busy())
     }
 
     /// Whether the disk must catch up before the node takes more inputs.
     pub fn is_full(&self) -> bool {
-        self.is_syncing() && self.batch.length() + self.group.outputs.len() > MOST_PENDING_BYTES
+        self.is_busy() && self.batch.length() + self.group.outputs.len() > MOST_PENDING_BYTES
     }
 
     pub fn save_anchor(&self, anchor: &Anchor) {
@@ -339,8 +422,9 @@ impl Journal {
 
     /// Tells the operator if the log waits for the disk.
     pub fn problem(&self, now: u64) -> Option<String> {
-        let is_hung = self.busy_disk()?.writer.has_order()
-            && Duration::from_micros(now.saturating_sub(self.sync_started)) > HUNG;
+        let is_hung = self.next_repair.is_some()
+            || self.busy_disk()?.writer.has_order()
+                && Duration::from_micros(now.saturating_sub(self.sync_started)) > HUNG;
         let seconds = HUNG.as_secs();
         is_hung.then(|| match self.lacks_room() {
             true => "the disk is full, and answers wait until it has room".to_owned(),
@@ -395,7 +479,7 @@ mod tests {
                 .is_empty()
         );
         journal.hold(b"answer");
-        let released = journal.commit(0, || Ok(Vec::new()));
+        let released = journal.commit_without_disk();
         assert!(matches!(released, Err(Halt::Corrupted(_))));
     }
 

@@ -1,18 +1,19 @@
 //! A job that writes the log, so that the node goes on while the disk is busy.
 
 use super::adopt::Adoptions;
-use crate::error::{MEMORY_ADVICE, is_full, lacks_descriptors};
+use super::compactor::{Cause, Compactor};
 use crate::logbook::Logbook;
+use crate::storage::aside::{self, Reason};
+use crate::storage::change::Change;
 use crate::storage::cut::{Cut, CutReceiver};
-use crate::storage::directory::copy_aside;
 use crate::storage::files::Files;
-use crate::storage::room::Room;
+use crate::storage::volume::Volume;
 use crate::storage::witness::Witness;
 use crate::system::Level;
-use crate::system::{Bell, Next, Pending, System, Task};
+use crate::system::{Bell, Next, System, Task};
 use pasc_host::batch::Batch;
-use pasc_host::compact::{Lost, Origin, compact_with, rewrite};
-use pasc_host::log::{Log, Unusable};
+use pasc_host::compact::Origin;
+use pasc_host::log::Log;
 use pasc_host::store::Store;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,20 +21,23 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// Each start begins a file. If there are more, they are made one snapshot.
-const MOST_FILES: u64 = 16;
-
-/// The least time between two syncs of the mark, or two attempts to refill the reserve.
+/// The least time between two syncs of the mark, or two looks at the free space.
 const UPKEEP: Duration = Duration::from_secs(1);
 /// On a slow disk, the time between them is this many times what they take.
 const UPKEEP_RATIO: u32 = 100;
 
-/// The address and snapshot of each process that keeps its state.
-pub(crate) type Snapshots = Vec<(String, Vec<u8>)>;
+/// Snapshots from memory that replace damaged files.
+pub(crate) struct Snapshots {
+    pub(crate) change: Change,
+    /// The address and epoch of each process.
+    pub(crate) epochs: Vec<(String, u64)>,
+}
 
 /// What the job is asked for.
 pub(super) struct Order {
     pub(super) batch: Batch,
+    /// About what snapshots would take after this batch.
+    pub(super) state_bytes: u64,
     /// Whether to keep a copy of the files as they are before this batch.
     pub(super) sets_aside: bool,
     /// If the files are damaged: the state after this batch.
@@ -65,8 +69,7 @@ pub(super) struct Writer {
 
 /// What the job needs besides the log.
 pub(crate) struct Needs {
-    pub(crate) files: Files,
-    pub(crate) room: Arc<Room>,
+    pub(crate) volume: Arc<Volume>,
     /// The processes that keep anything.
     pub(crate) origins: Vec<Origin>,
     pub(crate) log_bytes: u64,
@@ -74,7 +77,9 @@ pub(crate) struct Needs {
 }
 
 pub(super) struct Shared {
-    needs: Needs,
+    pub(super) needs: Needs,
+    /// Set once the node has all its data, but lacks room.
+    pub(super) may_delete_aside: AtomicBool,
     pub(super) adoptions: Adoptions,
     is_damaged: AtomicBool,
     has_order: AtomicBool,
@@ -82,34 +87,35 @@ pub(super) struct Shared {
 
 impl Writer {
     /// Starts the job. `log` holds the files of earlier runs.
-    pub(super) fn start(store: Store<Files>, log: &Log, needs: Needs) -> io::Result<Writer> {
+    pub(super) fn start(
+        store: Store<Files>,
+        log: &Log,
+        state_bytes: u64,
+        needs: Needs,
+    ) -> io::Result<Writer> {
         let (orders, to_do) = channel();
         let (done, written) = channel();
 
-        needs.room.refill();
-        needs.room.set_patience(true);
+        needs.volume.room.set_patience(true);
         let shared = Arc::new(Shared {
             needs,
+            may_delete_aside: AtomicBool::new(false),
             adoptions: Adoptions::default(),
             is_damaged: AtomicBool::new(false),
             has_order: AtomicBool::new(false),
         });
         let mut worker = Worker {
-            oldest: store.file() - log.segments.len() as u64,
-            witness: Witness::open(&shared.needs.files, &store)?,
+            compactor: Compactor::start(&shared, &store, log, state_bytes),
+            listed: store.file(),
+            witness: Witness::open(shared.files(), &store)?,
             store,
             shared: shared.clone(),
-            length: log.length(),
-            longest: shared.needs.log_bytes,
-            compaction: None,
             is_mark_behind: false,
             next_upkeep: 0,
             orders: to_do,
             done,
         };
-        if worker.is_long() {
-            worker.start_compaction();
-        }
+
         let bell = shared
             .system()
             .spawn(Task::Log, Box::new(move || worker.work()))?;
@@ -136,11 +142,15 @@ impl Writer {
 
     /// From now on, a write fails instead of waiting for room.
     pub(super) fn lose_patience(&self) {
-        self.shared.needs.room.set_patience(false);
+        self.volume().room.set_patience(false);
     }
 
-    pub(super) fn files(&self) -> &Files {
-        self.shared.files()
+    pub(super) fn volume(&self) -> &Arc<Volume> {
+        &self.shared.needs.volume
+    }
+
+    pub(super) fn allow_deleting_aside(&self) {
+        self.shared.may_delete_aside.store(true, Ordering::SeqCst);
     }
 
     /// The batch that was handed over, if it is written by now.
@@ -169,7 +179,7 @@ impl Writer {
     }
 
     pub(super) fn lacks_room(&self) -> bool {
-        self.shared.needs.room.is_lacking()
+        self.volume().room.is_lacking()
     }
 
     /// Whether the files could not be recovered as they are, so that the next order must bring snapshots.
@@ -190,25 +200,13 @@ fn panicked() -> io::Error {
     )
 }
 
-/// Keeps the kind of the error, which tells its cause.
-fn into_io(lost: Lost) -> io::Error {
-    match &lost {
-        Lost::Files(Unusable::Io(_, error)) => io::Error::new(error.kind(), lost),
-        _ => io::Error::other(lost),
-    }
-}
-
 struct Worker {
     store: Store<Files>,
     witness: Witness,
     shared: Arc<Shared>,
-    /// The first file, and the number of bytes, that no compaction has covered.
-    oldest: u64,
-    length: u64,
-    /// The length at which the next compaction starts.
-    longest: u64,
-    /// Returns the size of the snapshots.
-    compaction: Option<Pending<u64>>,
+    compactor: Compactor,
+    /// The newest file of the log that the manifest has.
+    listed: u64,
     /// Whether a batch was written since the mark was synced.
     is_mark_behind: bool,
     /// An uptime.
@@ -240,44 +238,62 @@ impl Worker {
         Next::Never
     }
 
-    /// Syncs the mark and refills the reserve if that is due, and returns when to do so again.
+    /// Syncs the mark and looks after the space if that is due, and returns when to do so again.
     fn keep_up(&mut self) -> io::Result<Next> {
-        let (room, system) = (&self.shared.needs.room, self.shared.system());
-        while self.is_mark_behind || room.is_lacking() {
-            let now = system.uptime();
+        while self.is_mark_behind || self.compactor.needs_upkeep() {
+            let now = self.shared.system().uptime();
             if now < self.next_upkeep {
                 return Ok(Next::Within(Duration::from_micros(self.next_upkeep - now)));
             }
             if std::mem::take(&mut self.is_mark_behind) {
                 self.store.sync_mark()?;
             }
-            // Somebody may also have deleted the reserve.
-            room.refill();
-            let pause = (system.elapsed(now) * UPKEEP_RATIO).clamp(UPKEEP, 30 * UPKEEP);
-            self.next_upkeep = now + pause.as_micros() as u64;
+            let pause =
+                (self.shared.system().elapsed(now) * UPKEEP_RATIO).clamp(UPKEEP, 30 * UPKEEP);
+            if self.shared.may_delete_aside.swap(false, Ordering::SeqCst)
+                && self.shared.needs.volume.room.is_lacking()
+            {
+                self.shared.delete_aside();
+            }
+            self.compact_if_due(true)?;
+            self.next_upkeep = self.shared.system().uptime() + pause.as_micros() as u64;
         }
         Ok(Next::AtBell)
     }
 
-    /// Takes the result of a compaction that has ended, or that must end first.
-    fn collect_compaction(&mut self, waits: bool) -> io::Result<()> {
-        while let Some(compaction) = &self.compaction {
-            match compaction.poll()? {
-                Some(size) => {
-                    (self.compaction, self.longest) =
-                        (None, self.shared.needs.log_bytes.max(size / 4))
-                }
-                None if waits => self.shared.system().sleep(Duration::from_millis(5)),
-                None => break,
+    fn compact_if_due(&mut self, surveys: bool) -> io::Result<()> {
+        if let Some(cause) = self.compactor.poll(self.store.file(), surveys)?
+            && !self.shared.is_damaged.load(Ordering::SeqCst)
+            && self.shared.system().has_spare_descriptors()
+        {
+            if cause == Cause::Space {
+                self.shared.needs.volume.room.drop_spare();
             }
+            let before = self.rotate()?;
+            self.compactor.begin(before, cause);
         }
         Ok(())
+    }
+
+    fn rotate(&mut self) -> io::Result<u64> {
+        let file = self.store.rotate(self.store.connections())?;
+        self.follow_store().map(|()| file)
+    }
+
+    /// A new file of the log goes into the manifest before anything in it is acknowledged.
+    fn follow_store(&mut self) -> io::Result<()> {
+        if std::mem::replace(&mut self.listed, self.store.file()) != self.listed {
+            let mut change = Change::new(&self.shared.needs.volume);
+            change.add_log(self.listed);
+            change.commit()?;
+        }
+        self.witness.follow(self.shared.files(), &self.store)
     }
 
     fn complete(&mut self, mut order: Order) -> Written {
         let checksum = self.write(&mut order)?;
         for receive in order.cuts {
-            receive(Cut::open(self.shared.files(), &self.store));
+            receive(Cut::open(&self.shared.needs.volume, &self.store));
         }
         order.batch.clear();
         Ok(Receipt {
@@ -289,99 +305,77 @@ impl Worker {
 
     /// Returns the checksum for the receipt.
     fn write(&mut self, order: &mut Order) -> io::Result<u32> {
-        self.collect_compaction(order.sets_aside || order.snapshots.is_some())?;
-        let Needs {
-            files,
-            room,
-            logbook,
-            ..
-        } = &self.shared.needs;
         if order.sets_aside {
-            let text = match copy_aside(files) {
-                Ok(aside) => format!("the old files are kept in {}", aside.display()),
-                Err(error) => format!("cannot keep the old files: {error}"),
-            };
-            logbook.write(Level::Warning, &text);
+            self.set_files_aside()?;
         }
-        let length = order.batch.length();
-        let (system, began) = (files.system(), files.system().uptime());
+        let (length, began) = (order.batch.length(), self.shared.system().uptime());
         self.store.commit(&mut order.batch)?;
-        system.note_sync(system.elapsed(began));
-        self.witness.follow(files, &self.store)?;
+        self.shared
+            .system()
+            .note_sync(self.shared.system().elapsed(began));
+        self.follow_store()?;
         let checksum = self.witness.last_checksum(&self.store, length)?;
-        self.length += order.batch.length() as u64;
+        self.compactor.note_batch(length as u64, order.state_bytes);
         self.is_mark_behind = true;
-        if let Some(snapshots) = &mut order.snapshots {
-            let _no_adoption = self.shared.lock_for(snapshots);
-            (self.oldest, self.length) = (self.store.rotate(self.store.connections())?, 0);
-            rewrite(&files.with_room(room), snapshots, self.oldest).map_err(into_io)?;
-            self.shared.is_damaged.store(false, Ordering::SeqCst);
-            logbook.write(
-                Level::Info,
-                "replaced the damaged files with snapshots from memory",
-            );
+        if let Some(snapshots) = order.snapshots.take() {
+            self.repair(snapshots)?;
         } else if self.store.is_deleted()? {
             self.shared
                 .found_damage("the current file of the log was deleted or moved");
-        } else if self.compaction.is_none() && self.is_long() && system.has_spare_descriptors() {
-            self.store.rotate(self.store.connections())?;
-            self.start_compaction();
+        } else {
+            self.compact_if_due(false)?;
         }
-        self.witness.follow(&self.shared.needs.files, &self.store)?;
         Ok(checksum)
     }
 
-    fn is_long(&self) -> bool {
-        self.length > self.longest || self.store.file().abs_diff(self.oldest) > MOST_FILES
+    fn set_files_aside(&mut self) -> io::Result<()> {
+        self.compactor.wait()?;
+        let _no_adoption = self.shared.lock_snapshots();
+        let text = match aside::keep(self.shared.files(), Reason::Diverged) {
+            Ok(aside) => format!("the old files are kept in {}", aside.display()),
+            Err(error) => format!("cannot keep the old files: {error}"),
+        };
+        self.shared.needs.logbook.write(Level::Warning, &text);
+        Ok(())
     }
 
-    /// Starts a job that compacts the files before the current one. If it cannot start, the log only stays longer.
-    fn start_compaction(&mut self) {
-        (self.oldest, self.length) = (self.store.file(), 0);
-        let (shared, before) = (self.shared.clone(), self.oldest);
-        match Pending::spawn(self.shared.system(), Task::Compaction, move || {
-            shared.compact(before)
-        }) {
-            Ok(pending) => self.compaction = Some(pending),
-            Err(error) => {
-                let text = format!("the log cannot be shortened: {error}");
-                self.shared.needs.logbook.write(Level::Warning, &text);
-            }
-        }
+    fn repair(&mut self, mut snapshots: Snapshots) -> io::Result<()> {
+        self.compactor.wait()?;
+        // It may lie on the same bad sectors.
+        self.shared.needs.volume.room.drop_spare();
+        let first = self.rotate()?;
+        let _no_adoption = self.shared.lock_for(&mut snapshots)?;
+        snapshots.change.drop_log_before(first, false);
+        snapshots.change.commit()?;
+        self.compactor.restart_at(first);
+        self.shared.is_damaged.store(false, Ordering::SeqCst);
+        self.shared.needs.logbook.write(
+            Level::Info,
+            "replaced the damaged files with snapshots from memory",
+        );
+        Ok(())
     }
 }
 
 impl Shared {
-    fn compact(&self, before: u64) -> u64 {
-        let _no_adoption = self.lock_snapshots();
-        let refusals = self.system().memory_refusals();
-        let size = compact_with(&self.needs.files, &self.needs.origins, before, |lane| {
-            self.system().move_to_lane(lane)
-        });
-        size.unwrap_or_else(|lost| {
-            // The machine takes a record for damaged if it gets no memory to apply it.
-            if self.system().memory_refusals() != refusals {
-                let text = format!("the log cannot be shortened: out of memory; {MEMORY_ADVICE}");
-                self.needs.logbook.write(Level::Warning, &text);
-                return 0;
-            }
-            let text = format!("the log cannot be shortened: {lost}");
-            let lacks_room = matches!(lost, Lost::Files(Unusable::Io(_, error))
-                if is_full(&error) || lacks_descriptors(&error) || error.kind() == ErrorKind::OutOfMemory);
-            match lacks_room {
-                true => self.needs.logbook.write(Level::Warning, &text),
-                false => self.found_damage(&text),
-            }
-            0
-        })
-    }
-
     pub(super) fn files(&self) -> &Files {
-        &self.needs.files
+        &self.needs.volume.files
     }
 
-    fn system(&self) -> &Arc<dyn System> {
-        self.needs.files.system()
+    pub(super) fn system(&self) -> &Arc<dyn System> {
+        self.files().system()
+    }
+
+    /// Makes room at the cost of files that were set aside. Returns whether there were any.
+    pub(super) fn delete_aside(&self) -> bool {
+        let Ok(Some(path)) = aside::delete_oldest(self.files()) else {
+            return false;
+        };
+        self.needs.logbook.write(
+            Level::Warning,
+            &format!("deleted {} to make room", path.display()),
+        );
+        true
     }
 
     pub(super) fn found_damage(&self, text: &str) {

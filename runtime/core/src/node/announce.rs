@@ -27,10 +27,10 @@ impl Core {
         if std::mem::replace(&mut self.is_disk_full, is_full) == is_full {
             return Ok(());
         }
-        match is_full {
-            true => self.log.write(
+        self.review_memory();
+        match is_full { true => self.log.write(
                 Level::Error,
-                "the disk is full, so writes are refused or wait. Free some space; the node then continues by itself",
+                "the disk is full, so writes are refused or wait. Delete data or free some space; the node then continues by itself",
             ),
             false => self.log.write(Level::Info, "the disk has room again"),
         }

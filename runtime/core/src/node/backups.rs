@@ -25,7 +25,7 @@ pub enum BackupAnswer {
 impl Core {
     /// Call this right before the commit, so that a backup holds exactly the state that the processes have judged.
     pub(super) fn answer_backup_requests(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
-        if self.journal.is_syncing() {
+        if self.journal.is_busy() {
             return Ok(());
         }
         for request in driver.take_backup_requests() {

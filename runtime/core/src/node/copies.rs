@@ -3,13 +3,14 @@
 use super::Occurrence;
 use super::{Core, Driver};
 use crate::copy::wire::Offer;
-use crate::copy::{Finished, Inquiry, Outcome, Path, Source, dispose};
+use crate::copy::{Finished, Grant, Inquiry, Outcome, Path, Source, dispose};
 use crate::error::{Failed, Halt};
 use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
 use pasc_host::copy::{CopyFailure, CopyRequest};
 use pasc_host::process::Hosted;
+use pasc_vm::record::stream::Image;
 
 /// The receiving end.
 impl Core {
@@ -26,10 +27,14 @@ impl Core {
         let own = &self.processes[process];
         if own.hosted().is_replica() && request.source == own.address() {
             let machine = self.processes.machine(process);
-            let snapshot = machine
-                .snapshot()
+            let (head, words, tail) = machine
+                .snapshot_parts()
                 .map_err(|why| Halt::Corrupted(why.to_string()))?;
-            let source = Ok(Source::Own(snapshot));
+            let source = Ok(Source::Own(Image {
+                head,
+                words: words.to_vec(),
+                tail,
+            }));
             return Ok((self.copies).start(
                 process,
                 machine.epoch(),
@@ -112,6 +117,7 @@ impl Core {
         }
         dispose(&self.system, self.processes.replace(process, copy));
         driver.note(process, how);
+        self.limit_state(process)?;
         let new = &self.processes[process];
         let mut boot = new.control().boot(new.address(), self.clock.offset()?);
         boot.extend((new.control().disk_full(new.address(), true)).filter(|_| self.is_disk_full));
@@ -126,7 +132,7 @@ impl Core {
 impl Core {
     /// Call this right before the commit, so that a copy holds exactly the state that its source has agreed to.
     pub(super) fn answer_copy_inquiries(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
-        if self.journal.is_syncing() {
+        if self.journal.is_busy() {
             return Ok(());
         }
         let mut granted = Vec::new();
@@ -197,7 +203,12 @@ impl Core {
                 .collect(),
         };
         self.journal.cut(Box::new(move |cut| {
-            let granted = cut.map(|cut| (offer, cut, adopter));
+            let granted = cut.map(|cut| Grant {
+                offer,
+                cut,
+                adopter,
+                takes_sparse: inquiry.ask.takes_sparse,
+            });
             (inquiry.decide)(granted.map_err(CopyFailure::from));
         }));
         Ok(())

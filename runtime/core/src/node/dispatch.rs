@@ -9,6 +9,7 @@ use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
 use pasc_host::control::Event;
+use pasc_host::timers::Timers;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Outputs};
 use std::hint::black_box;
@@ -40,6 +41,22 @@ impl Core {
 
     /// Runs a process on a frame and dispatches the results. Returns whether a handler completed.
     pub fn deliver(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        frame: &[u8],
+    ) -> Result<bool, Halt> {
+        if self.deliver_once(driver, process, frame)? {
+            return Ok(true);
+        }
+        // A timer that has failed fires again by itself.
+        let has_room =
+            self.processes.was_state_full() && self.merge_free_memory(driver, process)?;
+        Ok(has_room && !Timers::is_order(frame) && self.deliver_once(driver, process, frame)?)
+    }
+
+    #[inline]
+    fn deliver_once(
         &mut self,
         driver: &mut impl Driver,
         process: usize,

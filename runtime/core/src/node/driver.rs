@@ -85,6 +85,9 @@ pub trait Driver {
 
     fn note(&mut self, process: usize, occurrence: Occurrence);
 
+    /// False while only inputs may change a process, for example because they are being recorded.
+    fn may_reclaim(&self, process: usize) -> bool;
+
     /// Says that a long turn is making progress.
     fn beat(&self) {}
 }

@@ -11,6 +11,7 @@ mod copies;
 mod dispatch;
 mod driver;
 mod growth;
+mod memory;
 mod start;
 mod status;
 mod stop;
@@ -58,6 +59,7 @@ pub struct Core {
     pub journal: Journal,
     checker: Option<FileChecker>,
     copies: Copies,
+    memory: memory::Memory,
     pub is_embedded: bool,
     pub clock: Clock,
     system: Arc<dyn System>,
@@ -79,6 +81,7 @@ impl Core {
         let has_ticked = self.tick(driver)?;
         self.release_synced(driver)?;
         self.announce_room(driver)?;
+        self.tend_memory(driver)?;
         Ok(has_ticked)
     }
 
@@ -106,7 +109,7 @@ impl Core {
     /// How long the core has nothing to do.
     pub fn idle_time(&self) -> Duration {
         let now = self.clock.now();
-        if self.processes.has_queued() || self.journal.needs_commit(now) {
+        if self.processes.has_queued() || self.is_reclaiming() || self.journal.needs_commit(now) {
             return Duration::ZERO;
         }
         let times = [
@@ -122,6 +125,7 @@ impl Core {
     fn finish_start(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         if self.phase == Phase::Starting {
             self.phase = Phase::Serving;
+            self.limit_states()?;
             self.deliver_queued(driver, u64::MAX)?;
         }
         Ok(())
@@ -163,8 +167,9 @@ impl Core {
 
     fn commit(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         // Snapshots of large states take a while, which a watchdog must not mistake for a hang.
-        let take_snapshots = || self.processes.snapshots(|| driver.beat());
-        let outputs = self.journal.commit(self.clock.now(), take_snapshots)?;
+        let outputs = self
+            .journal
+            .commit(self.clock.now(), &mut self.processes, &|| driver.beat())?;
         self.release(driver, &outputs);
         Ok(())
     }
@@ -185,6 +190,10 @@ impl Core {
         self.audit
             .tick(settings, driver.routes(), &self.processes)?;
         self.follow_identity(driver)?;
+        if self.is_disk_full && !self.links.is_empty() && status::can_serve(&self.observe(driver)?)
+        {
+            self.journal.allow_deleting_aside();
+        }
         if let Some(problem) = self.journal.problem(now) {
             self.log.remind(Level::Error, &problem);
         }

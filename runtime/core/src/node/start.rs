@@ -1,5 +1,6 @@
 //! Recovers a node from its directory, and queues what its processes must hear first.
 
+use super::memory::Memory;
 use super::stop::Phase;
 use super::{Audit, Core};
 use crate::copy::Copies;
@@ -9,7 +10,7 @@ use crate::journal::{FileChecker, Journal};
 use crate::logbook::Logbook;
 use crate::membership::Membership;
 use crate::processes::Processes;
-use crate::recovery::Opener;
+use crate::recovery::{Opener, Peers};
 use crate::settings::{Resident, Settings};
 use crate::storage::files::Files;
 use crate::system::{Level, System};
@@ -20,18 +21,20 @@ use std::sync::Arc;
 const NOTABLE_OFFSET: u64 = 60_000_000;
 
 impl Core {
-    /// This is the only call of the loop that waits for the disk.
+    /// Waits for the disk. It calls `ask_peers` only if files stay unreadable.
     pub fn start(
         system: Arc<dyn System>,
         settings: &Settings,
         residents: &mut [Resident],
         log: Logbook,
+        ask_peers: &dyn Fn() -> Peers,
     ) -> Result<Core, Failed> {
         let opener = Opener {
             settings,
             files: Files::new(&system, &settings.directory),
             residents,
             logbook: &log,
+            ask_peers,
         };
         let opened = opener.open()?;
         let mut processes =
@@ -72,6 +75,7 @@ impl Core {
                 settings.repairs,
                 system.clone(),
             ),
+            memory: Memory::new(&*system, settings, residents),
             checker: FileChecker::start(&journal, settings.scrub_files).map_err(Failed::Disk)?,
             journal,
             is_embedded: settings.is_embedded,

@@ -74,10 +74,14 @@ fn cluster_problem(processes: &[ProcessStatus], links: &[Reach]) -> Option<Strin
         .filter(|link| **link == Reach::Connected)
         .count();
     // Only the programs know whether they need a quorum.
-    let verdicts = || processes.iter().filter_map(ProcessStatus::is_ready);
-    let can_serve = verdicts().next().is_some() && verdicts().all(|is_ready| is_ready);
-    (2 * reached <= nodes && !can_serve)
+    (2 * reached <= nodes && !can_serve(processes))
         .then(|| format!("no quorum: {reached} of {nodes} nodes are reachable"))
+}
+
+/// Whether the programs say that they are ready.
+pub(super) fn can_serve(processes: &[ProcessStatus]) -> bool {
+    let verdicts = || processes.iter().filter_map(ProcessStatus::is_ready);
+    verdicts().next().is_some() && verdicts().all(|is_ready| is_ready)
 }
 
 #[derive(Clone, Default, Serialize)]

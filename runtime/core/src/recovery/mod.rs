@@ -3,6 +3,8 @@
 mod heal;
 mod offline;
 mod open;
+mod salvage;
 
+pub use heal::{Peers, empty_process};
 pub use offline::{Lineage, Offline, saved_node};
 pub(crate) use open::Opener;

@@ -5,25 +5,29 @@
 use crate::header::closed;
 use crate::identity::{Holdings, Identity};
 use crate::settings::Resident;
-use crate::storage::create::create_state;
+use crate::storage::aside::{self, Reason};
+use crate::storage::change::{Change, Pace};
+use crate::storage::directory::{self, Lock};
 use crate::storage::files::Files;
-use crate::storage::notes::{self, IDENTITY};
+use crate::storage::notes::{self, CLOCK, IDENTITY};
+use crate::storage::view::View;
+use crate::storage::volume::Volume;
 use crate::system::System;
+use pasc_host::clock::Anchor;
 use pasc_host::compact::{Origin, load_from, reseed};
 use pasc_host::config::Durability;
-use pasc_host::control::{Control, Verdict};
+use pasc_host::control::{Control, Verdict, executed};
 use pasc_host::disk::Disk;
 use pasc_host::log::{Log, MARK};
 use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
-use pasc_host::salvage::{Salvage, is_damage};
+use pasc_vm::Value;
 use pasc_vm::process::Batch;
 use pasc_vm::timer::start_input;
 use std::fmt::Display;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
 
 /// Which cluster a new directory belongs to.
 #[derive(Clone, Copy)]
@@ -40,7 +44,7 @@ pub enum Lineage<'l> {
 pub struct Offline {
     system: Arc<dyn System>,
     processes: Vec<Process>,
-    identity: Option<Identity>,
+    pub(super) identity: Option<Identity>,
     /// The number of the last batch, if the processes were loaded.
     last_batch: Option<u64>,
     results: Batch,
@@ -61,21 +65,20 @@ impl Process {
 
 /// The name of the node that saved these files. The first release with nodes did not record it.
 pub fn saved_node(disk: &impl Disk) -> io::Result<Option<String>> {
-    Ok(read_identity(disk)?.map(|identity| identity.node))
+    Ok(read_identity(&View::open(disk).map_err(io::Error::other)?)?.map(|identity| identity.node))
 }
 
-fn read_identity(disk: &impl Disk) -> io::Result<Option<Identity>> {
+pub(super) fn read_identity(disk: &impl Disk) -> io::Result<Option<Identity>> {
     notes::read(disk, IDENTITY).map_err(|error| about(IDENTITY, error))
+}
+
+/// The address of the Paxos server that belongs to a member of a replicated service.
+pub(super) fn server_of(service: &str) -> String {
+    format!("{service}-paxos")
 }
 
 fn about(name: &str, problem: impl Display) -> io::Error {
     io::Error::other(format!("`{name}`: {problem}"))
-}
-
-/// Formats microseconds since 1970. The formatter ends with the year 9999.
-fn date(time: u64) -> String {
-    let time = UNIX_EPOCH + Duration::from_micros(time.min(253_402_300_799_000_000));
-    humantime::format_rfc3339_millis(time).to_string()
 }
 
 impl Offline {
@@ -97,18 +100,26 @@ impl Offline {
             .iter()
             .filter(|it| it.durability != Durability::None)
         {
-            let (origin, address) = (&resident.origin, resident.address());
-            let machine = Machine::start(origin.mode, &origin.program, &origin.options);
-            let machine = machine.map_err(|error| about(&address, error))?;
-            offline.add(origin.clone(), machine, Vec::new())?;
-            if pasc_traces::jsonl::starts(&origin.program) {
-                offline.deliver(&address, &start_input())?;
-            }
-            if let Some(input) = Control::of(&origin.program).wall_clock(&address, 0) {
-                offline.deliver(&address, &input)?;
-            }
+            offline.start_process(&resident.origin)?;
         }
         Ok(offline)
+    }
+
+    pub(super) fn start_process(&mut self, origin: &Origin) -> io::Result<()> {
+        let address = &origin.options.own_address;
+        let machine = Machine::start(origin.mode, &origin.program, &origin.options);
+        self.add(
+            origin.clone(),
+            machine.map_err(|error| about(address, error))?,
+            Vec::new(),
+        )?;
+        if pasc_traces::jsonl::starts(&origin.program) {
+            self.deliver(address, &start_input())?;
+        }
+        if let Some(input) = Control::of(&origin.program).wall_clock(address, 0) {
+            self.deliver(address, &input)?;
+        }
+        Ok(())
     }
 
     /// Recovers processes from the files of `node`. Each takes over the state that was saved under the given address.
@@ -118,8 +129,9 @@ impl Offline {
         node: &str,
         heirs: &[(&str, Origin)],
     ) -> io::Result<Offline> {
-        let log = Log::read(disk).map_err(io::Error::other)?;
-        // Without the mark, nothing would show that the end of the log is missing.
+        let disk = &View::open(disk).map_err(io::Error::other)?;
+        let log = Log::outline(disk).map_err(io::Error::other)?;
+        // Without a manifest or the mark, nothing would show that the end of the log is missing.
         disk.read(MARK).map_err(|error| about(MARK, error))?;
         let load = |(address, origin): &(&str, Origin)| load_from(disk, &log, address, origin);
         let machines = heirs.iter().map(|heir| load(heir).map(|loaded| loaded.0));
@@ -135,44 +147,7 @@ impl Offline {
         Ok(offline)
     }
 
-    /// Like [`Offline::load`], but stops at the first damage. Also returns sentences that say what is lost. If nothing is left,
-    /// the error has the kind `InvalidData`.
-    pub fn salvage(
-        system: &Arc<dyn System>,
-        disk: &impl Disk,
-        node: &str,
-        heirs: &[(&str, Origin)],
-    ) -> io::Result<(Offline, String)> {
-        let mut salvage = Salvage::read(disk).map_err(io::Error::other)?;
-        let machines = salvage.load(disk, heirs).map_err(|lost| {
-            let text =
-                format!("{lost}. The log is of no use without it, so nothing can be salvaged");
-            match is_damage(&lost) {
-                true => io::Error::new(io::ErrorKind::InvalidData, text),
-                false => io::Error::other(lost),
-            }
-        })?;
-        let mut offline = Offline::of(system, &salvage.log, node, heirs, machines)?;
-        offline.identity = read_identity(disk).ok().flatten();
-        let times = offline.processes.iter().map(|it| it.hosted.last_input().1);
-        let end = match times.max().unwrap_or(0) {
-            0 => "the first start".to_owned(),
-            time => date(time),
-        };
-        let loss = match salvage.lost_batches() {
-            Some(0) => format!("The state is as of {end}, and no later write is known."),
-            Some(1) => {
-                format!("The state is as of {end}; at least 1 later batch of writes is lost.")
-            }
-            Some(count) => format!(
-                "The state is as of {end}; at least {count} later batches of writes are lost."
-            ),
-            None => format!("The state is as of {end}; all later writes are lost."),
-        };
-        Ok((offline, loss))
-    }
-
-    fn of(
+    pub(super) fn of(
         system: &Arc<dyn System>,
         log: &Log,
         node: &str,
@@ -257,6 +232,9 @@ impl Offline {
 
     /// Gives each process new random numbers, closes its connections, and sends it `Restored`.
     pub fn restore(&mut self, is_new_cluster: bool) -> io::Result<()> {
+        if is_new_cluster {
+            self.align_logs()?;
+        }
         for process in std::mem::take(&mut self.processes) {
             let (address, origin) = (process.address(), process.origin);
             let machine = reseed(process.hosted.into_machine(), &origin);
@@ -277,6 +255,33 @@ impl Offline {
         Ok(())
     }
 
+    /// A replicated program can be ahead of its Paxos server, which may even be empty. The new log must continue after both.
+    fn align_logs(&mut self) -> io::Result<()> {
+        let mut positions = Vec::new();
+        for process in self
+            .processes
+            .iter_mut()
+            .filter(|it| it.hosted.is_replica())
+        {
+            if let Some(Value::Int(slot)) = process
+                .hosted
+                .machine()
+                .variable("pasc_position")
+                .map_err(io::Error::other)?
+            {
+                positions.push((server_of(&process.address()), slot));
+            }
+        }
+        for (address, slot) in positions {
+            let server = self.processes.iter().find(|it| it.address() == address);
+            if let Some(input) = server.and_then(|it| executed(&it.origin.program, &address, slot))
+            {
+                self.deliver(&address, &input)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Sends `DataLost` to each process that declares it.
     pub fn announce_loss(&mut self) -> io::Result<()> {
         for (address, control) in self.controls() {
@@ -285,16 +290,6 @@ impl Offline {
             }
         }
         Ok(())
-    }
-
-    /// Each machine with its address, to be saved.
-    pub fn machines(&mut self) -> Vec<(String, &mut Machine)> {
-        for process in &mut self.processes {
-            self.system.note_made(process.hosted.machine());
-        }
-        let processes = self.processes.iter_mut();
-        let machines = processes.map(|process| (process.address(), process.hosted.machine()));
-        machines.collect()
     }
 
     /// Checks that [`Lineage::Same`] is possible.
@@ -327,19 +322,66 @@ impl Offline {
         }
     }
 
-    /// Writes the data directory of a node. It must hold no state yet.
+    /// Writes the data directory of a node. With `replaces`, any state that it holds is set aside, and this returns where.
     pub fn save(
-        mut self,
+        self,
         directory: &Path,
         cluster: &str,
         node: &str,
         lineage: Lineage,
-    ) -> io::Result<()> {
-        let identity = self.identity_for(cluster, node, lineage)?;
-        create_state(
+        replaces: bool,
+    ) -> io::Result<Option<PathBuf>> {
+        let (identity, files) = (
+            self.identity_for(cluster, node, lineage)?,
             &Files::new(&self.system, directory),
+        );
+        files.create_directory()?;
+        let mut lock = Lock::new(files)?;
+        let is_taken = directory::has_state(files)?;
+        if !is_taken {
+            directory::blank(files)?;
+        } else if !replaces {
+            return Err(io::Error::other("it already holds the state of a node"));
+        }
+        lock.claim(files)?;
+        // From here on, no node starts from the directory as if it were new.
+        if !is_taken {
+            directory::finish(files)?;
+        }
+        let view = View::open(files).map_err(io::Error::other)?;
+        self.write(
+            files,
+            &view,
             &identity,
-            self.machines(),
+            is_taken.then_some(Reason::Replaced),
         )
+    }
+
+    /// Begins a new history in a locked directory. Given a reason, it keeps the old files, and returns where.
+    pub(super) fn write(
+        mut self,
+        files: &Files,
+        view: &View<Files>,
+        identity: &Identity,
+        reason: Option<Reason>,
+    ) -> io::Result<Option<PathBuf>> {
+        let mut change = Change::new(&Volume::open(files, view)?);
+        for process in &mut self.processes {
+            self.system.note_made(process.hosted.machine());
+            change.put_machine(&process.address(), process.hosted.machine(), Pace::Sync)?;
+        }
+        change.put_note(IDENTITY, identity)?;
+        change.put_note(CLOCK, &None::<Anchor>)?;
+        change.put_log(
+            &Log::new(self.system.random()),
+            self.processes.iter().map(Process::address).collect(),
+            Vec::new(),
+            None,
+        )?;
+        change.verify()?;
+        let aside = reason
+            .map(|reason| aside::keep(files, reason))
+            .transpose()?;
+        change.commit().map(|()| aside)
     }
 }

@@ -1,23 +1,27 @@
 //! Recovers the processes from the files of an earlier run, or starts new ones.
 //!
-//! Everything is read and checked before anything is written, so a directory that is refused stays as it was. A replica
-//! is not refused: it keeps what it can, and gets the rest from its peers.
+//! Everything is read and checked before anything is written, so a directory that is refused stays as it was. All that a start
+//! writes, converted states included, is one change.
 
-use super::heal::heal;
+use super::heal::{Peers, may_start_empty, start_after};
 use crate::clock::Clock;
-use crate::error::Failed;
+use crate::error::{Failed, into_io};
 use crate::identity::{Holdings, Identity};
 use crate::journal::{Needs, OpenDisk};
 use crate::logbook::Logbook;
+use crate::processes::saved_bytes;
 use crate::settings::Resident;
 use crate::settings::Settings;
+use crate::storage::aside::{self, Reason};
+use crate::storage::change::{Change, Pace};
 use crate::storage::directory::{self, Lock};
 use crate::storage::files::Files;
 use crate::storage::notes::{self, CLOCK, IDENTITY};
-use crate::storage::room::Room;
+use crate::storage::view::View;
+use crate::storage::volume::Volume;
 use crate::system::Level;
 use pasc_host::clock::{Anchor, follows_wall};
-use pasc_host::compact::{Lost, Origin, load, snapshot_name, write_snapshot};
+use pasc_host::compact::{Lost, Origin, check_snapshot, load, snapshot_name};
 use pasc_host::config::Durability;
 use pasc_host::guard::checksum;
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
@@ -28,6 +32,9 @@ use pasc_host::salvage::is_damage;
 use pasc_host::store::{Run, Store};
 use std::io;
 use std::sync::Arc;
+
+/// Stands for the directory itself, in place of the name of a file.
+pub(super) const DIRECTORY: &str = ".";
 
 /// What a node begins with.
 pub(crate) struct Opened {
@@ -49,10 +56,23 @@ pub(crate) struct Opener<'o> {
     pub(crate) files: Files,
     pub(crate) residents: &'o mut [Resident],
     pub(crate) logbook: &'o Logbook,
+    pub(crate) ask_peers: &'o dyn Fn() -> Peers,
+}
+
+/// What has been read from a directory.
+pub(super) struct Loaded {
+    pub(super) view: View<Files>,
+    log: Log,
+    identity: Option<Identity>,
+    /// Each with whether it needs a new snapshot.
+    processes: Vec<(Hosted, bool)>,
+    is_new: bool,
+    /// The processes that start empty because their snapshots are damaged.
+    pub(super) emptied: Vec<String>,
 }
 
 impl Opener<'_> {
-    pub(crate) fn open(self) -> Result<Opened, Failed> {
+    pub(crate) fn open(mut self) -> Result<Opened, Failed> {
         if !self.residents.iter().any(is_kept) {
             let processes = self
                 .residents
@@ -67,113 +87,146 @@ impl Opener<'_> {
                 is_end_certain: true,
             });
         }
-        let opened = match self.recover() {
-            // A bit may have flipped while the files were being read.
-            Err(Failed::Lost(_, lost)) if is_damage(&lost) => self.recover(),
-            opened => opened,
-        };
-        match opened {
-            Err(Failed::Lost(_, lost)) if is_damage(&lost) && self.settings.heals => {
-                let outcome = heal(&self);
-                let outcome = outcome.map_err(|error| {
-                    let text = format!("{lost}, and the files cannot be replaced: {error}");
-                    self.lost(Unusable::Io(
-                        ".".to_owned(),
-                        io::Error::new(error.kind(), text),
-                    ))
-                })?;
-                let text = format!("found damaged files: {lost}. {outcome}");
-                self.logbook.write(Level::Error, &text);
-                let mut opened = self.recover()?;
-                opened
-                    .disk
-                    .iter_mut()
-                    .for_each(|disk| disk.is_healed = true);
-                Ok(opened)
-            }
-            Err(Failed::Lost(_, lost))
-                if lost.is_final() && self.residents.iter().all(Resident::may_forget) =>
-            {
-                let aside = directory::move_aside(&self.files).map_err(Failed::Disk)?;
-                let text = format!(
-                    "{lost}. The files are now in {}, and the processes start with empty state",
-                    aside.display()
-                );
-                self.logbook.write(Level::Warning, &text);
-                for resident in self.residents.iter_mut() {
-                    let options = &mut resident.origin.options;
-                    options.incarnation += 1;
-                    *options = options.clone().sealed();
-                }
-                self.recover()
-            }
-            opened => opened,
-        }
+        let lock = self.retrying(|| {
+            self.files
+                .create_directory()
+                .and_then(|()| Lock::new(&self.files))
+                .map_err(|error| self.failed(error))
+        })?;
+        let (loaded, is_healed) = self.load_or_heal()?;
+        let mut opened = self.begin(loaded, lock)?;
+        opened
+            .disk
+            .iter_mut()
+            .for_each(|disk| disk.is_healed = is_healed);
+        Ok(opened)
     }
 
-    /// Brings the processes back from their files, or starts those that have none.
-    fn recover(&self) -> Result<Opened, Failed> {
-        let failed = |error| self.lost(Unusable::Io(".".to_owned(), error));
-        self.files.create_directory().map_err(failed)?;
-        let mut lock = Lock::new(&self.files).map_err(failed)?;
-        let room = Arc::new(Room::new(&self.files));
-        let files = self.files.with_room(&room);
-        let names = directory::own_files(&self.files).map_err(failed)?;
-        let is_new = names.is_empty() || directory::is_blank(&self.files);
+    /// Brings the processes back from their files, or starts those that have none. With `empties`, an `early` process whose
+    /// snapshot is damaged starts too.
+    pub(super) fn load(&self, empties: bool) -> Result<Loaded, Failed> {
+        let (files, failed) = (&self.files, |error| self.failed(error));
+        let is_new = directory::own_files(files).map_err(failed)?.is_empty()
+            || directory::is_blank(files).map_err(failed)?;
         if is_new {
-            directory::blank(&self.files).map_err(failed)?;
+            directory::blank(files).map_err(failed)?;
         }
-        let saved = self.read_identity(&files)?;
-        let log = if is_new {
-            Log::new(files.system().random())
-        } else {
-            self.read_log(&files)?
+        let view = View::open(files).map_err(|unusable| self.lost(unusable))?;
+        let mut loaded = Loaded {
+            identity: self.read_identity(&view)?,
+            log: if is_new {
+                Log::new(files.system().random())
+            } else {
+                self.read_log(&view)?
+            },
+            view,
+            processes: Vec::new(),
+            is_new,
+            emptied: Vec::new(),
         };
-        let mut processes = self.load(&files, &log)?;
-        let cache = files
+        for resident in self.residents.iter() {
+            self.load_process(resident, empties, &mut loaded)?;
+        }
+        // Log format 1 has no epochs. But if nothing was ever compacted, its first file must be there.
+        if let Some(oldest) = loaded.log.segments.first().map(|segment| &segment.header)
+            && oldest.version == 1
+            && oldest.file > 1
+            && !self.has(&loaded.view, SPARE)?
+            && loaded
+                .processes
+                .iter()
+                .all(|(process, _)| process.last_input().0 == 0)
+        {
+            return Err(self.lost(Unusable::Missing(log::name(oldest.file - 1))));
+        }
+        Ok(loaded)
+    }
+
+    fn load_process(
+        &self,
+        resident: &Resident,
+        empties: bool,
+        loaded: &mut Loaded,
+    ) -> Result<(), Failed> {
+        let (address, Loaded { view, log, .. }) = (resident.address(), &*loaded);
+        let (mut machine, is_unsaved) = if !is_kept(resident) || !log.knows(&address) {
+            (start(&resident.origin)?, is_kept(resident))
+        } else if empties
+            && may_start_empty(resident)
+            && check_snapshot(view, &address).is_err_and(|lost| is_damage(&lost))
+        {
+            let machine = start_after(log, &resident.origin)?;
+            loaded.emptied.push(address.clone());
+            (machine, true)
+        } else {
+            load(view, log, &resident.origin).map_err(|lost| self.lost(lost))?
+        };
+        match is_kept(resident) && !is_unsaved {
+            true => self.files.system().note_loaded(&address, &mut machine),
+            false => self.files.system().note_made(&mut machine),
+        }
+        loaded
+            .processes
+            .push((hosted(machine, resident)?, is_unsaved));
+        Ok(())
+    }
+
+    /// Begins a new file of the log, and starts the jobs that write to the directory.
+    fn begin(&self, mut loaded: Loaded, mut lock: Lock) -> Result<Opened, Failed> {
+        let failed = |error| self.failed(error);
+        let cache = self
+            .files
             .system()
             .boot()
             .and_then(|boot| Cache::new(checksum(&boot)));
-        let is_end_certain = is_new || is_end_certain(&files, &log, cache);
+        let is_end_certain = loaded.is_new || is_end_certain(&loaded.view, &loaded.log, cache);
+        let holdings = if loaded.is_new {
+            Holdings::EmptyDirectory
+        } else {
+            Holdings::Data
+        };
+        let identity = loaded
+            .identity
+            .take()
+            .unwrap_or_else(|| self.new_identity(holdings));
+        // Without an anchor, time continues from the wall clock or from the last saved input.
+        let mut clock = self.clock(
+            notes::read(&loaded.view, CLOCK).ok().flatten(),
+            &loaded.processes,
+        );
 
         lock.claim(&self.files).map_err(failed)?;
-        directory::remove_unfinished(&self.files).map_err(failed)?;
-        for ((process, is_unsaved), resident) in processes.iter_mut().zip(&*self.residents) {
-            if *is_unsaved {
-                write_snapshot(&files, &resident.address(), process.machine())
-                    .map_err(|lost| self.lost(lost))?;
-            }
-        }
-        let processes: Vec<Hosted> = processes.into_iter().map(|(process, _)| process).collect();
-        let identity = saved
-            .map_or_else(|| self.create_identity(&files, is_new), Ok)
+        let volume = Volume::open(&self.files, &loaded.view).map_err(failed)?;
+        let store = self
+            .save(
+                &volume,
+                &mut loaded,
+                &identity,
+                &mut clock,
+                Run {
+                    cache,
+                    is_end_certain,
+                },
+            )
             .map_err(failed)?;
-        // Without an anchor, time continues from the wall clock or from the last saved input.
-        let mut clock = self.clock(notes::read(&files, CLOCK).ok().flatten(), &processes);
-        let anchor = clock
-            .anchor()
-            .map_err(|damaged| Failed::Disk(damaged.into()))?;
-        notes::write(&files, CLOCK, &anchor).map_err(failed)?;
-        let run = Run {
-            cache,
-            is_end_certain,
-        };
-        let store = self.continue_log(&files, &log, run)?;
-        match is_new {
+        match loaded.is_new {
             true => directory::finish(&self.files).map_err(failed)?,
             false => self.logbook.write(
                 Level::Info,
                 &format!("recovered from {}", self.settings.directory.display()),
             ),
         }
-        let connections = store.connections();
-        let disk = Some(
-            self.start_jobs(room, store, &log, lock)
-                .map_err(Failed::Disk)?,
+        let mut processes =
+            Vec::from_iter(loaded.processes.into_iter().map(|(process, _)| process));
+        let (connections, state_bytes) = (
+            store.connections(),
+            processes.iter_mut().map(saved_bytes).sum(),
         );
+        let disk = OpenDisk::start(store, &loaded.log, state_bytes, self.needs(volume), lock)
+            .map_err(Failed::Disk)?;
         Ok(Opened {
             processes,
-            disk,
+            disk: Some(disk),
             connections,
             identity,
             clock,
@@ -181,7 +234,53 @@ impl Opener<'_> {
         })
     }
 
-    fn read_identity(&self, files: &Files) -> Result<Option<Identity>, Failed> {
+    fn save(
+        &self,
+        volume: &Arc<Volume>,
+        loaded: &mut Loaded,
+        identity: &Identity,
+        clock: &mut Clock,
+        run: Run,
+    ) -> io::Result<Store<Files>> {
+        let (mut change, addresses) = (Change::new(volume), self.addresses());
+        for ((process, _), address) in loaded
+            .processes
+            .iter_mut()
+            .zip(&addresses)
+            .filter(|((_, is_unsaved), _)| *is_unsaved)
+        {
+            change.put_machine(address, process.machine(), Pace::Sync)?;
+        }
+        if !notes::has_copies(&self.files, IDENTITY, identity) {
+            change.put_note(IDENTITY, identity)?;
+        }
+        change.put_note(CLOCK, &clock.anchor()?)?;
+        let numbered = |(address, connection)| {
+            Some((addresses.iter().position(|own| own == address)?, connection))
+        };
+        let connections = loaded
+            .log
+            .connections()
+            .into_iter()
+            .filter_map(numbered)
+            .collect();
+        let beginning = change.put_log(&loaded.log, addresses, connections, Some(run))?;
+        if !loaded.emptied.is_empty() {
+            let aside = aside::keep(&self.files, Reason::Damaged)?;
+            self.logbook.write(
+                Level::Warning,
+                &format!("the damaged files are now in {}", aside.display()),
+            );
+        }
+        change.commit()?;
+        beginning.open(volume.files.clone()).map_err(into_io)
+    }
+
+    fn has(&self, view: &View<Files>, name: &str) -> Result<bool, Failed> {
+        view.has(name).map_err(|unusable| self.lost(unusable))
+    }
+
+    fn read_identity(&self, files: &View<Files>) -> Result<Option<Identity>, Failed> {
         let saved = notes::read::<Identity>(files, IDENTITY).map_err(|error| {
             let file = IDENTITY.to_owned();
             self.lost(match error.kind() {
@@ -196,6 +295,10 @@ impl Opener<'_> {
                         && !cluster.is_empty()
                         && !self.settings.cluster.is_empty() =>
             {
+                // Only the copy is left, so the operator has followed the advice below.
+                if !self.has(files, IDENTITY)? {
+                    return Ok(None);
+                }
                 Err(Failed::Setup(format!(
                     "{} belongs to node `{node}` of the cluster `{cluster}`, but this is node `{}` of `{}`. \
                      Nothing was changed. Check `--name` and `nodes.directory`, and which disk is mounted there. \
@@ -214,23 +317,13 @@ impl Opener<'_> {
         Identity::new(cluster, node, holdings, self.files.system().random())
     }
 
-    fn create_identity(&self, files: &Files, is_new: bool) -> io::Result<Identity> {
-        let holdings = if is_new {
-            Holdings::EmptyDirectory
-        } else {
-            Holdings::Data
-        };
-        let identity = self.new_identity(holdings);
-        notes::write(files, IDENTITY, &identity).map(|()| identity)
-    }
-
-    fn read_log(&self, files: &Files) -> Result<Log, Failed> {
-        let log = Log::read(files).map_err(|unusable| self.lost(unusable))?;
+    fn read_log(&self, files: &View<Files>) -> Result<Log, Failed> {
+        let log = Log::outline(files).map_err(|unusable| self.lost(unusable))?;
         let Some(newest) = log.segments.last() else {
             return Err(self.lost(Unusable::Missing("log-*".to_owned())));
         };
-        // Without the mark, nothing would show that the newest file of the log is missing too.
-        if !files.has(MARK) {
+        // Without a manifest or the mark, nothing would show that the newest file of the log is missing too.
+        if !self.has(files, MARK)? {
             return Err(self.lost(Unusable::Missing(MARK.to_owned())));
         }
         // A process that is left out would forget what it promised if it came back later.
@@ -242,7 +335,7 @@ impl Opener<'_> {
             .filter(|address| !wanted.contains(address))
         {
             let name = snapshot_name(address);
-            if files.has(&name) {
+            if self.has(files, &name)? {
                 return Err(Failed::Setup(format!(
                     "{} holds the state of `{address}`, which the cluster file does not keep on this node. \
                      Nothing was changed. Check `--name` and `nodes.directory`. \
@@ -254,39 +347,11 @@ impl Opener<'_> {
         Ok(log)
     }
 
-    /// Returns each process, and whether it needs a new snapshot.
-    fn load(&self, files: &Files, log: &Log) -> Result<Vec<(Hosted, bool)>, Failed> {
-        let mut processes = Vec::new();
-        for resident in self.residents.iter() {
-            let (mut machine, is_unsaved) =
-                match is_kept(resident) && log.knows(&resident.address()) {
-                    true => load(files, log, &resident.origin).map_err(|lost| self.lost(lost))?,
-                    false => (start(&resident.origin)?, is_kept(resident)),
-                };
-            match is_kept(resident) && !is_unsaved {
-                true => files
-                    .system()
-                    .note_loaded(&resident.address(), &mut machine),
-                false => files.system().note_made(&mut machine),
-            }
-            processes.push((hosted(machine, resident)?, is_unsaved));
-        }
-        // Log format 1 has no epochs. But if nothing was ever compacted, its first file must be there.
-        if let Some(oldest) = log.segments.first().map(|segment| &segment.header)
-            && oldest.version == 1
-            && oldest.file > 1
-            && !files.has(SPARE)
-            && processes
-                .iter()
-                .all(|(process, _)| process.last_input().0 == 0)
-        {
-            return Err(self.lost(Unusable::Missing(log::name(oldest.file - 1))));
-        }
-        Ok(processes)
-    }
-
-    fn clock(&self, anchor: Option<Anchor>, processes: &[Hosted]) -> Clock {
-        let saved = processes.iter().map(|process| process.last_input().1).max();
+    fn clock(&self, anchor: Option<Anchor>, processes: &[(Hosted, bool)]) -> Clock {
+        let saved = processes
+            .iter()
+            .map(|(process, _)| process.last_input().1)
+            .max();
         let mut programs = self
             .residents
             .iter()
@@ -299,35 +364,14 @@ impl Opener<'_> {
         )
     }
 
-    fn continue_log(&self, files: &Files, log: &Log, run: Run) -> Result<Store<Files>, Failed> {
-        let addresses = self.addresses();
-        let known = log
-            .connections()
-            .into_iter()
-            .filter_map(|(address, connection)| {
-                Some((addresses.iter().position(|own| own == address)?, connection))
-            });
-        let connections = known.collect();
-        Store::begin_run(files.clone(), log, addresses, connections, Some(run))
-            .map_err(|unusable| self.lost(unusable))
-    }
-
-    fn start_jobs(
-        &self,
-        room: Arc<Room>,
-        store: Store<Files>,
-        log: &Log,
-        lock: Lock,
-    ) -> io::Result<OpenDisk> {
+    fn needs(&self, volume: Arc<Volume>) -> Needs {
         let kept = self.residents.iter().filter(|resident| is_kept(resident));
-        let needs = Needs {
-            files: self.files.clone(),
-            room,
+        Needs {
+            volume,
             origins: kept.map(|resident| resident.origin.clone()).collect(),
             log_bytes: self.settings.log_bytes,
             logbook: self.logbook.clone(),
-        };
-        OpenDisk::start(store, log, needs, lock)
+        }
     }
 
     /// The names of the processes in the log. Those that keep nothing have none.
@@ -339,16 +383,21 @@ impl Opener<'_> {
         self.residents.iter().map(name).collect()
     }
 
-    fn lost(&self, lost: impl Into<Lost>) -> Failed {
+    /// For errors that no single file is to blame for.
+    pub(super) fn failed(&self, error: io::Error) -> Failed {
+        self.lost(Unusable::Io(DIRECTORY.to_owned(), error))
+    }
+
+    pub(super) fn lost(&self, lost: impl Into<Lost>) -> Failed {
         Failed::Lost(self.settings.directory.to_owned(), lost.into())
     }
 }
 
-fn is_kept(resident: &Resident) -> bool {
+pub(super) fn is_kept(resident: &Resident) -> bool {
     resident.durability != Durability::None
 }
 
-fn start(origin: &Origin) -> Result<Machine, Failed> {
+pub(super) fn start(origin: &Origin) -> Result<Machine, Failed> {
     let machine = Machine::start(origin.mode, &origin.program, &origin.options);
     machine.map_err(|error| Failed::Setup(format!("{}: {error}", origin.options.own_address)))
 }

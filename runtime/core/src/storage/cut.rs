@@ -5,21 +5,25 @@
 
 use super::files::Files;
 use super::notes::IDENTITY;
+use super::volume::Volume;
 use pasc_host::compact::snapshot_name;
 use pasc_host::log::{MARK, mark, name};
 use pasc_host::store::Store;
-use std::io::{self, Cursor, ErrorKind, Read};
+use std::io::{self, Cursor, Read, Seek};
 
 /// Gets a cut in the job that writes the log, so it must not block.
 pub type CutReceiver = Box<dyn FnOnce(io::Result<Cut>) + Send>;
 
 /// The name, length and content of each file.
-pub struct Cut(pub Vec<(String, u64, Box<dyn Read + Send>)>);
+pub struct Cut(pub Vec<(String, u64, Box<dyn Content>)>);
+
+pub trait Content: Read + Seek + Send {}
+
+impl<T: Read + Seek + Send> Content for T {}
 
 impl Cut {
-    /// A compaction may be running. It replaces the snapshots before it drops the oldest files of the log, so this opens
-    /// the log first, from its end.
-    pub fn open(files: &Files, store: &Store<Files>) -> io::Result<Cut> {
+    pub(crate) fn open(volume: &Volume, store: &Store<Files>) -> io::Result<Cut> {
+        let (files, state) = (&volume.files, volume.lock()?);
         let mark = mark(store.last());
         let mut cut = Cut(Vec::new());
         cut.0.push((
@@ -28,11 +32,8 @@ impl Cut {
             Box::new(Cursor::new(mark)),
         ));
         cut.add(files, name(store.file()), store.length())?;
-        for file in (1..store.file()).rev() {
-            match cut.add(files, name(file), u64::MAX) {
-                Err(error) if error.kind() == ErrorKind::NotFound => break,
-                added => added?,
-            }
+        for file in (state.manifest.get()?.first_log..store.file()).rev() {
+            cut.add(files, name(file), u64::MAX)?;
         }
         for address in store.processes().iter().filter(|it| !it.is_empty()) {
             cut.add(files, snapshot_name(address), u64::MAX)?;

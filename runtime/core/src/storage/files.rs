@@ -1,7 +1,7 @@
 //! The files of one directory. They are private to their owner, and replaced atomically and durably, once they read back right.
 
 use super::open_file::OpenFile;
-use super::room::{Room, check_fits};
+use super::room::Room;
 use crate::system::{Access, File, Metadata, System};
 use pasc_host::disk::{Check, Disk};
 use pasc_host::guard::Damaged;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 pub const UNFINISHED: &str = ".new";
 /// So much is written before it is synced. When the log is synced, many file systems first complete whatever else
 /// waits, and clients wait as long.
-const PIECE: usize = 1 << 20;
+pub(super) const PIECE: usize = 1 << 20;
 /// The same for freeing space, which is faster.
 const FREED_PIECE: u64 = 8 << 20;
 /// So much is read back at once.
@@ -51,20 +51,27 @@ impl Files {
 
     /// Leaves no file behind if it fails.
     fn try_replace(&self, name: &str, content: &[u8], is_right: Check) -> io::Result<()> {
-        check_fits(self, content.len() as u64)?;
         let unfinished = format!("{name}{UNFINISHED}");
-        let written = self
-            .create_file(&unfinished)
-            .and_then(|file| write_file(&*file, content));
-        let replaced = written.and_then(|()| {
-            let mut file = self.readable(&unfinished)?;
-            let is_whole = file.metadata()?.length == content.len() as u64;
-            match is_whole && holds(&*file, 0, content)? && is_right(&mut file)? {
-                true => self.rename(&unfinished, name),
-                false => Err(Damaged("the new content").into()),
-            }
-        });
+        let replaced = self
+            .write_checked(&unfinished, content, is_right)
+            .and_then(|()| self.rename(&unfinished, name));
         replaced.inspect_err(|_| _ = self.remove(&unfinished))
+    }
+
+    /// Writes and syncs a file, and reads it back.
+    pub(super) fn write_checked(
+        &self,
+        name: &str,
+        content: &[u8],
+        is_right: Check,
+    ) -> io::Result<()> {
+        write_file(&*self.create_file(name)?, content)?;
+        let mut file = self.readable(name)?;
+        let is_whole = file.metadata()?.length == content.len() as u64;
+        match is_whole && holds(&*file, 0, content)? && is_right(&mut file)? {
+            true => Ok(()),
+            false => Err(Damaged("the new content").into()),
+        }
     }
 
     pub fn path(&self) -> &Path {
@@ -91,11 +98,6 @@ impl Files {
 
     pub fn metadata(&self, name: &str) -> io::Result<Metadata> {
         self.system.metadata(&self.directory.join(name))
-    }
-
-    /// Whether the directory has this entry.
-    pub fn has(&self, name: &str) -> bool {
-        self.metadata(name).is_ok()
     }
 
     /// Whether the directory itself exists.
@@ -222,11 +224,17 @@ pub fn parent(path: &Path) -> &Path {
 }
 
 /// Frees the disk space of a file that has been replaced, a piece at a time, unless a backup still uses it.
-fn free(file: Box<dyn File>) -> io::Result<()> {
-    if file.metadata()?.links > 0 || !file.is_only_handle() {
+pub(super) fn free(file: Box<dyn File>) -> io::Result<()> {
+    let (
+        Ok(Metadata {
+            links: 0, length, ..
+        }),
+        true,
+    ) = (file.metadata(), file.is_only_handle())
+    else {
         return Ok(());
-    }
-    let pieces = file.metadata()?.length / FREED_PIECE;
+    };
+    let pieces = length / FREED_PIECE;
     for pieces in (0..pieces).rev() {
         file.set_len(pieces * FREED_PIECE)?;
         // Otherwise a fault has made the call hit another file, perhaps the log.

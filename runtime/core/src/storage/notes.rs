@@ -1,6 +1,9 @@
 //! The small files of a data directory: one line of JSON, then a line with its CRC-32 in hexadecimal.
+//!
+//! Those that a node cannot do without are saved twice.
 
 use super::files::Files;
+use crate::error::is_unreadable;
 use crate::logbook::Logbook;
 use crate::system::Level;
 use crate::system::{Bell, Next, System, Task};
@@ -17,6 +20,7 @@ use std::time::Duration;
 
 pub(crate) const IDENTITY: &str = "identity";
 pub(crate) const CLOCK: &str = "clock";
+pub(crate) const MANIFEST: &str = "manifest";
 const VERSION: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
@@ -26,8 +30,37 @@ struct Note<T> {
     content: T,
 }
 
-/// Reads a note, or returns `None` if there is no such file.
+/// The files that hold a note, in the order in which they are written.
+pub(crate) fn copies_of(name: &str) -> impl Iterator<Item = String> {
+    std::iter::once(name.to_owned()).chain((name != CLOCK).then(|| format!("{name}-copy")))
+}
+
+/// Whether each file of a note has this content.
+pub(crate) fn has_copies<T: DeserializeOwned + PartialEq>(
+    files: &impl Disk,
+    name: &str,
+    content: &T,
+) -> bool {
+    copies_of(name)
+        .all(|name| read_file(files, &name).is_ok_and(|found| found.as_ref() == Some(content)))
+}
+
+/// Reads the first intact file of a note, or returns `None` if it has no files.
 pub(crate) fn read<T: DeserializeOwned>(files: &impl Disk, name: &str) -> io::Result<Option<T>> {
+    let mut result = Ok(None);
+    for name in copies_of(name) {
+        match read_file(files, &name) {
+            Ok(Some(content)) => return Ok(Some(content)),
+            other => result = result.and(other),
+        }
+    }
+    result
+}
+
+pub(super) fn read_file<T: DeserializeOwned>(
+    files: &impl Disk,
+    name: &str,
+) -> io::Result<Option<T>> {
     let bytes = match files.read(name) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         bytes => bytes?,
@@ -57,20 +90,19 @@ fn checked(bytes: &[u8]) -> Option<&str> {
     is_intact.then_some(json)
 }
 
-pub(crate) fn write(files: &Files, name: &str, content: &impl Serialize) -> io::Result<()> {
-    replace(files, name, encode(content)?.as_bytes())
+pub(super) fn write(files: &Files, name: &str, content: &impl Serialize) -> io::Result<()> {
+    let text = encode(content)?;
+    copies_of(name).try_for_each(|name| files.replace_checked(&name, text.as_bytes(), &is_intact))
 }
 
-fn replace(files: &Files, name: &str, bytes: &[u8]) -> io::Result<()> {
-    files.replace_checked(name, bytes, &|file| {
-        let mut found = Vec::new();
-        file.read_to_end(&mut found)?;
-        Ok(checked(&found).is_some())
-    })
+pub(super) fn is_intact(file: &mut dyn io::Read) -> io::Result<bool> {
+    let mut found = Vec::new();
+    file.read_to_end(&mut found)?;
+    Ok(checked(&found).is_some())
 }
 
 /// Runs twice, because a bit may flip before the text has its CRC.
-fn encode(content: &impl Serialize) -> io::Result<String> {
+pub(super) fn encode(content: &impl Serialize) -> io::Result<String> {
     let version = VERSION;
     let once = || {
         let content = black_box(content);
@@ -94,7 +126,10 @@ fn needs_saving(files: &impl Disk, name: &str, copy: &mut Vec<u8>) -> bool {
             false
         }
         Ok(found) => found != *copy,
-        Err(error) => error.kind() == ErrorKind::NotFound,
+        Err(error) => {
+            (error.kind() == ErrorKind::NotFound || is_unreadable(&error))
+                && checked(copy).is_some()
+        }
     }
 }
 
@@ -115,15 +150,19 @@ pub struct Notes {
 struct Keeper {
     files: Files,
     log: Logbook,
-    saved: BTreeMap<&'static str, Vec<u8>>,
+    saved: BTreeMap<String, Vec<u8>>,
     chores: Receiver<(Chore, Arc<()>)>,
 }
 
 impl Notes {
     pub(crate) fn start(files: Files, log: Logbook) -> io::Result<Notes> {
         let ((queue, chores), system) = (channel(), files.system().clone());
-        let read = |name| Some((name, files.read(name).ok()?));
-        let saved = [IDENTITY, CLOCK].into_iter().filter_map(read).collect();
+        let read = |name: String| files.read(&name).ok().map(|bytes| (name, bytes));
+        let saved = [IDENTITY, CLOCK]
+            .into_iter()
+            .flat_map(copies_of)
+            .filter_map(read)
+            .collect();
         let mut keeper = Keeper {
             files,
             log,
@@ -169,7 +208,9 @@ impl Drop for Notes {
 impl Keeper {
     fn work(&mut self) -> Next {
         let save = |name: &str, bytes: io::Result<&[u8]>| {
-            if let Err(error) = bytes.and_then(|bytes| replace(&self.files, name, bytes)) {
+            if let Err(error) =
+                bytes.and_then(|bytes| self.files.replace_checked(name, bytes, &is_intact))
+            {
                 self.log
                     .write(Level::Warning, &format!("cannot save `{name}`: {error}"));
             }
@@ -177,8 +218,10 @@ impl Keeper {
         for (chore, _busy) in self.chores.try_iter() {
             match chore {
                 Chore::Save(name, Ok(text)) => {
-                    save(name, Ok(text.as_bytes()));
-                    self.saved.insert(name, text.into_bytes());
+                    for name in copies_of(name) {
+                        save(&name, Ok(text.as_bytes()));
+                        self.saved.insert(name, text.clone().into_bytes());
+                    }
                 }
                 Chore::Save(name, Err(error)) => save(name, Err(error)),
                 Chore::Check => {

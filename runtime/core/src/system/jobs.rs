@@ -3,8 +3,8 @@
 use super::System;
 use pasc_host::guard::Damaged;
 use std::io;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::time::Duration;
 
 /// What a job is for.
@@ -65,6 +65,20 @@ impl<T: Send + 'static> Pending<T> {
             Ok(value) => Ok(Some(value)),
             Err(TryRecvError::Empty) => Ok(None),
             Err(TryRecvError::Disconnected) => Err(Damaged("a background job")),
+        }
+    }
+}
+
+/// Locks a mutex whose holder uses the disk. Blocking would stop a simulation for good.
+pub(crate) fn lock_patiently<'m, T>(
+    mutex: &'m Mutex<T>,
+    system: &Arc<dyn System>,
+) -> MutexGuard<'m, T> {
+    loop {
+        match mutex.try_lock() {
+            Ok(guard) => return guard,
+            Err(TryLockError::Poisoned(poisoned)) => return poisoned.into_inner(),
+            Err(TryLockError::WouldBlock) => system.sleep(Duration::from_millis(2)),
         }
     }
 }

@@ -4,6 +4,7 @@ mod files;
 mod jobs;
 
 pub use files::{Access, File, FileSystem, Metadata};
+pub(crate) use jobs::lock_patiently;
 pub use jobs::{Bell, Next, Pending, Task, Work};
 
 use pasc_host::machine::Machine;
@@ -43,6 +44,11 @@ pub trait System: FileSystem + Send + Sync {
     /// Whether the node could get this much more memory.
     fn has_memory(&self, bytes: usize) -> bool;
 
+    /// The bytes of memory that the node's container may use, if it has a limit.
+    fn memory_limit(&self) -> Option<u64> {
+        None
+    }
+
     /// How often memory or a thread has been refused.
     fn memory_refusals(&self) -> u64;
 
@@ -66,6 +72,9 @@ pub trait System: FileSystem + Send + Sync {
 
     /// Shows a state that has been made outside the loop, and is about to be saved.
     fn note_made(&self, _machine: &mut Machine) {}
+
+    /// Shows a running state whose free memory has been reclaimed.
+    fn note_reclaimed(&self, _machine: &mut Machine) {}
 
     /// The time that has passed since an earlier [`System::uptime`].
     fn elapsed(&self, since: u64) -> Duration {

@@ -10,20 +10,21 @@ pub use messages::{CopyFailure, CopyMessages, CopyRequest};
 pub use records::each_record;
 
 use crate::batch::word;
-use crate::compact::EPOCH_AT;
+use crate::compact::{EPOCH_AT, RANDOM};
 use crate::config::ModeName;
 use crate::control::Control;
-use crate::machine::{End, Machine, Restoring};
+use crate::machine::{End, Machine, Restoring, Saved};
 use crate::replica;
+use pasc_vm::limits::Limits;
 use pasc_vm::process::{Batch, Input, Options};
+use pasc_vm::record::stream::Image;
 use pasc_vm::verify::Verified;
 use std::hint::black_box;
-use std::ops::Range;
+use std::io;
 
 /// Words of the state; see [`pasc_vm::record`].
 pub const EPOCH: usize = 1;
 pub const TIME: usize = 6;
-const RANDOM: Range<usize> = 8..12;
 
 /// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
 /// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.
@@ -50,9 +51,9 @@ pub fn epoch_of(snapshot: &[u8]) -> Option<u64> {
 /// The state of the source, as it was when it agreed.
 pub struct SourceState {
     /// A snapshot of that state, or of an earlier one.
-    pub snapshot: Vec<u8>,
+    pub snapshot: Image,
     /// The redo records that follow.
-    pub records: Vec<Vec<u8>>,
+    pub records: Box<dyn Iterator<Item = io::Result<Vec<u8>>>>,
     /// The epoch that they lead to.
     pub epoch: u64,
     /// `Closed` for each of the source's connections.
@@ -80,14 +81,19 @@ pub struct Receiver<'r> {
 }
 
 impl Receiver<'_> {
-    /// Turns the state of the source into a snapshot for this process. The error is a sentence.
-    pub fn prepare(&self, source: SourceState) -> Result<Vec<u8>, String> {
-        let options = self.roomy_options(&source);
-        let restoring = Restoring::of_verified(self.mode, self.program, &options, &source.snapshot);
-        drop(source.snapshot);
+    /// Turns the state of the source into one for this process. The error is a sentence.
+    pub fn prepare(&self, source: SourceState) -> Result<Machine, String> {
+        let restoring = Restoring::of_saved(
+            self.mode,
+            self.program,
+            self.options,
+            Saved::Image(source.snapshot),
+        );
         let mut restoring = restoring.map_err(unusable)?;
         for record in source.records {
-            restoring.replay(&record).map_err(unusable)?;
+            restoring
+                .replay(&record.map_err(|error| error.to_string())?)
+                .map_err(unusable)?;
         }
         // The conversion counts as a commit.
         let epoch = source.epoch + u64::from(restoring.is_upgrade());
@@ -100,6 +106,7 @@ impl Receiver<'_> {
         }
         self.take_over(&mut machine);
         if !self.is_replica() {
+            machine.set_limits(&self.roomy_limits(machine.usage().top));
             self.announce(&mut machine, &source.closings)?;
         }
         // Without a second copy, damage gets a valid checksum. The program has checked its values, but cannot see the heap.
@@ -108,12 +115,17 @@ impl Receiver<'_> {
         {
             return Err(unusable("its heap is damaged"));
         }
-        machine.snapshot().map_err(unusable)
+        Ok(machine)
     }
 
-    /// Loads what [`Receiver::prepare`] has returned. The error is a sentence.
-    pub fn load(&self, snapshot: &[u8]) -> Result<Machine, String> {
-        let restoring = Restoring::of_verified(self.mode, self.program, self.options, snapshot);
+    /// Loads the snapshot of what [`Receiver::prepare`] has returned. The error is a sentence.
+    pub fn load(&self, snapshot: Image) -> Result<Machine, String> {
+        let restoring = Restoring::of_saved(
+            self.mode,
+            self.program,
+            self.options,
+            Saved::Image(snapshot),
+        );
         let mut machine = restoring.and_then(Restoring::finish).map_err(unusable)?;
         let own = black_box(self);
         let has_own_time = own.is_replica() || machine.last_input().1 == own.now;
@@ -128,14 +140,12 @@ impl Receiver<'_> {
         replica::is_replicated(self.program.program())
     }
 
-    fn roomy_options(&self, source: &SourceState) -> Options {
-        let bytes = source.snapshot.len() + source.records.iter().map(Vec::len).sum::<usize>();
-        let (mut options, words) = (self.options.clone(), bytes as u64 / 8);
-        let limits = &mut options.limits;
+    fn roomy_limits(&self, words: u64) -> Limits {
+        let mut limits = self.options.limits;
         limits.instructions += INSTRUCTIONS_PER_WORD * words;
         limits.temporary_words =
             MOST_TEMPORARY_WORDS.min(limits.temporary_words + TEMPORARY_WORDS_PER_WORD * words);
-        options.sealed()
+        limits
     }
 
     /// Gives the copy the epoch and the time of this process, and new random numbers if it wants them.

@@ -18,5 +18,5 @@ pub use crate::version::{Version, is_replicated, most_state_words};
 #[doc(hidden)]
 pub use bundle::bundle;
 pub use check::{is_reserved, refusals, routes};
-pub use run::{Replica, Step};
+pub use run::{Allowance, Replica, Step};
 pub(crate) use switch::switch;

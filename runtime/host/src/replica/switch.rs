@@ -4,11 +4,12 @@ use super::run::activate;
 use crate::compact::{Origin, RESIDUE};
 use crate::config::ModeName;
 use crate::guard::Damaged;
-use crate::machine::{Machine, Restoring};
+use crate::machine::{Machine, Restoring, Saved};
 use crate::revision::Revision;
 use crate::version::{VERSION, Version};
 use pasc_vm::Value;
 use pasc_vm::process::Failure;
+use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::RecoverError;
 use std::hash::{DefaultHasher, Hasher};
 use std::hint::black_box;
@@ -84,16 +85,18 @@ pub(crate) fn switch(mut old: Machine, mode: ModeName) -> Result<Machine, String
             (started.map_err(|error| error.to_string()), None)
         }
         Some(_) => {
-            let snapshot = old.snapshot().map_err(|failure| failure.to_string())?;
-            drop(old);
-            (convert(&next, mode, &snapshot)?, Some(snapshot))
+            let image = old.into_image().map_err(|failure| failure.to_string())?;
+            // Only a conversion can fail on all members alike.
+            let kept = (image.head.schema != next.program.schema()).then(|| image.clone());
+            (convert(&next, mode, image)?, kept)
         }
     };
     let (mut machine, version, problem) = match (new, active.zip(kept)) {
         (Ok(machine), _) => (machine, next, String::new()),
         (Err(problem), None) => return Err(problem),
-        (Err(problem), Some((active, snapshot))) => {
-            let old = Restoring::of_version(mode, &active, &snapshot).and_then(Restoring::finish);
+        (Err(problem), Some((active, image))) => {
+            let old = Restoring::of_version(mode, &active, Saved::Image(image))
+                .and_then(Restoring::finish);
             (old.map_err(|error| error.to_string())?, active, problem)
         }
     };
@@ -108,9 +111,9 @@ pub(crate) fn switch(mut old: Machine, mode: ModeName) -> Result<Machine, String
 fn convert(
     next: &Version,
     mode: ModeName,
-    snapshot: &[u8],
+    image: Image,
 ) -> Result<Result<Machine, String>, String> {
-    match Restoring::of_version(mode, next, snapshot).and_then(Restoring::finish) {
+    match Restoring::of_version(mode, next, Saved::Image(image)).and_then(Restoring::finish) {
         Ok(machine) => Ok(Ok(machine)),
         Err(RecoverError::Upgrade(problems)) => Ok(Err(problems.join("; "))),
         Err(RecoverError::Failure(Failure::Error(error))) if !super::run::is_local(&error) => {

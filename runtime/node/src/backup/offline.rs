@@ -10,7 +10,7 @@ use pasc_host::disk::Disk;
 use pasc_host::machine::Machine;
 use std::io;
 use std::panic::{RefUnwindSafe, UnwindSafe};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Which cluster a new directory belongs to.
 #[derive(Clone, Copy)]
@@ -107,11 +107,25 @@ impl Offline {
         node: &str,
         lineage: Lineage,
     ) -> io::Result<()> {
+        self.save_over(directory, cluster, node, lineage, false)
+            .map(drop)
+    }
+
+    /// Like [`Offline::save`]. With `replaces`, any state in the directory is set aside, and this returns where.
+    #[doc(hidden)]
+    pub fn save_over(
+        self,
+        directory: &Path,
+        cluster: &str,
+        node: &str,
+        lineage: Lineage,
+        replaces: bool,
+    ) -> io::Result<Option<PathBuf>> {
         let lineage = match lineage {
             Lineage::New => recovery::Lineage::New,
             Lineage::Restored(backup) => recovery::Lineage::Restored(backup),
             Lineage::Same => recovery::Lineage::Same,
         };
-        self.0.save(directory, cluster, node, lineage)
+        self.0.save(directory, cluster, node, lineage, replaces)
     }
 }

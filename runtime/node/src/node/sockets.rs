@@ -70,7 +70,13 @@ impl Driver for Sockets {
             length,
             hosted.machine(),
         );
-        let end = Policy::Spare.apply(|| hosted.handle(input, now, results));
+        // A replicated service must execute what has been decided. It refuses calls earlier.
+        let policy = if hosted.is_replica() {
+            Policy::Normal
+        } else {
+            Policy::Spare
+        };
+        let end = policy.apply(|| hosted.handle(input, now, results));
         match &end {
             // Copies that differed before the input came say nothing about it.
             End::Stopped(why) if *why != Trap::State.to_string() => {
@@ -162,6 +168,10 @@ impl Driver for Sockets {
         }
         self.accept_settings();
         Ok(())
+    }
+
+    fn may_reclaim(&self, _: usize) -> bool {
+        self.recorder.is_none()
     }
 
     fn connector(&mut self, link: usize) -> Result<Connect, CopyFailure> {

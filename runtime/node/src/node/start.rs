@@ -8,7 +8,7 @@ use super::{Node, Pulse, cannot_watch};
 use crate::clients::Clients;
 use crate::hardware::Hardware;
 use crate::net::{Network, Poller};
-use crate::peers::{Link, Peers, Trust};
+use crate::peers::{Link, Peers, Trust, ask_readiness};
 use crate::recorder::Recorder;
 use crate::setup::{Extras, NodeTls, Setup, core_residents};
 use crate::status::Monitor;
@@ -69,7 +69,14 @@ impl Node {
             setup.core_settings(&extras),
             core_residents(&setup.residents),
         );
-        let core = Core::start(system.clone(), &settings, &mut residents, log.clone())?;
+        let ask_peers = || ask_readiness(&setup.peers, &extras.hosts);
+        let core = Core::start(
+            system.clone(),
+            &settings,
+            &mut residents,
+            log.clone(),
+            &ask_peers,
+        )?;
         let processes = &core.processes;
         watchdog::name_handlers(processes.iter().map(|it| (it.address(), it.program())));
         let recorder = setup

@@ -10,11 +10,13 @@ mod herald;
 mod inflow;
 mod link;
 mod lookup;
+mod readiness;
 mod signal;
 mod trust;
 
 pub(crate) use guests::{Arrivals, Guests, Visitor};
 pub(crate) use link::{Link, LinkStatus};
+pub(crate) use readiness::ask_readiness;
 pub use signal::check_answer;
 pub(crate) use trust::Trust;
 

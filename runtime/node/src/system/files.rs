@@ -130,12 +130,21 @@ impl system::File for RealFile {
 
     #[cfg(target_os = "linux")]
     fn allocate(&self, length: u64) -> io::Result<()> {
-        Ok(nix::fcntl::posix_fallocate(&self.0, 0, length as _)?)
+        let start = self.0.metadata()?.len();
+        match length.saturating_sub(start) {
+            0 => Ok(()),
+            more => Ok(nix::fcntl::posix_fallocate(&self.0, start as _, more as _)?),
+        }
     }
 
     #[cfg(not(target_os = "linux"))]
     fn allocate(&self, length: u64) -> io::Result<()> {
-        self.0.write_all_at(&vec![0; length as usize], 0)
+        let zeros = vec![0; 1 << 20];
+        let mut starts = (self.0.metadata()?.len()..length).step_by(zeros.len());
+        starts.try_for_each(|start| {
+            self.0
+                .write_all_at(&zeros[..zeros.len().min((length - start) as usize)], start)
+        })
     }
 
     fn try_lock(&self) -> io::Result<bool> {

@@ -6,7 +6,7 @@ mod files;
 pub(crate) use clocks::{processor_time, wall_time};
 
 use crate::setup::{self, Report};
-use crate::{cores, memory, watchdog};
+use crate::{cgroup, cores, memory, watchdog};
 use mio::Waker;
 use pasc_core::system::{Bell, Level, Next, System, Task, Work};
 use prometheus::{Histogram, HistogramOpts};
@@ -93,6 +93,10 @@ impl System for Os {
 
     fn has_memory(&self, bytes: usize) -> bool {
         memory::has_room(bytes)
+    }
+
+    fn memory_limit(&self) -> Option<u64> {
+        cgroup::limit()
     }
 
     fn memory_refusals(&self) -> u64 {

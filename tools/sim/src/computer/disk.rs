@@ -338,6 +338,25 @@ impl Disk {
         image
     }
 
+    /// Equal for disks whose files differ at most in their random numbers.
+    #[cfg(test)]
+    pub(super) fn shape(&self) -> Vec<(u64, [usize; 5])> {
+        let shape = |it: &Inode| {
+            [
+                it.name.len(),
+                it.cached.len(),
+                it.durable.len(),
+                it.dirty.len(),
+                it.changes.len(),
+            ]
+        };
+        self.inodes
+            .values()
+            .filter(|it| it.links > 0)
+            .map(|it| (it.links, shape(it)))
+            .collect()
+    }
+
     fn files_in(&self, directory: &Path) -> impl Iterator<Item = (&String, u64, &Inode)> {
         let directory = self
             .find(directory)

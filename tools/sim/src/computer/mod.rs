@@ -5,6 +5,8 @@ mod errors;
 mod files;
 mod jobs;
 mod states;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use disk::Disk;
 pub use errors::{Call, Errors};
@@ -261,6 +263,12 @@ impl System for Os {
     fn note_loaded(&self, address: &str, machine: &mut Machine) {
         if let Some(states) = &self.0.site.states {
             lock(states).check(address, machine);
+        }
+    }
+
+    fn note_reclaimed(&self, machine: &mut Machine) {
+        if let Some(states) = &self.0.site.states {
+            lock(states).add(machine, true);
         }
     }
 

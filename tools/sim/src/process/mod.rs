@@ -105,6 +105,11 @@ impl<'c> Process<'c> {
         (self.probed_inputs, self.wary) = (0, self.spoilt);
     }
 
+    /// Whether the next input runs on the probed machine, which has a state of its own.
+    pub(crate) fn is_probed(&self) -> bool {
+        self.probed_inputs > 0
+    }
+
     /// Whether a fault may have left something in it, so that what it does says nothing of its program.
     pub(crate) fn is_touched(&self) -> bool {
         self.wary || self.spoilt

@@ -7,7 +7,6 @@ use crate::computer::Ending;
 use pasc_core::node::{BackupAnswer, BackupRequest};
 use pasc_core::recovery::{Lineage, Offline};
 use pasc_core::storage::cut::Cut;
-use pasc_core::storage::directory::{has_state, set_state_aside};
 use pasc_core::storage::files::Files;
 use pasc_host::memory::Memory;
 use std::io::{self, Read};
@@ -155,20 +154,21 @@ impl World<'_> {
             .load_backup(backup, node, &files)
             .and_then(|(mut offline, cluster)| {
                 offline.restore(!rejoins)?;
-                if has_state(&files)? {
-                    set_state_aside(&files)?;
-                }
+
                 let id = offline.id().unwrap_or_default();
-                offline.save(
-                    files.path(),
-                    &cluster,
-                    &self.cluster.nodes[node],
-                    if rejoins {
-                        Lineage::Same
-                    } else {
-                        Lineage::Restored(&id)
-                    },
-                )
+                offline
+                    .save(
+                        files.path(),
+                        &cluster,
+                        &self.cluster.nodes[node],
+                        if rejoins {
+                            Lineage::Same
+                        } else {
+                            Lineage::Restored(&id)
+                        },
+                        true,
+                    )
+                    .map(drop)
             });
         let mut computer = os.computer();
         if !os.is_alive() && computer.ending == Ending::PowerCut {

@@ -105,6 +105,11 @@ impl Driver for Wires<'_, '_> {
         self.world.execute(member, hosted, input, now, results)
     }
 
+    fn may_reclaim(&self, process: usize) -> bool {
+        let member = self.member(process);
+        !self.world.hosts[member].is_probed()
+    }
+
     fn routes(&mut self) -> &mut Routes {
         &mut self.ports.routes
     }

@@ -64,6 +64,8 @@ pub(super) struct Node {
     /// Whether its supervisor starts it again.
     pub(super) is_wanted: bool,
     pub(super) failed_starts: u32,
+    /// Since when its starts have waited for the peers.
+    pub(super) unreadable_since: Option<u64>,
     /// The latest warning or error in its log.
     pub(super) complaint: String,
     /// Whether an outage makes it count as down. A slow disk does not.
@@ -99,6 +101,7 @@ impl Node {
             phase: Phase::Serving,
             is_wanted: node < story.members,
             failed_starts: 0,
+            unreadable_since: None,
             complaint: String::new(),
             is_impaired: false,
             troubles: 0,

@@ -10,19 +10,23 @@ use crate::log::Sort;
 use crate::recording::Recording;
 use pasc_core::error::Failed;
 use pasc_core::logbook::Logbook;
-use pasc_core::node::Core;
+use pasc_core::node::{Core, Reach};
+use pasc_core::recovery::{Peers, empty_process};
 use pasc_core::settings::{Resident, Settings};
 use pasc_core::storage::files::Files;
-use pasc_host::compact::{Origin, write_snapshot};
-use pasc_host::copy::{EPOCH, EPOCH_GAP};
-use pasc_host::machine::Machine;
+use pasc_host::compact::Origin;
+use pasc_host::copy::EPOCH_GAP;
 use pasc_host::members::Members;
 use pasc_inject::catch_quietly;
 use pasc_vm::process::Options;
+use std::cell::Cell;
 use std::time::Duration;
 
 /// Where each node keeps its files.
 pub(super) const DIRECTORY: &str = "data/node";
+
+/// At least this many microseconds pass while a real start reads its files again.
+const RETRIES_TAKE: u64 = 3_000_000;
 
 impl World<'_> {
     /// What a node would be started with now. The error is a sentence.
@@ -113,6 +117,7 @@ impl World<'_> {
     }
 
     pub(super) fn start_node(&mut self, node: usize) -> Result<(), String> {
+        let (peers, has_asked) = (self.ask_peers(node)?, Cell::new(false));
         let ((settings, mut residents), os) = (self.settings_of(node)?, self.new_os(node));
         self.empty_stopped_processes(node, &os, &residents);
         let (jobs, failed_calls) = (Jobs::new(&os), os.computer().failed_calls);
@@ -122,15 +127,22 @@ impl World<'_> {
                 &settings,
                 &mut residents,
                 Logbook::new(os.system()),
+                &|| {
+                    has_asked.set(true);
+                    peers
+                },
             )
         });
         self.take_lines(node);
         self.check_loaded_states();
         let (ending, is_excused) = {
             let it = os.computer();
-            (it.ending, it.failed_calls > failed_calls)
+            (it.ending, it.failed_calls > failed_calls || has_asked.get())
         };
-        self.nodes[node].failed_starts += 1;
+        let state = &mut self.nodes[node];
+        state.failed_starts += 1;
+        state.unreadable_since = (has_asked.get() && peers != Peers::Ready)
+            .then(|| state.unreadable_since.unwrap_or(self.time));
         match started {
             Some(Ok(core)) if os.is_alive() => {
                 let ports = Ports::new(self.cluster, &settings, &residents);
@@ -172,23 +184,46 @@ impl World<'_> {
         }
     }
 
-    /// Acts on `anew`. Like a copy, the empty state is far ahead of the records in the log, so recovery skips them.
+    /// Acts on `anew`.
     fn empty_stopped_processes(&mut self, node: usize, os: &Os, residents: &[Resident]) {
         let files = Files::new(&os.system(), DIRECTORY.as_ref());
         for (member, Resident { origin, .. }) in self.members_of(node).zip(residents) {
             let host = &mut self.hosts[member];
-            if host.anew
-                && origin.options.records
-                && files.exists()
-                && let Ok(mut machine) =
-                    Machine::start(origin.mode, &origin.program, &origin.options)
-            {
-                machine.flip_everywhere(EPOCH, machine.epoch() ^ (host.epoch + 2 * EPOCH_GAP));
-                files.system().note_made(&mut machine);
-                host.anew =
-                    write_snapshot(&files, &origin.options.own_address, &mut machine).is_err();
+            if host.anew && origin.options.records && files.exists() {
+                host.anew = empty_process(&files, origin).is_err();
             }
         }
+    }
+
+    /// No time passes during a simulated start. So it is refused instead of waiting, and the peers answer one that comes later.
+    fn ask_peers(&mut self, node: usize) -> Result<Peers, String> {
+        if self.nodes[node]
+            .unreadable_since
+            .is_some_and(|since| self.time > since + RETRIES_TAKE)
+        {
+            for peer in 0..self.cluster.served {
+                if self.links.is_server(peer) && self.problems_of(peer)?.is_empty() {
+                    return Ok(Peers::Ready);
+                }
+            }
+        }
+        Ok(Peers::Silent)
+    }
+
+    /// Why a node is not ready.
+    pub(super) fn problems_of(&mut self, node: usize) -> Result<Vec<String>, String> {
+        let mut problems = vec!["it is down".to_owned()];
+        self.turn(node, |core, wires| {
+            let links = wires
+                .ports
+                .links
+                .iter()
+                .map(|it| it.map_or(Reach::Down, |peer| wires.world.reach(node, peer)));
+            let (links, statuses) = (Vec::from_iter(links), core.observe(wires)?);
+            problems = core.problems(&statuses, &links, None);
+            Ok(())
+        })?;
+        Ok(problems)
     }
 
     fn come_up(&mut self, node: usize, mut running: Running, residents: &[Resident]) {

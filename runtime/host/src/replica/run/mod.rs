@@ -4,6 +4,9 @@
 //! are due, and hash the state. Whatever this file builds from a frame, it builds twice, and then checks that frame's CRC again.
 
 mod batch;
+mod room;
+
+pub use room::Allowance;
 
 use super::body::{Reader, Writer};
 use super::calls::Outcome;
@@ -83,6 +86,8 @@ pub struct Replica {
     sent: u64,
     step: Batch,
     steps: Option<Vec<Step>>,
+    /// `None` while this member has plenty of room.
+    pub(crate) allowance: Option<Allowance>,
 }
 
 /// One input that the program itself has got.
@@ -262,6 +267,7 @@ impl Replica {
             sent,
             step: Batch::default(),
             steps: None,
+            allowance: None,
         })
     }
 
@@ -297,6 +303,12 @@ impl Replica {
         if !is_from_gateway && !is_from_node || frame.destination != names.address {
             return Ok(false);
         }
+        if frame.fingerprint == *room::SCREEN {
+            return self
+                .turn(machine, false, given)
+                .screen(&frame)
+                .map(|()| true);
+        }
         let (input, commits) = derive(bytes, |frame| {
             let (sender, (id, version)) = (frame.sender.as_bytes(), &self.candidate);
             let input = match frame.fingerprint == names.propose {
@@ -320,7 +332,21 @@ impl Replica {
         commits: bool,
         given: &mut Batch,
     ) -> Result<(), Stop> {
-        let mut turn = Turn {
+        let mut turn = self.turn(machine, commits, given);
+        turn.run_module(input)?;
+        while let Some(output) = turn.todo.pop() {
+            turn.act_on(&output)?;
+        }
+        Ok(())
+    }
+
+    fn turn<'t>(
+        &'t mut self,
+        machine: &'t mut Machine,
+        commits: bool,
+        given: &'t mut Batch,
+    ) -> Turn<'t> {
+        Turn {
             time: Guarded::new("the time of a replicated service", machine.last_input().1),
             replica: self,
             machine,
@@ -329,12 +355,12 @@ impl Replica {
             is_overdue: false,
             failed: Setting::NONE,
             todo: Vec::new(),
-        };
-        turn.run_module(input)?;
-        while let Some(output) = turn.todo.pop() {
-            turn.act_on(&output)?;
         }
-        Ok(())
+    }
+
+    pub(crate) fn shrink_buffers(&mut self, most_bytes: usize) {
+        self.step.clear();
+        self.step.records.shrink_to(most_bytes);
     }
 }
 
@@ -461,7 +487,7 @@ impl Turn<'_> {
         let end = if self.is_overdue {
             None
         } else {
-            self.step(input)?
+            self.step_with_room(input)?
         };
         self.machine.set_limits(&self.replica.unlimited);
         if let Some(steps) = &mut self.replica.steps {
@@ -586,6 +612,7 @@ impl Turn<'_> {
         let request = derive(request, |request| Some(request.body.to_vec()))?;
         let mut body = Reader(&request);
         let (gateway, wants_digest) = (body.bytes().ok_or(DAMAGED)?, body.flag().ok_or(DAMAGED)?);
+        self.reclaim(false)?;
         let digest = if wants_digest {
             self.machine.digest()?
         } else {

@@ -6,7 +6,6 @@ use super::{Member, ROUND, Served, Standing, World};
 use crate::check::history::Wrong;
 use crate::log::{Entry, Sort};
 use crate::service::MOST_MEMBERS;
-use pasc_core::node::Reach;
 
 /// The time between two looks at `/ready`.
 const LOOK: u64 = 5 * ROUND;
@@ -69,17 +68,7 @@ impl World<'_> {
 
     /// Asks a member whether it is ready.
     fn look_at(&mut self, node: usize) -> Result<(), String> {
-        let mut problems = vec!["it is down".to_owned()];
-        self.turn(node, |core, wires| {
-            let links = wires
-                .ports
-                .links
-                .iter()
-                .map(|it| it.map_or(Reach::Down, |peer| wires.world.reach(node, peer)));
-            let (links, statuses) = (Vec::from_iter(links), core.observe(wires)?);
-            problems = core.problems(&statuses, &links, None);
-            Ok(())
-        })?;
+        let problems = self.problems_of(node)?;
         if let Some(served) = &mut self.service {
             let member = &mut served.members[node];
             member.ready_since = problems

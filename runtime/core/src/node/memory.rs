@@ -1,0 +1,243 @@
+//! Keeps the states within the node's memory, and reclaims what they have freed.
+//!
+//! Under a container's limit, each process gets a lower `state_words`, so its program refuses data in its usual way. The members
+//! of a replicated service must all have the same limits, so each of them gets an allowance for the calls that it proposes instead.
+
+use super::{Core, Driver};
+use crate::error::Halt;
+use crate::settings::{Resident, Settings};
+use crate::system::{Level, System};
+use pasc_host::config::{Durability, ModeName};
+use pasc_host::copy::CopyMessages;
+use pasc_host::guard::Guarded;
+use pasc_host::replica::{Allowance, is_replicated};
+use pasc_vm::limits::Limits;
+use pasc_vm::memory::reclaim::Reclaim;
+use std::hash::{Hash, Hasher};
+
+/// What a node needs besides its states.
+const OVERHEAD_BYTES: u64 = 150_000_000;
+/// Before a write is on the disk, logs and records hold it up to this many times.
+const COPIES_OF_A_WRITE: u64 = 12;
+/// A member with room for such a batch, and without a limit, does not try calls out.
+const PLENTY_WORDS: u64 = 8 << 20;
+const LEAST_GROWTH_WORDS: u64 = 8 << 10;
+/// What stays free for everything else.
+const SPARE_BYTES: u64 = 16 << 20;
+/// Buffers for records keep at most this much.
+const KEPT_BYTES: usize = 2 << 20;
+/// The time between two looks at the states, in microseconds.
+const PERIOD: u64 = 100_000;
+
+/// What the node keeps about the memory of one process.
+#[derive(Clone, Copy)]
+struct Share {
+    /// Those of the cluster file.
+    limits: Limits,
+    /// How large the container lets the state become, if that is less.
+    most_words: Option<u64>,
+    merges_itself: bool,
+}
+
+impl Hash for Share {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        Limits::TABLE
+            .iter()
+            .for_each(|row| self.limits.get(row.0).hash(hasher));
+        (self.most_words, self.merges_itself).hash(hasher);
+    }
+}
+
+pub(super) struct Memory {
+    shares: Guarded<Vec<Share>>,
+    least_reclaimed_words: u64,
+    /// The time of the next look.
+    due: u64,
+}
+
+/// How many words of state fit under a limit.
+fn most_words(limit_bytes: u64, resident: &Resident) -> u64 {
+    let origin = &resident.origin;
+    let (copies, words) = (
+        if origin.mode == ModeName::Plain { 1 } else { 2 },
+        (limit_bytes - OVERHEAD_BYTES.min(limit_bytes / 2)) / 8,
+    );
+    // The three tenths are for merging the log. A state that is being replaced exists beside its successor.
+    let [alone, with_successor] = [1, 2].map(|states| words * 10 / (10 * copies * states + 3));
+    if is_replicated(&origin.program) {
+        with_successor
+    } else if CopyMessages::of(&origin.program).can_request() {
+        // Such a program stops accepting data at three quarters of its limit, because decided writes must still fit.
+        with_successor / 3 * 4
+    } else {
+        alone
+    }
+}
+
+impl Memory {
+    pub(super) fn new(system: &dyn System, settings: &Settings, residents: &[Resident]) -> Memory {
+        let limit_bytes = system.memory_limit();
+        let share = |resident: &Resident| {
+            let limits = resident.origin.options.limits;
+            Share {
+                limits,
+                most_words: limit_bytes
+                    .map(|bytes| most_words(bytes, resident))
+                    .filter(|words| *words < limits.state_words),
+                merges_itself: resident.origin.program.merges_free_memory(),
+            }
+        };
+        Memory {
+            shares: Guarded::new("a limit", residents.iter().map(share).collect()),
+            least_reclaimed_words: settings.log_bytes / 512,
+            due: 0,
+        }
+    }
+}
+
+impl Core {
+    pub(super) fn limit_states(&mut self) -> Result<(), Halt> {
+        let least = self
+            .memory
+            .shares
+            .get()?
+            .iter()
+            .filter_map(|share| share.most_words)
+            .min();
+        if let Some((words, limit)) = least.zip(self.system.memory_limit()) {
+            let text = format!(
+                "the memory limit of {} MiB allows a state of {} MiB",
+                limit >> 20,
+                words >> 17
+            );
+            self.log.write(Level::Info, &text);
+        }
+        (0..self.processes.count()).try_for_each(|process| self.limit_state(process))
+    }
+
+    /// Call this for a process that has just been loaded. One that is already too large gets room to finish what was decided.
+    pub(super) fn limit_state(&mut self, process: usize) -> Result<(), Halt> {
+        let Share {
+            limits, most_words, ..
+        } = self.memory.shares.get()?[process];
+        if self.processes[process].hosted().is_replica() {
+            return self.renew_allowance(process);
+        }
+        if let Some(words) = most_words {
+            let machine = self.processes.machine(process);
+            let state_words = words
+                .max(machine.usage().used / 3 * 4)
+                .min(limits.state_words);
+            machine.set_limits(&Limits {
+                state_words,
+                ..limits
+            });
+        }
+        Ok(())
+    }
+
+    fn renew_allowance(&mut self, process: usize) -> Result<(), Halt> {
+        let most_words = self.memory.shares.get()?[process].most_words;
+        // Both copies grow by an eighth at a time.
+        let beside = self.processes.machine(process).pages() as u64 * 512 / 4 + SPARE_BYTES;
+        let fits = |words: &u64| {
+            self.system
+                .has_memory((8 * COPIES_OF_A_WRITE * words + beside) as usize)
+        };
+        let mut sizes = std::iter::successors(Some(PLENTY_WORDS), |words| {
+            Some(words / 2).filter(|it| *it >= LEAST_GROWTH_WORDS)
+        });
+        let growth = if self.is_disk_full {
+            0
+        } else {
+            sizes.find(fits).unwrap_or(0)
+        };
+        let is_limited = most_words.is_some() || growth < PLENTY_WORDS;
+        let allowance = Allowance {
+            top: most_words.unwrap_or(u32::MAX.into()),
+            growth,
+        };
+        self.processes
+            .hosted(process)
+            .allow(is_limited.then_some(allowance));
+        Ok(())
+    }
+
+    /// Makes [`Core::tend_memory`] due.
+    pub(super) fn review_memory(&mut self) {
+        self.memory.due = 0;
+    }
+
+    pub(super) fn is_reclaiming(&self) -> bool {
+        self.memory.due == 0 && self.takes_inputs()
+    }
+
+    /// Takes at most one step for each process, so that clients are served in between.
+    pub(super) fn tend_memory(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        let now = self.clock.now();
+        if (now + 1..=now + PERIOD).contains(&self.memory.due) || !self.takes_inputs() {
+            return Ok(());
+        }
+        self.memory.due = now + PERIOD;
+        self.results.clear();
+        self.results.records.shrink_to(KEPT_BYTES);
+        for process in 0..self.processes.count() {
+            self.processes.hosted(process).shrink_buffers(KEPT_BYTES);
+            if self.processes[process].hosted().is_replica() {
+                self.renew_allowance(process)?;
+            } else if self.reclaim(driver, process, self.memory.least_reclaimed_words)? {
+                self.review_memory();
+            }
+        }
+        self.journal.note_state_bytes(self.processes.saved_bytes());
+        Ok(())
+    }
+
+    /// After a handler has found its state full. Returns whether it may succeed now.
+    pub(super) fn merge_free_memory(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+    ) -> Result<bool, Halt> {
+        let mut has_changed = false;
+        while !self.memory.shares.get()?[process].merges_itself
+            && self.reclaim(driver, process, 0)?
+        {
+            has_changed = true;
+        }
+        Ok(has_changed)
+    }
+
+    /// Takes a step if at least this much has been freed, and returns whether it has.
+    fn reclaim(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        least_words: u64,
+    ) -> Result<bool, Halt> {
+        if !driver.may_reclaim(process) {
+            return Ok(false);
+        }
+        let merges = !self.memory.shares.get()?[process].merges_itself;
+        let record = self.processes.machine(process).reclaim(Reclaim {
+            least_words,
+            is_urgent: self.is_disk_full || least_words == 0,
+            merges,
+        });
+        let Some(record) = record.map_err(|why| {
+            Halt::Corrupted(format!("{}: {why}", self.processes[process].address()))
+        })?
+        else {
+            return Ok(false);
+        };
+        self.system.note_reclaimed(self.processes.machine(process));
+        let durability = self.processes[process].durability()?;
+        if durability != Durability::None {
+            let earlier = self
+                .journal
+                .append(process, &record, durability, self.clock.now());
+            self.release(driver, &earlier);
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,156 @@
+//! One file of a log that has been read.
+
+use crate::batch::{Entry, Sealed};
+use crate::log::{Header, Stored, Unusable, crc_at_end, name};
+use std::collections::BTreeSet;
+
+/// One file of a log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Segment {
+    /// What it begins with.
+    pub header: Header,
+    pub(crate) epochs: Vec<u64>,
+    /// The CRC of the header.
+    pub(crate) checksum: u32,
+    /// How many bytes of the file count.
+    pub(crate) length: usize,
+    pub(crate) is_shed: bool,
+    bytes: Vec<u8>,
+    /// Where the batches that count begin and end.
+    batches: std::ops::Range<usize>,
+    /// The last batch that counts.
+    pub(crate) last: u64,
+}
+
+impl Segment {
+    /// Takes the intact batches from `start` on, up to the batch `end`.
+    pub(crate) fn read(stored: Stored, start: usize, bytes: Vec<u8>, end: Option<u64>) -> Segment {
+        let (mut at, mut last) = (start, stored.header.after);
+        while end.is_none_or(|end| last < end)
+            && let Some(batch) = Sealed::parse(&bytes[at..])
+            && batch.number == last + 1
+        {
+            last = batch.number;
+            at += batch.bytes.len();
+        }
+        Segment {
+            header: stored.header,
+            epochs: stored.epochs,
+            checksum: crc_at_end(&bytes[..start]),
+            length: at,
+            is_shed: false,
+            bytes,
+            batches: start..at,
+            last,
+        }
+    }
+
+    /// Whether the file with this header can be the next one.
+    pub(crate) fn precedes(&self, next: &Stored) -> bool {
+        next.previous
+            .is_none_or(|previous| previous == self.checksum)
+            && self.header.after <= next.header.after
+    }
+
+    /// Checks that it reaches the batch `end`. The newest file has none; it must reach `synced`, and nothing may follow.
+    pub(crate) fn check_end(&self, end: Option<u64>, synced: u64) -> Result<(), Unusable> {
+        let (file, offset) = (name(self.header.file), self.batches.end);
+        let rest = &self.bytes[offset..];
+        if self.last < end.unwrap_or(synced)
+            || end.is_none() && Sealed::find(rest, self.last + 1).is_some()
+        {
+            return Err(if rest.is_empty() {
+                Unusable::Cut(file)
+            } else {
+                Unusable::Damaged { file, offset }
+            });
+        }
+        Ok(())
+    }
+
+    /// Keeps only the last batch, which the next file may have to repeat. The epochs and connections then hold as of before that.
+    pub(crate) fn shed(&mut self) {
+        let (mut epochs, mut kept) = (self.epochs.clone(), Vec::new());
+        let mut open = BTreeSet::from_iter(self.header.connections.iter().copied());
+        epochs.resize(self.header.processes.len(), 0);
+        for batch in self.batches() {
+            if batch.number == self.last {
+                kept = batch.bytes.to_vec();
+                break;
+            }
+            batch.track(&mut epochs, &mut open);
+        }
+        (self.epochs, self.header.connections) = (epochs, Vec::from_iter(open));
+        (self.batches, self.bytes, self.is_shed) = (0..kept.len(), kept, true);
+    }
+
+    pub(crate) fn each_record<E: From<Unusable>>(
+        &self,
+        address: &str,
+        mut hand: impl FnMut(&[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let own = self
+            .header
+            .processes
+            .iter()
+            .position(|known| known == address);
+        let mut last = self.header.after;
+        for batch in self.batches() {
+            last = batch.number;
+            for (of, entry) in batch.entries() {
+                if let Entry::Record(record) = entry
+                    && Some(of) == own
+                {
+                    hand(record)?;
+                }
+            }
+        }
+        match last == self.last {
+            true => Ok(()),
+            false => Err(Unusable::Memory(name(self.header.file)).into()),
+        }
+    }
+
+    /// Drops the batches after this one, which the next file repeats.
+    pub(crate) fn end_at(&mut self, last: u64) {
+        let kept = self.batches().take_while(|batch| batch.number <= last);
+        self.batches.end = self.batches.start + kept.map(|it| it.bytes.len()).sum::<usize>();
+        (self.last, self.length) = (last, self.batches.end);
+    }
+
+    /// The batches that count.
+    pub fn batches(&self) -> impl Iterator<Item = Sealed<'_>> {
+        let mut rest = &self.bytes[self.batches.clone()];
+        std::iter::from_fn(move || {
+            let batch = Sealed::parse(rest)?;
+            rest = &rest[batch.bytes.len()..];
+            Some(batch)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::batch::Batch;
+
+    #[test]
+    fn a_log_that_is_damaged_after_it_was_read_is_not_taken_for_a_shorter_one() {
+        let mut bytes = Header::new(1, 0, vec!["p".to_owned()]).to_bytes().unwrap();
+        for number in 1..=3 {
+            let mut batch = Batch::default();
+            batch.push(0, Entry::Opened(number));
+            bytes.extend_from_slice(batch.seal(number));
+        }
+        let (header, start) = Stored::parse(&bytes).unwrap();
+        let mut segment = Segment::read(header, start, bytes, None);
+        let none = |_: &[u8]| Ok::<(), Unusable>(());
+        assert!(segment.each_record("p", none).is_ok());
+        *segment.bytes.last_mut().unwrap() ^= 1;
+        assert!(matches!(
+            segment.each_record("p", none),
+            Err(Unusable::Memory(_))
+        ));
+    }
+}

@@ -1,0 +1,154 @@
+//! What a start makes of damaged, foreign and unreadable files.
+
+use super::*;
+use crate::computer::{Call, Errors};
+use pasc_core::system::FileSystem;
+
+fn failing_reads(files: &str, once: bool) -> Option<Errors> {
+    Some(Errors {
+        calls: Some(Call::Read),
+        files: files.to_owned(),
+        readable_percent: 60,
+        once,
+        ..Errors::default()
+    })
+}
+
+fn set_aside(rig: &Rig) -> Vec<String> {
+    rig.os()
+        .list("".as_ref())
+        .unwrap()
+        .into_iter()
+        .filter(|name| name != "n1")
+        .collect()
+}
+
+#[test]
+fn no_single_file_of_metadata_costs_anything() {
+    let (disk, launch) = (Rig::filled(3).disk(), Launch::new().healing());
+    let look = |rig: &Rig| {
+        rig.start(&launch).map(|mut node| {
+            (
+                node.states(),
+                node.core.membership.identity().unwrap().clone(),
+            )
+        })
+    };
+    let expected = look(&Rig::new(disk.clone(), 0)).unwrap();
+    for name in [
+        "manifest",
+        "manifest-copy",
+        "identity",
+        "identity-copy",
+        "synced",
+        "clock",
+    ] {
+        for fault in 0..4 {
+            let rig = Rig::new(disk.clone(), 0);
+            match fault {
+                0 => rig.flip(name),
+                1 => rig.files().remove(name).unwrap(),
+                2 => rig.files().replace(name, &[]).unwrap(),
+                _ => {
+                    let disk = &mut lock(&rig.0).disk;
+                    disk.inode(disk.find(format!("n1/{name}").as_ref()).unwrap())
+                        .bad_sector = Some(0);
+                }
+            }
+            assert_eq!(look(&rig).as_ref(), Ok(&expected), "{name} {fault}");
+            assert!(!rig.contents()[name].is_empty() && set_aside(&rig).is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_file_of_another_history_is_refused_by_name() {
+    let (common, mut launch) = (Rig::filled(3).disk(), Launch::new());
+    // Both forks have the same epochs and batch numbers.
+    let [ours, theirs] = [8, 9].map(|length| {
+        let rig = Rig::new(common.clone(), length as u64);
+        for log_bytes in [1, LOG_BYTES] {
+            launch.settings.log_bytes = log_bytes;
+            let mut node = rig.start(&launch).unwrap();
+            assert!(node.run(500_000) && node.send(0, "Add", &[50, length]) && node.run(3_000_000));
+            node.stop();
+        }
+        rig
+    });
+    for name in ["snapshot-votes", "log-4", "log-5"] {
+        let rig = Rig::new(ours.disk(), 0);
+        rig.files().replace(name, &theirs.contents()[name]).unwrap();
+        let before = rig.contents();
+        let refusal = rig.start(&launch).err().unwrap();
+        assert!(
+            refusal.starts_with(&format!("`{name}`: it comes from another node")),
+            "{refusal}"
+        );
+        assert!(rig.contents() == before);
+    }
+    ours.files()
+        .replace("manifest", &theirs.contents()["manifest"])
+        .unwrap();
+    assert_eq!(ours.start(&launch).unwrap().number(0, "added"), 106);
+}
+
+#[test]
+fn unreadable_files_are_given_up_only_once_the_peers_are_ready() {
+    for (file, losses) in [("log-2", 1), ("snapshot-votes", 1), ("snapshot-data", 0)] {
+        let (rig, mut launch) = (Rig::filled(3), Launch::new().healing());
+        let before = rig.contents();
+        lock(&rig.0).errors = failing_reads(file, false);
+        assert!(rig.start(&launch).is_err());
+        lock(&rig.0).mend();
+        assert!(rig.contents() == before);
+
+        launch.peers = Peers::Ready;
+        lock(&rig.0).errors = failing_reads(file, true);
+        assert!(rig.start(&launch).is_ok() && set_aside(&rig).is_empty());
+
+        let inode = rig.disk().find(format!("n1/{file}").as_ref()).unwrap();
+        lock(&rig.0).disk.inode(inode).bad_sector = Some(before[file].len() / 2);
+        assert_eq!(rig.start(&launch).unwrap().number(0, "losses"), losses);
+        assert_eq!(set_aside(&rig), ["n1.damaged-1"]);
+    }
+}
+
+#[test]
+fn a_damaged_application_costs_no_vote_and_what_is_set_aside_has_a_bound() {
+    let (rig, launch) = (Rig::filled(3), Launch::new().healing());
+    for _ in 0..6 {
+        rig.flip("snapshot-data");
+        let mut node = rig.start(&launch).unwrap();
+        assert_eq!(
+            [
+                node.number(0, "added"),
+                node.number(0, "losses"),
+                node.number(1, "added")
+            ],
+            [6, 0, 0]
+        );
+        assert!(node.send(1, "Add", &[1, 1]));
+    }
+    assert_eq!(
+        set_aside(&rig),
+        ["n1.damaged-1", "n1.damaged-5", "n1.damaged-6"]
+    );
+}
+
+#[test]
+fn healing_uses_the_reserve_and_changes_nothing_without_room() {
+    let (rig, launch) = (Rig::filled(3), Launch::new().healing());
+    let mut node = rig.start(&launch).unwrap();
+    assert!((0..20).all(|_| node.send(0, "Add", &[10, 60_000])) && node.run(2_000_000));
+    node.stop();
+    rig.flip("log-3");
+    let cramped = Rig::new(rig.disk(), 0);
+    lock(&rig.0).disk.set_free_bytes(Some(0));
+    assert!(rig.start(&launch).unwrap().number(0, "added") > 90);
+
+    cramped.files().remove("reserve").unwrap();
+    lock(&cramped.0).disk.set_free_bytes(Some(1 << 20));
+    let before = cramped.contents();
+    assert!(cramped.start(&launch).err().unwrap().contains("no room"));
+    assert!(cramped.contents() == before && set_aside(&cramped).is_empty());
+}

@@ -1,0 +1,163 @@
+//! What a host does with the state between inputs: it measures it, reclaims its free memory, and saves it in pieces.
+
+use super::{Failure, Mode, Process};
+use crate::base::barrier::black_box;
+use crate::base::error::Stop;
+use crate::base::trap::Trap;
+use crate::codec::frame::CRC_BYTES;
+use crate::gate::Gate;
+use crate::gate::agree::{agree, both};
+use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC, is_intact};
+use crate::lane::Lane;
+use crate::memory::reclaim::{Heap, Reclaim, Step, Usage};
+use crate::memory::state::{ORDINAL, StateCopy};
+use crate::storage::redo::each_run;
+use crate::storage::snapshot::Schema;
+use crate::storage::stream::{Head, Image, Tail};
+
+#[doc(hidden)]
+impl<M: Mode> Process<M> {
+    /// The size of the first copy.
+    pub fn usage(&self) -> Usage {
+        Heap(self.gate.parts().1[0].words()).usage()
+    }
+
+    /// The size that it would have if the last query had been committed.
+    pub fn usage_after_query(&self) -> Usage {
+        let (lanes, copies) = self.gate.parts();
+        Usage::of(|address| {
+            lanes[0]
+                .work
+                .delta
+                .get(address)
+                .unwrap_or_else(|| Heap(copies[0].words()).word(address))
+        })
+    }
+
+    /// Takes the next step in reclaiming free memory, if one is due, and returns its redo record.
+    pub fn reclaim(&mut self, reclaim: Reclaim) -> Result<Option<Vec<u8>>, Failure> {
+        if self.trap.is_some() {
+            return Err(Failure::Stopped);
+        }
+        let planned = self.repairing(|process| plan(process.gate.parts(), reclaim));
+        let applied = planned.and_then(|record| {
+            record
+                .map(|it| apply(self.gate.parts_mut().1, it))
+                .transpose()
+        });
+        applied.map_err(|stop| self.fail(stop))
+    }
+
+    /// Returns the memory that an unusually large record has taken.
+    pub fn shrink_buffers(&mut self, most_bytes: usize) {
+        if self.out.record.capacity() > most_bytes {
+            self.spoil();
+            self.gate.abandon();
+            for record in self
+                .gate
+                .parts_mut()
+                .0
+                .iter_mut()
+                .map(|lane| &mut lane.record)
+                .chain([&mut self.out.record])
+            {
+                record.clear();
+                record.shrink_to(most_bytes);
+            }
+        }
+    }
+
+    /// The parts of a snapshot. The words come from the first copy, and the checksum from the last.
+    pub fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure> {
+        if self.trap.is_some() {
+            return Err(Failure::Stopped);
+        }
+        if self.repairs() {
+            self.scrub(0..usize::MAX)?;
+        }
+        self.gate.compare_copies().map_err(|stop| self.fail(stop))?;
+        let (lanes, copies) = self.gate.parts();
+        let parts = |side: usize| {
+            let (program, words) = (&lanes[side].constants.program, copies[side].words());
+            (
+                Head::new(program.schema(), words.len()),
+                words,
+                Schema::of(program).to_bytes(),
+            )
+        };
+        let (head, words, types) = parts(black_box(copies.len() - 1));
+        let checksum = head.checksum(words, &types);
+        let (head, words, types) = parts(0);
+        Ok((head, words, Tail { types, checksum }))
+    }
+
+    /// Gives the state up without copying it.
+    pub fn into_image(mut self) -> Result<Image, Failure> {
+        let (head, _, tail) = self.snapshot_parts()?;
+        let words = std::mem::take(&mut self.gate.parts_mut().1[0].words);
+        Ok(Image { head, words, tail })
+    }
+}
+
+/// Each lane plans the step on its own copy, and both must arrive at the same record.
+fn plan(
+    (lanes, copies): (&[Lane], &[StateCopy]),
+    reclaim: Reclaim,
+) -> Result<Option<Vec<u8>>, Stop> {
+    let last = copies.len() - 1;
+    let due = |side: usize| Ok(Heap(copies[side].words()).due_step(black_box(reclaim)));
+    let Some(step) = agree(due(0), due(last), Trap::State)? else {
+        return Ok(None);
+    };
+    let record = |side: usize| {
+        record_of(&lanes[side], &copies[side], black_box(step)).ok_or(Stop::from(Trap::State))
+    };
+    if last == 0 {
+        return record(0).map(Some);
+    }
+    let bytes = if step == Step::Recount {
+        0
+    } else {
+        8 * copies[0].words().len()
+    };
+    let (first, second) = both(bytes, || record(0), || record(last));
+    agree(first, second, Trap::State).map(Some)
+}
+
+fn record_of(lane: &Lane, copy: &StateCopy, step: Step) -> Option<Vec<u8>> {
+    let heap = Heap(copy.words());
+    let pages = heap.plan(step)?.words;
+    let length = RECORD_HEADER + 8 * pages.len() + CRC_BYTES;
+    let mut record = Vec::with_capacity(length);
+    record.extend(RECORD_MAGIC);
+    record.extend(u32::try_from(length).ok()?.to_le_bytes());
+    // It belongs to no input, and needs no sync.
+    let header = [
+        copy.epoch(),
+        heap.word(ORDINAL),
+        0,
+        lane.constants.program.schema(),
+    ];
+    record.extend_from_slice(bytemuck::cast_slice(&header));
+    record.extend_from_slice(bytemuck::cast_slice(&pages));
+    record.extend(crc32fast::hash(&record).to_le_bytes());
+    Some(record)
+}
+
+/// The CRC is checked afterwards, because a record that was damaged meanwhile has misled both copies.
+fn apply(copies: &mut [StateCopy], record: Vec<u8>) -> Result<Vec<u8>, Stop> {
+    for copy in &mut *copies {
+        let content = black_box(&record[..record.len() - CRC_BYTES]);
+        each_run(content, |address, run| {
+            copy.overwrite(address as usize, run)
+        })
+        .map_err(|_| Trap::Delta)?;
+        copy.advance_epoch();
+    }
+    let has_advanced =
+        |copy: &StateCopy| record[8..16] == copy.epoch().wrapping_sub(1).to_le_bytes();
+    match is_intact(&record) && black_box(copies).iter().all(has_advanced) {
+        true => Ok(record),
+        false => Err(Trap::Delta.into()),
+    }
+}
