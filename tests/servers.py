@@ -23,7 +23,7 @@ SHORT = {
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
     "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
-    "disks": ["tests/disks.py --rounds 5"],
+    "disks": ["tests/disks.py --rounds 5", "tests/storage.py disk ensemble reuse snapshots"],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
@@ -49,7 +49,7 @@ SIDE_BY_SIDE = 4
 # What `all` adds, one script at a time.
 LONG = {
     "suites": [f"{ZOOKEEPER}/kazoo_suite.py --attempts 3", f"{SIMPLEKV}/redis_suite.py target/tools/redis"],
-    "damage": ["tests/disks.py --rounds 40 --seed 2"],
+    "damage": ["tests/disks.py --rounds 40 --seed 2", "tests/storage.py conversion memory"],
     "replicated": [
         "tests/services.py --rounds 3 --entries 500000",
         "tests/service_upgrade.py --released f147907",
@@ -103,6 +103,7 @@ LONG = {
         "benches/repairs.py simplekv --keys 20000 --flips 50",
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
         "benches/figures.py cost",
+        "benches/storage.py 20",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",
         f"benches/versions.py {shlex.quote(PASC)} --rounds 1",

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
 /// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
-const UNSOUND: [Topic; 3] = [Topic::DiskErrors, Topic::Clocks, Topic::WrongLists];
+const UNSOUND: [Topic; 2] = [Topic::Clocks, Topic::WrongLists];
 
 /// What the operator deploys if the user names no version: a name, and what is added to the program.
 const VARIANTS: [(&str, &str); 2] = [

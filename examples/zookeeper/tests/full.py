@@ -37,11 +37,10 @@ def main():
 
 
 def fill_disk(servers):
-    """Creates nodes until the ensemble gives up. Returns how many it has acknowledged."""
+    """Creates nodes until the ensemble refuses one, or gives up. Returns how many it has acknowledged."""
     client, count = Connection(servers[0].port, patience=20), 0
     with contextlib.suppress(OSError):
-        while count < MOST_NODES:
-            assert create(client, count) == 0
+        while count < MOST_NODES and create(client, count) == 0:
             count += 1
     wait_for("the error message", lambda: any("the disk is full" in server.log() for server in servers))
     return count

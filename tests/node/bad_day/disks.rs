@@ -38,18 +38,17 @@ fn an_answer_waits_until_a_deleted_or_moved_log_is_replaced() {
 fn a_write_waits_for_room_on_the_disk() {
     let cluster = Cluster::new("no_room", 1);
     let node = cluster.start(1, &[]);
+    let reserve_bytes = || fs::metadata(cluster.data("p1/reserve")).unwrap().len();
     cluster.fault("full-disk", 1);
     std::thread::scope(|scope| {
         let answer = scope.spawn(|| ask(&node.client, "add"));
-        until("the reserve is used up", || {
-            !cluster.data("p1/reserve").exists()
-        });
+        until("the reserve is used up", || reserve_bytes() == 0);
         assert!(!answer.is_finished());
         cluster.fault("full-disk", 0);
         assert_eq!(answer.join().unwrap(), 1);
     });
     node.running.wait_for("the disk has room again");
-    assert!(cluster.data("p1/reserve").exists());
+    assert_eq!(reserve_bytes(), 4 << 20);
     drop(node);
     assert_eq!(cluster.start(1, &[]).ask("count"), 1);
 }

@@ -43,7 +43,9 @@ fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
         node.stop();
     }
     let (directory, mut recovered) = (cluster.data("p1"), 0);
-    fs::remove_file(directory.join("reserve")).unwrap();
+    for name in ["reserve", "identity-copy", "manifest-copy"] {
+        fs::remove_file(directory.join(name)).unwrap();
+    }
     let all = contents(&directory);
     for subset in 1..1 << all.len() {
         fs::remove_dir_all(&directory).unwrap();
@@ -71,8 +73,8 @@ fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
             recovered += 1;
         }
     }
-    // `clock`, `identity`, `lock` and the empty last file of the log hold no data.
-    assert_eq!(recovered, 16);
+    // `clock`, `identity` and `lock` hold no data. With the manifest, `synced` may be missing too; without it, the empty last log.
+    assert_eq!(recovered, 32);
 }
 
 #[test]

@@ -93,7 +93,9 @@ fn a_node_of_another_cluster_is_refused_even_with_the_same_name() {
         });
         assert_eq!((one.ask("arrived"), stray.ask("arrived")), (0, 0));
     }
-    fs::remove_file(cluster.folder.join("other/p2/identity")).unwrap();
+    for name in ["other/p2/identity", "other/p2/identity-copy"] {
+        fs::remove_file(cluster.folder.join(name)).unwrap();
+    }
     cluster
         .start(2, &elsewhere)
         .running

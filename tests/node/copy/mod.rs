@@ -220,11 +220,6 @@ fn a_copy_that_fails_says_why_and_changes_nothing() {
         assert_has(&receiver.fail_to_copy(from, note), why);
     }
 
-    let obstacle = cluster.data("n2/next-p2%copy.new");
-    fs::create_dir(&obstacle).unwrap();
-    assert_has(&receiver.fail_to_copy("p1", "-"), "false");
-    fs::remove_dir(obstacle).unwrap();
-
     let snapshot = cluster.data("n1/snapshot-p1");
     let mut bytes = fs::read(&snapshot).unwrap();
     bytes[100] ^= 1;

@@ -13,12 +13,12 @@ pub(crate) use check::FileChecker;
 pub(crate) use writer::{Needs, Snapshots};
 
 use crate::error::{Failed, Halt, is_full};
-use crate::processes::Processes;
 use crate::storage::cut::CutReceiver;
 use crate::storage::directory::Lock;
 use crate::storage::files::Files;
 use crate::storage::notes::{self, Notes};
 use crate::storage::room::MARGIN;
+use crate::storage::volume::Volume;
 use pasc_host::batch::{Batch, Entry};
 use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
@@ -43,8 +43,8 @@ const MOST_LAZY_BYTES: usize = 32 << 20;
 /// A disk that takes longer for one batch counts as hung.
 const HUNG: Duration = Duration::from_secs(5);
 
-/// A batch is squashed if it has gathered for this many microseconds, which shows that the node has time for that.
-const QUIET: u64 = 50_000;
+/// A batch is squashed if each of its bytes has taken this many microseconds to gather, which shows that the node has time for that.
+const QUIET_BYTE: u64 = 4;
 const MOST_SQUASHED_BYTES: usize = 512 << 10;
 /// The pause between two attempts to replace damaged files on a full disk, in microseconds.
 const REPAIR_PAUSE: u64 = 1_000_000;
@@ -228,8 +228,8 @@ impl Journal {
     pub(crate) fn commit(
         &mut self,
         now: u64,
-        processes: &mut Processes,
-        beat: &dyn Fn(),
+        state_bytes: u64,
+        take_snapshots: impl FnOnce(&Arc<Volume>) -> io::Result<Snapshots>,
     ) -> Result<Vec<u8>, Halt> {
         if self.is_syncing() || self.next_repair.is_some_and(|time| now < time) {
             return Ok(Vec::new());
@@ -241,7 +241,7 @@ impl Journal {
         let snapshots = match disk
             .writer
             .is_damaged()
-            .then(|| processes.snapshots(volume, beat))
+            .then(|| take_snapshots(volume))
             .transpose()
         {
             Err(error) if is_full(&error) && volume.room.is_patient() => {
@@ -257,7 +257,7 @@ impl Journal {
         } else if !self.is_due(now) {
             return Ok(take(&mut self.group.outputs));
         }
-        self.start_sync(now, snapshots, processes.saved_bytes())?;
+        self.start_sync(now, snapshots, state_bytes)?;
         Ok(Vec::new())
     }
 
@@ -276,7 +276,9 @@ impl Journal {
         state_bytes: u64,
     ) -> Result<(), Damaged> {
         let mut batch = replace(&mut self.batch, take(&mut self.spare));
-        if now.saturating_sub(self.sync_started) > QUIET && batch.length() < MOST_SQUASHED_BYTES {
+        if now.saturating_sub(self.sync_started) > QUIET_BYTE * batch.length() as u64
+            && batch.length() < MOST_SQUASHED_BYTES
+        {
             batch = squash(batch)?;
         }
         self.syncing = batch.checksum();
@@ -297,10 +299,16 @@ impl Journal {
         Ok(())
     }
 
-    /// Saves lazy records if they free much, because only then can a merge give that space back.
+    /// Whether the batch is so large that the states may have grown by much.
+    pub(crate) fn has_large_batch(&self) -> bool {
+        !self.is_busy() && self.batch.length() as u64 > MARGIN / 64
+    }
+
+    /// Makes a batch due if the states have changed their size by much, so that the reserve follows and a merge can give space back.
     pub(crate) fn note_state_bytes(&mut self, bytes: u64) {
-        if bytes + bytes / 16 + MARGIN < self.state_bytes {
-            self.force_sync();
+        if self.disk.is_some() && bytes.abs_diff(self.state_bytes) > bytes / 16 + MARGIN {
+            self.save_deferred();
+            self.group.force();
         }
     }
 

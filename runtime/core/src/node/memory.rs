@@ -51,6 +51,8 @@ impl Hash for Share {
 pub(super) struct Memory {
     shares: Guarded<Vec<Share>>,
     least_reclaimed_words: u64,
+    /// About what snapshots would take.
+    pub(super) state_bytes: u64,
     /// The time of the next look.
     due: u64,
 }
@@ -90,6 +92,7 @@ impl Memory {
         Memory {
             shares: Guarded::new("a limit", residents.iter().map(share).collect()),
             least_reclaimed_words: settings.log_bytes / 512,
+            state_bytes: 0,
             due: 0,
         }
     }
@@ -97,6 +100,7 @@ impl Memory {
 
 impl Core {
     pub(super) fn limit_states(&mut self) -> Result<(), Halt> {
+        self.memory.state_bytes = self.processes.saved_bytes();
         let least = self
             .memory
             .shares
@@ -189,8 +193,16 @@ impl Core {
                 self.review_memory();
             }
         }
-        self.journal.note_state_bytes(self.processes.saved_bytes());
+        self.measure_states();
+        self.journal.note_state_bytes(self.memory.state_bytes);
         Ok(())
+    }
+
+    /// Between two steps of clearing, a state does not know how much is clear.
+    pub(super) fn measure_states(&mut self) {
+        if self.memory.due != 0 {
+            self.memory.state_bytes = self.processes.saved_bytes();
+        }
     }
 
     /// After a handler has found its state full. Returns whether it may succeed now.

@@ -167,9 +167,13 @@ impl Core {
 
     fn commit(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         // Snapshots of large states take a while, which a watchdog must not mistake for a hang.
-        let outputs = self
-            .journal
-            .commit(self.clock.now(), &mut self.processes, &|| driver.beat())?;
+        if self.journal.has_large_batch() {
+            self.measure_states();
+        }
+        let take_snapshots = |volume: &_| self.processes.snapshots(volume, &|| driver.beat());
+        let outputs =
+            self.journal
+                .commit(self.clock.now(), self.memory.state_bytes, take_snapshots)?;
         self.release(driver, &outputs);
         Ok(())
     }

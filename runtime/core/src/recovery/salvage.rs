@@ -5,8 +5,11 @@ use crate::storage::view::View;
 use crate::system::System;
 use pasc_host::compact::{Origin, check_snapshot, snapshot_name};
 use pasc_host::disk::Disk;
+use pasc_host::machine::Machine;
 use pasc_host::replica::is_replicated;
 use pasc_host::salvage::{Salvage, is_damage};
+use pasc_vm::Value;
+use std::fmt::Display;
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
@@ -35,23 +38,25 @@ impl Offline {
         heirs: &[(&str, Origin)],
     ) -> io::Result<(Offline, String)> {
         let mut salvage = Salvage::outline(view).map_err(io::Error::other)?;
-        // A service's data is all in its program, so it can do without its Paxos server.
-        let is_server = |address: &str| {
-            heirs.iter().any(|(service, origin)| {
-                is_replicated(&origin.program) && server_of(service) == address
-            })
-        };
-        let is_lost = |(address, _): &(&str, Origin)| {
-            is_server(address) && check_snapshot(view, address).is_err_and(|lost| is_damage(&lost))
-        };
-        let (emptied, kept): (Vec<_>, Vec<_>) = heirs.iter().cloned().partition(is_lost);
+        // A service's data is all in its program, and at first also in the log of its Paxos server. So it may do without one of them.
+        let is_damaged =
+            |address: &String| check_snapshot(view, address).is_err_and(|lost| is_damage(&lost));
+        let services = heirs
+            .iter()
+            .filter(|(_, origin)| is_replicated(&origin.program));
+        let lost = Vec::from_iter(services.filter_map(|(service, _)| {
+            [server_of(service), service.to_string()]
+                .into_iter()
+                .find(is_damaged)
+        }));
+        let (emptied, kept): (Vec<_>, Vec<_>) = heirs
+            .iter()
+            .cloned()
+            .partition(|(address, _)| lost.iter().any(|it| it == address));
         let mut machines = salvage
             .load(view, &kept)
             .map_err(|lost| match is_damage(&lost) {
-                true => io::Error::new(
-                    io::ErrorKind::InvalidData,
-                    format!("{lost}. The log is of no use without it, so nothing can be salvaged"),
-                ),
+                true => nothing_left(lost),
                 false => io::Error::other(lost),
             })?;
         let mut loss = describe_loss(
@@ -65,14 +70,34 @@ impl Offline {
         let mut offline = Offline::of(system, &salvage.log, node, &kept, machines)?;
         offline.identity = read_identity(view).ok().flatten();
         for (address, origin) in emptied {
+            let problem = format!("`{}` is unusable", snapshot_name(address));
+            if !is_replicated(&origin.program) {
+                loss += &format!(
+                    " {problem}, so calls that the program had not saved yet may be lost."
+                );
+            } else if offline
+                .machine(&server_of(&origin.options.own_address))
+                .is_some_and(has_whole_log)
+            {
+                loss += &format!(" {problem}, so the program executes all calls again.");
+            } else {
+                return Err(nothing_left(problem));
+            }
             offline.start_process(&origin)?;
-            loss += &format!(
-                " `{}` is unusable, so calls that the program had not saved yet may be lost.",
-                snapshot_name(address)
-            );
         }
         Ok((offline, loss))
     }
+}
+
+fn nothing_left(problem: impl Display) -> io::Error {
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        format!("{problem}. The log is of no use without it, so nothing can be salvaged"),
+    )
+}
+
+fn has_whole_log(server: &mut Machine) -> bool {
+    matches!(server.variable("log"), Ok(Some(Value::Map(votes))) if votes.iter().any(|(slot, _)| *slot == Value::Int(0)))
 }
 
 fn describe_loss(salvage: &Salvage, time: u64) -> String {

@@ -5,6 +5,7 @@
 
 use crate::random::Random;
 use pasc_core::system::Metadata;
+use pasc_vm::record::stream::Reader;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
@@ -53,6 +54,15 @@ fn apply(change: &Change, names: &mut Names) {
             None => names.remove(name),
         };
     }
+}
+
+/// Looks at the words themselves, because the file has masks between them.
+pub(crate) fn snapshot_holds(mut snapshot: &[u8], bytes: &[u8]) -> bool {
+    let mut expanded = Vec::new();
+    Reader::new(&mut snapshot)
+        .and_then(|reader| reader.expand(&mut expanded))
+        .is_ok()
+        && memchr::memmem::find(&expanded, bytes).is_some()
 }
 
 impl Inode {
@@ -366,11 +376,19 @@ impl Disk {
         names.filter_map(|(name, inode)| Some((name, *inode, self.inodes.get(inode)?)))
     }
 
-    /// The files of a directory that would keep their paths through any power cut.
+    /// The files of a directory that a start would find after any power cut. A staged file is renamed only once it is committed.
     fn durable_files(&self, directory: &Path) -> impl Iterator<Item = (&String, &Inode)> {
         let step = |parent: &Inode, name: &str| {
-            self.inodes
-                .get(parent.names.get(name).and(parent.durable_names.get(name))?)
+            let cached = parent.names.get(name)?;
+            let was_staged = parent
+                .durable_names
+                .iter()
+                .any(|(name, inode)| inode == cached && name.starts_with("next-"));
+            self.inodes.get(if was_staged {
+                cached
+            } else {
+                parent.durable_names.get(name)?
+            })
         };
         let directory = self.inodes.get(&ROOT).and_then(|root| {
             directory
@@ -402,7 +420,9 @@ impl Disk {
                     .find(&it.durable[end.saturating_sub(reach)..end])
                     .is_some()
             })
-        })
+        }) || self
+            .durable_files(directory)
+            .any(|(name, it)| name.starts_with("snapshot-") && snapshot_holds(&it.durable, bytes))
     }
 
     /// Damages or deletes a file of a directory, and says which.

@@ -8,7 +8,7 @@ mod states;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use disk::Disk;
+pub(crate) use disk::{Disk, snapshot_holds};
 pub use errors::{Call, Errors};
 pub(crate) use jobs::Jobs;
 pub(crate) use states::States;

@@ -4,6 +4,7 @@ use super::World;
 use super::start::DIRECTORY;
 use crate::check::history::Wrong;
 use crate::computer::Ending;
+use crate::computer::snapshot_holds;
 use pasc_core::node::{BackupAnswer, BackupRequest};
 use pasc_core::recovery::{Lineage, Offline};
 use pasc_core::storage::cut::Cut;
@@ -33,7 +34,7 @@ impl Backup {
         self.files
             .files()
             .values()
-            .any(|it| memchr::memmem::find(it, bytes).is_some())
+            .any(|it| memchr::memmem::find(it, bytes).is_some() || snapshot_holds(it, bytes))
     }
 }
 

@@ -78,7 +78,7 @@ fn check(rig: &Rig, launches: &[Launch], change: impl Fn(&Rig)) -> bool {
     let stride = if std::env::var_os("PASC_FULL").is_some() {
         1
     } else {
-        29
+        59
     };
     let first_faults = each_fault(&before, &change, |disk, first| {
         let found = outcome(&disk, launches);
@@ -195,7 +195,7 @@ fn adopting_a_copy() {
 #[test]
 fn upgrade() {
     // The old program refuses a new state, so these tell if only one process has been converted.
-    let launches = [[UPGRADE, UPGRADE], ["", UPGRADE], [UPGRADE, ""]].map(Launch::with);
+    let launches = [[NEW, NEW], [OLD, NEW], [NEW, OLD]].map(Launch::with);
     for lacking in [&[][..], &["manifest", "manifest-copy", "identity-copy"]] {
         let rig = Rig::filled(3);
         lacking

@@ -43,7 +43,6 @@ message CopyState { source: address, note: bytes, reseeds: bool }
 message CopyWanted { receiver: address, note: bytes }
 message Copied { source: address, note: bytes }
 message CopyVerdict { problem: text }
-state { values: map<int, text>, added: int = 0, volatile ticks: int = 0 }
 on Add(m) { for _ in 0..m.count { added += 1; values[added] = "x".repeat(m.length) } }
 on Drop(m) { for key in values.keys() { if key % m.one_in == 0 { values.remove(key) } } }
 on Tick { ticks += 1 }
@@ -52,13 +51,13 @@ on CopyWanted or Copied { reply CopyVerdict { problem: "" } }
 "##;
 const VOTER: &str = "
 message DataLost { is_certain: bool }
-state { losses: int = 0 }
 on DataLost(m) when m.is_certain { losses += 1 }
 ";
-const UPGRADE: &str = "
-state { upgrades: int = 0 }
-on upgrade { upgrades += 1; added *= 100 }
-";
+const STATE: &str =
+    "state { values: map<int, text>, added: int = 0, losses: int = 0, volatile ticks: int = 0";
+// These end the state of the old and of the new version.
+const OLD: &str = " }";
+const NEW: &str = ", upgrades: int = 0 }\non upgrade { upgrades += 1; added *= 100 }";
 
 /// How a node is started. It has the `synced` process `votes`, and the `early` process `data`.
 #[derive(Clone)]
@@ -70,11 +69,11 @@ struct Launch {
 
 impl Launch {
     fn new() -> Launch {
-        Launch::with(["", ""])
+        Launch::with([OLD, OLD])
     }
 
-    /// With additions to the program of each process.
-    fn with(additions: [&str; 2]) -> Launch {
+    /// With a version for each process.
+    fn with(versions: [&str; 2]) -> Launch {
         let resident = |address, source: &[&str], durability| {
             let program =
                 pasc_lang::compile(&pasc_lang::SourceFile::new("test.pasc", source.concat()))
@@ -112,12 +111,16 @@ impl Launch {
             log_bytes: LOG_BYTES,
             is_embedded: false,
         };
-        let votes = resident("votes", &[PROGRAM, VOTER, additions[0]], Durability::Synced);
+        let votes = resident(
+            "votes",
+            &[PROGRAM, VOTER, STATE, versions[0]],
+            Durability::Synced,
+        );
         Launch {
             settings,
             residents: vec![
                 votes,
-                resident("data", &[PROGRAM, additions[1]], Durability::Early),
+                resident("data", &[PROGRAM, STATE, versions[1]], Durability::Early),
             ],
             peers: Peers::Silent,
         }

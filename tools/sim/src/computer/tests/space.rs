@@ -9,7 +9,9 @@ fn stored_bytes(rig: &Rig) -> usize {
 #[test]
 fn a_full_disk_recovers_when_data_is_deleted() {
     for (count, length) in [(5, 60_000), (3_000, 50)] {
-        let (rig, launch) = (Rig::filled(1), Launch::new());
+        let (rig, mut launch) = (Rig::filled(1), Launch::new());
+        // A sixteenth of this is too little to be worth a merge.
+        launch.settings.log_bytes = 8 << 20;
         lock(&rig.0).disk.set_free_bytes(Some(24 << 20));
         let mut node = rig.start(&launch).unwrap();
         for _ in 0..2 {
@@ -59,8 +61,11 @@ fn the_memory_of_small_values_serves_large_ones_at_once() {
     *options = options.clone().sealed();
     let mut node = rig.start(&launch).unwrap();
     while node.send(0, "Add", &[100, 50]) {}
-    assert!(!node.send(0, "Add", &[1, 50_000]));
-    assert!(node.send(0, "Drop", &[1]) && node.send(0, "Add", &[8, 50_000]));
+    assert!(!node.send(0, "Add", &[1, 20_000]) && node.send(0, "Drop", &[1]));
+    let large = (0..50)
+        .take_while(|_| node.send(0, "Add", &[1, 20_000]))
+        .count();
+    assert!(large > 25, "{large}");
 }
 
 #[test]
