@@ -55,6 +55,7 @@ def fill_and_clear(nodes, least_bytes):
         assert nodes[0].call("Fill", key, first=0, count=count, length=length) == answer
         assert nodes[0].call("Fill", "new" + key, first=-50_000, count=5_000, length=60_000)[0] == FULL
         for node in nodes:
+            node.program = node.program.replace("state {", f"state {{ added{length}: int = 0,")
             node.program += f"message Hello{length} {{}}\non Hello{length} {{ reply size() }}\n"
             node.stop()
             node.start().wait()
@@ -102,7 +103,7 @@ def memory(_):
     with contextlib.ExitStack() as stack:
         for node in nodes:
             stack.enter_context(limited(node, 400 << 20))
-        fill_and_clear(stack.enter_context(serving(nodes)), 40 << 20)
+        fill_and_clear(stack.enter_context(serving(nodes)), 25 << 20)
 
 
 def ensemble(_):

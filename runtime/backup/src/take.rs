@@ -36,6 +36,7 @@ struct Output {
     parts: Vec<Part>,
     /// Unlike the errors of a node, this one ends the backup.
     error: Option<io::Error>,
+    unsynced_bytes: usize,
 }
 
 impl Take<'_> {
@@ -47,6 +48,7 @@ impl Take<'_> {
             file,
             parts: Vec::new(),
             error: None,
+            unsynced_bytes: 0,
         };
         format::write_start(&mut output.file).map_err(failed)?;
         let gaps = self.collect(&mut output);
@@ -185,7 +187,14 @@ impl Output {
 
 impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        match self.file.write_all(bytes) {
+        // If a node shares this disk, its clients would wait for one large sync at the end.
+        const MOST_UNSYNCED_BYTES: usize = 4 << 20;
+        let mut written = self.file.write_all(bytes);
+        self.unsynced_bytes += bytes.len();
+        if self.unsynced_bytes > MOST_UNSYNCED_BYTES {
+            (written, self.unsynced_bytes) = (written.and_then(|()| self.file.sync_data()), 0);
+        }
+        match written {
             Ok(()) => Ok(bytes.len()),
             Err(error) => Err(self.error.insert(error).kind().into()),
         }

@@ -380,9 +380,11 @@ impl Journal {
     pub(crate) fn begin_stop(&mut self) {
         self.next_repair = None;
         self.force_sync();
-        self.disk
-            .iter()
-            .for_each(|disk| disk.writer.lose_patience());
+        if let Some(disk) = &self.disk {
+            disk.writer.lose_patience();
+            // This is the last chance to write them from memory.
+            disk.writer.look_for_missing_files();
+        }
     }
 
     /// Notes on the disk that the log ends here, and returns whether that is done. No sync may be running.
@@ -435,7 +437,7 @@ impl Journal {
                 && Duration::from_micros(now.saturating_sub(self.sync_started)) > HUNG;
         let seconds = HUNG.as_secs();
         is_hung.then(|| match self.lacks_room() {
-            true => "the disk is full, and answers wait until it has room".to_owned(),
+            true => "the disk is full, and answers wait until it has room; deleting data no longer helps".to_owned(),
             false => format!("a sync of the disk is taking more than {seconds} s"),
         })
     }

@@ -149,6 +149,15 @@ impl Writer {
         &self.shared.needs.volume
     }
 
+    pub(super) fn look_for_missing_files(&self) {
+        if let Some(name) = self.volume().missing_file()
+            && self.shared.files().exists()
+        {
+            self.shared
+                .found_damage(&format!("`{name}` was deleted or moved"));
+        }
+    }
+
     pub(super) fn allow_deleting_aside(&self) {
         self.shared.may_delete_aside.store(true, Ordering::SeqCst);
     }

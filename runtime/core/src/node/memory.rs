@@ -64,15 +64,16 @@ fn most_words(limit_bytes: u64, resident: &Resident) -> u64 {
         if origin.mode == ModeName::Plain { 1 } else { 2 },
         (limit_bytes - OVERHEAD_BYTES.min(limit_bytes / 2)) / 8,
     );
-    // The three tenths are for merging the log. A state that is being replaced exists beside its successor.
-    let [alone, with_successor] = [1, 2].map(|states| words * 10 / (10 * copies * states + 3));
+    // The three tenths are for merging the log.
+    let with = |copies: u64| words * 10 / (10 * copies + 3);
     if is_replicated(&origin.program) {
-        with_successor
+        // A deploy must still fit. It holds the running state, the input and the result of the conversion, and one copy to go back to.
+        with(3 * copies + 1)
     } else if CopyMessages::of(&origin.program).can_request() {
-        // Such a program stops accepting data at three quarters of its limit, because decided writes must still fit.
-        with_successor / 3 * 4
+        // A copy arrives beside the old state. Such a program stops accepting data at three quarters of its limit.
+        with(2 * copies) / 3 * 4
     } else {
-        alone
+        with(copies)
     }
 }
 
@@ -230,7 +231,8 @@ impl Core {
         if !driver.may_reclaim(process) {
             return Ok(false);
         }
-        let merges = !self.memory.shares.get()?[process].merges_itself;
+        // A program's own merge logs far more.
+        let merges = self.is_disk_full || !self.memory.shares.get()?[process].merges_itself;
         let record = self.processes.machine(process).reclaim(Reclaim {
             least_words,
             is_urgent: self.is_disk_full || least_words == 0,

@@ -247,12 +247,17 @@ impl Change {
             return Err(Damaged("the manifest").into());
         }
         // A start has loaded its snapshots, and a new history needs no records.
-        if self.first_log.is_some() && !self.staged.contains(MARK) {
+        if self.first_log.is_some() && !self.begins_log() {
             let view = View::of(&volume.files, manifest.get()?.clone())?;
             check_snapshots_reach(&view, manifest.get()?.first_log).map_err(into_io)?;
         }
         self.staged.clear();
         volume.switch(state, manifest, self.keeps_spare)
+    }
+
+    /// Such a change lists all files itself.
+    fn begins_log(&self) -> bool {
+        self.staged.contains(MARK)
     }
 
     fn applied_to(&self, old: &Manifest) -> io::Result<Manifest> {
@@ -266,7 +271,7 @@ impl Change {
             .files
             .clone()
             .into_iter()
-            .filter(|(name, _)| !new.has_dropped(name))
+            .filter(|(name, _)| !new.has_dropped(name) && !self.begins_log())
             .collect();
         for name in &self.listed {
             let staged = self

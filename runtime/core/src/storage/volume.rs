@@ -136,6 +136,19 @@ impl Volume {
         }
     }
 
+    /// A file of the manifest that somebody has deleted. This does not wait for a change that is under way.
+    pub(crate) fn missing_file(&self) -> Option<String> {
+        let state = self
+            .state
+            .try_lock()
+            .ok()
+            .filter(|state| state.is_settled)?;
+        let mut names = state.manifest.get().ok()?.files.keys();
+        names
+            .find(|name| matches!(found(self.files.metadata(name)), Ok(None)))
+            .cloned()
+    }
+
     /// Writes the manifest again if one of its copies is damaged, and returns whether it has. Fails if one of these files has
     /// been exchanged.
     pub(crate) fn check(&self, names: &[String]) -> io::Result<bool> {

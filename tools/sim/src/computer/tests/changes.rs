@@ -74,18 +74,17 @@ fn check(rig: &Rig, launches: &[Launch], change: impl Fn(&Rig)) -> bool {
     change(rig);
     let allowed = [&before, &rig.disk()].map(|disk| outcome(disk, launches));
     assert!(allowed[1][0].is_some());
-    let (mut reached, mut disks, mut second_faults) = ([false; 2], 0, 0);
+    let (mut reached, mut disks, mut second_faults) = ([false; 2], BTreeSet::new(), 0);
     let stride = if std::env::var_os("PASC_FULL").is_some() {
         1
     } else {
-        59
+        31
     };
     let first_faults = each_fault(&before, &change, |disk, first| {
         let found = outcome(&disk, launches);
         assert!(allowed.contains(&found), "{first}: {found:?}");
         (0..2).for_each(|side| reached[side] |= allowed[side] == found);
-        disks += 1;
-        if disks % stride == 0 {
+        if disks.insert(disk.shape()) && disks.len() % stride == 0 {
             second_faults += each_fault(
                 &disk,
                 &|rig| drop(rig.start(&launches[0])),

@@ -152,3 +152,15 @@ fn healing_uses_the_reserve_and_changes_nothing_without_room() {
     assert!(cramped.start(&launch).err().unwrap().contains("no room"));
     assert!(cramped.contents() == before && set_aside(&cramped).is_empty());
 }
+
+#[test]
+fn a_node_that_stops_saves_what_was_deleted_while_it_ran() {
+    for name in ["snapshot-data", "log-1", "log-3"] {
+        let (rig, launch) = (Rig::filled(3), Launch::new());
+        let mut node = rig.start(&launch).unwrap();
+        rig.files().remove(name).unwrap();
+        let states = node.states();
+        node.stop();
+        assert_eq!(rig.start(&launch).unwrap().states(), states);
+    }
+}
