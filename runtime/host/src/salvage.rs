@@ -66,6 +66,13 @@ impl Salvage {
                 continue;
             };
             stored.check_version()?;
+            // A new history begins here, so the snapshots may no longer be those of the earlier files.
+            if stored.nonce.is_some()
+                && stored.previous.is_none()
+                && !salvage.log.segments.is_empty()
+            {
+                return Ok(Salvage::default());
+            }
             let after = stored.header.after;
             salvage.newest = salvage.newest.max(last_anywhere(&bytes[start..], after));
             if let Some(previous) = salvage.log.segments.last_mut() {

@@ -172,7 +172,7 @@ impl Opener<'_> {
                 format!("{lost}, and the files cannot be replaced: {error}"),
             ))
         };
-        let view = View::open(&self.files).map_err(|unusable| self.lost(unusable))?;
+        let view = View::open_anyway(&self.files).map_err(|unusable| self.lost(unusable))?;
         let (offline, identity, loss) = self.salvage(&view).map_err(refused)?;
         if let Some(peers) = self.objection(needs_peers || view.has_failed()) {
             return Ok(Err(peers));

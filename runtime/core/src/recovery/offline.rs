@@ -348,7 +348,7 @@ impl Offline {
         if !is_taken {
             directory::finish(files)?;
         }
-        let view = View::open(files).map_err(io::Error::other)?;
+        let view = View::open_anyway(files).map_err(io::Error::other)?;
         self.write(
             files,
             &view,

@@ -25,7 +25,7 @@ impl Offline {
     ) -> io::Result<(Offline, String)> {
         Offline::salvage_view(
             system,
-            &View::open(disk).map_err(io::Error::other)?,
+            &View::open_anyway(disk).map_err(io::Error::other)?,
             node,
             heirs,
         )

@@ -117,8 +117,21 @@ pub fn blank(files: &Files) -> io::Result<()> {
 const BLANK_TEXT: &[u8] = b"pasc will set up this directory from scratch\n";
 
 pub fn is_blank(files: &Files) -> io::Result<bool> {
-    let is_file = found(files.metadata(BLANK))?.is_some_and(|it| it.is_file);
-    Ok(is_file && files.read(BLANK)? == BLANK_TEXT)
+    let has_its_length = found(files.metadata(BLANK))?
+        .is_some_and(|it| it.is_file && it.length == BLANK_TEXT.len() as u64);
+    let has_its_text = || {
+        files
+            .read(BLANK)
+            .map(|text| text == BLANK_TEXT)
+            .or_else(|error| {
+                if is_unreadable(&error) {
+                    Ok(true)
+                } else {
+                    Err(error)
+                }
+            })
+    };
+    Ok(has_its_length && has_its_text()?)
 }
 
 /// Marks a directory as set up.

@@ -54,7 +54,7 @@ pub(super) fn checksum_of(files: &Files, name: &str, stored: &str) -> io::Result
 
 impl Manifest {
     /// Reads the manifest or its copy, whichever is intact, fits the log and is newer.
-    pub(super) fn read(disk: &impl Disk) -> io::Result<Manifest> {
+    pub(super) fn read(disk: &impl Disk, names: &[String]) -> io::Result<Manifest> {
         let (mut intact, mut unreadable) = (Vec::<Manifest>::new(), None);
         for name in notes::copies_of(MANIFEST) {
             match notes::read_file(disk, &name) {
@@ -63,12 +63,12 @@ impl Manifest {
                 Err(error) => unreadable = Some(error),
             }
         }
-        let names = disk.list()?;
+
         intact.dedup();
-        intact.retain(|manifest| !manifest.is_overtaken(&names));
+        intact.retain(|manifest| !manifest.is_overtaken(names));
         if intact.len() > 1 {
             intact.sort_by_cached_key(|manifest| {
-                (manifest.fits_log(disk, &names), manifest.generation)
+                (manifest.fits_log(disk, names), manifest.generation)
             });
         }
         intact

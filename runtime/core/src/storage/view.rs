@@ -25,8 +25,27 @@ pub(crate) struct View<D> {
 }
 
 impl<D: Disk> View<D> {
+    /// It does without a manifest that the disk cannot read, unless a change may be half done.
     pub(crate) fn open(disk: &D) -> Result<View<D>, Unusable> {
-        let view = Manifest::read(disk).and_then(|manifest| View::of(disk, manifest));
+        View::open_if(disk, |names| {
+            !names.iter().any(|name| name.starts_with(STAGED))
+        })
+    }
+
+    /// For files that are about to be salvaged or replaced.
+    pub(crate) fn open_anyway(disk: &D) -> Result<View<D>, Unusable> {
+        View::open_if(disk, |_| true)
+    }
+
+    fn open_if(disk: &D, needs_no_manifest: fn(&[String]) -> bool) -> Result<View<D>, Unusable> {
+        let view = disk
+            .list()
+            .and_then(|names| match Manifest::read(disk, &names) {
+                Err(error) if is_unreadable(&error) && needs_no_manifest(&names) => {
+                    View::of(disk, Manifest::default()).inspect(|view| view.has_failed.set(true))
+                }
+                manifest => View::of(disk, manifest?),
+            });
         view.map_err(|error| Unusable::Io(MANIFEST.to_owned(), error))
     }
 

@@ -27,6 +27,8 @@ pub(super) const DIRECTORY: &str = "data/node";
 
 /// At least this many microseconds pass while a real start reads its files again.
 const RETRIES_TAKE: u64 = 3_000_000;
+/// A node that waits longer for its peers counts as stuck.
+const LONGEST_WAIT: u64 = 300_000_000;
 
 impl World<'_> {
     /// What a node would be started with now. The error is a sentence.
@@ -137,12 +139,16 @@ impl World<'_> {
         self.check_loaded_states();
         let (ending, is_excused) = {
             let it = os.computer();
-            (it.ending, it.failed_calls > failed_calls || has_asked.get())
+            (it.ending, it.failed_calls > failed_calls)
         };
         let state = &mut self.nodes[node];
         state.failed_starts += 1;
         state.unreadable_since = (has_asked.get() && peers != Peers::Ready)
             .then(|| state.unreadable_since.unwrap_or(self.time));
+        let is_excused = is_excused
+            || state
+                .unreadable_since
+                .is_some_and(|since| self.time < since + LONGEST_WAIT);
         match started {
             Some(Ok(core)) if os.is_alive() => {
                 let ports = Ports::new(self.cluster, &settings, &residents);

@@ -164,3 +164,12 @@ fn a_node_that_stops_saves_what_was_deleted_while_it_ran() {
         assert_eq!(rig.start(&launch).unwrap().states(), states);
     }
 }
+
+#[test]
+fn a_node_does_without_both_manifests() {
+    let rig = Rig::filled(3);
+    rig.flip("manifest");
+    let inode = rig.disk().find("n1/manifest-copy".as_ref()).unwrap();
+    lock(&rig.0).disk.inode(inode).bad_sector = Some(0);
+    assert_eq!(rig.start(&Launch::new()).unwrap().number(0, "added"), 6);
+}
