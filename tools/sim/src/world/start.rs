@@ -153,6 +153,9 @@ impl World<'_> {
             Some(Ok(core)) if os.is_alive() => {
                 let ports = Ports::new(self.cluster, &settings, &residents);
                 self.nodes[node].os = Some(os);
+                if has_asked.get() {
+                    self.begin_late_healing(node);
+                }
                 self.come_up(node, Running { jobs, core, ports }, &residents);
             }
             Some(Err(Failed::Setup(why))) if self.time == 0 => return Err(why),

@@ -182,6 +182,18 @@ impl World<'_> {
         Ok(())
     }
 
+    /// A node that has had to wait for its peers gets its time to recover from now on.
+    pub(super) fn begin_late_healing(&mut self, node: usize) {
+        if self.service.is_none() {
+            self.nodes[node].troubles += 1;
+            self.plot.active += 1;
+            self.queue.push(
+                self.time + self.cluster.config.faults.lasts.ends()[1].0,
+                Event::Healed { node: node as u16 },
+            );
+        }
+    }
+
     pub(super) fn end_healing(&mut self, node: usize) -> Result<(), String> {
         self.nodes[node].troubles -= 1;
         (self.plot.active, self.changed) = (self.plot.active - 1, self.time);
