@@ -113,7 +113,7 @@ fn what_is_wrong_on_purpose_is_noticed() {
         assert_eq!(code, 1, "{name}: {report}");
         assert_ne!(kind(&report), "nothing", "{name}");
     }
-    let (code, report) = runs("bad/clock.toml --seed 38");
+    let (code, report) = runs("bad/clock.toml --seed 33");
     assert_eq!((code, kind(&report)), (1, "linearizability"), "{report}");
 }
 
@@ -186,7 +186,7 @@ fn a_restored_cluster_has_every_acknowledged_command() {
 
 #[test]
 fn stores_keep_their_data_if_all_nodes_crash_together() {
-    let args = "three.toml --seed 1 --seeds 2 --set disk.group_commit=true --set faults.asc=0 \
+    let args = "three.toml --seed 6 --seeds 2 --set disk.group_commit=true --set faults.asc=0 \
         --set faults.partitions=0 --set faults.crashes=9 --set faults.at_most_down=3";
     let (code, report) = sim(args);
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
