@@ -25,6 +25,8 @@ pub(crate) const RESIDUE: u32 = 0x2144_df1c;
 
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
 pub(crate) const EPOCH_AT: usize = 32;
+/// The word of the state that holds the epoch.
+pub(crate) const EPOCH: usize = 1;
 /// The words of the state that hold the random generator.
 pub(crate) const RANDOM: Range<usize> = 8..12;
 

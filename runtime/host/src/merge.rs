@@ -7,8 +7,7 @@
 //! fault in either.
 
 use crate::batch::word;
-use crate::compact::{EPOCH_AT, Lost, Origin, bad_snapshot, snapshot_name};
-use crate::copy::EPOCH;
+use crate::compact::{EPOCH, EPOCH_AT, Lost, Origin, bad_snapshot, snapshot_name};
 use crate::disk::Disk;
 use crate::log::{Unusable, header, name, scan};
 use crate::version::most_state_words;

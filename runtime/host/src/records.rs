@@ -3,8 +3,7 @@
 //! The new ones get new CRCs. So each rewrite runs twice, and checks its input after the first run.
 
 use crate::batch::{Batch, Entry, Sealed, word};
-use crate::compact::RESIDUE;
-use crate::copy::EPOCH;
+use crate::compact::{EPOCH, RESIDUE};
 use crate::guard::Damaged;
 use pasc_vm::record::{each_run, epoch_after, needs_sync};
 use std::collections::BTreeMap;

@@ -23,7 +23,7 @@ use std::hint::black_box;
 use std::io;
 
 /// Words of the state; see [`pasc_vm::record`].
-pub const EPOCH: usize = 1;
+pub const EPOCH: usize = crate::compact::EPOCH;
 pub const TIME: usize = 6;
 
 /// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
