@@ -221,7 +221,8 @@ def fill_disk(kind):
         (disk / "filler").write_bytes(bytes(32 << 20))
     for _ in range(2):
         with contextlib.closing(kind(node)) as client, contextlib.suppress(kind.refusal):
-            for _ in range(KEYS):
+            # The node looks at its disk every second, and after every MiB.
+            for _ in range(100 * KEYS):
                 client.write(count)
                 count += 1
             raise AssertionError("no write was refused")

@@ -106,6 +106,11 @@ impl World<'_> {
                 }
             }
             Act::Damage { draw } => {
+                // The step may have been postponed past its restart. The damage would then stay hidden until another node has some too.
+                if self.service.is_none() && !self.is_down(node) {
+                    let down = self.cluster.config.faults.restart.ends()[0].0;
+                    self.halt(node, "its node is killed", down);
+                }
                 let text = self.nodes[node]
                     .computer()
                     .disk
