@@ -107,7 +107,7 @@ fn combine(records: &[&[u8]]) -> Option<Vec<u8>> {
     Some(combined)
 }
 
-/// A record that earlier releases can replay, unless they can replay this one.
+/// Rewrites a record so that earlier releases can replay it. Returns `None` if they already can.
 pub fn for_earlier_release(record: &[u8]) -> Result<Option<Vec<u8>>, Damaged> {
     if !pages(record).any(|page| page.clears()) {
         return Ok(None);

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 /// What to do about it.
 pub const ADVICE: &str = pasc_core::error::MEMORY_ADVICE;
 
-/// A state may grow only if there is room for this much, and for the eighth of it that merging the log needs.
+/// A state may grow only if this much memory stays free, plus an eighth of the state's size for merging the log.
 const SPARE_BYTES: usize = 32 << 20;
 /// Smaller states fit in the spare room of any machine.
 const LARGE_BYTES: usize = 8 << 20;

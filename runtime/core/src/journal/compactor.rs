@@ -38,7 +38,7 @@ pub(super) struct Compactor {
     /// The bytes that the log has got since `space` was measured.
     unsurveyed: u64,
     state_bytes: u64,
-    /// The most since the last attempt.
+    /// The largest `state_bytes` since the last attempt.
     peak_bytes: u64,
     /// An uptime.
     shrunk_since: Option<u64>,
@@ -156,7 +156,7 @@ impl Compactor {
         is_long.then_some(Cause::Length)
     }
 
-    /// The log now begins with this file, or will soon.
+    /// Resets the counters when a merge or repair covers all files before this one.
     pub(super) fn restart_at(&mut self, file: u64) {
         (self.oldest, self.length, self.space.log) = (file, 0, 0);
         (self.peak_bytes, self.shrunk_since) = (self.state_bytes, None);

@@ -78,7 +78,7 @@ pub(crate) struct Needs {
 
 pub(super) struct Shared {
     pub(super) needs: Needs,
-    /// Set once the node has all its data, but lacks room.
+    /// Set when the disk is full and the node has caught up, so it no longer needs the files it set aside.
     pub(super) may_delete_aside: AtomicBool,
     pub(super) adoptions: Adoptions,
     is_damaged: AtomicBool,

@@ -39,7 +39,7 @@ pub(crate) struct Change {
 /// What happens after each [`PIECE`] of a snapshot.
 #[derive(Clone, Copy)]
 pub(crate) enum Pace<'p> {
-    /// It is synced, so that the log never waits behind much of it.
+    /// Sync each piece, so that a sync of the log never queues behind a large write.
     Sync,
     /// The loop is writing, and must not wait for the disk. This shows that it makes progress.
     Beat(&'p dyn Fn()),

@@ -70,7 +70,7 @@ impl Driver for Sockets {
             length,
             hosted.machine(),
         );
-        // A replicated service must execute what has been decided. It refuses calls earlier.
+        // A replicated service must execute every decided call, so it checks for room before proposing one.
         let policy = if hosted.is_replica() {
             Policy::Normal
         } else {
