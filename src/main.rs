@@ -108,7 +108,9 @@ enum Command {
     Cert(node::cert::CertArgs),
     /// Back up a running node, or check a backup
     Backup(node::backup::BackupArgs),
-    /// Restore the data directory of a node from a backup
+    /// Write the data of a backup or a stopped node as JSON Lines
+    Dump(node::backup::DumpArgs),
+    /// Restore the data directory of a node from a backup or a dump
     Restore(node::backup::RestoreArgs),
     /// Copy all data from Redis to SimpleKV, or back
     #[cfg(feature = "redis")]
@@ -193,6 +195,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Watch(args) => node::status::watch(args),
         Command::Cert(args) => node::cert::cert(args),
         Command::Backup(args) => node::backup::backup(args),
+        Command::Dump(args) => node::backup::dump(args),
         Command::Restore(args) => node::backup::restore(args),
         #[cfg(feature = "redis")]
         Command::Simplekv(args) => node::simplekv::simplekv(args),

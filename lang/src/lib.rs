@@ -45,6 +45,8 @@ pub use folder::{Scope, check_scoped};
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
+#[doc(hidden)]
+pub use syntax::shorthands::FROM_MIGRATION;
 pub use syntax::{Parsed, ast, dump_tokens, dump_tree, parse};
 pub use typed::MAX_REGISTERS;
 

@@ -25,6 +25,7 @@ struct Parsed {
     additions: Additions,
     build: Build,
     directory_per_file: bool,
+    forces_rollback: bool,
     /// The names of the replicated processes.
     replicated: Vec<String>,
 }
@@ -168,6 +169,7 @@ fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, F
             None | Some(true) => Build::Optimised,
             Some(false) => Build::Unoptimised,
         },
+        forces_rollback: loader.force_rollback.unwrap_or(false),
         directory_per_file: loader.directory_per_file.unwrap_or(false),
         replicated,
     })
@@ -179,6 +181,7 @@ fn compile(path: &Path, parsed: Parsed) -> Result<Loaded, Failed> {
         additions,
         build,
         directory_per_file,
+        forces_rollback,
         replicated,
     } = parsed;
     let invalid = |error: String| Failed::in_file(path, error);
@@ -194,7 +197,12 @@ fn compile(path: &Path, parsed: Parsed) -> Result<Loaded, Failed> {
             false => program::runnable(program, build),
         }
     });
-    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+    let mut programs = programs.collect::<Result<Vec<_>, _>>()?;
+    if forces_rollback {
+        programs
+            .iter_mut()
+            .for_each(pasc_vm::upgrade::force_rollback);
+    }
     let members = Members::new(&config.process, &programs.iter().collect::<Vec<_>>());
     let members = members.map_err(invalid)?;
     let sockets = config.nodes.check(&members, &config.process, &config.port);

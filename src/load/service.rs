@@ -124,7 +124,7 @@ fn companions_of(name: &str, count: Value, node: Value, holds_answers: bool) -> 
 }
 
 /// Checks that a program can be replicated, and compiles it together with the service's module.
-pub(super) fn build(path: &Path, build: Build) -> Result<Program, Failed> {
+pub(crate) fn build(path: &Path, build: Build) -> Result<Program, Failed> {
     Ok(build_both(path, &source(path)?, build, true)?.1)
 }
 

@@ -1,8 +1,8 @@
-//! `pasc backup` and `pasc restore`.
+//! `pasc backup`, `pasc dump` and `pasc restore`.
 
 use crate::load::cluster;
 use clap::Args;
-use pasc_backup::{Archive, Figures, Restore, Restored, Take};
+use pasc_backup::{Archive, Figures, Restore, Restored, Take, data};
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
@@ -68,7 +68,7 @@ pub(crate) struct BackupArgs {
 pub(crate) struct RestoreArgs {
     /// The cluster file
     pub(crate) cluster: PathBuf,
-    /// A backup, or the directory of a stopped node
+    /// A backup, the directory of a stopped node, or a file in the format of `pasc dump`
     pub(crate) backup: PathBuf,
     /// The node to restore; can be repeated [default: all nodes, unless they have addresses in `nodes.listen`]
     #[arg(long, value_name = "NODE")]
@@ -87,6 +87,64 @@ pub(crate) struct RestoreArgs {
     pub(crate) set: Vec<String>,
 }
 
+#[derive(Args)]
+pub(crate) struct DumpArgs {
+    /// A backup, or the directory of a stopped node
+    source: PathBuf,
+    /// The file to write; `-` writes to stdout
+    #[arg(default_value = "-")]
+    output: PathBuf,
+    /// The address of the process, if there are several
+    #[arg(long, value_name = "ADDRESS")]
+    of: Option<String>,
+    /// Replace the file if it exists
+    #[arg(long)]
+    replace: bool,
+}
+
+/// Writes the data of a process as JSON Lines.
+pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
+    if args.output.is_file() && data::is_source(&args.output) {
+        return Err(Failed::in_file(
+            &args.output,
+            "this is a backup, which a dump must not replace",
+        ));
+    } else if args.output.is_file() && !args.replace {
+        return Err(Failed::in_file(
+            &args.output,
+            "the file exists; add `--replace`",
+        ));
+    }
+    let source = data::Source::open(&args.source, args.of.as_deref())?;
+    let lines = data::dump(&source, &args.output)?;
+    warn_of_gaps(&source.gaps);
+    if args.output != Path::new("-") {
+        say(format!(
+            "{}: {} lines with the data of {}",
+            args.output.display(),
+            grouped(lines),
+            source.address
+        ));
+    }
+    Ok(Code::Done)
+}
+
+fn restore_dump(plan: &Plan, nodes: &[usize], args: &RestoreArgs) -> Result<Code, Failed> {
+    if args.rejoin || args.salvage {
+        return Err(Failed::in_file(
+            &args.backup,
+            "a dump founds a new cluster; `--rejoin` and `--salvage` need a backup",
+        ));
+    }
+    data::restore(plan, &args.backup, nodes, args.replace, report)?;
+    if nodes.len() < plan.members.nodes.len() {
+        say(
+            "this is a new cluster: restore the other nodes with the same dump, program and settings, then start all",
+        );
+    }
+    Ok(Code::Done)
+}
+
 /// Takes or checks a backup.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
     let plan = &cluster::plan(&args.cluster, &args.set)?;
@@ -94,6 +152,7 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
         let archive = Archive::open(plan, &args.file)?;
         let check = |saved| pasc_backup::check(plan, &archive, saved);
         let figures = archive.parts.iter().map(check).collect::<Result<_, _>>()?;
+        data::check_services(plan, &archive)?;
         (archive, figures)
     } else {
         check_target(&args.file, args.replace)?;
@@ -110,7 +169,7 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
     let mut out = Standard::new();
     out.write(describe(&args.file, &archive, &figures).as_bytes())?;
     out.flush()?;
-    warn_of_gaps(&archive);
+    warn_of_gaps(&archive.gaps);
     Ok(Code::Done)
 }
 
@@ -154,8 +213,8 @@ fn date(seconds: u64) -> String {
     humantime::format_rfc3339_seconds(time).to_string()
 }
 
-fn warn_of_gaps(archive: &Archive) {
-    for gap in &archive.gaps {
+fn warn_of_gaps(gaps: &[String]) {
+    for gap in gaps {
         say(format!(
             "warning: acknowledged writes may be missing: {gap}"
         ));
@@ -166,6 +225,9 @@ fn warn_of_gaps(archive: &Archive) {
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Code, Failed> {
     let plan = &cluster::plan(&args.cluster, &args.set)?;
     let nodes = &chosen_nodes(plan, args)?;
+    if data::is_dump(&args.backup) {
+        return restore_dump(plan, nodes, args);
+    }
     let archive = &match args.salvage {
         true => Archive::salvage(plan, &args.backup)?,
         false => Archive::open(plan, &args.backup)?,
@@ -182,7 +244,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Code, Failed> {
         say("start the node now; it catches up with the others before it votes");
         return Ok(Code::Done);
     }
-    warn_of_gaps(archive);
+    warn_of_gaps(&archive.gaps);
     if nodes.len() < plan.members.nodes.len() {
         say("this is a new cluster: restore the other nodes from the same backup, then start all");
     }

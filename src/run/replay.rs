@@ -6,14 +6,16 @@ use crate::cli::process::{limits, params};
 use crate::cli::{PROGRAM, assignment, placement};
 use crate::load;
 use clap::Args;
+use pasc_backup::data;
 use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_run::process::{Subject, TimersBy};
 use pasc_run::run::{OutputForm, Settings, StateForm, StatsForm, find_process};
 use pasc_vm::process::Options;
+use pasc_vm::record::contents::Contents;
 use std::hash::{BuildHasher, RandomState};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Headings in the help.
 const TRACE: &str = "Trace options";
@@ -40,6 +42,12 @@ pub(crate) struct RunArgs {
     /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
     #[arg(long, value_name = "FILE")]
     trace: PathBuf,
+    /// Start from the state in a backup or in the directory of a stopped node, which stays as it is
+    #[arg(long, value_name = "STATE", conflicts_with = "compare")]
+    from: Option<PathBuf>,
+    /// With `--from`: the address of the saved process, if there are several
+    #[arg(long, value_name = "ADDRESS", requires = "from")]
+    of: Option<String>,
     /// Whether to detect corruption; repeat the option to run the trace in each mode
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: Vec<ModeName>,
@@ -157,7 +165,12 @@ fn run_in(mode: ModeName, args: &RunArgs) -> Result<Code, Failed> {
         state: args.state,
         stats: args.stats,
     };
-    let (paths, subjects) = subjects(args)?;
+    let (paths, mut subjects) = subjects(args)?;
+    let state = args
+        .from
+        .as_ref()
+        .map(|path| saved_state(path, args, &mut subjects[0]))
+        .transpose()?;
     let compared = paths.iter().zip(&subjects).filter(|_| args.compare);
     let unoptimised = compared.map(|(path, subject)| load::unoptimised(path, &subject.program));
     let unoptimised = unoptimised.collect::<Result<Vec<_>, _>>()?;
@@ -165,7 +178,23 @@ fn run_in(mode: ModeName, args: &RunArgs) -> Result<Code, Failed> {
         Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
     });
     let builds = builds.collect::<Result<Vec<_>, _>>()?;
-    pasc_run::run::run_compared(&subjects, &builds, &args.trace, &settings)
+    pasc_run::run::run_from(state, &subjects, &builds, &args.trace, &settings)
+}
+
+/// Also gives the process the address and the settings that belong to that state, unless the options name others.
+fn saved_state(path: &Path, args: &RunArgs, subject: &mut Subject) -> Result<Contents, Failed> {
+    let source = data::Source::open(path, args.of.as_deref())?;
+    let (state, mut address) = (source.read()?, source.address);
+    if let Some(active) = data::active_version(&state) {
+        active.complete(&subject.program, &mut subject.options);
+        address = active.name;
+    }
+    if args.own.is_none() && args.file.is_some() {
+        subject.options.own_address = address;
+    }
+    subject.options = subject.options.clone().sealed();
+    data::without_service(&mut subject.program, &state.schema);
+    Ok(state)
 }
 
 /// The files of the processes, and the processes with their programs and options.

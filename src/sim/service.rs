@@ -14,15 +14,15 @@ use pasc_sim::service::{MOST_CALLS, MOST_MEMBERS, Remarks, Service, Topic, Versi
 use pasc_traces::{Reader, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
-use pasc_vm::program::HandlerKind;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
 /// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
 const UNSOUND: [Topic; 2] = [Topic::Clocks, Topic::WrongLists];
 
-/// What the operator deploys if the user names no version: a name, and what is added to the program.
-const VARIANTS: [(&str, &str); 2] = [
+/// What the operator deploys if the user names no version: a name, and what is added to the program. `NEXT` is the number of its next
+/// migration.
+const VARIANTS: [(&str, &str); 4] = [
     (
         "a version with one more variable",
         "state { added_by_simulator: int = 0 }",
@@ -30,6 +30,17 @@ const VARIANTS: [(&str, &str); 2] = [
     (
         "a version whose upgrade fails",
         "state { failed_in_simulator: int = 0 }\non upgrade { assert failed_in_simulator != 0 }",
+    ),
+    (
+        // The loop is too long for a change in place.
+        "a version whose migration rebuilds the state",
+        "state { migrated_in_simulator: list<int> }\n\
+         migration NEXT rebuilt { migrated_in_simulator.push(0); for _ in 0..500_000 { migrated_in_simulator[0] += 1 } }\n\
+         invariant \"a migration runs once\" { migrated_in_simulator.len() <= 1 }",
+    ),
+    (
+        "a version whose migration never ends",
+        "migration NEXT endless { while now >= 0s {} }",
     ),
 ];
 
@@ -255,18 +266,22 @@ impl ServiceArgs {
                 calls,
             });
         }
-        let converts = versions[0]
-            .ordinary
-            .handlers
-            .iter()
-            .any(|it| it.kind == HandlerKind::Upgrade);
+        let steps = versions[0].ordinary.upgrade_steps();
+        let (converts, next) = (
+            steps.iter().any(|it| it.number == 0),
+            steps.last().map_or(1, |it| it.number + 1),
+        );
         // A program's own `on upgrade` would run again for a variant, and no upgrade could follow one.
         for (name, addition) in VARIANTS
             .iter()
             .filter(|_| !converts && self.upgrade.is_empty())
         {
-            let (ordinary, replicated) =
-                service::build_both(path, &extended(&source, addition), build, false)?;
+            let (ordinary, replicated) = service::build_both(
+                path,
+                &extended(&source, &addition.replace("NEXT", &next.to_string())),
+                build,
+                false,
+            )?;
             versions.push(Version {
                 name: (*name).to_owned(),
                 ordinary,
@@ -306,7 +321,10 @@ pub(super) fn check_settings(settings: &[String]) -> Result<(), Failed> {
 
 /// The program with one more module.
 fn extended(source: &SourceFile, addition: &str) -> SourceFile {
-    service::with_modules(source, vec![SourceFile::new("pasc_variant.pasc", addition)])
+    service::with_modules(
+        source,
+        vec![SourceFile::new("simulated_variant.pasc", addition)],
+    )
 }
 
 /// The calls in a trace, and the number of its other inputs, such as timers.

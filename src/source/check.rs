@@ -25,15 +25,14 @@ pub(crate) struct CheckArgs {
     /// Print each error and warning as a JSON object on stdout
     #[arg(long)]
     json: bool,
-    /// Check whether the program can replace an older version, given as source, built program or snapshot
-    #[arg(long, value_name = "OLD", conflicts_with = "json")]
-    upgrade: Option<PathBuf>,
+    #[command(flatten)]
+    upgrade: upgrade::UpgradeArgs,
 }
 
 /// Checks the files, also those in folders. An error in one does not stop the check.
 pub(crate) fn check(args: &CheckArgs) -> Result<Code, Failed> {
-    if let Some(old) = &args.upgrade {
-        return upgrade::check(old, &args.files);
+    if let Some(old) = &args.upgrade.upgrade {
+        return upgrade::check(old, &args.files, &args.upgrade);
     }
     let files = folders::programs(&args.files)?;
     let imports = Imports::read(&files);

@@ -58,11 +58,14 @@ pub mod record {
     //! Redo records and snapshots: the bytes that a host stores.
 
     pub use crate::gate::record::{RECORD_MAGIC, needs_sync};
+    #[doc(hidden)]
+    pub use crate::gate::record::{pages_start, version_of};
     pub use crate::storage::RecoveryError;
     pub use crate::storage::merge::Merge;
     pub use crate::storage::snapshot::{SNAPSHOT_MAGIC, SNAPSHOT_VERSION, snapshot_of};
     #[doc(hidden)]
     pub use crate::storage::{
+        contents,
         redo::{each_run, epoch_after, following},
         snapshot::bytes_variable,
         stream,

@@ -101,7 +101,12 @@ impl<'a> Checker<'a> {
                     self.is_first("start", start.insert(module, *span), *span);
                     self.start_handler(handler, item.span)
                 }
+                ast::Event::Upgrade(span, old) if handler.migration().is_some() => {
+                    let checked = self.upgrade_handler(handler, old.as_ref(), item.span);
+                    self.migration(handler, checked, *span)
+                }
                 ast::Event::Upgrade(span, old) => {
+                    self.warn_of_upgrade_handler(handler, *span);
                     self.is_first("upgrade", upgrade.insert(module, *span), *span);
                     self.upgrade_handler(handler, old.as_ref(), item.span)
                 }

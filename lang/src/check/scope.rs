@@ -49,7 +49,7 @@ impl Region {
         match self {
             Region::Guard => "a guard",
             Region::Observer => "an invariant or test",
-            Region::Upgrade => "`on upgrade`",
+            Region::Upgrade => "a migration or `on upgrade`",
             _ => "an initial value",
         }
     }

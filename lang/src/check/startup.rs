@@ -16,6 +16,14 @@ use crate::typed::*;
 pub(super) enum Checked {
     Ready(Handler),
     Startup(Startup),
+    Migration(Migration),
+}
+
+pub(super) struct Migration {
+    pub(super) number: u64,
+    pub(super) name: String,
+    pub(super) head: Span,
+    pub(super) body: Option<Startup>,
 }
 
 /// `on start` or `on upgrade`, with what it needs to become a function.
@@ -27,7 +35,7 @@ pub(super) struct Startup {
 }
 
 /// The only local of a combined `on upgrade`: the variables of the old version.
-const OLD: LocalId = LocalId(0);
+pub(super) const OLD: LocalId = LocalId(0);
 
 impl Checker<'_> {
     /// Ends the current scope with the body of `on start` or `on upgrade`.
@@ -71,8 +79,27 @@ impl Checker<'_> {
             handlers.iter().filter(has_event).count()
         };
         let mut groups = [Event::Start, Event::Upgrade].map(|event| (count(event), Vec::new()));
+        let (has_migrations, mut steps) = (
+            handlers
+                .iter()
+                .any(|it| matches!(it, Checked::Migration(_))),
+            Vec::new(),
+        );
         for handler in handlers {
             match handler {
+                Checked::Migration(migration) => steps.push(migration),
+                Checked::Startup(it) if has_migrations && it.handler.event == Event::Upgrade => {
+                    let name = match steps.iter().filter(|it| it.number == 0).count() {
+                        0 => "on upgrade".to_owned(),
+                        earlier => format!("on upgrade ({})", earlier + 1),
+                    };
+                    steps.push(Migration {
+                        number: 0,
+                        name,
+                        head: it.handler.body.span,
+                        body: Some(it),
+                    });
+                }
                 Checked::Ready(handler) => module.handlers.push(handler),
                 Checked::Startup(startup) => {
                     match &mut groups[usize::from(startup.handler.event == Event::Upgrade)] {
@@ -82,11 +109,15 @@ impl Checker<'_> {
                 }
             }
         }
-        for (_, group) in groups.into_iter().filter(|(count, _)| *count > 1) {
+        for (_, group) in groups.into_iter().filter(|(_, group)| !group.is_empty()) {
             let handler = self.combine(group, module)?;
             module.handlers.push(handler);
         }
-        Some(())
+        if has_migrations {
+            self.add_migrations(steps, module)
+        } else {
+            Some(())
+        }
     }
 
     /// The handler that calls all of a group.
@@ -111,23 +142,7 @@ impl Checker<'_> {
                 .functions
                 .push(startup.into_function(&module.functions));
         }
-        let locals = old.map(|_| Local {
-            name: "old".to_string(),
-            changeable: false,
-            parts_only: false,
-        });
-        Some(Handler {
-            name,
-            event,
-            binding: old.map(|old| (OLD, old)),
-            guard: None,
-            body: Body {
-                locals: locals.into_iter().collect(),
-                block: Block::new(statements),
-                unstable: Vec::new(),
-                span,
-            },
-        })
+        Some(combined(name, event, old, statements, span))
     }
 
     /// A record with the fields of all records that the upgrade handlers ask for.
@@ -187,8 +202,35 @@ impl Checker<'_> {
     }
 }
 
+/// A handler whose only local is its message.
+pub(super) fn combined(
+    name: String,
+    event: Event,
+    old: Option<TypeId>,
+    statements: Vec<Statement>,
+    span: Span,
+) -> Handler {
+    let locals = old.map(|_| Local {
+        name: "old".to_string(),
+        changeable: false,
+        parts_only: false,
+    });
+    Handler {
+        name,
+        event,
+        binding: old.map(|old| (OLD, old)),
+        guard: None,
+        body: Body {
+            locals: locals.into_iter().collect(),
+            block: Block::new(statements),
+            unstable: Vec::new(),
+            span,
+        },
+    }
+}
+
 impl Startup {
-    fn into_function(mut self, functions: &[Function]) -> Function {
+    pub(super) fn into_function(mut self, functions: &[Function]) -> Function {
         for callee in self.callees {
             self.effects.add(&functions[callee.0].effects);
         }

@@ -19,6 +19,8 @@ impl Checker<'_> {
             self.given_once(name, &test.with[..index]);
             if name.text == "self" {
                 own = Some(self.address_constant(value)?);
+            } else if let Some(setting) = self.old_setting(test, name, value) {
+                with.push(setting);
             } else {
                 with.push(self.setting(name, value));
             }

@@ -1,6 +1,7 @@
 //! Facts about the checked program that are known before any code is generated: which variables a piece
 //! of code changes, which locals need no memory, and which functions are inlined.
 
+use pasc_vm::program::migrations::MIGRATIONS;
 use std::collections::BTreeSet;
 
 use super::shapes::appended;
@@ -326,6 +327,14 @@ pub(super) fn choose_inlined(module: &Module) -> Vec<Option<Inlined>> {
     for callee in calls.chain(sizes.iter().flat_map(|size| size.calls.iter().copied())) {
         sites[callee.0] += 1;
     }
+    // The machine looks the code of each migration up.
+    let migrations = module
+        .handlers
+        .iter()
+        .find(|it| it.event == Event::Upgrade && it.name == MIGRATIONS);
+    let steps = migrations
+        .map(|it| size(&it.body).calls)
+        .unwrap_or_default();
     let mut chosen: Vec<Option<Option<Inlined>>> = vec![None; sizes.len()];
     // A function is decided on after all that it calls. What calls itself never is.
     let mut open: Vec<usize> = (0..sizes.len()).collect();
@@ -347,7 +356,7 @@ pub(super) fn choose_inlined(module: &Module) -> Vec<Option<Inlined>> {
             } else {
                 SMALL
             };
-            let fits = size <= limit && depth <= MAX_DEPTH;
+            let fits = size <= limit && depth <= MAX_DEPTH && !steps.contains(&FunctionId(index));
             chosen[index] = Some(fits.then_some(Inlined { size, depth }));
             false
         });

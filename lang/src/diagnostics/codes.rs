@@ -127,6 +127,9 @@ codes! {
     CHANGED_TWICE = "E0314" Error "variable changed in two ways"
     OUTSIDE_ATTEMPT = "E0315" Error "outside an attempt"
 
+    BAD_MIGRATION = "E0320" Error "invalid migration"
+    BAD_MARK = "E0321" Error "invalid status or mailbox"
+
     // Limits of the machine.
     TOO_MANY_REGISTERS = "E0400" Error "handler too large"
     TOO_MANY_DECLARATIONS = "E0401" Error "too many declarations"
@@ -142,4 +145,6 @@ codes! {
     IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
     LOST_CHANGE = "W0007" Warning "change to a copy is lost"
     UNREPLICATED_CHANGE = "W0008" Warning "replicated data changed outside a command"
+
+    UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
 }

@@ -81,6 +81,9 @@ impl Outliner<'_> {
                 let entry = |it: &ast::Variable| typed(&it.name, Kind::State, &it.ty, &it.value);
                 return variables.iter().map(entry).collect();
             }
+            ItemKind::Handler(it) if let Some((_, name)) = it.migration() => {
+                block("migration", name.trim_start_matches("migration "))
+            }
             ItemKind::Handler(it) => block("on", &event(&it.event)),
             ItemKind::Invariant(it) => block("invariant", &format!("{:?}", it.title)),
             ItemKind::Test(it) => block("test", &format!("{:?}", it.title)),

@@ -29,7 +29,7 @@ pub fn type_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The keywords that start a declaration, and no statement.
-const DECLARING: [&str; 14] = [
+const DECLARING: [&str; 15] = [
     "use",
     "param",
     "const",
@@ -44,6 +44,7 @@ const DECLARING: [&str; 14] = [
     "fn",
     "proc",
     "invariant",
+    "migration",
 ];
 
 /// The program as seen from the cursor.

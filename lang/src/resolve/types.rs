@@ -285,7 +285,10 @@ impl<'a> Names<'a> {
         // A declaration does not see the type parameters of who uses it.
         let outer = std::mem::take(&mut self.type_arguments);
         let order = match declared {
-            Declared::Record(fields) => fields.byte_order.as_ref(),
+            Declared::Record(fields) => fields
+                .byte_order
+                .as_ref()
+                .filter(|_| !self.messages.contains_key(fields.name.text.as_str())),
             Declared::Enum(_) => None,
         };
         let packed = self.packed.enter(order);

@@ -155,7 +155,7 @@ pub struct Fields {
     pub name: Name,
     /// Types that each use of a record chooses.
     pub type_parameters: Vec<TypeParameter>,
-    /// `big_endian` or `little_endian`, for a record with a packed layout.
+    /// `big_endian` or `little_endian`, for a record with a packed layout. For a message, `internal` or its status.
     pub byte_order: Option<Name>,
     /// Fields in the order of declaration.
     pub fields: Vec<Field>,

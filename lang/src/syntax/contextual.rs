@@ -1,4 +1,4 @@
-//! Tells the statements `attempt` and `fail` from names that are spelt the same.
+//! Tells the statements `attempt` and `fail`, and the declarations `migration` and `reliable mailbox`, from names that are spelt the same.
 //!
 //! The grammar does this for other words, but here the next token is not enough: `fail` alone is a statement inside an
 //! attempt, and the value of a variable outside. So the words are turned into names before the parser sees them.
@@ -50,6 +50,18 @@ pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
                 Token::Lower("attempt")
             }
             Token::Fail if !level.is_fail(before, ahead(1)) => Token::Lower("fail"),
+            Token::Lower("migration")
+                if outer.is_empty() && matches!(before, Token::Separator | Token::From) =>
+            {
+                Token::Migration
+            }
+            Token::Lower("reliable")
+                if outer.is_empty()
+                    && before == Token::Separator
+                    && ahead(1) == Some(Token::Lower("mailbox")) =>
+            {
+                Token::Reliable
+            }
             token => token,
         };
         match token {
@@ -129,7 +141,11 @@ impl Level {
         let begins_item = self.content == Content::Declarations && before == Token::Separator;
         self.head = match (token, self.head) {
             (Token::If | Token::While | Token::For, _) | (Token::Assign, Head::Pattern) => body,
-            (Token::On | Token::Test | Token::Fn | Token::Proc, _) if begins_item => body,
+            (Token::On | Token::Migration | Token::Test | Token::Fn | Token::Proc, _)
+                if begins_item =>
+            {
+                body
+            }
             (Token::Match, _) => Head::Of(Content::Arms),
             (Token::Let, Head::Of(_)) => Head::Pattern,
             (Token::FatArrow | Token::Separator, _) => Head::None,

@@ -12,6 +12,7 @@ mod lexer;
 mod literals;
 mod parser;
 mod recovery;
+pub(crate) mod shorthands;
 mod token;
 
 pub use dump::{dump_tokens, dump_tree};

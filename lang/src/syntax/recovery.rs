@@ -182,6 +182,7 @@ fn expectation(expected: &[&str], skipped: Skipped) -> Option<String> {
         .filter(|name| **name != "number" || !has("fn") || has("true"))
         .map(|name| match *name {
             "separator" => "the end of the line".to_string(),
+            "number" => "a number".to_string(),
             "lower" => "a name".to_string(),
             "upper" => "a capitalized name".to_string(),
             "text" => "a text in quotes".to_string(),

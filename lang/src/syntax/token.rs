@@ -141,6 +141,9 @@ pub(crate) enum Token<'s> {
     Drop,
     #[token("upgrade")]
     Upgrade,
+    /// These two are names, until `contextual.rs` finds them at the start of a declaration.
+    Migration,
+    Reliable,
     #[token("volatile")]
     Volatile,
     #[token("timer")]
@@ -328,6 +331,7 @@ impl Token<'_> {
             Token::Use => matches!(next, Some(Token::Lower(_) | Token::Text(_))),
             Token::Record | Token::Message | Token::Enum => matches!(next, Some(Token::Upper(_))),
             Token::On => matches!(next, Some(Token::Upper(_) | Token::Start | Token::Timer)),
+            Token::Lower("migration") => matches!(next, Some(Token::Number(_))),
             Token::State => next == Some(Token::LeftBrace),
             Token::Invariant | Token::Test => matches!(next, Some(Token::Text(_))),
             _ => false,

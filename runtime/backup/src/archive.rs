@@ -76,7 +76,7 @@ impl Archive {
     }
 }
 
-fn open_file(path: &Path, salvages: bool) -> io::Result<Archive> {
+pub(crate) fn open_file(path: &Path, salvages: bool) -> io::Result<Archive> {
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("a backup must be a regular file"));
     }
@@ -182,7 +182,7 @@ impl Files {
     }
 
     /// The files stay readable if a restore moves their directory aside.
-    fn of_directory(path: &Path) -> io::Result<Files> {
+    pub(crate) fn of_directory(path: &Path) -> io::Result<Files> {
         let directory = File::open(path)?;
         if let Err(fs::TryLockError::WouldBlock) = directory.try_lock() {
             let text = "a node is running in this directory; stop it, or use `pasc backup`";

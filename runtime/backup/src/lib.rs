@@ -5,6 +5,8 @@
 //! backup holds all nodes, and each gets its own state back.
 
 mod archive;
+#[doc(hidden)]
+pub mod data;
 mod load;
 mod restore;
 mod take;

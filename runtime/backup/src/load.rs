@@ -96,7 +96,7 @@ pub(crate) fn load_heirs(saved: &Saved, heirs: &[(&str, Origin)]) -> io::Result<
 }
 
 /// The process of this kind that has this address, or else any other.
-fn member_for<'p>(plan: &'p Plan, address: &str, kind: &str) -> io::Result<&'p Member> {
+pub(crate) fn member_for<'p>(plan: &'p Plan, address: &str, kind: &str) -> io::Result<&'p Member> {
     let members = plan.members.all.iter();
     members
         .filter(|member| plan.config.process[member.kind].name == kind)

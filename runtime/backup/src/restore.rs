@@ -95,20 +95,12 @@ impl<'r> Restore<'r> {
     }
 
     fn check_node(&self, node: usize) -> Result<(), Failed> {
-        let (name, directory) = (&self.plan.members.nodes[node], self.directory(node));
-        let refuse = |why: String| Err(Failed::usage(format!("{why}. Nothing was changed")));
-        let shown = directory.display();
-        let lock = File::open(&directory).map(|directory| directory.try_lock());
-        if let Ok(Err(TryLockError::WouldBlock)) = lock {
-            return refuse(format!("{name} is running in {shown}; stop it first"));
-        }
-        if !self.replaces && has_state(&directory).map_err(|error| Failed::read(&shown, &error))? {
-            return refuse(format!(
-                "{shown} already holds state; add `--replace` to move it aside"
-            ));
-        }
+        check_directory(self.plan, node, self.replaces)?;
         if self.rejoins && self.source(node).is_none() {
-            return refuse(format!("the backup has no state for {name}"));
+            return Err(Failed::usage(format!(
+                "the backup has no state for {}. Nothing was changed",
+                self.plan.members.nodes[node]
+            )));
         }
         Ok(())
     }
@@ -185,4 +177,24 @@ impl<'r> Restore<'r> {
         offline.restore(!self.rejoins)?;
         Ok(offline)
     }
+}
+
+/// Refuses a directory that is in use, or that holds state which is not to be replaced.
+pub(crate) fn check_directory(plan: &Plan, node: usize, replaces: bool) -> Result<(), Failed> {
+    let (name, directory) = (
+        &plan.members.nodes[node],
+        plan.directory().join(&plan.members.nodes[node]),
+    );
+    let refuse = |why: String| Err(Failed::usage(format!("{why}. Nothing was changed")));
+    let shown = directory.display();
+    let lock = File::open(&directory).map(|directory| directory.try_lock());
+    if let Ok(Err(TryLockError::WouldBlock)) = lock {
+        return refuse(format!("{name} is running in {shown}; stop it first"));
+    }
+    if !replaces && has_state(&directory).map_err(|error| Failed::read(&shown, &error))? {
+        return refuse(format!(
+            "{shown} already holds state; add `--replace` to move it aside"
+        ));
+    }
+    Ok(())
 }

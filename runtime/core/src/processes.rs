@@ -315,7 +315,7 @@ pub(crate) fn saved_bytes(process: &mut Hosted) -> u64 {
         .min(64 * process.machine().pages() as u64)
 }
 
-fn out_of_memory(address: &str) -> Halt {
+pub(crate) fn out_of_memory(address: &str) -> Halt {
     let text = format!("out of memory in `{address}`");
     Failed::Disk(io::Error::new(io::ErrorKind::OutOfMemory, text)).into()
 }

@@ -24,6 +24,7 @@ pub struct Program {
     params: BTreeMap<String, Result<serde_value::Value, String>>,
     limits: BTreeMap<String, u64>,
     is_plain: bool,
+    forces_rollback: bool,
     pub(crate) repairs: bool,
 }
 
@@ -35,6 +36,7 @@ impl Program {
             params: BTreeMap::new(),
             limits: BTreeMap::new(),
             is_plain: false,
+            forces_rollback: false,
             repairs: true,
         }
     }
@@ -49,6 +51,12 @@ impl Program {
     /// Sets a limit, as `pasc run --limit` does. For example, `instructions` bounds the work of one handler.
     pub fn limit(mut self, name: &str, value: u64) -> Program {
         self.limits.insert(name.to_owned(), value);
+        self
+    }
+
+    /// Takes over the state of a later version of the program, even if that discards data or passes a migration.
+    pub fn force_rollback(mut self) -> Program {
+        self.forces_rollback = true;
         self
     }
 
@@ -71,7 +79,10 @@ impl Program {
     }
 
     pub(crate) fn origin(&self, keeps_records: bool) -> Result<Origin, Error> {
-        let program = self.load()?;
+        let mut program = self.load()?;
+        if self.forces_rollback {
+            pasc_vm::upgrade::force_rollback(&mut program);
+        }
         let random = || RandomState::new().hash_one(());
         let mut options = Options::new(ADDRESS, [random(), random()]);
         (options.random_seed, options.records) = (random(), keeps_records);

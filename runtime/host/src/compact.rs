@@ -12,6 +12,7 @@ use crate::merge::{self, Merge};
 use crate::version;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
+use pasc_vm::record::contents::Contents;
 use pasc_vm::record::stream::{Image, Reader, flaw};
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use std::fmt;
@@ -42,6 +43,12 @@ pub struct Origin {
 }
 
 impl Origin {
+    /// The process with this state, which is converted unless it is that of a replicated service.
+    #[doc(hidden)]
+    pub fn resume(&self, state: Image) -> Result<Machine, RecoverError> {
+        self.restoring(Saved::Image(state))?.finish()
+    }
+
     fn restoring(&self, saved: Saved) -> Result<Restoring, RecoverError> {
         Restoring::of_saved(self.mode, verified(&self.program)?, &self.options, saved)
     }
@@ -202,11 +209,31 @@ pub fn load_from<D: Disk>(
     let is_upgrade = restoring.is_upgrade();
     let machine = restoring.finish().map_err(lost)?;
     // The conversion counts as a commit.
-    if Some(machine.epoch() - u64::from(is_upgrade)) < log.required_epoch(address) {
+    check_reached(log, address, machine.epoch() - u64::from(is_upgrade))?;
+    Ok((machine, is_upgrade))
+}
+
+fn check_reached(log: &Log, address: &str, epoch: u64) -> Result<(), Lost> {
+    if Some(epoch) < log.required_epoch(address) {
         let oldest = log.segments.first().map_or(1, |oldest| oldest.header.file);
         return Err(Unusable::Missing(name(oldest.saturating_sub(1))).into());
     }
-    Ok((machine, is_upgrade))
+    Ok(())
+}
+
+/// The state of a process after the last batch of a log, without its program.
+#[doc(hidden)]
+pub fn load_contents(disk: &impl Disk, log: &Log, address: &str) -> Result<Contents, Lost> {
+    let lost = |error| Lost::Process(address.to_owned(), RecoverError::Data(error));
+    let image = disk
+        .reader(&snapshot_name(address))
+        .and_then(|mut file| Image::read(&mut file));
+    let mut contents =
+        Contents::new(image.map_err(|error| bad_snapshot(address, error))?).map_err(lost)?;
+    log.replay(disk, address, |record| {
+        contents.replay(record).map_err(lost)
+    })?;
+    check_reached(log, address, contents.epoch()).map(|()| contents)
 }
 
 /// Gives a process the random generator that it would have after a first start. Otherwise, all processes that are
@@ -226,7 +253,7 @@ pub fn reseed(machine: Machine, origin: &Origin) -> Result<Machine, RecoverError
     let image = machine.into_image().map_err(RecoverError::Failure)?;
     let differences =
         Vec::from_iter(RANDOM.map(|word| (word, image.words[word] ^ fresh.words[word])));
-    let mut machine = origin.restoring(Saved::Image(image))?.finish()?;
+    let mut machine = origin.resume(image)?;
     for (word, difference) in differences {
         machine.flip_everywhere(word, difference);
     }

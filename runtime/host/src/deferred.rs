@@ -9,8 +9,9 @@
 use crate::batch::{Batch, Entry, Sealed};
 use crate::config::Durability;
 use crate::guard::Damaged;
-use crate::records::{CRC_BYTES, Page, RECORD_HEADER};
+use crate::records::{CRC_BYTES, Page};
 use pasc_vm::record::needs_sync;
+use pasc_vm::record::pages_start;
 use std::collections::HashMap;
 use std::hint::black_box;
 
@@ -82,7 +83,7 @@ fn trim(batch: Sealed, mut visit: impl FnMut(&[u8])) {
             continue;
         };
         let content = &record[..record.len().saturating_sub(CRC_BYTES)];
-        let Some((header, mut pages)) = content.split_at_checked(RECORD_HEADER) else {
+        let Some((header, mut pages)) = content.split_at_checked(pages_start(content)) else {
             continue;
         };
         trimmed.clear();
@@ -102,6 +103,7 @@ fn trim(batch: Sealed, mut visit: impl FnMut(&[u8])) {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use crate::records::RECORD_HEADER;
 
     /// A record with these pages: number, mask and words.
     fn record(needs_sync: bool, pages: &[(u64, u64, &[u64])]) -> Vec<u8> {

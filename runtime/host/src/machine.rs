@@ -67,6 +67,17 @@ macro_rules! each {
     };
 }
 
+/// Evaluates an expression for the type of a mode.
+macro_rules! in_mode {
+    ($mode:expr, $process:expr) => {
+        match $mode {
+            ModeName::Plain => Machine::Plain($process.into()),
+            ModeName::Lockstep => Machine::Lockstep($process.into()),
+            ModeName::Sequential => Machine::Sequential($process.into()),
+        }
+    };
+}
+
 impl Machine {
     /// Starts a process without memory.
     pub fn start(
@@ -84,15 +95,7 @@ impl Machine {
         program: Verified,
         options: &Options,
     ) -> Result<Machine, StartError> {
-        Ok(match mode {
-            ModeName::Plain => Machine::Plain(Process::start_verified(program, options)?.into()),
-            ModeName::Lockstep => {
-                Machine::Lockstep(Process::start_verified(program, options)?.into())
-            }
-            ModeName::Sequential => {
-                Machine::Sequential(Process::start_verified(program, options)?.into())
-            }
-        })
+        Ok(in_mode!(mode, Process::start_verified(program, options)?))
     }
 
     /// Handles an input. What it gives replaces what is there; nothing damaged is among it.
@@ -276,7 +279,53 @@ impl Machine {
         each!(Machine, self, process => process.snapshot_parts())
     }
 
-    pub(crate) fn into_image(self) -> Result<Image, Failure> {
+    pub(crate) fn start_with_room(
+        mode: ModeName,
+        program: Verified,
+        options: &Options,
+    ) -> Result<Machine, StartError> {
+        Ok(in_mode!(mode, Process::start_with_room(program, options)?))
+    }
+
+    pub(crate) fn rebuild(
+        mode: ModeName,
+        program: Verified,
+        options: &Options,
+        old: Image,
+        bounds: Limits,
+    ) -> Result<Machine, RecoverError> {
+        Ok(in_mode!(
+            mode,
+            Process::rebuild(program, options, old, Some(bounds))?
+        ))
+    }
+
+    pub(crate) fn prepare_switch(
+        &mut self,
+        program: Verified,
+        options: &Options,
+    ) -> Result<Option<Vec<u8>>, RecoverError> {
+        each!(Machine, self, process => process.prepare_switch(program, options))
+    }
+
+    pub(crate) fn switch(
+        &mut self,
+        program: Verified,
+        options: &Options,
+        record: Vec<u8>,
+    ) -> Result<Vec<u8>, RecoverError> {
+        each!(Machine, self, process => process.switch(program, options, record))
+    }
+
+    pub(crate) fn descend_from(&mut self, programs: &[&Program]) {
+        each!(Machine, self, process => process.descend_from(programs));
+    }
+
+    pub fn record_version(&mut self) -> Result<Option<Vec<u8>>, Failure> {
+        each!(Machine, self, process => process.record_version())
+    }
+
+    pub fn into_image(self) -> Result<Image, Failure> {
         each!(Machine, self, process => process.into_image())
     }
 }
@@ -393,7 +442,13 @@ impl Restoring {
     }
 
     /// The process. That no record is missing at the end, the log has made sure of.
-    pub fn finish(self) -> Result<Machine, RecoverError> {
+    pub fn finish(mut self) -> Result<Machine, RecoverError> {
+        each!(Restoring, &mut self, recovery => {
+            // A replicated service has switched in place since its snapshot.
+            if let Some(bytes) = recovery.variable_after_switch(VERSION) && let Some(active) = version::active_in(Some(bytes))? {
+                recovery.replace_program(verified(&active.program)?, &active.options())?;
+            }
+        });
         Ok(match self {
             Restoring::Plain(recovery) => Machine::Plain(recovery.finish(Released::Lost)?.into()),
             Restoring::Lockstep(recovery) => {

@@ -12,7 +12,7 @@ use crate::disk::Disk;
 use crate::log::{Unusable, header, name, scan};
 use crate::version::most_state_words;
 use pasc_vm::record::stream::{Head, PIECE_WORDS, Reader, Tail, Writer};
-use pasc_vm::record::{each_run, epoch_after, following};
+use pasc_vm::record::{each_run, epoch_after, following, version_of};
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use std::io::{self, Read, Write};
 use std::ops::Range;
@@ -171,6 +171,9 @@ pub struct Merge<'m, D> {
     limit_words: u64,
     /// That of the new snapshot.
     head: Head,
+    /// Those of the last version record.
+    types: Option<Vec<u8>>,
+    first_schema: u64,
     first_epoch: u64,
     epoch: u64,
     patches: Patches,
@@ -211,6 +214,8 @@ impl<'m, D: Disk> Merge<'m, D> {
             before,
             limit_words: most_state_words(&origin.program, &origin.options),
             head: Head::new(schema, words as usize),
+            types: None,
+            first_schema: schema,
             first_epoch: epoch,
             epoch,
             patches: Patches::new(0, LEAST_BUDGET_WORDS + words as usize / 10),
@@ -230,6 +235,9 @@ impl<'m, D: Disk> Merge<'m, D> {
             self.patches.add(address as usize, run)
         })
         .map_err(lost)?;
+        if let Some((schema, types)) = version_of(content) {
+            (self.head.schema, self.types) = (schema, Some(types.to_vec()));
+        }
         if end > self.limit_words {
             return Err(lost(RecoveryError::TooLarge));
         }
@@ -257,6 +265,7 @@ impl<'m, D: Disk> Merge<'m, D> {
             if !self.patches.pieces.contains(&number) {
                 (self.patches, self.epoch) =
                     (Patches::new(number, self.patches.budget), self.first_epoch);
+                self.head.schema = self.first_schema;
                 scan(self.disk, self.before, |address, record| {
                     self.add(address, record)
                 })?;
@@ -271,7 +280,7 @@ impl<'m, D: Disk> Merge<'m, D> {
             checksum.add(&piece);
             writer.write(&piece).map_err(failed)?;
         }
-        let types = reader.finish().map_err(failed)?.types;
+        let types = self.types.unwrap_or(reader.finish().map_err(failed)?.types);
         let checksum = planned_checksum.unwrap_or_else(|| checksum.finish(&types));
         let bytes = writer.finish(&Tail { types, checksum }).map_err(failed)?;
         Ok(Planned { bytes, checksum })

@@ -6,6 +6,7 @@ use crate::compact::Origin;
 use crate::guard::Guarded;
 use crate::machine::{End, Machine};
 use crate::outputs;
+use crate::replica::switch::InPlace;
 use crate::replica::{Allowance, Replica, Step, is_replicated};
 use crate::timers::Timers;
 use pasc_vm::process::{Batch, Failure, Input};
@@ -73,6 +74,17 @@ impl Hosted {
         if let Some(replica) = &mut self.replica {
             replica.allowance = allowance;
         }
+    }
+
+    /// Commits a switch of a replicated service, and returns its redo records. After an error, the process must not go on.
+    #[doc(hidden)]
+    pub fn switch(&mut self, change: InPlace) -> Result<Vec<u8>, String> {
+        let old = self.machine.program().clone();
+        let records = change.commit(&mut self.machine)?;
+        self.replica
+            .as_mut()
+            .map_or(Ok(()), |it| it.follow_switch(&mut self.machine, &old))
+            .map(|()| records)
     }
 
     /// Returns the memory that an unusually large record has taken.

@@ -5,7 +5,7 @@
 use crate::batch::{Batch, Entry, Sealed, word};
 use crate::compact::{EPOCH, RESIDUE};
 use crate::guard::Damaged;
-use pasc_vm::record::{each_run, epoch_after, needs_sync};
+use pasc_vm::record::{each_run, epoch_after, needs_sync, pages_start};
 use std::collections::BTreeMap;
 use std::hint::black_box;
 
@@ -67,7 +67,7 @@ impl<'r> Page<'r> {
 }
 
 fn pages(record: &[u8]) -> impl Iterator<Item = Page<'_>> {
-    let mut rest = record.get(RECORD_HEADER..).unwrap_or_default();
+    let mut rest = record.get(pages_start(record)..).unwrap_or_default();
     std::iter::from_fn(move || Page::take(&mut rest))
 }
 
@@ -109,7 +109,7 @@ fn combine(records: &[&[u8]]) -> Option<Vec<u8>> {
 
 /// Rewrites a record so that earlier releases can replay it. Returns `None` if they already can.
 pub fn for_earlier_release(record: &[u8]) -> Result<Option<Vec<u8>>, Damaged> {
-    if !pages(record).any(|page| page.clears()) {
+    if pages_start(record) == RECORD_HEADER && !pages(record).any(|page| page.clears()) {
         return Ok(None);
     }
     match (

@@ -12,7 +12,8 @@
 pub(crate) enum Revision {
     /// The service's module has each call run by itself.
     SingleCalls = 1,
-    /// The host runs a batch of calls, and answers them. It also reclaims free memory, so a change to that needs a new revision too.
+    /// The host runs a batch of calls, and answers them. The log decides on a switch. How free memory is reclaimed and how a state is converted
+    /// belong to the revision too.
     Batches = 2,
 }
 

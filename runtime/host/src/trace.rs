@@ -2,11 +2,14 @@
 //!
 //! In: records. Out: frames; orders about timers stay here.
 
+use crate::machine::verified;
 use crate::timers::Timers;
 use pasc_traces::{Record, Whose, jsonl};
 use pasc_vm::Value;
 use pasc_vm::error::{Refusal, RuntimeError};
-use pasc_vm::process::{Failure, Handled, Mode, Options, Process, StartError};
+use pasc_vm::process::{Failure, Handled, Location, Mode, Options, Process, StartError};
+use pasc_vm::record::stream::Image;
+use pasc_vm::recovery::{RecoverError, Recovery, Released};
 use pasc_vm::timer::{self, Order};
 
 /// What a process is made from.
@@ -54,17 +57,50 @@ impl<'p, M: Mode> Host<'p, M> {
     /// Starts the process.
     pub fn start(origin: Origin<'p>) -> Result<Host<'p, M>, StartError> {
         let Origin { whose, options } = origin;
-        let process = Process::start(whose.program, options);
+        Ok(Host::of(whose, Process::start(whose.program, options)?))
+    }
+
+    /// Continues from a saved state, which may be of another version. Its inputs and outputs are counted from 1 again.
+    #[doc(hidden)]
+    pub fn resume(
+        Origin { whose, options }: Origin<'p>,
+        state: Image,
+    ) -> Result<Host<'p, M>, RecoverError> {
+        /// The words of the state that count inputs and outputs.
+        const COUNTERS: [usize; 2] = [5, 7];
+        let mut process =
+            Recovery::of_image(verified(whose.program)?, options, state)?.finish(Released::Lost)?;
+        for (word, count) in COUNTERS
+            .into_iter()
+            .zip([process.last_input().0, process.sent()])
+        {
+            for bit in (0..u64::BITS).filter(|bit| count >> bit & 1 == 1) {
+                (0..2).for_each(|copy| _ = process.flip(Location::State { copy, word }, bit));
+            }
+        }
+        let (timers, has_started) = (
+            Timers::new(&process.armed_timers().map_err(RecoverError::Failure)?),
+            process.has_started(),
+        );
+        let host = Host::of(whose, process);
         Ok(Host {
+            timers,
+            starts: host.starts && !has_started,
+            ..host
+        })
+    }
+
+    fn of(whose: Whose<'p>, process: Process<M>) -> Host<'p, M> {
+        Host {
             whose,
-            process: process?,
+            process,
             timers: Timers::default(),
             starts: jsonl::starts(whose.program),
             ran: vec![0; whose.program.handlers.len()],
             orders: 0,
             shown: None,
             ordinal: 0,
-        })
+        }
     }
 
     /// Hands an input over and keeps the orders about timers.

@@ -95,6 +95,27 @@ impl Version {
         })
     }
 
+    /// Gives the options of another program the parameters and limits of this version, unless they have their own.
+    #[doc(hidden)]
+    pub fn complete(&self, program: &Program, options: &mut Options) {
+        for (name, value) in &self.params {
+            let fits = program
+                .params
+                .iter()
+                .any(|it| it.name == *name && value.has_type(&program.types, it.ty));
+            if fits && options.params.iter().all(|it| it.0 != *name) {
+                options.params.push((name.clone(), value.clone()));
+            }
+        }
+        for (name, default, ..) in Limits::TABLE {
+            if options.limits.get(name) == Some(*default) {
+                let _ = options
+                    .limits
+                    .set(name, self.limits.get(name).unwrap_or(*default));
+            }
+        }
+    }
+
     /// What its machine is started with.
     pub fn options(&self) -> Options {
         let mut options = Options::new(&self.name, self.hash_key);

@@ -7,12 +7,16 @@ use pasc_traces::near::did_you_mean;
 use pasc_traces::{brief, json};
 use pasc_vm::program::MessageId;
 use pasc_vm::types::{TypeId, TypeTable};
-use pasc_vm::{Value, wire};
+use pasc_vm::versions::converter;
+use pasc_vm::{Program, Value, wire};
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
 
 /// A message can be much larger than its JSON, because of defaults and short numbers.
 const MOST_MESSAGE_BYTES: usize = 4 << 20;
+
+/// The ids of versions are odd, so a call with this one never runs.
+const NO_VERSION: u64 = 2;
 
 /// What a caller has asked for.
 #[derive(Clone, Copy)]
@@ -91,15 +95,68 @@ impl Catalog {
         })
     }
 
+    /// A call that only looks its key up, for a request that an earlier version of the program may have accepted.
+    pub(crate) fn repetition(&self, request: Request) -> Option<calls::Call> {
+        let is_hidden = self
+            .active
+            .program
+            .find_message(request.route)
+            .is_some_and(|it| replica::routes(&self.active.program).contains(&it))
+            && self.route(request.route).is_err();
+        if request.key.is_empty() || self.earlier.is_empty() || is_hidden {
+            return None;
+        }
+        let body = json::parse(if request.body.is_empty() {
+            "{}"
+        } else {
+            str::from_utf8(request.body).ok()?
+        })
+        .ok()?;
+        Some(calls::Call {
+            id: 0,
+            version: NO_VERSION,
+            caller: request.caller.to_owned(),
+            key: request.key.to_vec(),
+            checksum: checksum(request.route, body),
+            fingerprint: 0,
+            body: Vec::new(),
+        })
+    }
+
+    /// Like [`Catalog::write`], but in the active version's form of the message if that can hold it.
+    pub(crate) fn write_converted(
+        &self,
+        fingerprint: u64,
+        body: &[u8],
+        out: &mut String,
+    ) -> Option<()> {
+        let (active, (program, record)) = (&self.active.program, self.find(fingerprint)?);
+        match active
+            .find_fingerprint(fingerprint)
+            .is_none()
+            .then(|| converter(program, record, active, false))
+        {
+            Some(Ok((message, convert))) if let Some(body) = convert(body) => self.write(
+                active.types.fingerprint(active.message_record(message)?),
+                &body,
+                out,
+            ),
+            _ => self.write(fingerprint, body, out),
+        }
+    }
+
+    fn find(&self, fingerprint: u64) -> Option<(&Program, TypeId)> {
+        self.versions()
+            .map(|it| &it.program)
+            .find_map(|it| Some((it, it.message_record(it.find_fingerprint(fingerprint)?)?)))
+    }
+
     /// Appends `{"type": …, "body": …}`; `None` if no known version has this message.
     pub(crate) fn write(&self, fingerprint: u64, body: &[u8], out: &mut String) -> Option<()> {
-        let mut programs = self.versions().map(|it| &it.program);
-        let (program, message) =
-            programs.find_map(|it| Some((it, it.find_fingerprint(fingerprint)?)))?;
-        let record = program.message_record(message)?;
+        let (program, record) = self.find(fingerprint)?;
         let value = wire::decode_value(&program.types, record, body)?;
         out.push_str("{\"type\": ");
-        json::quote(&program.message_name(message), out);
+        json::quote(&program.types.name(record), out);
         out.push_str(", \"body\": ");
         json::write(&program.types, record, &value, out);
         out.push('}');

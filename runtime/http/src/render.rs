@@ -79,7 +79,7 @@ pub(crate) fn mailbox(catalog: &Catalog, answer: &Answer, after: u64) -> Page {
     let cursor = letters.last().map_or(after, |letter| letter.cursor);
     let readable = letters.iter().filter_map(|letter| {
         let mut text = format!("{{\"cursor\": {}, \"message\": ", letter.cursor);
-        catalog.write(letter.fingerprint, letter.body, &mut text)?;
+        catalog.write_converted(letter.fingerprint, letter.body, &mut text)?;
         Some(text + "}")
     });
     let readable = Vec::from_iter(readable);

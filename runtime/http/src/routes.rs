@@ -93,6 +93,8 @@ impl Front {
         let route = path.strip_prefix('/').unwrap_or(path);
         let catalogs = self.gateway.catalogs(CALL_TIME, |_| true).await;
         let catalogs = catalogs.ok_or_else(Problem::busy)?;
+        let may_be_repeated =
+            head.method == Method::POST && head.headers.contains_key("idempotency-key");
         let is_get = matches!(head.method, Method::GET | Method::HEAD);
         match (route, catalogs[0].route(route)) {
             ("openapi.json", _) if is_get => {
@@ -100,7 +102,9 @@ impl Front {
             }
             ("mailbox", _) if is_get => Box::pin(self.read_mailbox(head, caller)).await,
             ("openapi.json" | "mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
-            (_, Err(problem)) if catalogs[1].route(route).is_err() => Err(problem),
+            (_, Err(problem)) if catalogs[1].route(route).is_err() && !may_be_repeated => {
+                Err(problem)
+            }
             _ if head.method != Method::POST => Err(Problem::wrong_method("POST")),
             _ => {
                 access::check_is_json(&head.headers)?;
@@ -174,13 +178,19 @@ impl Front {
             // These checks come after the frame has its CRC, so that no flip fits in between.
             digest::check(&head.headers, request.body)?;
             self.intact(caller.get())?;
-            let (id, frame) = framed.map_err(|it| {
-                if may_have_run {
-                    Problem::unanswered()
-                } else {
-                    it
+            let (id, frame) = match framed {
+                Ok(framed) => framed,
+                Err(problem) => {
+                    let problem = if may_have_run {
+                        Problem::unanswered()
+                    } else {
+                        problem
+                    };
+                    return Box::pin(self.first_reply(head, request, caller, &catalogs, deadline))
+                        .await?
+                        .ok_or(problem);
                 }
-            })?;
+            };
             let received = self
                 .gateway
                 .call(id, &frame, !request.key.is_empty(), deadline)
@@ -201,6 +211,34 @@ impl Front {
             } else {
                 Problem::busy
             })?;
+        }
+    }
+
+    /// The stored reply to a request that the active version does not accept.
+    async fn first_reply(
+        &self,
+        head: &Parts,
+        request: Request<'_>,
+        caller: &Name,
+        catalogs: &Catalogs,
+        deadline: Instant,
+    ) -> Result<Option<Sealed>, Problem> {
+        let Ok((id, frame)) = self.gateway.frame(|copy| {
+            catalogs[copy]
+                .repetition(black_box(request))
+                .ok_or_else(Problem::busy)
+        }) else {
+            return Ok(None);
+        };
+        self.intact(caller.get())?;
+        let received = self.gateway.call(id, &frame, true, deadline).await?;
+        let answer = self.intact(received.answer())?;
+        match answer.outcome {
+            Outcome::Outdated | Outcome::Full | Outcome::KeyReused => Ok(None),
+            _ => self
+                .render(head, &received, &answer, render::reply)
+                .await
+                .map(Some),
         }
     }
 

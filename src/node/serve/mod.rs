@@ -56,7 +56,15 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
 /// The settings that apply to this start only.
 fn settings(args: &ServeArgs) -> Vec<String> {
     let bootstrap = args.bootstrap.then(|| "nodes.bootstrap=true".to_owned());
-    args.set.iter().cloned().chain(bootstrap).collect()
+    let rollback = args
+        .force_rollback
+        .then(|| "force_rollback=true".to_owned());
+    args.set
+        .iter()
+        .cloned()
+        .chain(bootstrap)
+        .chain(rollback)
+        .collect()
 }
 
 fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {

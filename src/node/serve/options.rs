@@ -104,6 +104,9 @@ pub(crate) struct ServeArgs {
     /// Set a limit of the program's virtual machine, such as `outputs=100`
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     pub(super) limit: Vec<(String, String)>,
+    /// Go back to an earlier version of the program even if that discards data or passes a migration
+    #[arg(long)]
+    pub(super) force_rollback: bool,
     /// File with a line `NAME TOKEN` for each caller of the program
     #[arg(long, value_name = "FILE")]
     pub(super) token_file: Option<PathBuf>,
@@ -116,7 +119,7 @@ pub(crate) struct ServeArgs {
     /// File with the digest of ZooKeeper's super user, as in `super:HASH`
     #[arg(long, value_name = "FILE")]
     pub(super) super_digest_file: Option<PathBuf>,
-    /// Restore this backup into the data directory, and exit
+    /// Restore this backup or dump into the data directory, and exit
     #[arg(long, value_name = "FILE")]
     pub(super) restore: Option<PathBuf>,
     /// With `--restore`: the other members are still running, and this one rejoins them
@@ -206,6 +209,7 @@ impl ServeArgs {
                 zookeeper,
             ),
             ("--password-file", self.password_file.is_some(), simplekv),
+            ("--force-rollback", self.force_rollback, PROGRAM),
             ("--param", !self.param.is_empty(), PROGRAM),
             ("--limit", !self.limit.is_empty(), PROGRAM),
             ("--token-file", self.token_file.is_some(), PROGRAM),

@@ -9,6 +9,8 @@ use pasc_traces::{Reader, Record, Whose, jsonl};
 use pasc_vm::process::Owner;
 use pasc_vm::process::{Failure, Location, Mode, Options, StartError, Statistics};
 use pasc_vm::program::{HandlerId, HandlerKind};
+use pasc_vm::record::stream::Image;
+use pasc_vm::recovery::RecoverError;
 use pasc_vm::{Program, Value};
 use std::path::Path;
 
@@ -97,6 +99,16 @@ pub(crate) fn start<'p>(
     options: &'p Options,
 ) -> Result<Box<dyn Process<'p> + 'p>, StartError> {
     Ok(in_mode!(mode, pasc_vm::M => Box::new(Host::<M>::start(Origin { whose, options })?)))
+}
+
+/// Continues from a saved state.
+pub(crate) fn resume<'p>(
+    mode: ModeName,
+    whose: Whose<'p>,
+    options: &'p Options,
+    state: Image,
+) -> Result<Box<dyn Process<'p> + 'p>, RecoverError> {
+    Ok(in_mode!(mode, pasc_vm::M => Box::new(Host::<M>::resume(Origin { whose, options }, state)?)))
 }
 
 /// What a process has done so far.

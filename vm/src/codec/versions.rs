@@ -8,8 +8,9 @@
 use super::frame::{self, Header};
 use super::wire;
 use crate::program::conversion::{Change, Comparison, Unknown};
+use crate::program::marks::Marks;
 use crate::program::types::{TypeId, TypeTable};
-use crate::program::{MessageId, Program};
+use crate::program::{MessageId, MessageSchema, Program};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -126,4 +127,63 @@ pub fn unreadable(sender: &Program, receiver: &Program) -> Vec<(String, String)>
         }
     }
     problems
+}
+
+/// Gives the new body for an old one, if the new type can hold it.
+type Convert<'p> = Box<dyn Fn(&[u8]) -> Option<Vec<u8>> + 'p>;
+
+/// Converts a stored message of one version for another, as a value of the state would be. The error is a phrase.
+#[doc(hidden)]
+pub fn converter<'p>(
+    from: &'p Program,
+    record: TypeId,
+    to: &'p Program,
+    discards: bool,
+) -> Result<(MessageId, Convert<'p>), String> {
+    let message = to.find_message(&from.types.name(record));
+    let (message, own) = message
+        .and_then(|it| Some((it, to.message_record(it)?)))
+        .ok_or("the program has no such message")?;
+    let unknown = if discards {
+        Unknown::Discarded
+    } else {
+        Unknown::Unused(&from.lifetime.defaults)
+    };
+    let change = Comparison::new(&from.types, &to.types, &to.lifetime.defaults, unknown)
+        .change(record, own)?;
+    Ok((
+        message,
+        Box::new(move |body: &[u8]| {
+            let (value, mut converted) = (
+                change.apply(wire::decode_value(&from.types, record, body)?)?,
+                Vec::new(),
+            );
+            wire::encode_value(&to.types, own, &value, &mut converted)
+                .ok()
+                .map(|()| converted)
+        }),
+    ))
+}
+
+/// What it takes to read some of a program's messages: their types, and its marks.
+#[doc(hidden)]
+pub fn only_messages(program: &Program, is_wanted: impl Fn(TypeId) -> bool) -> Option<Program> {
+    let mut records = Vec::from_iter(
+        program
+            .messages
+            .iter()
+            .map(|it| it.record)
+            .filter(|it| is_wanted(*it)),
+    );
+    let count = records.len();
+    records.extend(Marks::record(program));
+    let (types, records) = program.types.subset(&records).ok()?;
+    let messages = records[..count]
+        .iter()
+        .map(|record| MessageSchema { record: *record })
+        .collect();
+    Some(Program {
+        messages,
+        ..Program::of_types(&program.name, types, Vec::new())?
+    })
 }

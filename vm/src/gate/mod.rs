@@ -116,7 +116,10 @@ pub(crate) trait Gate: Sized + Send + Sync {
 
     /// Runs the handler of a kind for which no message comes, if there is one, and commits what it writes. What it
     /// sends does not leave. Each lane is made ready by `prepare`, which is told its number.
-    fn run_alone(&mut self, kind: HandlerKind, time: u64, prepare: Prepare) -> Result<(), Stop>;
+    fn run_alone(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<(), Stop>;
+
+    /// Like [`Gate::run_alone`], but the writes stay in the logs. Returns whether a handler has run.
+    fn rehearse(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<bool, Stop>;
 
     /// Handles a message; what it gives is appended to `out`.
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop>;

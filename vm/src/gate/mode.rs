@@ -109,8 +109,12 @@ mod machines {
                     <$gate>::new(parts).map($name)
                 }
 
-                fn run_alone(&mut self, kind: HandlerKind, time: u64, prepare: Prepare) -> Result<(), Stop> {
-                    self.0.run_alone(kind, time, prepare)
+                fn run_alone(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<(), Stop> {
+                    self.0.run_alone(kind, prepare)
+                }
+
+                fn rehearse(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<bool, Stop> {
+                    self.0.rehearse(kind, prepare)
                 }
 
                 fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {

@@ -161,15 +161,20 @@ impl<D: Dispatcher> Gate for PlainGate<D> {
         })
     }
 
-    fn run_alone(&mut self, kind: HandlerKind, time: u64, prepare: Prepare) -> Result<(), Stop> {
-        self.lane.enter(&Input::new(0, time, &[]), &self.copy);
+    fn run_alone(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<(), Stop> {
+        self.rehearse(kind, prepare)?;
+        self.commit()
+    }
+
+    fn rehearse(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<bool, Stop> {
+        self.lane.enter(&Input::new(0, 0, &[]), &self.copy);
         self.lane.kind = Some(kind);
         prepare(&mut self.lane, &self.copy, 0)?;
         self.lane.chosen = self.choose()?;
         if let Some(handler) = self.lane.choice() {
             self.run_body(handler)?;
         }
-        self.commit()
+        Ok(self.lane.chosen.is_some())
     }
 
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {

@@ -17,10 +17,13 @@
 //!
 //! Hosts make two further kinds. A count in place of the zero bytes clears the masked words of that many pages, and no words follow.
 //! A record that stands for several commits begins with a page that sets only the epoch, to the one before the last commit.
+//!
+//! A *version record* also replaces the types and the lineage of the state. Before its pages, it has a word of all ones, the length of
+//! what follows, the new schema, and the bytes that follow the words in a snapshot.
 
 use crate::base::fill::{append_many, make_room};
 use crate::codec::frame::CRC_BYTES;
-use crate::lane::Constants;
+use crate::lane::{Constants, Lane};
 use crate::memory::delta::{Delta, Page};
 use crate::memory::state::{BOOKKEEPING, PAGE_WORDS, StateCopy};
 use crate::program::abi::MUST_SYNC;
@@ -95,6 +98,50 @@ pub(crate) fn write_record(
     }
     let length = (out.len() - start + CRC_BYTES) as u32;
     out[start + 4..start + 8].copy_from_slice(&length.to_le_bytes());
+}
+
+/// The version record with the log of a lane.
+pub(crate) fn write_version_record(lane: &Lane, old_schema: u64, types: &[u8]) -> Vec<u8> {
+    let (delta, must_sync) = (&lane.work.delta, 1 << 32);
+    let header = [
+        0,
+        delta.epoch(),
+        0,
+        must_sync,
+        old_schema,
+        u64::MAX,
+        8 + types.len() as u64,
+        lane.constants.program.schema(),
+    ];
+    let mut record = [bytemuck::cast_slice(&header), types].concat();
+    for page in delta.pages() {
+        record.extend(u64::from(page.number).to_le_bytes());
+        record.extend(page.written.to_le_bytes());
+        page.each_word(|_, word| record.extend(word.to_le_bytes()));
+    }
+    let length = (record.len() + CRC_BYTES) as u32;
+    record[..8].copy_from_slice([RECORD_MAGIC, length.to_le_bytes()].as_flattened());
+    record.extend(crc32fast::hash(&record).to_le_bytes());
+    record
+}
+
+/// The new schema and types in a version record.
+#[inline]
+pub fn version_of(record: &[u8]) -> Option<(u64, &[u8])> {
+    let (length, rest) = record
+        .get(RECORD_HEADER..)?
+        .strip_prefix(&[0xff; 8])?
+        .split_first_chunk()?;
+    let (schema, types) = rest
+        .get(..usize::try_from(u64::from_le_bytes(*length)).ok()?)?
+        .split_first_chunk()?;
+    Some((u64::from_le_bytes(*schema), types))
+}
+
+/// The offset of the first page.
+#[inline]
+pub fn pages_start(record: &[u8]) -> usize {
+    RECORD_HEADER + version_of(record).map_or(0, |(_, types)| 24 + types.len())
 }
 
 /// Whether the CRC at the end of a record, snapshot or frame matches.

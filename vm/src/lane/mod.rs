@@ -54,6 +54,8 @@ pub(crate) struct Constants {
     pub(crate) own_address: u64,
     /// For each message the place of its first handler among all, if it has one.
     pub(crate) message_handlers: Vec<Option<u32>>,
+    /// The encoded types and lineage of the state. Empty if it began with this program, and has never been loaded.
+    pub(crate) saved_types: Vec<u8>,
 }
 
 impl Constants {
@@ -65,6 +67,7 @@ impl Constants {
         };
         Constants {
             message_handlers: (0..program.messages.len()).map(first).collect(),
+            saved_types: Vec::new(),
             code: Code::new(&program.code),
             marks: !program.lifetime.volatile.is_empty(),
             program,

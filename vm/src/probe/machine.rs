@@ -144,6 +144,7 @@ impl<M: Mode> Machine<M> {
 
     fn visit(&mut self, v: &mut Visitor) {
         let Process {
+            has_unsaved_version: _,
             gate,
             out,
             trap: _,       // set once the machine has stopped; a second fault would be needed

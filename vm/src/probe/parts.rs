@@ -239,6 +239,8 @@ impl Visit for Constants {
             incarnation,
             own_address,
             message_handlers,
+            // No handler reads these.
+            saved_types: _,
         } = self;
         v.kind = Kind::Lasting;
         program.visit(v);

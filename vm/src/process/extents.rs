@@ -4,6 +4,7 @@ use super::{Mode, Process};
 use crate::gate::Gate;
 use crate::lane::{Lane, inspect};
 use crate::memory::state::{StateCopy, TOP};
+use crate::storage::schema::Schema;
 
 /// A part of the first lane and the same part of the second.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,7 +42,9 @@ impl<M: Mode> Process<M> {
     #[doc(hidden)]
     pub fn unowned_words(&mut self) -> Option<i64> {
         let (lane, copy) = self.gate.first();
-        inspect::unowned_words(lane, copy).ok()
+        let spare_words =
+            Schema::from_bytes(&lane.constants.saved_types).map_or(0, |it| it.spare_words());
+        Some(inspect::unowned_words(lane, copy).ok()? - i64::from(spare_words))
     }
 
     /// For tests: frees the spare room of one lane and fills the filter of its log, so that it takes other code than its twin.

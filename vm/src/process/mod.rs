@@ -9,9 +9,12 @@
 mod batch;
 mod describe;
 mod extents;
+#[doc(hidden)]
+pub mod loader;
 mod query;
 pub mod recovery;
 mod repair;
+mod switch;
 #[doc(hidden)]
 pub mod trial;
 mod upkeep;
@@ -165,6 +168,8 @@ pub struct Process<M: Mode> {
     pub(crate) heartbeat: Option<Arc<AtomicU64>>,
     /// What was found since the host last asked.
     pub(crate) damage: Vec<Damage>,
+    /// Whether its lineage has changed in a recovery that converted nothing.
+    pub(crate) has_unsaved_version: bool,
 }
 
 /// A place in a process where a fault can be injected.
@@ -196,9 +201,7 @@ impl<M: Mode> Process<M> {
     /// Starts a program that was verified.
     pub fn start_verified(program: Verified, options: &Options) -> Result<Process<M>, StartError> {
         let mut process: Process<M> = Process::without_state(program, options)?;
-        let started = process
-            .gate
-            .run_alone(HandlerKind::Init, 0, &|_, _, _| Ok(()));
+        let started = process.gate.run_alone(HandlerKind::Init, &|_, _, _| Ok(()));
         started.map_err(|stop| StartError::Init(process.fail(stop)))?;
         Ok(process)
     }
@@ -249,6 +252,7 @@ impl<M: Mode> Process<M> {
             statistics: Statistics::default(),
             heartbeat: options.heartbeat.clone(),
             damage: Vec::new(),
+            has_unsaved_version: false,
         })
     }
 

@@ -3,21 +3,21 @@
 //! In: a snapshot and the records after it, in order. Out: a process whose state is what it was after
 //! the last record, in both copies; or an error, if it would remember less than it told others.
 
+use super::switch::plans;
 use super::{Failure, Mode, Options, Process, StartError};
 use crate::base::barrier::black_box;
-use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::gate::Gate;
-use crate::memory::state::{HASH_KEY, StateCopy, TIME};
+use crate::gate::record::version_of;
+use crate::memory::state::HASH_KEY;
+use crate::program::Program;
 use crate::program::verify::Verified;
-use crate::program::{HandlerKind, Program};
 pub use crate::storage::RecoveryError;
 use crate::storage::legacy::state::LayoutCheck;
-use crate::storage::snapshot::{self, Schema};
+use crate::storage::schema::types_of;
+use crate::storage::snapshot;
 use crate::storage::stream::{Image, in_memory, is_sparse};
-use crate::storage::upgrade::{self, Plan};
 use crate::storage::{legacy, redo};
-use std::cell::Cell;
 
 /// What the host knows of the outputs that left before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,20 +33,14 @@ pub enum Released {
 pub struct Recovery<M: Mode> {
     /// Until the end, its copies may hold the state of the earlier version.
     process: Process<M>,
-    /// The schema of the snapshot.
+    options: Options,
+    /// The schema that the next record must have.
     schema: u64,
-    upgrade: Option<Upgrade>,
+    is_upgrade: bool,
+    has_version_record: bool,
     /// Present if the snapshot has format 1.
     legacy: Option<LayoutCheck>,
     failed: bool,
-}
-
-/// What it takes to convert a state.
-struct Upgrade {
-    program: Program,
-    options: Options,
-    /// The types of the old state, as the snapshot has them.
-    types: Vec<u8>,
 }
 
 impl<M: Mode> Recovery<M> {
@@ -84,12 +78,10 @@ impl<M: Mode> Recovery<M> {
             );
         }
         let own = with_key(options, || snapshot::hash_key(black_box(snapshot)))?;
-        let is_other = snapshot::schema(snapshot) != Some(program.program().schema());
-        let other = is_other.then(|| Schema::of_snapshot(snapshot)).transpose();
-        let mut recovery: Recovery<M> =
-            Recovery::without_state(program, &own, other.map_err(RecoverError::Data)?)?;
-        snapshot::restore(&mut recovery.process.gate, snapshot).map_err(RecoverError::Data)?;
-        Ok(recovery)
+        let mut process: Process<M> =
+            Process::without_state(program, &own).map_err(RecoverError::Start)?;
+        snapshot::restore(&mut process.gate, snapshot).map_err(RecoverError::Data)?;
+        Recovery::of(process, own)
     }
 
     /// Begins with a snapshot that has been read in pieces.
@@ -106,46 +98,60 @@ impl<M: Mode> Recovery<M> {
                 .first_chunk()
                 .copied()
         })?;
-        let is_other = image.head.schema != program.program().schema();
-        let other = is_other
-            .then(|| Schema::from_bytes(&image.tail.types).ok_or(RecoveryError::Damaged))
-            .transpose();
-        let mut recovery: Recovery<M> =
-            Recovery::without_state(program, &own, other.map_err(RecoverError::Data)?)?;
-        snapshot::restore_image(&mut recovery.process.gate, image).map_err(RecoverError::Data)?;
-        Ok(recovery)
+        let mut process: Process<M> =
+            Process::without_state(program, &own).map_err(RecoverError::Start)?;
+        snapshot::restore_image(&mut process.gate, image).map_err(RecoverError::Data)?;
+        Recovery::of(process, own)
     }
 
-    /// `other` has the types of the saved state, unless they are those of the program.
-    fn without_state(
-        program: Verified,
-        own: &Options,
-        other: Option<Schema>,
-    ) -> Result<Recovery<M>, RecoverError> {
-        let mut known = program.program().schema();
-        let mut upgrade = None;
-        if let Some(schema) = other {
-            known = schema.identity();
-            Plan::new(&schema, program.program()).map_err(RecoverError::Upgrade)?;
-            upgrade = Some(Upgrade {
-                program: program.program().clone(),
-                options: own.clone(),
-                types: schema.to_bytes(),
-            });
-        }
-        Ok(Recovery {
-            process: Process::without_state(program, own).map_err(RecoverError::Start)?,
-            schema: known,
-            upgrade,
+    fn of(process: Process<M>, options: Options) -> Result<Recovery<M>, RecoverError> {
+        let mut recovery = Recovery {
+            process,
+            options,
+            schema: 0,
+            is_upgrade: false,
+            has_version_record: false,
             legacy: None,
             failed: false,
-        })
+        };
+        recovery.plan().map(|()| recovery)
     }
 
-    /// Whether the snapshot is of an earlier version of the program. Then a new snapshot must be durable before the
+    /// Refuses a program that cannot take the state over before any record is replayed.
+    fn plan(&mut self) -> Result<(), RecoverError> {
+        let lanes = self.process.gate.parts().0;
+        let plan = plans(&lanes[..1], |side| types_of(&lanes[side]))?.remove(0);
+        (self.schema, self.is_upgrade) = (plan.old.identity(), plan.plan.converts);
+        Ok(())
+    }
+
+    /// The value of a variable of the type `bytes`, if a record has handed the state over to another version.
+    #[doc(hidden)]
+    pub fn variable_after_switch(&self, name: &str) -> Option<&[u8]> {
+        let (lanes, copies) = self.has_version_record.then(|| self.process.gate.parts())?;
+        snapshot::find_bytes(
+            bytemuck::cast_slice(copies[0].words()),
+            &lanes[0].constants.saved_types,
+            name,
+        )
+    }
+
+    /// Finishes with another program than it began with.
+    #[doc(hidden)]
+    pub fn replace_program(
+        &mut self,
+        program: Verified,
+        options: &Options,
+    ) -> Result<(), RecoverError> {
+        self.process.replace_program(program, options)?;
+        self.options = options.clone();
+        self.plan()
+    }
+
+    /// Whether the snapshot is of another version of the program, and must be converted. Then a new snapshot must be durable before the
     /// process handles its first input: the records that follow belong to that one.
     pub fn is_upgrade(&self) -> bool {
-        self.upgrade.is_some()
+        self.is_upgrade
     }
 
     /// The epoch that was reached.
@@ -163,7 +169,12 @@ impl<M: Mode> Recovery<M> {
         let converted = old.and_then(|_| legacy::state::record(record, self.schema));
         let record = converted.as_deref().unwrap_or(record);
         match redo::replay(&mut self.process.gate, record, self.schema) {
-            Ok(()) => Ok(()),
+            Ok(()) => {
+                if let Some((schema, _)) = version_of(record) {
+                    (self.schema, self.has_version_record) = (schema, true);
+                }
+                Ok(())
+            }
             Err(RecoveryError::Gap { state, record }) if record < state => Ok(()),
             Err(error) => {
                 self.failed = true;
@@ -186,10 +197,7 @@ impl<M: Mode> Recovery<M> {
                 released,
             }));
         }
-        let mut process = match self.upgrade {
-            Some(upgrade) => upgrade.convert(self.process)?,
-            None => self.process,
-        };
+        let mut process = take_over(self.process, &self.options, self.is_upgrade)?;
         let compared = process.gate.compare_copies();
         compared.map_err(|stop| RecoverError::Failure(process.fail(stop)))?;
         if self
@@ -203,7 +211,7 @@ impl<M: Mode> Recovery<M> {
 }
 
 /// The options with the hash key of a snapshot, so that maps among the parameters can be read with it.
-fn with_key(
+pub(super) fn with_key(
     options: &Options,
     read_key: impl Fn() -> Option<[u64; 2]>,
 ) -> Result<Options, RecoverError> {
@@ -227,57 +235,43 @@ fn with_key(
     Ok(own)
 }
 
-impl Upgrade {
-    /// Each lane converts its own copy of the old state, then both run `on upgrade`.
-    fn convert<M: Mode>(self, mut old: Process<M>) -> Result<Process<M>, RecoverError> {
-        let mut options = self.options.clone();
-        // The whole state is at work here, and not a message.
-        options.limits.instructions = u64::MAX;
-        options.limits.temporary_words = u64::from(u32::MAX);
-        let mut new: Process<M> = self.start(&options.sealed())?;
-        let converted = self.convert_copies(&mut new.gate, old.gate.parts_mut().1);
-        drop(old);
-        converted.map_err(|stop| RecoverError::Failure(new.fail(stop)))?;
-        let image = new.into_image().map_err(RecoverError::Failure)?;
-        let mut process: Process<M> = self.start(&self.options)?;
-        let restored = snapshot::restore_image(&mut process.gate, image);
-        restored.map_err(RecoverError::Data)?;
-        Ok(process)
-    }
-
-    fn start<M: Mode>(&self, options: &Options) -> Result<Process<M>, RecoverError> {
-        let program = Verified::new(&self.program);
-        let program = program.map_err(|fault| RecoverError::Start(StartError::Program(fault)))?;
-        Process::without_state(program, options).map_err(RecoverError::Start)
-    }
-
-    fn convert_copies<B: Gate>(&self, new: &mut B, old: &mut [StateCopy]) -> Result<(), Stop> {
-        let types = || black_box(self.types.as_slice());
-        for (copy, old) in new.parts_mut().1.iter_mut().zip(&*old) {
-            upgrade::carry(old, copy);
+/// Makes the state that a process has loaded its own.
+fn take_over<M: Mode>(
+    mut process: Process<M>,
+    options: &Options,
+    is_upgrade: bool,
+) -> Result<Process<M>, RecoverError> {
+    let (lanes, copies) = process.gate.parts_mut();
+    let plans = plans(lanes, |side| types_of(&lanes[side]))?;
+    if !is_upgrade {
+        for ((lane, copy), plan) in lanes.iter_mut().zip(&*copies).zip(&plans) {
+            let types = plan
+                .new_types(copy, plan.old.spare_words())
+                .ok()
+                .filter(|_| plan.keeps_words());
+            let types = types.ok_or(RecoverError::Failure(Failure::Trap(Trap::Constant)))?;
+            process.has_unsaved_version = types != lane.constants.saved_types;
+            lane.constants.saved_types = types;
         }
-        new.run_alone(HandlerKind::Init, 0, &|_, _, _| Ok(()))?;
-        new.on_each_lane(|lane, copy, side| {
-            let old = old.get(side).ok_or(Trap::State)?;
-            upgrade::convert_variables(lane, copy, old, types())
-        })?;
-        let time = old.first().and_then(|copy| copy.words().get(TIME as usize));
-        let time = time.copied().unwrap_or(0);
-        let epochs: Vec<u64> = old.iter().map(StateCopy::epoch).collect();
-        let old = Cell::from_mut(old).as_slice_of_cells();
-        new.run_alone(HandlerKind::Upgrade, time, &|lane, copy, side| {
-            // The old copy is freed here, because the handler's log can grow as large as the state.
-            let old = old.get(side).ok_or(Trap::State)?;
-            let old = old.replace(StateCopy::of(Vec::new()));
-            upgrade::pass_old_state(lane, copy, &old, types())
-        })?;
-        // The conversion is the commit after the last one of the old version.
-        for (copy, epoch) in new.parts_mut().1.iter_mut().zip(epochs) {
-            copy.set_epoch(epoch.wrapping_add(1));
-        }
-        new.abandon();
-        Ok(())
+        return Ok(process);
     }
+    let program = process.program().clone();
+    let program = Verified::unchecked(&program);
+    if let Some(record) = process.prepare_switch(program, options)? {
+        return process.switch(program, options, record).map(|_| process);
+    }
+    // `on upgrade` by itself has no limits.
+    let bounds = plans[0]
+        .plan
+        .steps()
+        .any(|it| it.number > 0)
+        .then_some(options.limits);
+    Process::rebuild(
+        program,
+        options,
+        process.into_image().map_err(RecoverError::Failure)?,
+        bounds,
+    )
 }
 
 /// Why a process was not rebuilt.
@@ -289,7 +283,7 @@ pub enum RecoverError {
     Data(RecoveryError),
     /// The state is of another version of the program, which this one cannot take over: sentences that say why.
     Upgrade(Vec<String>),
-    /// The two copies that were restored differ, or `on upgrade` failed.
+    /// The two copies that were restored differ, or a migration or `on upgrade` failed.
     Failure(Failure),
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Failure, Mode, Process};
 use crate::base::barrier::black_box;
-use crate::base::error::Stop;
+use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::frame::CRC_BYTES;
 use crate::gate::Gate;
@@ -12,7 +12,7 @@ use crate::lane::Lane;
 use crate::memory::reclaim::{Heap, Reclaim, Step, Usage};
 use crate::memory::state::{ORDINAL, StateCopy};
 use crate::storage::redo::each_run;
-use crate::storage::snapshot::Schema;
+use crate::storage::schema::types_of;
 use crate::storage::stream::{Head, Image, Tail};
 
 #[doc(hidden)]
@@ -82,7 +82,7 @@ impl<M: Mode> Process<M> {
             (
                 Head::new(program.schema(), words.len()),
                 words,
-                Schema::of(program).to_bytes(),
+                types_of(&lanes[side]),
             )
         };
         let (head, words, types) = parts(black_box(copies.len() - 1));
@@ -145,9 +145,12 @@ fn record_of(lane: &Lane, copy: &StateCopy, step: Step) -> Option<Vec<u8>> {
 }
 
 /// The CRC is checked afterwards, because a record that was damaged meanwhile has misled both copies.
-fn apply(copies: &mut [StateCopy], record: Vec<u8>) -> Result<Vec<u8>, Stop> {
+pub(super) fn apply(copies: &mut [StateCopy], record: Vec<u8>) -> Result<Vec<u8>, Stop> {
     for copy in &mut *copies {
         let content = black_box(&record[..record.len() - CRC_BYTES]);
+        if !copy.reserve(each_run(content, |_, _| ()).map_err(|_| Trap::Delta)? as usize) {
+            return Err(Stop::error(ErrorCode::OutOfMemory));
+        }
         each_run(content, |address, run| {
             copy.overwrite(address as usize, run)
         })

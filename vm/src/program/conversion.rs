@@ -6,8 +6,9 @@
 
 use super::FieldDefault;
 use super::host_value::Value;
-use super::types::{Field, Type, TypeId, TypeTable, Variant};
-use std::collections::BTreeMap;
+use super::types::{Type, TypeId, TypeTable, Variant};
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
 use std::sync::Arc;
 
 /// How a value changes.
@@ -17,12 +18,20 @@ pub(crate) enum Change {
     Same,
     /// So does each element of a list, or what an option holds.
     Each(Arc<Change>),
-    /// The values of a map change; its keys stay.
-    Values(Arc<Change>),
+    /// The keys and the values of a map, or the elements of a set.
+    Entries(Arc<Change>, Arc<Change>),
     /// What was always there may be missing from now on.
     Wrap(Arc<Change>),
-    /// A record or tuple with so many parts gets others.
-    Fields { from: Vec<Origin>, count: usize },
+    /// The reverse, which fails for `none`.
+    Unwrap(Arc<Change>),
+    /// Only the first field of a record stays: the deadline of a timer.
+    First,
+    /// A record or tuple with so many parts gets others. The `unused` ones may go only if they have these values.
+    Fields {
+        from: Vec<Origin>,
+        count: usize,
+        unused: Vec<(usize, Value)>,
+    },
     /// For each old variant the number of the new one, and how the values change that it carries.
     Variants(Vec<Option<(u32, Vec<Arc<Change>>)>>),
 }
@@ -38,11 +47,15 @@ pub(crate) enum Origin {
 
 /// What the receiver does not know.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Unknown {
+pub(crate) enum Unknown<'t> {
     /// It would be lost, so the types do not fit.
     Refused,
     /// It is left out: fields of a message that another version sent.
     LeftOut,
+    /// It may go if no value uses it. These are the defaults of the old fields.
+    Unused(&'t [FieldDefault]),
+    /// Fields may go, whatever they hold.
+    Discarded,
 }
 
 /// Compares types of two programs.
@@ -50,7 +63,7 @@ pub(crate) struct Comparison<'t> {
     old: &'t TypeTable,
     new: &'t TypeTable,
     defaults: &'t [FieldDefault],
-    unknown: Unknown,
+    unknown: Unknown<'t>,
     /// What was found already. Types may share parts, so that walking over all of them again would not end.
     found: BTreeMap<(TypeId, TypeId), Result<Arc<Change>, String>>,
 }
@@ -60,7 +73,7 @@ impl<'t> Comparison<'t> {
         old: &'t TypeTable,
         new: &'t TypeTable,
         defaults: &'t [FieldDefault],
-        unknown: Unknown,
+        unknown: Unknown<'t>,
     ) -> Comparison<'t> {
         Comparison {
             old,
@@ -94,10 +107,7 @@ impl<'t> Comparison<'t> {
             (
                 Some(Type::Set { element: old } | Type::OrderedSet { element: old }),
                 Some(Type::Set { element: new } | Type::OrderedSet { element: new }),
-            ) => {
-                self.key(*old, *new)?;
-                Ok(Change::Same)
-            }
+            ) => Ok(Change::Entries(self.key(*old, *new)?, Change::Same.into())),
             (
                 Some(Type::Map { key, value } | Type::OrderedMap { key, value }),
                 Some(
@@ -110,13 +120,11 @@ impl<'t> Comparison<'t> {
                         value: new_value,
                     },
                 ),
-            ) => {
-                self.key(*key, *new_key)?;
-                Ok(Change::Values(self.change(*value, *new_value)?))
-            }
-            (Some(Type::Record { fields: old, .. }), Some(Type::Record { fields, .. })) => {
-                self.fields(old, fields, new)
-            }
+            ) => Ok(Change::Entries(
+                self.key(*key, *new_key)?,
+                self.change(*value, *new_value)?,
+            )),
+            (Some(Type::Record { .. }), Some(Type::Record { .. })) => self.fields(old, new),
             (Some(Type::Tuple { elements: old }), Some(Type::Tuple { elements }))
                 if old.len() == elements.len() =>
             {
@@ -126,12 +134,18 @@ impl<'t> Comparison<'t> {
                 Ok(Change::Fields {
                     from: origins.collect::<Result<_, String>>()?,
                     count: old.len(),
+                    unused: Vec::new(),
                 })
             }
             (Some(Type::Enum { variants: old, .. }), Some(Type::Enum { variants, .. })) => {
                 self.variants(old, variants)
             }
             (Some(_), Some(Type::Option { value })) => Ok(Change::Wrap(self.change(old, *value)?)),
+            (Some(Type::Option { value }), Some(_))
+                if matches!(self.unknown, Unknown::Unused(_) | Unknown::Discarded) =>
+            {
+                Ok(Change::Unwrap(self.change(*value, new)?))
+            }
             _ => Err(format!(
                 "`{}` cannot become `{}`",
                 before.name(old),
@@ -140,10 +154,10 @@ impl<'t> Comparison<'t> {
         }
     }
 
-    /// Keys stay as they are: others could collide, or come in another order.
-    fn key(&mut self, old: TypeId, new: TypeId) -> Result<(), String> {
-        match *self.change(old, new)? {
-            Change::Same => Ok(()),
+    /// Keys could collide if they lost fields.
+    fn key(&mut self, old: TypeId, new: TypeId) -> Result<Arc<Change>, String> {
+        match self.change(old, new)? {
+            change if *change == Change::Same || self.unknown != Unknown::LeftOut => Ok(change),
             _ => Err(format!(
                 "`{}` changed, and is the type of a key or of elements of a set",
                 self.new.name(new)
@@ -152,13 +166,27 @@ impl<'t> Comparison<'t> {
     }
 
     /// Fields are found by their names.
-    fn fields(&mut self, old: &[Field], new: &[Field], record: TypeId) -> Result<Change, String> {
-        let name = self.new.name(record);
-        let gone = old
+    fn fields(&mut self, old_record: TypeId, record: TypeId) -> Result<Change, String> {
+        let (name, old, new) = (
+            self.new.name(record),
+            self.old.fields(old_record),
+            self.new.fields(record),
+        );
+        let mut unused = Vec::new();
+        for (index, gone) in old
             .iter()
-            .find(|field| new.iter().all(|new| new.name != field.name));
-        if let (Some(gone), Unknown::Refused) = (gone, self.unknown) {
-            return Err(format!("`{name}` has no field `{}` any more", gone.name));
+            .enumerate()
+            .filter(|(_, old)| new.iter().all(|it| it.name != old.name))
+        {
+            match self.unknown {
+                Unknown::LeftOut | Unknown::Discarded => {}
+                Unknown::Unused(defaults)
+                    if let Some(value) = default_of(defaults, old_record, index) =>
+                {
+                    unused.push((index, value.clone()))
+                }
+                _ => return Err(format!("`{name}` has no field `{}` any more", gone.name)),
+            }
         }
         let mut origins = Vec::new();
         for (number, field) in new.iter().enumerate() {
@@ -170,19 +198,17 @@ impl<'t> Comparison<'t> {
                     Origin::Old(index, change.map_err(reason)?)
                 }
                 None => {
-                    let is_default =
-                        |it: &&FieldDefault| (it.record, it.field as usize) == (record, number);
-                    let default = self.defaults.iter().find(is_default);
-                    let default = default.ok_or_else(|| {
+                    let default = default_of(self.defaults, record, number).ok_or_else(|| {
                         format!("the new field `{}` of `{name}` has no default", field.name)
                     })?;
-                    Origin::Default(default.value.clone())
+                    Origin::Default(default.clone())
                 }
             });
         }
         Ok(Change::Fields {
             from: origins,
             count: old.len(),
+            unused,
         })
     }
 
@@ -216,9 +242,10 @@ impl Change {
         let keeps = |change: &Arc<Change>| **change == Change::Same;
         let is_same = match &self {
             Change::Same => true,
-            Change::Each(change) | Change::Values(change) => keeps(change),
-            Change::Wrap(_) => false,
-            Change::Fields { from, count } => {
+            Change::Each(change) => keeps(change),
+            Change::Entries(key, value) => keeps(key) && keeps(value),
+            Change::Wrap(_) | Change::Unwrap(_) | Change::First => false,
+            Change::Fields { from, count, .. } => {
                 let stays = |(number, origin): (usize, &Origin)| matches!(origin, Origin::Old(index, change) if *index == number && keeps(change));
                 from.len() == *count && from.iter().enumerate().all(stays)
             }
@@ -230,7 +257,27 @@ impl Change {
         if is_same { Change::Same } else { self }
     }
 
-    /// The value after the change; none if it is a variant that the receiver does not know.
+    /// Whether the new type cannot hold some of the old values.
+    pub(crate) fn can_fail(&self) -> bool {
+        match self {
+            Change::Same | Change::First => false,
+            Change::Unwrap(_) => true,
+            Change::Each(change) | Change::Wrap(change) => change.can_fail(),
+            Change::Entries(key, value) => key.can_fail() || value.can_fail(),
+            Change::Fields { from, unused, .. } => {
+                !unused.is_empty()
+                    || from
+                        .iter()
+                        .any(|it| matches!(it, Origin::Old(_, change) if change.can_fail()))
+            }
+            Change::Variants(variants) => variants.iter().any(|it| {
+                it.as_ref()
+                    .is_none_or(|it| it.1.iter().any(|it| it.can_fail()))
+            }),
+        }
+    }
+
+    /// The value after the change; none if the new type cannot hold it.
     pub(crate) fn apply(&self, value: Value) -> Option<Value> {
         Some(match (self, value) {
             (Change::Same, value) => value,
@@ -243,9 +290,24 @@ impl Change {
                 Value::Option(Some(change.apply(*content)?.into()))
             }
             (Change::Each(_), Value::Option(None)) => Value::Option(None),
-            (Change::Values(change), Value::Map(entries)) => {
+            (Change::Unwrap(change), Value::Option(content)) => change.apply(*content?)?,
+            (Change::Entries(keys, _), Value::Set(items)) => Value::Set(
+                items
+                    .into_iter()
+                    .map(|it| keys.apply(it))
+                    .collect::<Option<_>>()?,
+            ),
+            (Change::Fields { unused, .. }, Value::Record(old))
+                if unused
+                    .iter()
+                    .any(|(index, value)| old.get(*index) != Some(value)) =>
+            {
+                return None;
+            }
+            (Change::Entries(keys, change), Value::Map(entries)) => {
                 let entries = entries.into_iter();
-                let entries = entries.map(|(key, value)| Some((key, change.apply(value)?)));
+                let entries =
+                    entries.map(|(key, value)| Some((keys.apply(key)?, change.apply(value)?)));
                 Value::Map(entries.collect::<Option<_>>()?)
             }
             (Change::Fields { from, .. }, Value::Record(old)) => Value::Record(fields(from, old)?),
@@ -268,4 +330,52 @@ fn fields(origins: &[Origin], old: Vec<Value>) -> Option<Vec<Value>> {
         Origin::Default(value) => Some(value.clone()),
     };
     origins.iter().map(field).collect()
+}
+
+pub(crate) fn default_of(
+    defaults: &[FieldDefault],
+    record: TypeId,
+    field: usize,
+) -> Option<&Value> {
+    defaults
+        .iter()
+        .find(|it| (it.record, it.field as usize) == (record, field))
+        .map(|it| &it.value)
+}
+
+impl Comparison<'_> {
+    /// Whether the words of a value are the same for two types whose change is [`Change::Same`].
+    pub(crate) fn has_same_layout(&self, old: TypeId, new: TypeId) -> bool {
+        let (mut todo, mut seen) = (vec![(old, new)], BTreeSet::new());
+        while let Some((old, new)) = todo.pop() {
+            let (Some(before), Some(after)) = (self.old.get(old), self.new.get(new)) else {
+                return false;
+            };
+            if !seen.insert((old, new)) {
+                continue;
+            }
+            let (old_parts, parts) = (self.old.walk(old), self.new.walk(new));
+            let has_same_slots = (0..self.old.variants(old).len())
+                .all(|it| self.old.variant_slots(old, it) == self.new.variant_slots(new, it));
+            if discriminant(before) != discriminant(after)
+                || old_parts.len() != parts.len()
+                || !has_same_slots
+            {
+                return false;
+            }
+            todo.extend(
+                old_parts
+                    .iter()
+                    .zip(parts)
+                    .map(|(old, new)| (old.ty, new.ty)),
+            );
+            if let (Type::List { element: old }, Type::List { element }) = (before, after) {
+                todo.push((*old, *element));
+            } else if let Some((old, new)) = before.entries().zip(after.entries()) {
+                todo.push((old.0, new.0));
+                todo.extend(old.1.zip(new.1));
+            }
+        }
+        true
+    }
 }

@@ -16,9 +16,9 @@ use super::{Program, legacy};
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
 pub const VERSION: u32 = 7;
-/// A program without prebuilt constants keeps this version. The members of a service write their program into their
+/// A program without prebuilt constants or migrations keeps this version. The members of a service write their program into their
 /// state, so members of different releases must write the same bytes.
-const WITHOUT_PREBUILT: u32 = 6;
+const PREVIOUS: u32 = 6;
 /// The first version with these tables. Later ones have added types, instructions, native functions and prebuilt constants.
 const SAME_TABLES: u32 = 4;
 /// The greatest size of a program file in bytes.
@@ -65,10 +65,8 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let tables = postcard::to_stdvec(program).map_err(|_| FileError::Tables)?;
     let mut bytes = Vec::with_capacity(tables.len() + 12);
     bytes.extend(MAGIC);
-    let version = match program.prebuilt().next() {
-        Some(_) => VERSION,
-        None => WITHOUT_PREBUILT,
-    };
+    let is_recent = program.prebuilt().next().is_some() || program.migrations_record().is_some();
+    let version = if is_recent { VERSION } else { PREVIOUS };
     bytes.extend(version.to_le_bytes());
     bytes.extend(tables);
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());

@@ -15,6 +15,10 @@ pub mod host_value;
 pub mod instructions;
 mod legacy;
 #[doc(hidden)]
+pub mod marks;
+#[doc(hidden)]
+pub mod migrations;
+#[doc(hidden)]
 pub mod natives;
 pub mod packing;
 mod prebuilt;
@@ -252,6 +256,39 @@ impl Program {
         Some(Program {
             types: TypeTable::try_from(types).ok()?,
             ..self.clone()
+        })
+    }
+
+    /// A program that has only types, and no code.
+    pub(crate) fn of_types(
+        name: &str,
+        mut types: TypeTable,
+        state: Vec<types::Field>,
+    ) -> Option<Program> {
+        let mut record = |name: &str, fields| {
+            types
+                .intern(Type::Record {
+                    name: name.to_owned(),
+                    fields,
+                })
+                .ok()
+        };
+        Some(Program {
+            name: name.to_owned(),
+            params_record: record("params", Vec::new())?,
+            params: Vec::new(),
+            state_record: record("state", state)?,
+            types,
+            messages: Vec::new(),
+            timers: Vec::new(),
+            handlers: Vec::new(),
+            functions: Vec::new(),
+            packings: Vec::new(),
+            constants: Vec::new(),
+            code: Vec::new(),
+            lifetime: Lifetime::default(),
+            debug: Debug::default(),
+            digest: None,
         })
     }
 

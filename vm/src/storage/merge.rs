@@ -8,6 +8,7 @@ use super::snapshot::{SNAPSHOT_HEADER, split_snapshot};
 use super::stream::{Reader, in_memory, is_sparse};
 use super::{RecoveryError, word_at};
 use crate::codec::frame::CRC_BYTES;
+use crate::gate::record::version_of;
 use crate::memory::state::{EPOCH, PAGE_WORDS};
 
 /// Offsets in a snapshot.
@@ -50,6 +51,10 @@ impl Merge {
             Err(RecoveryError::Gap { state, record }) if record < state => return Ok(()),
             content => content?,
         };
+        if let Some((schema, types)) = version_of(content) {
+            (self.schema, self.types) = (schema, types.to_vec());
+            self.set(SCHEMA_AT, schema);
+        }
         let mut fits = true;
         each_run(content, |address, run| {
             let at = SNAPSHOT_HEADER + 8 * address as usize;

@@ -2,13 +2,18 @@
 //!
 //! Hosts own the files. Each lane restores its own copy, and the copies are compared before the process runs.
 
-mod convert;
+#[doc(hidden)]
+pub mod contents;
+pub(crate) mod convert;
 pub mod legacy;
+mod lineage;
 pub(crate) mod merge;
 pub(crate) mod redo;
+pub(crate) mod schema;
 pub(crate) mod snapshot;
 #[doc(hidden)]
 pub mod stream;
+pub(crate) mod takeover;
 pub mod upgrade;
 
 use crate::codec::frame::CRC_BYTES;

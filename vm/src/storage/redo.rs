@@ -3,7 +3,7 @@
 use super::{RecoveryError, checked, word_at};
 use crate::base::barrier::black_box;
 use crate::gate::Gate;
-use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC};
+use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC, pages_start, version_of};
 use crate::memory::state::{EPOCH, PAGE_WORDS, StateCopy};
 use crate::seam::rest;
 
@@ -17,7 +17,11 @@ pub(crate) fn replay(
 ) -> Result<(), RecoveryError> {
     gate.on_each_lane(|lane, copy, _| {
         let limit_words = lane.constants.limits.state_words;
-        replay_copy(black_box(record), black_box(schema), copy, limit_words)
+        replay_copy(black_box(record), black_box(schema), copy, limit_words)?;
+        if let Some((_, types)) = version_of(record) {
+            lane.constants.saved_types = types.to_vec();
+        }
+        Ok(())
     })
 }
 
@@ -50,7 +54,7 @@ pub fn epoch_after(record: &[u8]) -> Option<u64> {
 }
 
 /// Applies a record to a copy: everything or nothing.
-fn replay_copy(
+pub(super) fn replay_copy(
     bytes: &[u8],
     schema: u64,
     copy: &mut StateCopy,
@@ -92,7 +96,7 @@ fn each_word(content: &[u8], mut visit: impl FnMut(u64, u64)) -> Result<u64, Rec
 /// Visits the consecutive words that a record without its CRC writes to each page. Returns the address after the highest one.
 pub fn each_run(content: &[u8], mut visit: impl FnMut(u64, &[u8])) -> Result<u64, RecoveryError> {
     let damaged = RecoveryError::Damaged;
-    let mut at = RECORD_HEADER;
+    let mut at = pages_start(content);
     let mut end = 0;
     while at < content.len() {
         let first = word_at(content, at).ok_or(damaged)?;

@@ -7,13 +7,14 @@
 //! | 8 | 8 | schema of the state ([`crate::program::Program::schema`]) |
 //! | 16 | 8 | number of words |
 //! | 24 | … | the words of the state ([`crate::memory::state`]) |
-//! | … | … | the types of the state ([`crate::storage::snapshot::Schema`]), in the postcard encoding |
+//! | … | … | the types of the state and its lineage ([`Schema`]) |
 //! | last 4 | 4 | CRC-32 (IEEE) over all bytes before |
 //!
 //! Integers are little-endian. The bytes come from the first copy and the CRC from the second, so a snapshot that one
 //! copy spoilt is refused.
 
-use super::stream::{Image, Reader, in_memory};
+use super::schema::{Schema, types_of};
+use super::stream::Image;
 use super::{RecoveryError, checked, word_at};
 use crate::base::barrier::black_box;
 use crate::base::cores::on_each;
@@ -27,9 +28,8 @@ use crate::lane::Lane;
 use crate::memory::state::{HASH_KEY, PAGE_WORDS, StateCopy};
 use crate::program::Program;
 use crate::program::abi::ROOT;
-use crate::program::types::{Field, Type, TypeId, TypeTable};
+use crate::program::types::{Field, Type};
 use crate::seam::rest;
-use serde::{Deserialize, Serialize};
 
 /// What every snapshot begins with.
 pub const SNAPSHOT_MAGIC: [u8; 4] = *b"PSCS";
@@ -44,7 +44,12 @@ pub(crate) fn take(gate: &impl Gate) -> Result<Vec<u8>, Stop> {
     gate.compare_copies()?;
     let bytes_of = |lane: &Lane, copy: &StateCopy| {
         let mut bytes = Vec::new();
-        write_snapshot(&lane.constants.program, black_box(copy), &mut bytes);
+        write_snapshot(
+            &lane.constants.program,
+            types_of(lane),
+            black_box(copy),
+            &mut bytes,
+        );
         bytes
     };
     let (mut snapshot, replica) = match gate.parts() {
@@ -61,8 +66,9 @@ pub(crate) fn take(gate: &impl Gate) -> Result<Vec<u8>, Stop> {
 
 /// Reads each copy of the state from a snapshot, which may be of another version of the program.
 pub(crate) fn restore(gate: &mut impl Gate, snapshot: &[u8]) -> Result<(), RecoveryError> {
-    let restore = |lane: &Lane, copy: &mut StateCopy| {
+    let restore = |lane: &mut Lane, copy: &mut StateCopy| {
         let (words, schema) = split_snapshot(black_box(snapshot))?;
+        lane.constants.saved_types = schema.to_vec();
         let schema = Schema::from_bytes(schema).ok_or(RecoveryError::Damaged)?;
         *copy = read_snapshot(words, schema.width(), lane.constants.limits.state_words)?;
         Ok(())
@@ -78,8 +84,8 @@ pub(crate) fn restore(gate: &mut impl Gate, snapshot: &[u8]) -> Result<(), Recov
 }
 
 /// Appends the snapshot of a copy without its CRC.
-fn write_snapshot(program: &Program, copy: &StateCopy, out: &mut Vec<u8>) {
-    let (words, schema) = (copy.words(), Schema::of(program).to_bytes());
+fn write_snapshot(program: &Program, schema: Vec<u8>, copy: &StateCopy, out: &mut Vec<u8>) {
+    let words = copy.words();
     out.reserve(SNAPSHOT_HEADER + 8 * words.len() + schema.len() + CRC_BYTES);
     out.extend(SNAPSHOT_MAGIC);
     out.extend(SNAPSHOT_VERSION.to_le_bytes());
@@ -100,7 +106,12 @@ fn write_snapshot(program: &Program, copy: &StateCopy, out: &mut Vec<u8>) {
 pub fn snapshot_of(program: &Program, words: &[u64]) -> Vec<u8> {
     let mut out = Vec::new();
     let words = words.to_vec();
-    write_snapshot(program, &StateCopy::of(words), &mut out);
+    write_snapshot(
+        program,
+        Schema::of(program).to_bytes(),
+        &StateCopy::of(words),
+        &mut out,
+    );
     out.extend(crc32fast::hash(&out).to_le_bytes());
     out
 }
@@ -128,8 +139,8 @@ pub fn bytes_variable<'s>(snapshot: &'s [u8], name: &str) -> Option<&'s [u8]> {
     find_bytes(words, types, name)
 }
 
-pub(super) fn find_bytes<'w>(words: &'w [u8], types: &[u8], name: &str) -> Option<&'w [u8]> {
-    let Schema { types, state } = Schema::from_bytes(types)?;
+pub(crate) fn find_bytes<'w>(words: &'w [u8], types: &[u8], name: &str) -> Option<&'w [u8]> {
+    let Schema { types, state, .. } = Schema::from_bytes(types)?;
     let is_wanted = |field: &Field| field.name == name && types.get(field.ty) == Some(&Type::Bytes);
     let index = types.fields(state).iter().position(is_wanted)?;
     let block = word_at(
@@ -139,11 +150,6 @@ pub(super) fn find_bytes<'w>(words: &'w [u8], types: &[u8], name: &str) -> Optio
     // The empty value refers to word 0, which reads as the header of an empty block.
     let block = words.get(usize::try_from(block).ok()?.checked_mul(8)?..)?;
     block.get(8..8 + word_at(block, 0)? as u32 as usize)
-}
-
-/// The identity of the types in a snapshot. Does not check its CRC.
-pub(crate) fn schema(snapshot: &[u8]) -> Option<u64> {
-    word_at(snapshot, 8)
 }
 
 /// The hash key of the state in a snapshot whose CRC matches.
@@ -164,6 +170,9 @@ pub(crate) fn restore_image(
         schema.width(),
         lanes[0].constants.limits.state_words,
     )?;
+    lanes
+        .iter_mut()
+        .for_each(|lane| lane.constants.saved_types = tail.types.clone());
     copies[0] = StateCopy::from_words(words);
     if let [first, second] = copies {
         *second = first.clone();
@@ -197,50 +206,4 @@ fn read_snapshot(words: &[u8], width: u32, limit_words: u64) -> Result<StateCopy
         word
     });
     Ok(StateCopy::from_words(words.collect()))
-}
-
-/// The types of a state.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Schema {
-    pub(super) types: TypeTable,
-    /// The record that holds all variables, timers among them.
-    pub(super) state: TypeId,
-}
-
-impl Schema {
-    /// The types of the state of a program.
-    pub fn of(program: &Program) -> Schema {
-        Schema {
-            types: program.types.clone(),
-            state: program.state_record,
-        }
-    }
-
-    /// The types of the state in a snapshot.
-    pub fn of_snapshot(snapshot: &[u8]) -> Result<Schema, RecoveryError> {
-        let tail = in_memory(snapshot, |input| Reader::new(input)?.finish())?;
-        Schema::from_bytes(&tail.types).ok_or(RecoveryError::Damaged)
-    }
-
-    /// Its bytes in a snapshot. Fails only without memory.
-    pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
-    }
-
-    /// The types in the bytes, if they are those of a state.
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Schema> {
-        let schema: Schema = postcard::from_bytes(bytes).ok()?;
-        let is_record = matches!(schema.types.get(schema.state), Some(Type::Record { .. }));
-        is_record.then_some(schema)
-    }
-
-    /// [`Program::schema`] of programs with this state.
-    pub(crate) fn identity(&self) -> u64 {
-        self.types.fingerprint(self.state)
-    }
-
-    /// The words of all variables.
-    pub(crate) fn width(&self) -> u32 {
-        self.types.width(self.state)
-    }
 }

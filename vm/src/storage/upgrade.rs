@@ -1,23 +1,21 @@
-//! From the state of one version of a program to that of another.
+//! Plans the way from the state of one version of a program to that of another.
 //!
-//! In: the types of the old state, which its snapshot carries, and the new program. Out: a [`Plan`] that says what
-//! becomes of each variable, or why the program cannot take the state over. Each lane then converts its own copy, alone;
-//! the results are compared as copies always are.
+//! A [`Plan`] follows from the types and the lineage of the state, and from the new program. It says what becomes of each
+//! variable and which migrations run, or why the program cannot take the state over. `docs/upgrades.md` has the rules.
 
-use super::convert::{Converter, field, read, reader};
-pub use super::snapshot::Schema;
-use crate::base::error::Stop;
-use crate::base::limits::Limits;
-use crate::base::trap::Trap;
-use crate::lane::{Constants, Lane};
-use crate::memory::state::{CARRIED, StateCopy};
-use crate::memory::{Memory, Single};
+#[doc(hidden)]
+pub use super::lineage::is_own_variable;
+use super::lineage::{LATER_VERSIONS, Lineage, Version};
+pub use super::schema::Schema;
 use crate::program::Program;
-use crate::program::abi::ROOT;
-use crate::program::conversion::{Change, Comparison, Origin, Unknown};
-use crate::program::host_value::Value;
-use crate::values::host;
+use crate::program::conversion::{Change, Comparison, Origin, Unknown, default_of};
+use crate::program::migrations::Step;
+use crate::program::types::{Field, Type, TypeId};
 use std::sync::Arc;
+
+/// Ends a refusal to go back.
+#[doc(hidden)]
+pub const WAYS_BACK: &str = "restore a backup, or accept that with `--force-rollback` (`force_rollback = true` in a cluster file)";
 
 /// What becomes of a variable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,7 +24,7 @@ pub enum Fate {
     Kept,
     /// Its type changed; its value is converted.
     Converted,
-    /// `on upgrade` gets its value.
+    /// A migration or `on upgrade` gets its value.
     HandedOver,
     /// It is given up.
     Dropped,
@@ -39,157 +37,399 @@ pub enum Fate {
 pub struct Plan {
     /// The variables of the old state and the new ones, by name. That of a timer begins with `timer `.
     pub variables: Vec<(String, Fate)>,
-    /// New and old number of each variable that is taken over.
-    takes: Vec<(usize, usize, Arc<Change>)>,
-    /// How the old state becomes what `on upgrade` gets.
-    hands_over: Option<Arc<Change>>,
+    pub(super) carried: Vec<Carried>,
+    /// The old variables that may go only if they still have their initial values.
+    pub(super) unused: Vec<usize>,
+    pub(super) runs: Vec<Run>,
+    /// That of the new state.
+    pub(super) lineage: Lineage,
+    goes_back: bool,
+    /// If not, the new program continues with the words of the state as they are.
+    pub(crate) converts: bool,
+}
+
+/// A variable that both versions have, with its index in each.
+#[derive(Clone, Debug)]
+pub(super) struct Carried {
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) change: Arc<Change>,
+    /// Whether its data can stay where it is.
+    pub(super) stays: bool,
+}
+
+/// A step that runs, and where the fields of its parameter come from.
+#[derive(Clone, Debug)]
+pub(super) struct Run {
+    pub(super) step: Step,
+    pub(super) arguments: Vec<Origin>,
+}
+
+impl Run {
+    fn takes(&self, variable: usize) -> bool {
+        self.arguments
+            .iter()
+            .any(|it| matches!(it, Origin::Old(index, _) if *index == variable))
+    }
+}
+
+/// Lets a program take over the state of a later version, even if that discards data or passes a migration.
+pub fn force_rollback(program: &mut Program) {
+    drop_variables(
+        program,
+        [format!("{LATER_VERSIONS}{}", program.digest.unwrap_or(0))],
+    );
+}
+
+#[doc(hidden)]
+pub fn forces_rollback(program: &Program) -> bool {
+    program
+        .lifetime
+        .dropped
+        .iter()
+        .any(|it| it.starts_with(LATER_VERSIONS))
+}
+
+/// Adds a `drop` for each name. A program that has been damaged stays so.
+#[doc(hidden)]
+pub fn drop_variables(program: &mut Program, names: impl IntoIterator<Item = String>) {
+    let before = program.lifetime.dropped.clone();
+    program.lifetime.dropped.extend(names);
+    let (digest, after) = (
+        program.identity(),
+        std::mem::replace(&mut program.lifetime.dropped, before),
+    );
+    program.digest = Some(if program.is_intact() { digest } else { !digest });
+    program.lifetime.dropped = after;
 }
 
 impl Plan {
-    /// The errors are sentences, one for each variable that stands in the way.
+    /// The errors are sentences, one for each variable or migration that stands in the way.
     pub fn new(old: &Schema, program: &Program) -> Result<Plan, Vec<String>> {
-        let (types, lifetime) = (&program.types, &program.lifetime);
-        let compare = |unknown| Comparison::new(&old.types, types, &lifetime.defaults, unknown);
-        let mut problems = Vec::new();
-        let mut plan = Plan {
-            variables: Vec::new(),
-            takes: Vec::new(),
-            hands_over: None,
+        let (lineage, mut own) = (old.lineage(), Version::of(program));
+        let (current, known) = (lineage.version(lineage.current), lineage.find(&own));
+        own.upgrades = lineage.version(known.unwrap_or(lineage.current)).upgrades;
+        if own.level == 0 || known.is_some() {
+            own.level = lineage.version(known.unwrap_or(lineage.current)).level;
+        }
+        let planner = Planner {
+            old,
+            program,
+            lineage: &lineage,
+            own,
         };
-        if let Some(record) = lifetime.old {
-            match compare(Unknown::LeftOut).change(old.state, record) {
-                Ok(change) => plan.hands_over = Some(change),
-                Err(problem) => problems.push(format!("`on upgrade`: {problem}")),
+        let passes_migration = own.level < current.level;
+        let is_earlier = passes_migration || known.is_some_and(|it| it < lineage.current);
+        let runs_handler = own.variables != current.variables;
+        let forward = planner.plan(Unknown::Refused, runs_handler);
+        // An earlier version has had its `on upgrade`, unless that handler is made for this way back.
+        let is_prepared = forward
+            .as_ref()
+            .is_ok_and(|it| it.variables.iter().any(|it| it.1 == Fate::HandedOver));
+        if !is_earlier || is_prepared && !passes_migration {
+            return forward;
+        }
+        if forces_rollback(program) {
+            return planner.plan(Unknown::Discarded, false);
+        }
+        match lineage.migrations.get(&current.level) {
+            Some(name) if passes_migration => Err(vec![format!(
+                "this version is from before `{name}`, and would misread what that has converted; {WAYS_BACK}. If it is a new version, keep the line `{name}` in it"
+            )]),
+            _ if own.upgrades < current.upgrades && forward.is_err() => Err(vec![format!(
+                "this version is from before an `on upgrade`, and would misread what that has converted; {WAYS_BACK}"
+            )]),
+            _ => planner.plan(Unknown::Unused(&lineage.defaults), false),
+        }
+    }
+
+    /// The migrations and handlers that run, in their order.
+    #[doc(hidden)]
+    pub fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.runs.iter().map(|it| &it.step)
+    }
+
+    /// Whether the program is an earlier version of the state's own.
+    #[doc(hidden)]
+    pub fn goes_back(&self) -> bool {
+        self.goes_back
+    }
+
+    /// The old variables whose conversion fails for some values, such as a variant that the new type lacks.
+    #[doc(hidden)]
+    pub fn uncertain<'s>(&self, old: &'s Schema) -> Vec<&'s str> {
+        let taken = self
+            .runs
+            .iter()
+            .flat_map(|it| &it.arguments)
+            .filter_map(|it| match it {
+                Origin::Old(index, change) => Some((*index, change)),
+                Origin::Default(_) => None,
+            });
+        let changes = taken.chain(self.carried.iter().map(|it| (it.from, &it.change)));
+        let indices = changes
+            .filter(|it| it.1.can_fail())
+            .map(|it| it.0)
+            .chain(self.unused.iter().copied());
+        indices
+            .map(|it| old.variables()[it].name.as_str())
+            .collect()
+    }
+}
+
+struct Planner<'p> {
+    old: &'p Schema,
+    program: &'p Program,
+    lineage: &'p Lineage,
+    own: Version,
+}
+
+fn find(variables: &[Field], name: &str) -> Option<(usize, TypeId)> {
+    variables
+        .iter()
+        .position(|it| it.name == name)
+        .map(|index| (index, variables[index].ty))
+}
+
+impl<'p> Planner<'p> {
+    fn comparison(&self, unknown: Unknown<'p>) -> Comparison<'p> {
+        Comparison::new(
+            &self.old.types,
+            &self.program.types,
+            &self.program.lifetime.defaults,
+            unknown,
+        )
+    }
+
+    fn new_variables(&self) -> &'p [Field] {
+        self.program.types.fields(self.program.state_record)
+    }
+
+    fn plan(&self, unknown: Unknown<'p>, runs_handler: bool) -> Result<Plan, Vec<String>> {
+        let (runs, current) = (
+            self.runs(runs_handler).map_err(|problem| vec![problem])?,
+            self.lineage.version(self.lineage.current),
+        );
+        let (mut lineage, mut own) = (self.lineage.clone(), self.own);
+        if runs_handler && own.has_handler {
+            own.upgrades = current.upgrades + 1;
+        }
+        lineage.advance(self.program, own);
+        let mut plan = Plan {
+            converts: self.old.identity() != self.program.schema()
+                || own.level != current.level
+                || !runs.is_empty(),
+            goes_back: unknown != Unknown::Refused,
+            variables: Vec::new(),
+            carried: Vec::new(),
+            unused: Vec::new(),
+            runs,
+            lineage,
+        };
+        let (mut comparison, mut problems) = (self.comparison(unknown), Vec::new());
+        for (index, variable) in self.old.variables().iter().enumerate() {
+            match self.fate(index, &mut comparison, unknown, &mut plan) {
+                Ok(fate) => plan.variables.push((variable.name.clone(), fate)),
+                Err(problem) => problems.push(problem),
             }
         }
-        let handed_over = lifetime.old.map_or(&[][..], |record| types.fields(record));
-        let after = types.fields(program.state_record);
-        let before = old.types.fields(old.state);
-        let mut comparison = compare(Unknown::Refused);
-        for (index, variable) in before.iter().enumerate() {
-            let name = &variable.name;
-            let is_handed_over = handed_over.iter().any(|field| field.name == *name);
-            let place = after.iter().position(|new| new.name == *name);
-            let change = place.map(|place| comparison.change(variable.ty, after[place].ty));
-            let fate = match (place, change) {
-                (Some(place), Some(Ok(change))) => {
-                    let is_same = *change == Change::Same;
-                    plan.takes.push((place, index, change));
-                    if is_same { Fate::Kept } else { Fate::Converted }
-                }
-                _ if is_handed_over => Fate::HandedOver,
-                (_, Some(Err(problem))) => {
-                    problems.push(format!("`{name}`: {problem}"));
-                    continue;
-                }
-                _ if lifetime.dropped.contains(name) => Fate::Dropped,
-                _ => {
-                    problems.push(format!(
-                        "`{name}` is gone; write `drop {name}` if its value is not needed any more"
-                    ));
-                    continue;
-                }
-            };
-            plan.variables.push((name.clone(), fate));
-        }
-        let is_new = |name: &String| before.iter().all(|old| old.name != *name);
-        let new = after.iter().filter(|variable| is_new(&variable.name));
-        let new = new.map(|variable| (variable.name.clone(), Fate::New));
-        plan.variables.extend(new);
+        let new = self
+            .new_variables()
+            .iter()
+            .filter(|it| find(self.old.variables(), &it.name).is_none());
+        plan.variables
+            .extend(new.map(|it| (it.name.clone(), Fate::New)));
         if problems.is_empty() {
             Ok(plan)
         } else {
             Err(problems)
         }
     }
-}
 
-/// Gives a new state what the machine itself remembers. Maps are found by the key of the hashes, so this comes first.
-pub(crate) fn carry(old: &StateCopy, new: &mut StateCopy) {
-    for word in CARRIED {
-        if let (Some(from), Some(to)) = (old.words().get(word), new.words_mut().get_mut(word)) {
-            *to = *from;
+    fn fate(
+        &self,
+        from: usize,
+        comparison: &mut Comparison,
+        unknown: Unknown,
+        plan: &mut Plan,
+    ) -> Result<Fate, String> {
+        let Field { name, ty } = &self.old.variables()[from];
+        let taker = plan.runs.iter().rfind(|it| it.takes(from));
+        let change = find(self.new_variables(), name)
+            .map(|(to, new)| (to, new, comparison.change(*ty, new)));
+        match (change, unknown) {
+            _ if taker.is_some_and(|it| it.step.number > 0) => Ok(Fate::HandedOver),
+            (Some((to, new, Ok(change))), _) => {
+                let is_same = *change == Change::Same;
+                plan.carried.push(Carried {
+                    from,
+                    to,
+                    change,
+                    stays: is_same && comparison.has_same_layout(*ty, new),
+                });
+                Ok(if is_same { Fate::Kept } else { Fate::Converted })
+            }
+            _ if taker.is_some() => Ok(Fate::HandedOver),
+            (_, Unknown::Discarded) => Ok(Fate::Dropped),
+            (Some((.., Err(problem))), Unknown::Unused(_)) => Err(format!(
+                "going back would discard `{name}`, because {problem}; {WAYS_BACK}"
+            )),
+            (Some((.., Err(problem))), _) => Err(format!("`{name}`: {problem}")),
+            _ if self.program.lifetime.dropped.contains(name) => Ok(Fate::Dropped),
+            (_, Unknown::Unused(_)) => {
+                plan.unused.push(from);
+                Ok(Fate::Dropped)
+            }
+            _ => Err(format!(
+                "`{name}` is gone; write `drop {name}` if its value is not needed any more"
+            )),
         }
     }
 }
 
-/// Takes over the variables of the old copy, one by one, into a copy that has its initial values.
-pub(crate) fn convert_variables(
-    lane: &mut Lane,
-    copy: &mut StateCopy,
-    old: &StateCopy,
-    schema: &[u8],
-) -> Result<(), Stop> {
-    let damaged = Stop::trap(Trap::Constant);
-    let schema = Schema::from_bytes(schema).ok_or(damaged)?;
-    let plan = Plan::new(&schema, &lane.constants.program).map_err(|_| damaged)?;
-    let Constants {
-        program, limits, ..
-    } = &lane.constants;
-    let (types, state, limits) = (program.types.clone(), program.state_record, *limits);
-    let mut reader = reader(&schema.types, old);
-    let mut converter = Converter {
-        old: Memory::new(&mut reader, &limits, old, old),
-        old_types: &schema.types,
-        lane,
-        copy,
-        types: &types,
-    };
-    for (place, index, change) in plan.takes {
-        let from = field(&schema.types, (schema.state, ROOT.into()), index)?;
-        converter.variable(&change, from, field(&types, (state, ROOT.into()), place)?)?;
+/// Which steps run.
+impl Planner<'_> {
+    fn runs(&self, runs_handler: bool) -> Result<Vec<Run>, String> {
+        let (mut runs, mut done) = (Vec::new(), self.lineage.done());
+        for step in self.program.upgrade_steps() {
+            if if step.number == 0 {
+                runs_handler
+            } else {
+                self.is_due(&step, done)?
+            } {
+                done = done.max(step.number);
+                let fields = step.takes.into_iter().flat_map(|record| {
+                    (0..self.program.types.fields(record).len()).map(move |it| (record, it))
+                });
+                let arguments = fields
+                    .map(|(record, index)| self.argument(&step, record, index, &runs))
+                    .collect::<Result<_, _>>()?;
+                runs.push(Run { step, arguments });
+            }
+        }
+        Ok(runs)
     }
-    lane.clear();
-    Ok(())
-}
 
-/// Makes what `on upgrade` gets of the old copy the message of the lane.
-pub(crate) fn pass_old_state(
-    lane: &mut Lane,
-    copy: &StateCopy,
-    old: &StateCopy,
-    schema: &[u8],
-) -> Result<(), Stop> {
-    let damaged = Stop::trap(Trap::Constant);
-    let schema = Schema::from_bytes(schema).ok_or(damaged)?;
-    let plan = Plan::new(&schema, &lane.constants.program).map_err(|_| damaged)?;
-    let record = lane.constants.program.lifetime.old;
-    if let (Some(change), Some(record)) = (plan.hands_over, record) {
-        let fuel = lane.work.fuel;
-        let value = read_wanted(old, &schema, &change)?;
-        let value = change.apply(value).ok_or(Trap::State)?;
-        lane.work.refuel(u64::MAX);
-        let Constants {
-            program, limits, ..
-        } = &lane.constants;
-        let memory = Memory::<Single>::new(&mut lane.work, limits, copy, copy);
-        let width = u64::from(program.types.width(record)).max(1);
-        let place = memory.alloc_arena(width)?;
-        host::write(memory, &program.types, record, place, &value)?;
-        lane.work.message = place;
-        lane.work.fuel = fuel;
+    fn is_due(&self, step: &Step, done: u32) -> Result<bool, String> {
+        let (
+            Step {
+                name, number, body, ..
+            },
+            next,
+        ) = (step, done + 1);
+        match self.lineage.migrations.get(number) {
+            Some(other) if other != name => Err(format!(
+                "the state has had `{other}`, but the program has `{name}`; keep the old name, or give a new migration the number {next}"
+            )),
+            _ if *number <= self.lineage.version(self.lineage.current).level => Ok(false),
+            _ if *number <= done => self.is_undone(step),
+            _ if *number > next => Err(format!(
+                "the state has not had migration {next}, which comes before `{name}`; first deploy a version that has migration {next}"
+            )),
+            _ if body.is_none() => Err(format!(
+                "the state has not had `{name}`; first deploy a version that has its body"
+            )),
+            _ => Ok(true),
+        }
     }
-    lane.decoded_words = lane.work.local.arena().len();
-    Ok(())
-}
 
-/// The old state as a record. The variables that the change leaves out are not read.
-fn read_wanted(old: &StateCopy, schema: &Schema, change: &Change) -> Result<Value, Stop> {
-    let (mut reader, limits) = (reader(&schema.types, old), Limits::default());
-    let memory = Memory::new(&mut reader, &limits, old, old);
-    let is_wanted = |index| match change {
-        Change::Fields { from, .. } => from
+    /// For a migration that a rollback has passed: whether that has discarded all of its results, or none of them.
+    fn is_undone(&self, step: &Step) -> Result<bool, String> {
+        let mut comparison = self.comparison(Unknown::Refused);
+        let mut change = |name| {
+            comparison
+                .change(
+                    find(self.old.variables(), name)?.1,
+                    find(self.new_variables(), name)?.1,
+                )
+                .ok()
+        };
+        let taken = step
+            .takes
+            .into_iter()
+            .flat_map(|it| self.program.types.fields(it))
+            .map(|it| it.name.as_str());
+        let changes = Vec::from_iter(taken.chain(step.writes(self.program)).map(&mut change));
+        if changes
             .iter()
-            .any(|it| matches!(it, Origin::Old(old, _) if *old == index)),
-        _ => true,
-    };
-    let variable = |index| {
-        let place = field(&schema.types, (schema.state, ROOT.into()), index)?;
-        match is_wanted(index) {
-            true => read(memory, &schema.types, place),
-            false => Ok(Value::Bool(false)),
+            .all(|it| it.as_deref() == Some(&Change::Same))
+        {
+            return Ok(false);
         }
-    };
-    let variables = (0..schema.types.fields(schema.state).len()).map(variable);
-    variables.collect::<Result<_, _>>().map(Value::Record)
+        let (name, next) = (&step.name, self.lineage.done() + 1);
+        changes.iter().all(Option::is_none).then_some(true).ok_or_else(|| format!(
+            "`{name}` has already run, but a rollback has discarded part of its results; delete its body, and put what must be done again into migration {next}"
+        ))
+    }
+
+    /// Where a field of a step's parameter comes from.
+    fn argument(
+        &self,
+        step: &Step,
+        record: TypeId,
+        index: usize,
+        earlier: &[Run],
+    ) -> Result<Origin, String> {
+        let (Field { name, ty }, title) = (&self.program.types.fields(record)[index], &step.name);
+        let timer = format!("timer {name}");
+        let is_timer = step.number > 0
+            && find(self.old.variables(), name).is_none()
+            && find(self.old.variables(), &timer).is_some();
+        let [old, new] = [self.old.variables(), self.new_variables()]
+            .map(|it| find(it, if is_timer { &timer } else { name }));
+        let needs_it = |run: &&Run| {
+            old.is_some_and(|it| run.takes(it.0))
+                || new.is_some_and(|it| run.step.uses(self.program).contains(&it.0))
+        };
+        if step.number > 0
+            && let Some(Run { step: first, .. }) = earlier.iter().rfind(needs_it)
+        {
+            let advice = if first.number == 0 {
+                "delete that handler once it has run"
+            } else {
+                "first deploy the version that added that one"
+            };
+            return Err(format!(
+                "`{title}` takes `{name}`, which `{}` uses before it; {advice}",
+                first.name
+            ));
+        }
+        let Some((from, stored)) = old else {
+            let advice = if step.number == 0 {
+                "if the handler has already run, delete it"
+            } else {
+                "first deploy a version that has it"
+            };
+            let default = default_of(&self.program.lifetime.defaults, record, index)
+                .cloned()
+                .map(Origin::Default);
+            return default.ok_or_else(|| {
+                format!("`{title}` takes `{name}`, which the state does not have; {advice}")
+            });
+        };
+        let change = if is_timer {
+            self.deadlines(stored, *ty)
+        } else {
+            self.comparison(Unknown::LeftOut).change(stored, *ty)
+        };
+        change
+            .map(|it| Origin::Old(from, it))
+            .map_err(|problem| format!("`{title}` takes `{name}`, but {problem}"))
+    }
+
+    /// A migration gets a timer as a map from its keys to their deadlines.
+    fn deadlines(&self, stored: TypeId, wanted: TypeId) -> Result<Arc<Change>, String> {
+        match (self.old.types.get(stored), self.program.types.get(wanted)) {
+            (Some(Type::Map { key: old, .. }), Some(Type::Map { key, value }))
+                if self.program.types.get(*value) == Some(&Type::Duration) =>
+            {
+                Ok(Change::Entries(
+                    self.comparison(Unknown::Refused).change(*old, *key)?,
+                    Change::First.into(),
+                )
+                .into())
+            }
+            _ => Err("a timer needs the type `map<KEY, duration>`".to_owned()),
+        }
+    }
 }

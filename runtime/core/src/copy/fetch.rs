@@ -1,5 +1,6 @@
 //! Fetches a copy, in a job of its own: receives it, prepares it, and makes it the snapshot on the disk.
 
+use super::rebuild::Rebuilding;
 use super::wire::{self, Answer, Ask, PieceReader};
 use crate::header::closed;
 use crate::identity::Identity;
@@ -28,8 +29,8 @@ pub(crate) struct Path {
 /// Where a state comes from.
 pub(crate) enum Source {
     Peer(Path),
-    /// A snapshot of the process itself, which a replicated service converts when it switches to another program.
-    Own(Image),
+    /// The state of the process itself, for another version of its program.
+    Own(Box<Rebuilding>),
 }
 
 /// One attempt, with the facts about the receiver at its start.
@@ -50,6 +51,8 @@ pub(crate) enum Outcome {
     Adopted { hosted: Box<Hosted>, bytes: usize },
     /// Nothing has changed.
     Failed(CopyFailure),
+    /// A rebuilt state has been discarded.
+    Withdrawn,
     /// The disk holds either the old state or the copy, so the node cannot go on.
     Undecided(io::Error),
 }
@@ -57,7 +60,11 @@ pub(crate) enum Outcome {
 impl Fetch {
     pub(super) fn run(&self, source: Source) -> Outcome {
         let address = &self.origin.options.own_address;
-        match self.stage(address, source) {
+        let staged = match source {
+            Source::Peer(path) => self.stage(address, path).map_err(Outcome::Failed),
+            Source::Own(rebuilding) => rebuilding.run(self).ok_or(Outcome::Withdrawn),
+        };
+        match staged {
             Ok((mut hosted, change)) => {
                 let bytes = 8 * hosted.machine().usage().saved as usize;
                 match self
@@ -68,12 +75,12 @@ impl Fetch {
                     Err(error) => Outcome::Undecided(error),
                 }
             }
-            Err(failure) => Outcome::Failed(failure),
+            Err(outcome) => outcome,
         }
     }
 
     /// Returns the process as it was loaded from its new file, and the change that holds that file.
-    fn stage(&self, address: &str, source: Source) -> Result<(Box<Hosted>, Change), CopyFailure> {
+    fn stage(&self, address: &str, path: Path) -> Result<(Box<Hosted>, Change), CopyFailure> {
         let receiver = Receiver {
             mode: self.origin.mode,
             program: pasc_host::known::verify(&self.origin.program)?,
@@ -84,22 +91,14 @@ impl Fetch {
             wall_offset: self.wall_offset,
             entropy: [(); 4].map(|()| self.system.random()),
         };
-        let source = match source {
-            Source::Peer(path) => self.receive(address, path)?,
-            Source::Own(snapshot) => SourceState {
-                snapshot,
-                records: Box::new(std::iter::empty()),
-                epoch: self.epoch,
-                closings: Vec::new(),
-            },
-        };
+        let source = self.receive(address, path)?;
         // Hardly anything is known about the state of a `plain` source before it has been checked.
         let (mut source, mut prepared) = (Some(source), None);
         self.system
             .catch_panic(&mut || prepared = source.take().map(|it| receiver.prepare(it)));
         let change = self
             .adopter
-            .stage(address, prepared.ok_or("the copy is damaged")??)?;
+            .stage(address, &mut prepared.ok_or("the copy is damaged")??)?;
         let mut machine = receiver.load(Image::read(&mut change.snapshot(address)?)?)?;
         self.system.note_made(&mut machine);
         if self.repairs {

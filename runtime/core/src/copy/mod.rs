@@ -3,11 +3,13 @@
 //! Jobs do all work that grows with the state. The loop only starts them, and swaps the process at the end.
 
 mod fetch;
+mod rebuild;
 mod send;
 pub mod wire;
 
 pub use fetch::Connect;
 pub(crate) use fetch::{Outcome, Path, Source};
+pub(crate) use rebuild::{Rebuilder, Rebuilding};
 pub use send::{Decision, Grant, Inquiry, respond};
 
 use crate::clock::Clock;

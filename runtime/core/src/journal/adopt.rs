@@ -72,11 +72,11 @@ impl Adopter {
     }
 
     /// Writes a copy beside the snapshot of a process.
-    pub(crate) fn stage(&self, address: &str, mut machine: Machine) -> io::Result<Change> {
+    pub(crate) fn stage(&self, address: &str, machine: &mut Machine) -> io::Result<Change> {
         let shared = self.shared()?;
         loop {
             let mut change = Change::new(&shared.needs.volume);
-            match change.put_machine(address, &mut machine, Pace::Sync) {
+            match change.put_machine(address, machine, Pace::Sync) {
                 Err(error) if is_full(&error) && shared.delete_aside() => {}
                 staged => return staged.and_then(|()| change.verify()).map(|()| change),
             }

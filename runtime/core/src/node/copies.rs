@@ -10,7 +10,6 @@ use crate::system::Level;
 use pasc_host::config::Durability;
 use pasc_host::copy::{CopyFailure, CopyRequest};
 use pasc_host::process::Hosted;
-use pasc_vm::record::stream::Image;
 
 /// The receiving end.
 impl Core {
@@ -22,26 +21,8 @@ impl Core {
         request: CopyRequest,
     ) -> Result<(), Halt> {
         if self.copies.is_fetching(process) {
+            self.withdraw_from_switch(process);
             return Ok(());
-        }
-        let own = &self.processes[process];
-        if own.hosted().is_replica() && request.source == own.address() {
-            let machine = self.processes.machine(process);
-            let (head, words, tail) = machine
-                .snapshot_parts()
-                .map_err(|why| Halt::Corrupted(why.to_string()))?;
-            let source = Ok(Source::Own(Image {
-                head,
-                words: words.to_vec(),
-                tail,
-            }));
-            return Ok((self.copies).start(
-                process,
-                machine.epoch(),
-                request,
-                source,
-                &self.clock,
-            )?);
         }
         let identity = self.membership.identity()?.clone();
         let path = match driver.routes().get(request.source.as_bytes()) {
@@ -62,6 +43,7 @@ impl Core {
     }
 
     pub(super) fn finish_copies(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        self.poll_switches(driver)?;
         for process in 0..self.processes.count() {
             if let Some(finished) = self.copies.take_finished(process) {
                 self.finish_copy(driver, process, finished)?;
@@ -79,6 +61,7 @@ impl Core {
         let (address, source) = (self.processes[process].address(), &finished.source);
         match finished.outcome {
             Outcome::Undecided(error) => Err(Failed::Disk(error).into()),
+            Outcome::Withdrawn => Ok(()),
             Outcome::Failed(failure) => {
                 let problem = &failure.problem;
                 let text = format!("{address}: cannot copy the state of {source}: {problem}");
@@ -117,6 +100,7 @@ impl Core {
         }
         dispose(&self.system, self.processes.replace(process, copy));
         driver.note(process, how);
+        self.end_switch(driver, process)?;
         self.limit_state(process)?;
         let new = &self.processes[process];
         let mut boot = new.control().boot(new.address(), self.clock.offset()?);

@@ -9,6 +9,7 @@ use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
 use pasc_host::control::Event;
+use pasc_host::replica::switch::Order;
 use pasc_host::timers::Timers;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Outputs};
@@ -127,6 +128,23 @@ impl Core {
         Ok(())
     }
 
+    /// Appends records that belong to no input.
+    pub(super) fn save_records(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        records: &[u8],
+    ) -> Result<(), Halt> {
+        let durability = self.processes[process].durability()?;
+        for record in Outputs::new(records).filter(|_| durability != Durability::None) {
+            let earlier = self
+                .journal
+                .append(process, record, durability, self.clock.now());
+            self.release(driver, &earlier);
+        }
+        Ok(())
+    }
+
     pub fn route(&self, driver: &mut impl Driver, frame: &[u8]) -> Option<Route> {
         let destination = header::destination(frame)?;
         driver.routes().get(destination).or_else(|| {
@@ -169,6 +187,9 @@ impl Core {
         }
         if let Some(request) = self.copies.messages(process).request(frame) {
             return self.request_copy(driver, process, request);
+        }
+        if let Some(order) = Order::parse(frame) {
+            return self.obey(driver, order, frame);
         }
         let Some((event, line)) = self.processes[process].control().event(frame) else {
             return Ok(());

@@ -32,7 +32,7 @@ pub enum Occurrence<'o> {
     CopyFailed,
     /// It continues with the state of this other process.
     Copied(&'o str),
-    /// It has loaded its own state, to switch programs.
+    /// A switch to another version has been committed or aborted.
     Switched,
 }
 

@@ -7,7 +7,7 @@ use super::{Core, Driver};
 use crate::error::Halt;
 use crate::settings::{Resident, Settings};
 use crate::system::{Level, System};
-use pasc_host::config::{Durability, ModeName};
+use pasc_host::config::ModeName;
 use pasc_host::copy::CopyMessages;
 use pasc_host::guard::Guarded;
 use pasc_host::replica::{Allowance, is_replicated};
@@ -67,8 +67,8 @@ fn most_words(limit_bytes: u64, resident: &Resident) -> u64 {
     // The three tenths are for merging the log.
     let with = |copies: u64| words * 10 / (10 * copies + 3);
     if is_replicated(&origin.program) {
-        // A deploy must still fit. It holds the running state, the input and the result of the conversion, and one copy to go back to.
-        with(3 * copies + 1)
+        // A deploy may rebuild the state beside the old one.
+        with(copies + 2)
     } else if CopyMessages::of(&origin.program).can_request() {
         // A copy arrives beside the old state. Such a program stops accepting data at three quarters of its limit.
         with(2 * copies) / 3 * 4
@@ -245,13 +245,6 @@ impl Core {
             return Ok(false);
         };
         self.system.note_reclaimed(self.processes.machine(process));
-        let durability = self.processes[process].durability()?;
-        if durability != Durability::None {
-            let earlier = self
-                .journal
-                .append(process, &record, durability, self.clock.now());
-            self.release(driver, &earlier);
-        }
-        Ok(true)
+        self.save_records(driver, process, &record).map(|()| true)
     }
 }

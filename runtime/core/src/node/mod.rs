@@ -15,6 +15,7 @@ mod memory;
 mod start;
 mod status;
 mod stop;
+mod switches;
 
 pub use audit::Audit;
 pub use backups::{BackupAnswer, BackupRequest};
@@ -32,6 +33,7 @@ use crate::processes::Processes;
 use crate::system::{Level, System};
 use pasc_host::guard::checksum;
 use pasc_vm::process::Batch;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -59,6 +61,8 @@ pub struct Core {
     pub journal: Journal,
     checker: Option<FileChecker>,
     copies: Copies,
+    /// By process.
+    switches: BTreeMap<usize, switches::Switch>,
     memory: memory::Memory,
     pub is_embedded: bool,
     pub clock: Clock,
@@ -126,6 +130,7 @@ impl Core {
         if self.phase == Phase::Starting {
             self.phase = Phase::Serving;
             self.limit_states()?;
+            self.record_versions(driver)?;
             self.deliver_queued(driver, u64::MAX)?;
         }
         Ok(())

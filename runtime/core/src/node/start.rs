@@ -75,6 +75,7 @@ impl Core {
                 settings.repairs,
                 system.clone(),
             ),
+            switches: Default::default(),
             memory: Memory::new(&*system, settings, residents),
             checker: FileChecker::start(&journal, settings.scrub_files).map_err(Failed::Disk)?,
             journal,

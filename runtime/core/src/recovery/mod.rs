@@ -6,5 +6,5 @@ mod open;
 mod salvage;
 
 pub use heal::{Peers, empty_process};
-pub use offline::{Lineage, Offline, saved_node};
+pub use offline::{Lineage, Offline, saved_contents, saved_node, saved_processes};
 pub(crate) use open::Opener;

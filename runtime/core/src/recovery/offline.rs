@@ -14,7 +14,7 @@ use crate::storage::view::View;
 use crate::storage::volume::Volume;
 use crate::system::System;
 use pasc_host::clock::Anchor;
-use pasc_host::compact::{Origin, load_from, reseed};
+use pasc_host::compact::{Origin, load_contents, load_from, reseed};
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, Verdict, executed};
 use pasc_host::disk::Disk;
@@ -23,6 +23,7 @@ use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_vm::Value;
 use pasc_vm::process::Batch;
+use pasc_vm::record::contents::Contents;
 use pasc_vm::timer::start_input;
 use std::fmt::Display;
 use std::io;
@@ -66,6 +67,33 @@ impl Process {
 /// The name of the node that saved these files. The first release with nodes did not record it.
 pub fn saved_node(disk: &impl Disk) -> io::Result<Option<String>> {
     Ok(read_identity(&View::open(disk).map_err(io::Error::other)?)?.map(|identity| identity.node))
+}
+
+/// The addresses of the processes whose state these files hold.
+pub fn saved_processes(disk: &impl Disk) -> io::Result<Vec<String>> {
+    let log = View::open(disk)
+        .and_then(|disk| Log::outline(&disk))
+        .map_err(io::Error::other)?;
+    Ok(log
+        .segments
+        .last()
+        .iter()
+        .flat_map(|it| &it.header.processes)
+        .filter(|it| !it.is_empty())
+        .cloned()
+        .collect())
+}
+
+/// The state of one of them, without its program.
+pub fn saved_contents(disk: &impl Disk, address: &str) -> io::Result<Contents> {
+    let disk = &View::open(disk).map_err(io::Error::other)?;
+    disk.read(MARK).map_err(|error| about(MARK, error))?;
+    load_contents(
+        disk,
+        &Log::outline(disk).map_err(io::Error::other)?,
+        address,
+    )
+    .map_err(io::Error::other)
 }
 
 pub(super) fn read_identity(disk: &impl Disk) -> io::Result<Option<Identity>> {
@@ -181,6 +209,14 @@ impl Offline {
             connections,
         });
         Ok(())
+    }
+
+    /// Gives a process the state from a dump. `id` tells dumps apart.
+    pub fn replace(&mut self, origin: Origin, machine: Machine, id: u64) -> io::Result<()> {
+        self.processes
+            .retain(|it| it.address() != origin.options.own_address);
+        self.last_batch = Some(id);
+        self.add(origin, machine, Vec::new())
     }
 
     /// Tells loaded states apart. Batches are numbered from a random start, and each backup ends with a new one.

@@ -25,6 +25,7 @@ struct File {
     extends: Option<String>,
     optimise: Option<bool>,
     directory_per_file: Option<bool>,
+    force_rollback: Option<bool>,
     process: Vec<Joined<Kind, ProcessKeys>>,
     #[serde(default)]
     nodes: Nodes,
@@ -61,6 +62,7 @@ pub struct LoaderKeys {
     pub extends: Option<String>,
     pub optimise: Option<bool>,
     pub directory_per_file: Option<bool>,
+    pub force_rollback: Option<bool>,
     /// In the order of [`Config::process`].
     pub replicated: Vec<Option<bool>>,
 }
@@ -72,6 +74,7 @@ impl LoaderKeys {
             (EXTENDS, self.extends.is_some()),
             (OPTIMISE, self.optimise.is_some()),
             (DIRECTORY_PER_FILE, self.directory_per_file.is_some()),
+            ("force_rollback", self.force_rollback.is_some()),
             (REPLICATED, self.replicated.iter().any(Option::is_some)),
         ];
         keys.into_iter()
@@ -121,6 +124,7 @@ pub fn parse(table: Table) -> Result<(Config, Additions, LoaderKeys), String> {
     let loader = LoaderKeys {
         extends: file.extends,
         optimise: file.optimise,
+        force_rollback: file.force_rollback,
         directory_per_file: file.directory_per_file,
         replicated,
     };

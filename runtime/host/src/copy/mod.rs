@@ -101,9 +101,7 @@ impl Receiver<'_> {
         if machine.epoch() != epoch {
             return Err(unusable("its last changes are missing"));
         }
-        if self.is_replica() {
-            machine = replica::switch(machine, self.mode)?;
-        }
+
         self.take_over(&mut machine);
         if !self.is_replica() {
             machine.set_limits(&self.roomy_limits(machine.usage().top));

@@ -125,7 +125,7 @@ impl Answer<'_> {
     }
 }
 
-/// Reads the answer to [`DESCRIBE`]: the active version, and then up to three earlier ones.
+/// Reads the answer to [`DESCRIBE`]: the active version, and then earlier ones, which may have only the types of their messages.
 pub fn versions(body: &[u8]) -> Option<Vec<Version>> {
     Reader(body).list(|body| Version::from_bytes(body.bytes()?))
 }

@@ -5,6 +5,7 @@
 //! address with one hash key, so their states are equal word for word. The state also holds the active program, so every snapshot,
 //! backup and copy brings it along.
 
+mod active;
 mod body;
 mod bundle;
 pub mod calls;
@@ -12,11 +13,11 @@ mod check;
 mod entry;
 mod run;
 mod schedule;
-mod switch;
+#[doc(hidden)]
+pub mod switch;
 
 pub use crate::version::{Version, is_replicated, most_state_words};
 #[doc(hidden)]
 pub use bundle::bundle;
 pub use check::{is_reserved, refusals, routes};
 pub use run::{Allowance, Replica, Step};
-pub(crate) use switch::switch;

@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read, Write};
 
-const MAGIC: [u8; 4] = *b"PSCK";
+#[doc(hidden)]
+pub const MAGIC: [u8; 4] = *b"PSCK";
 const VERSION: u32 = 1;
 const MOST_ITEM_BYTES: u32 = 1 << 20;
 const PIECE_BYTES: usize = 128 << 10;

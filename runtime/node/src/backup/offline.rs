@@ -64,6 +64,12 @@ impl Offline {
         Ok((Offline(salvaged), loss))
     }
 
+    /// Gives a process the state from a dump. `id` tells dumps apart.
+    #[doc(hidden)]
+    pub fn replace(&mut self, origin: Origin, machine: Machine, id: u64) -> io::Result<()> {
+        self.0.replace(origin, machine, id)
+    }
+
     /// Tells loaded states apart. Batches are numbered from a random start, and each backup ends with a new one.
     pub fn id(&self) -> Option<String> {
         self.0.id()

@@ -24,7 +24,7 @@ mod read;
 mod write;
 
 pub use parse::parse;
-pub use read::{describe, read, read_with_defaults, unhex};
+pub use read::{describe, read, read_request, read_stored, read_with_defaults, unhex};
 pub use write::{hex, quote, write};
 
 #[cfg(test)]

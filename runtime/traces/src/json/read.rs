@@ -29,6 +29,46 @@ pub fn read_with_defaults(
     value(&context, ty, json, &place)
 }
 
+/// Like [`read_with_defaults`], but an integer may also be a string, because JavaScript rounds large numbers.
+#[doc(hidden)]
+pub fn read_request(
+    program: &Program,
+    ty: TypeId,
+    json: &Json,
+    place: &str,
+) -> Result<Value, String> {
+    value(
+        &Context {
+            takes_quoted: true,
+            ..Context::new(&program.types, &program.lifetime.defaults)
+        },
+        ty,
+        json,
+        &place,
+    )
+}
+
+/// Like [`read_request`], for a value of a state, in which maps and sets keep their order.
+#[doc(hidden)]
+pub fn read_stored(
+    types: &TypeTable,
+    defaults: &[FieldDefault],
+    ty: TypeId,
+    json: &Json,
+    place: &str,
+) -> Result<Value, String> {
+    value(
+        &Context {
+            keeps_order: true,
+            takes_quoted: true,
+            ..Context::new(types, defaults)
+        },
+        ty,
+        json,
+        &place,
+    )
+}
+
 /// Where a part stands within its value. Only an error formats it.
 type Place<'p> = &'p dyn std::fmt::Display;
 
@@ -38,6 +78,10 @@ struct Context<'p> {
     defaults: &'p [FieldDefault],
     /// The memory of the defaults so far.
     default_bytes: Cell<usize>,
+    /// Whether a `map` or `set` keeps the order of the text, as in a state. Messages have them sorted.
+    keeps_order: bool,
+    /// Whether an integer may be a string of digits.
+    takes_quoted: bool,
 }
 
 impl<'p> Context<'p> {
@@ -46,6 +90,8 @@ impl<'p> Context<'p> {
             types,
             defaults,
             default_bytes: Cell::new(0),
+            keeps_order: false,
+            takes_quoted: false,
         }
     }
 
@@ -93,7 +139,15 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: Place) -> Result<Val
             describe(json)
         )
     };
+    let keeps_order = context.keeps_order && !types.get(ty).is_some_and(Type::is_sorted);
     match (types.get(ty), json) {
+        (Some(Type::Int | Type::Duration), Json::String(text))
+            if context.takes_quoted
+                && let Ok(int) = text.parse::<i64>()
+                && int.to_string() == *text =>
+        {
+            value(context, ty, &int.into(), place)
+        }
         (Some(number_type @ (Type::Int | Type::Duration)), Json::Number(number)) => {
             match number.as_i64() {
                 Some(int) if *number_type == Type::Int => Ok(Value::Int(int)),
@@ -136,17 +190,19 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: Place) -> Result<Val
         }
         (Some(Type::Set { element } | Type::OrderedSet { element }), Json::Array(items)) => {
             let mut items = read_items(context, *element, items, place)?;
+            let written = keeps_order.then(|| items.clone());
             items.sort();
             match items.windows(2).find(|pair| pair[0] == pair[1]) {
                 Some(pair) => {
                     let twice = brief(&pair[0].display(types, *element));
                     Err(format!("{place}: the element {twice} occurs twice"))
                 }
-                None => Ok(Value::Set(items)),
+                None => Ok(Value::Set(written.unwrap_or(items))),
             }
         }
         (Some(Type::Map { key, value } | Type::OrderedMap { key, value }), _) => {
-            read_map(context, (*key, *value), json, place).unwrap_or_else(|| Err(wrong()))
+            read_map(context, (*key, *value), keeps_order, json, place)
+                .unwrap_or_else(|| Err(wrong()))
         }
         (Some(Type::Record { fields, .. }), Json::Object(object)) => {
             let names = || fields.iter().map(|field| field.name.as_str());
@@ -197,6 +253,7 @@ fn read_items(
 fn read_map(
     context: &Context,
     (key_type, value_type): (TypeId, TypeId),
+    keeps_order: bool,
     json: &Json,
     place: Place,
 ) -> Option<Result<Value, String>> {
@@ -231,13 +288,14 @@ fn read_map(
         _ => return None,
     };
     Some(entries.and_then(|mut entries| {
+        let written = keeps_order.then(|| entries.clone());
         entries.sort_by(|left, right| left.0.cmp(&right.0));
         match entries.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             Some(pair) => {
                 let key = brief(&pair[0].0.display(types, key_type));
                 Err(format!("{place}: the key {key} occurs twice"))
             }
-            None => Ok(Value::Map(entries)),
+            None => Ok(Value::Map(written.unwrap_or(entries))),
         }
     }))
 }

@@ -13,10 +13,11 @@ mod world;
 pub use flip::find_process;
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
 
-use crate::process::Subject;
+use crate::process::{Subject, resume};
 use pasc_compare::{Builds, Comparison, Verdict};
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::{Reader, Whose};
+use pasc_vm::record::contents::Contents;
 use std::path::Path;
 
 /// Runs the processes to the end of the trace, and reports everything that goes wrong on the way.
@@ -33,6 +34,19 @@ pub fn run_compared(
     trace: &Path,
     settings: &Settings,
 ) -> Result<Code, Failed> {
+    run_from(None, subjects, builds, trace, settings)
+}
+
+/// Like [`run_compared`], but the first process can continue from a saved state.
+#[doc(hidden)]
+pub fn run_from(
+    mut state: Option<Contents>,
+    subjects: &[Subject],
+    builds: &[Builds],
+    trace: &Path,
+    settings: &Settings,
+) -> Result<Code, Failed> {
+    let resumed_at = state.as_ref().map(Contents::time);
     let all: Vec<Whose> = subjects.iter().map(Subject::whose).collect();
     let mut trace = Reader::open_for(trace, all.clone())?;
     let flips = flip::Flips::read(settings.flips, &all, settings.mode)?;
@@ -45,13 +59,23 @@ pub fn run_compared(
         }
         comparisons.push(comparison);
     }
-    let processes = subjects.iter().map(|subject| subject.start(settings.mode));
+    let processes = subjects.iter().map(|subject| match state.take() {
+        Some(state) => resume(
+            settings.mode,
+            subject.whose(),
+            &subject.options,
+            state.into_image(),
+        )
+        .map_err(|why| Failed::file(&subject.name, why)),
+        None => subject.start(settings.mode),
+    });
     let mut processes = processes.collect::<Result<Vec<_>, _>>()?;
     if settings.repairs {
         processes.iter_mut().for_each(|it| it.enable_repair());
     }
     let sink = sink::Sink::open(settings, all)?;
     let mut world = world::World::new(settings, processes, comparisons, flips, sink);
+    world.resumed_at = resumed_at;
     let ended = world.feed(&mut trace);
     let ended = ended.and_then(|()| world.check_counts(&trace));
     Ok(world.finish(ended))

@@ -44,6 +44,8 @@ pub(super) struct World<'a> {
     /// The state of each process that was printed last.
     shown: Vec<Option<Value>>,
     has_started: bool,
+    /// The time of the saved state that the first process continues from. Earlier times of the trace count from there.
+    pub(super) resumed_at: Option<u64>,
     flips: Flips,
     sink: Sink<'a>,
     queue: VecDeque<Sent>,
@@ -76,6 +78,7 @@ impl<'a> World<'a> {
             settings,
             shown: vec![None; members.len()],
             has_started: false,
+            resumed_at: None,
             stopped: vec![false; members.len()],
             members,
             comparisons,
@@ -117,10 +120,13 @@ impl<'a> World<'a> {
             if intact && !std::mem::replace(&mut self.has_started, true) {
                 self.start(next.as_ref(), &place)?;
             }
-            let Some((index, record)) = next else {
+            let Some((index, mut record)) = next else {
                 return Ok(());
             };
             if intact {
+                if let Some(start) = self.resumed_at.filter(|start| record.time < *start) {
+                    record = Record::new(record.ordinal, start + record.time, record.frame);
+                }
                 self.fire_until(record.time, &place)?;
                 self.time = self.time.max(record.time);
             }
@@ -181,7 +187,9 @@ impl<'a> World<'a> {
         for index in 0..self.members.len() {
             let own = first.filter(|(of, _)| *of == index);
             let time = first.map_or(0, |(_, record)| record.time);
-            if !jsonl::starts(self.members[index].whose().program) {
+            if !jsonl::starts(self.members[index].whose().program)
+                || index == 0 && self.resumed_at.is_some()
+            {
                 continue;
             }
             let start = match own {

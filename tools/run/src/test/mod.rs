@@ -58,7 +58,12 @@ pub fn compare(
 
 fn options(test: &TestCase, own: &str) -> Options {
     let options = Options {
-        params: test.params.clone(),
+        params: test
+            .params
+            .iter()
+            .filter(|it| !it.0.starts_with(pasc_lang::FROM_MIGRATION))
+            .cloned()
+            .collect(),
         ..Options::reproducible(test.own.as_deref().unwrap_or(own))
     };
     options.sealed()

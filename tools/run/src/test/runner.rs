@@ -6,13 +6,14 @@ use pasc_compare::{Budgeted, Step};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
-use pasc_lang::{Expected, StepKind, TestCase};
+use pasc_lang::{Expected, FROM_MIGRATION, StepKind, TestCase};
 use pasc_traces::{Record, Whose};
-use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::process::loader::state_before;
 use pasc_vm::process::{Failure, Options};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::timer::start_input;
+use pasc_vm::{Program, Value};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The most outputs that are shown after one that was not expected.
@@ -63,10 +64,8 @@ impl<'a, 'p> Runner<'a, 'p> {
             let same = compared.initial_values();
             same.map_err(|report| fail(test.line)((Code::Found, report)))?;
         }
-        let process = process::start(mode, Whose { program, own }, options).map_err(|error| {
-            let failed = not_started("the process does not start", &error);
-            fail(test.line)((failed.code, failed.text))
-        })?;
+        let process =
+            start(mode, Whose { program, own }, options, test).map_err(fail(test.line))?;
         let mut runner = Runner {
             program,
             own,
@@ -247,6 +246,28 @@ impl<'a, 'p> Runner<'a, 'p> {
         let violated = self.process.violation().map_err(broken)?;
         violated.map_or(Ok(()), |text| Err((Code::Found, text)))
     }
+}
+
+/// Starts the process of a test: with its initial values, or by migrating the old state that the test describes.
+fn start<'p>(
+    mode: ModeName,
+    whose: Whose<'p>,
+    options: &'p Options,
+    test: &TestCase,
+) -> Result<Box<dyn Process<'p> + 'p>, (Code, String)> {
+    let old = Vec::from_iter(
+        test.params
+            .iter()
+            .filter_map(|(name, value)| Some((name.strip_prefix(FROM_MIGRATION)?, value))),
+    );
+    let [(_, Value::Int(first)), values @ ..] = &old[..] else {
+        let started = process::start(mode, whose, options)
+            .map_err(|error| not_started("the process does not start", &error));
+        return started.map_err(|failed| (failed.code, failed.text));
+    };
+    let state = state_before(whose.program, options, *first as u32, values)
+        .map_err(|why| (Code::Found, why))?;
+    process::resume(mode, whose, options, state).map_err(|error| (Code::Found, error.to_string()))
 }
 
 /// A handler or probe that did not come to its end. A runtime error fails the test; a trap is more.

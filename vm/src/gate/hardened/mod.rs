@@ -375,8 +375,8 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
         })
     }
 
-    fn run_alone(&mut self, kind: HandlerKind, time: u64, prepare: Prepare) -> Result<(), Stop> {
-        let input = Input::new(0, time, &[]);
+    fn rehearse(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<bool, Stop> {
+        let input = Input::new(0, 0, &[]);
         for (side, (lane, copy)) in self.lanes.iter_mut().zip(&self.copies).enumerate() {
             lane.enter(black_box(&input), copy);
             lane.kind = Some(kind);
@@ -399,11 +399,16 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
                 (0..4).for_each(|_| lane.skip_stage());
             }
         }
+        Ok(runs)
+    }
+
+    fn run_alone(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<(), Stop> {
+        let runs = self.rehearse(kind, prepare)?;
         self.reserve()?;
         self.lanes.iter_mut().for_each(Lane::skip_stage);
         self.apply::<0>()?;
         self.apply::<1>()?;
-        if runs && self.residue(&input) != 0 {
+        if runs && self.residue(&Input::new(0, 0, &[])) != 0 {
             return Err(Trap::Token.into());
         }
         Ok(())

@@ -129,6 +129,43 @@ pub fn verify(program: &Program) -> Result<(), Fault> {
     Ok(())
 }
 
+/// Whether the handler of this kind may write a variable, which shows if it fails the check without the right to do so.
+pub(super) fn is_written_by(program: &Program, kind: HandlerKind, variable: u32) -> bool {
+    let passes = || {
+        let handler = program.handlers.iter().find(|it| it.kind == kind)?;
+        let (part, starts) = (
+            parts(program, handler).ok()?[0],
+            blocks(&program.code).ok()?,
+        );
+        let writes = (0..program.types.fields(program.state_record).len() as u32)
+            .filter(|it| *it != variable)
+            .collect();
+        let rights = Function {
+            name: String::new(),
+            params: Vec::new(),
+            result: None,
+            region: part.region,
+            registers: part.registers,
+            effects: super::Effects {
+                writes,
+                ..Default::default()
+            },
+        };
+        let blocks = Blocks::new(program, &starts, part.region);
+        region::check(
+            program,
+            &literals::find(program).ok()?,
+            &blocks,
+            &Part {
+                function: Some(&rights),
+                ..part
+            },
+        )
+        .ok()
+    };
+    passes().is_none()
+}
+
 /// A region, of what handler or function, and what it may do.
 #[derive(Clone, Copy)]
 struct Part<'p> {

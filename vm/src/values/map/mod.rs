@@ -19,12 +19,14 @@
 
 mod entry;
 mod hashed;
+mod index;
 mod ordered;
 #[cfg(pasc_threaded)]
 mod quick;
 
 pub(crate) use entry::{MapType, first_entry, len, next_entry, previous_entry};
 pub(crate) use hashed::{hash_string, mix};
+pub(crate) use index::Index;
 pub(crate) use ordered::rank;
 
 use crate::base::error::{ErrorCode, Stop};

@@ -15,10 +15,11 @@ use super::schedule::Schedule;
 use crate::compact::{Origin, RESIDUE};
 use crate::control::{Control, Event, HOST};
 use crate::guard::{Damaged, Guarded};
-use crate::machine::{End, Machine};
+use crate::machine::{End, Machine, verified};
 use crate::revision::Revision;
 use crate::timers::Timers;
-use crate::version::{VERSION, Version, unlimited};
+use crate::version::{Version, unlimited};
+use pasc_vm::Program;
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::limits::Limits;
@@ -57,7 +58,7 @@ struct Names {
     revision: Revision,
     /// Fingerprints; 0 if the program lacks the message.
     apply: u64,
-    activate: u64,
+
     propose: u64,
     candidate: u64,
     run: u64,
@@ -137,37 +138,52 @@ pub(super) fn is_local(error: &RuntimeError) -> bool {
     error.code == ErrorCode::OutOfMemory
 }
 
-/// Tells a new state which version it belongs to and where in the log it stands, or an old one why it stays. `logged` is
-/// the new version as the log has it, because another release might encode it differently.
-pub(super) fn activate(
+/// Runs the module of a machine on messages of the host, which are given by name. `shared` is its address. Returns the redo records.
+pub(super) fn tell_module(
     machine: &mut Machine,
-    version: &Version,
-    logged: &[u8],
-    position: u64,
-    time: u64,
-    problem: &str,
-) -> Result<(), String> {
-    let mut replica = Replica::running(
-        machine,
-        &version.name,
-        &version.name,
-        version.limits,
-        version.revision,
-    )?;
-    let body = Writer::default()
-        .int(version.id)
-        .bytes(logged)
-        .int(position);
-    let body = body.int(time).bytes(problem);
-    let names = replica.names.unchecked();
-    let input = names.frame(names.activate, OWN.as_bytes(), &body.0);
-    let done = replica.take_turn(
-        machine,
-        &input.unwrap_or_default(),
-        true,
-        &mut Batch::default(),
+    shared: &str,
+    messages: &[(&str, Vec<u8>)],
+) -> Result<Vec<u8>, String> {
+    let (mut replica, mut given) = (
+        Replica::running(machine, shared, shared, unlimited(), Revision::LATEST),
+        Batch::default(),
     );
-    done.map_err(|stop| stop.0)
+    for (name, body) in messages {
+        let fingerprint = machine
+            .program()
+            .find_message(name)
+            .and_then(|it| fingerprint_of(machine.program(), it));
+        let input =
+            fingerprint.and_then(|it| replica.names.unchecked().frame(it, OWN.as_bytes(), body));
+        replica
+            .take_turn(machine, &input.unwrap_or_default(), true, &mut given)
+            .map_err(|stop| stop.0)?;
+    }
+    Ok(given.records)
+}
+
+fn schedule_of(machine: &mut Machine) -> Result<Schedule, String> {
+    let armed = machine.armed_timers().map_err(|it| it.to_string())?;
+    let schedule = Schedule::new(&armed);
+    crate::outputs::verify(&armed).map_err(|it| it.to_string())?;
+    Ok(schedule)
+}
+
+/// Whether a switch between these programs leaves all timers as they are.
+fn keeps_timers(old: &Program, new: &Program) -> bool {
+    let timers = |it: &Program| {
+        Vec::from_iter(
+            it.timers
+                .iter()
+                .map(|timer| (timer.name.clone(), it.types.fingerprint(timer.key))),
+        )
+    };
+    let done = old.upgrade_steps().last().map_or(0, |it| it.number);
+    timers(new).starts_with(&timers(old))
+        && new
+            .upgrade_steps()
+            .iter()
+            .all(|it| (1..=done).contains(&it.number))
 }
 
 impl Names {
@@ -195,28 +211,56 @@ fn derive<T: PartialEq>(source: &[u8], build: impl Fn(Frame) -> Option<T>) -> Re
 impl Replica {
     /// For a machine that has just started, or that came back. The error is a sentence.
     pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, String> {
-        let address = &origin.options.own_address;
-        let mut replica = match Version::in_state(machine, VERSION)? {
+        let mut replica =
+            Replica::of_active(machine, &origin.options.own_address, origin.options.limits)?;
+        let candidate =
+            || Version::of(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)));
+        let is_sound = |bytes: &[u8]| {
+            Version::from_bytes(bytes)
+                .is_some_and(|it| it.program.is_intact() && verified(&it.program).is_ok())
+        };
+        replica.candidate = (candidate()
+            .filter(|first| Some(first) == candidate().as_ref() && is_sound(&first.1)))
+        .ok_or(Damaged("the program").to_string())?;
+        replica.schedule = schedule_of(machine)?;
+        Ok(replica)
+    }
+
+    /// Goes on after the machine has switched from the program `old` in place.
+    pub(crate) fn follow_switch(
+        &mut self,
+        machine: &mut Machine,
+        old: &Program,
+    ) -> Result<(), String> {
+        let Replica {
+            names,
+            limits,
+            control,
+            ..
+        } = Replica::of_active(
+            machine,
+            &self.names.get().map_err(|it| it.to_string())?.address,
+            self.limits[0],
+        )?;
+        (self.names, self.limits, self.control) = (names, limits, control);
+        if !keeps_timers(old, machine.program()) {
+            self.schedule = schedule_of(machine)?;
+        }
+        Ok(())
+    }
+
+    /// `limits` apply until there is an active version.
+    fn of_active(machine: &mut Machine, address: &str, limits: Limits) -> Result<Replica, String> {
+        Ok(match Version::active(machine)? {
             Some(active) => Replica::running(
                 machine,
                 address,
                 &active.name,
                 active.limits,
                 active.revision,
-            )?,
-            None => Replica::running(
-                machine,
-                address,
-                address,
-                origin.options.limits,
-                Revision::LATEST,
-            )?,
-        };
-        let candidate =
-            || Version::of(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)));
-        replica.candidate = (candidate().filter(|first| Some(first) == candidate().as_ref()))
-            .ok_or(Damaged("the program").to_string())?;
-        Ok(replica)
+            ),
+            None => Replica::running(machine, address, address, limits, Revision::LATEST),
+        })
     }
 
     fn running(
@@ -225,11 +269,8 @@ impl Replica {
         shared: &str,
         limits: Limits,
         revision: Revision,
-    ) -> Result<Replica, String> {
+    ) -> Replica {
         machine.set_limits(&unlimited());
-        let armed = machine.armed_timers().map_err(|it| it.to_string())?;
-        let schedule = Schedule::new(&armed);
-        crate::outputs::verify(&armed).map_err(|it| it.to_string())?;
         let (sent, program) = (machine.sent(), machine.program());
         let find = |name| {
             let message = program.find_message(name);
@@ -244,7 +285,7 @@ impl Replica {
             shared: shared.to_owned(),
             revision,
             apply: find("PascApply"),
-            activate: find("PascActivate"),
+
             propose: find("PascPropose"),
             candidate: find("PascCandidate"),
             run: find("PascRun"),
@@ -257,18 +298,18 @@ impl Replica {
             start: find("PascStart"),
             from_node: [find("CopyWanted"), observe.unwrap_or(0)],
         };
-        Ok(Replica {
+        Replica {
             names: Guarded::new("the messages of a replicated service", names),
             limits: [limits, black_box(limits)],
             unlimited: unlimited(),
             candidate: (0, Vec::new()),
             control,
-            schedule,
+            schedule: Schedule::new(&[]),
             sent,
             step: Batch::default(),
             steps: None,
             allowance: None,
-        })
+        }
     }
 
     /// Handles an input from the member's gateway or node, and ignores all others. `given` gets any number of records.
@@ -321,6 +362,12 @@ impl Replica {
             };
             Some((input?, frame.fingerprint == names.apply))
         })?;
+        let (id, version) = &self.candidate;
+        if frame.fingerprint == names.propose
+            && Version::from_bytes(version).is_none_or(|it| it.id != *id)
+        {
+            return Err(Damaged("the program that waits to be deployed").into());
+        }
         self.take_turn(machine, &input, commits, given)
             .map(|()| true)
     }

@@ -1,0 +1,114 @@
+//! One line of a dump: the value of a variable, one entry of a collection, or one timer that is set.
+
+use pasc_traces::json;
+use pasc_vm::Value;
+use pasc_vm::program::FieldDefault;
+use pasc_vm::record::contents::{Item, Part};
+use pasc_vm::types::{Type, TypeId, TypeTable};
+use serde_json::Value as Json;
+
+/// The key in the first line, and its value.
+pub(super) const HEADER: &str = "pasc_dump";
+pub(super) const FORMAT: u64 = 1;
+/// The key in the last line.
+pub(super) const END: &str = "end";
+
+/// The types of the elements or keys of a collection, and of its values.
+fn inner_types(types: &TypeTable, ty: TypeId) -> Option<(TypeId, Option<TypeId>)> {
+    match types.get(ty)? {
+        Type::List { element } => Some((*element, None)),
+        other => other.entries(),
+    }
+}
+
+/// Appends a line without its end.
+pub(super) fn write(types: &TypeTable, part: &Part, item: &Item, out: &mut String) {
+    let timer = part.name.strip_prefix("timer ");
+    out.push_str(if timer.is_some() {
+        "{\"timer\": "
+    } else {
+        "{\"variable\": "
+    });
+    json::quote(timer.unwrap_or(&part.name), out);
+    let (first, second) = inner_types(types, part.ty).unwrap_or((part.ty, None));
+    let mut field = |name, ty, value| {
+        out.extend([", \"", name, "\": "]);
+        json::write(types, ty, value, out);
+    };
+    match item {
+        Item::Whole(value) => field("value", part.ty, value),
+        Item::Element(value) => field("element", first, value),
+        Item::Entry(key, Value::Record(setting)) if timer.is_some() => {
+            field("key", first, key);
+            ["deadline", "order"]
+                .into_iter()
+                .zip(setting)
+                .for_each(|(name, value)| field(name, first, value));
+        }
+        Item::Entry(key, value) => {
+            field("key", first, key);
+            field("value", second.unwrap_or(first), value);
+        }
+    }
+    out.push('}');
+}
+
+/// The name of the part that a line is about.
+pub(super) fn subject(line: &Json) -> Result<String, String> {
+    match (line["variable"].as_str(), line["timer"].as_str()) {
+        (Some(name), None) if !name.contains(' ') => Ok(name.to_owned()),
+        (None, Some(name)) => Ok(format!("timer {name}")),
+        _ => Err("expected an object with the name of a `variable` or a `timer`".to_owned()),
+    }
+}
+
+/// A timer without an order gets 0.
+pub(super) fn read(
+    types: &TypeTable,
+    part: &Part,
+    line: &Json,
+    defaults: &[FieldDefault],
+) -> Result<Item, String> {
+    let has = |keys: &[&str]| {
+        line.as_object().is_some_and(|it| {
+            it.len() == 1 + keys.len() && keys.iter().all(|key| it.contains_key(*key))
+        })
+    };
+    let field = |name: &str, ty| json::read_stored(types, defaults, ty, &line[name], name);
+    let number = |name: &str| {
+        line.get(name)
+            .map_or(Some(0), Json::as_i64)
+            .filter(|it| *it >= 0)
+            .ok_or_else(|| format!("{name}: expected a whole number that is not negative"))
+    };
+    let expected = match inner_types(types, part.ty) {
+        Some((key, _)) if part.name.starts_with("timer ") => {
+            match has(&["key", "deadline", "order"]) || has(&["key", "deadline"]) {
+                true => {
+                    return Ok(Item::Entry(
+                        field("key", key)?,
+                        Value::Record(vec![
+                            Value::Duration(number("deadline")?),
+                            Value::Int(number("order")?),
+                        ]),
+                    ));
+                }
+                false => "`key` and `deadline`",
+            }
+        }
+        _ if has(&["value"]) => return field("value", part.ty).map(Item::Whole),
+        Some((element, None)) if has(&["element"]) => {
+            return field("element", element).map(Item::Element);
+        }
+        Some((key, Some(content))) if has(&["key", "value"]) => {
+            return Ok(Item::Entry(field("key", key)?, field("value", content)?));
+        }
+        Some((_, None)) => "`element`",
+        Some(_) => "`key` and `value`",
+        None => "`value`",
+    };
+    Err(format!(
+        "a line for `{}` needs {expected}, and nothing else",
+        part.name
+    ))
+}

@@ -1,0 +1,429 @@
+//! Founds a cluster with the data of a dump. Nothing is written before the new state has been compared with a second reading of the file.
+//!
+//! The members of a service must be equal word for word, also if each loads the dump on its own machine. So the key of the hashes and the
+//! random numbers come from a hash of the file's content.
+
+use super::dump::{CLUSTER_VARIABLES, uses_std_service};
+use super::line::{self, END, FORMAT, HEADER};
+use super::rehearse::broken_invariants;
+use super::source::is_source;
+use crate::load::kinds_on;
+use crate::restore::{Restored, check_directory};
+use pasc_cluster::Plan;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::progress::Progress;
+use pasc_host::compact::Origin;
+use pasc_host::config::Durability;
+use pasc_host::guard::checksum;
+use pasc_host::machine::Machine;
+use pasc_host::replica::{Version, is_replicated, switch};
+use pasc_node::{Lineage, Offline};
+use pasc_traces::near::did_you_mean;
+use pasc_traces::{Objects, brief};
+use pasc_vm::process::loader::Loader;
+use pasc_vm::record::contents::{Contents, Item, Part};
+use pasc_vm::record::stream::Image;
+use pasc_vm::types::Type;
+use pasc_vm::upgrade::Schema;
+use pasc_vm::verify::Verified;
+use pasc_vm::{Program, Value};
+use serde_json::Value as Json;
+use sha2::{Digest, Sha256};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::fs::File;
+use std::io::BufReader;
+use std::path::Path;
+
+/// Timers that have no order of their own, or one that is taken, are numbered from here.
+const FIRST_FREE_ORDER: i64 = 1 << 48;
+/// A file with more names is no dump of any program.
+const MOST_NAMES: usize = 100_000;
+
+/// Whether a file holds JSON, or is named so.
+pub fn is_dump(path: &Path) -> bool {
+    let has_object = || {
+        File::open(path).is_ok_and(|file| {
+            matches!(
+                Objects::new("").read(&mut BufReader::new(file)),
+                Ok(Some(Json::Object(_)))
+            )
+        })
+    };
+    path.is_file()
+        && !is_source(path)
+        && (path
+            .extension()
+            .is_some_and(|it| it == "jsonl" || it == "json")
+            || has_object())
+}
+
+/// What a first reading has found.
+struct Dump<'d> {
+    path: &'d Path,
+    time: Option<u64>,
+    /// `None` if the file has no header, and so fits the program as it is.
+    migrations: Option<BTreeMap<u32, String>>,
+    names: BTreeSet<String>,
+    hash: [u64; 4],
+}
+
+/// Writes the directories of these nodes.
+pub fn restore<'p>(
+    plan: &'p Plan,
+    path: &Path,
+    nodes: &[usize],
+    replaces: bool,
+    mut report: impl FnMut(Restored<'p>),
+) -> Result<(), Failed> {
+    let nodes = Vec::from_iter(
+        nodes
+            .iter()
+            .copied()
+            .filter(|it| !kinds_on(plan, *it).is_empty()),
+    );
+    nodes
+        .iter()
+        .try_for_each(|node| check_directory(plan, *node, replaces))?;
+    let dump = Dump::survey(path)?;
+    let fit = |kind: &usize| {
+        let (program, parts) = (
+            &plan.programs[*kind],
+            Schema::of(&plan.programs[*kind]).parts(),
+        );
+        (
+            plan.config.process[*kind].durability != Durability::None,
+            dump.names
+                .iter()
+                .filter(|it| find(&parts, it).is_some())
+                .count(),
+            is_replicated(program),
+        )
+    };
+    let program = &plan.programs[(0..plan.programs.len()).max_by_key(fit).unwrap_or(0)];
+    for node in nodes {
+        let (name, residents, failed) =
+            (&plan.members.nodes[node], plan.residents(node), |error| {
+                Failed::file(path.display(), error)
+            });
+        let (mut offline, directory) = (
+            Offline::start(&residents).map_err(failed)?,
+            plan.directory().join(name),
+        );
+        for origin in residents
+            .into_iter()
+            .map(|it| it.origin)
+            .filter(|it| it.program == *program)
+        {
+            offline
+                .replace(origin.clone(), dump.machine(origin)?, dump.hash[3])
+                .map_err(failed)?;
+        }
+        offline.restore(true).map_err(failed)?;
+        let saved = offline.save_over(
+            &directory,
+            &plan.config.name,
+            name,
+            Lineage::Restored(&format!("{:016x}", dump.hash[3])),
+            replaces,
+        );
+        let aside = saved.map_err(|error| Failed::write(directory.display(), &error))?;
+        report(Restored {
+            node: name,
+            source: Some("the dump"),
+            directory,
+            aside,
+        });
+    }
+    Ok(())
+}
+
+/// The fields of the `data` of `std.service` can become variables.
+fn find(parts: &[Part], name: &str) -> Option<usize> {
+    let position = |name| parts.iter().position(|it| it.name == name);
+    position(name).or_else(|| position(name.strip_prefix("data.")?))
+}
+
+fn each_object(
+    path: &Path,
+    noun: &'static str,
+    mut visit: impl FnMut(Json) -> Result<(), String>,
+) -> Result<(), Failed> {
+    let name = path.display().to_string();
+    let mut input = BufReader::with_capacity(
+        1 << 20,
+        File::open(path).map_err(|error| Failed::read(&name, &error))?,
+    );
+    let (mut objects, mut progress) = (Objects::new(&name), Progress::of(noun));
+    while let Some(object) = objects.read(&mut input)? {
+        visit(object).map_err(|problem| {
+            Failed::file(
+                format!("{name}:{}", objects.line()),
+                format!("{problem}. Nothing was written"),
+            )
+        })?;
+        progress.step();
+    }
+    Ok(())
+}
+
+impl<'d> Dump<'d> {
+    fn survey(path: &'d Path) -> Result<Dump<'d>, Failed> {
+        let mut dump = Dump {
+            path,
+            time: None,
+            migrations: None,
+            names: BTreeSet::new(),
+            hash: [0; 4],
+        };
+        let (mut hash, mut has_ended) = (Sha256::new(), false);
+        each_object(path, "read line", |object| {
+            hash.update(object.to_string());
+            match (object.get(HEADER), object.get(END)) {
+                (Some(_), _) if dump.migrations.is_some() || !dump.names.is_empty() => {
+                    return Err("a dump has one header, in its first line".to_owned());
+                }
+                (Some(_), _) => dump.read_header(&object)?,
+                (_, Some(_)) => has_ended = true,
+                _ if dump.names.len() > MOST_NAMES => {
+                    return Err("there are too many variables".to_owned());
+                }
+                _ => _ = dump.names.insert(line::subject(&object)?),
+            }
+            Ok(())
+        })?;
+        match dump.migrations {
+            Some(_) if !has_ended => {
+                return Err(dump.error(format!(
+                    "the dump is incomplete: it lacks the line {{\"{END}\": true}}"
+                )));
+            }
+            None if dump.names.is_empty() => return Err(dump.error("the file has no data")),
+            _ => {}
+        }
+        let hash = hash.finalize();
+        dump.hash = std::array::from_fn(|index| u64::from_le_bytes(hash.as_chunks().0[index]));
+        Ok(dump)
+    }
+
+    fn read_header(&mut self, header: &Json) -> Result<(), String> {
+        if header[HEADER] != FORMAT {
+            return Err("this dump needs a later release of pasc".to_owned());
+        }
+        let time = header.get("time").map(|it| {
+            it.as_u64()
+                .filter(|it| *it <= pasc_traces::MAX_TIME)
+                .ok_or("time: expected microseconds since 1970")
+        });
+        let numbered = |name: &Json| {
+            Some((
+                name.as_str()?
+                    .strip_prefix("migration ")?
+                    .split_once(' ')?
+                    .0
+                    .parse::<u16>()
+                    .ok()?
+                    .into(),
+                name.as_str()?.to_owned(),
+            ))
+        };
+        let migrations = header["migrations"]
+            .as_array()
+            .and_then(|names| names.iter().map(numbered).collect());
+        (self.time, self.migrations) = (
+            time.transpose()?,
+            Some(migrations.ok_or("migrations: expected a list such as [\"migration 1 cents\"]")?),
+        );
+        Ok(())
+    }
+
+    fn error(&self, problem: impl std::fmt::Display) -> Failed {
+        Failed::file(
+            self.path.display(),
+            format!("{problem}. Nothing was written"),
+        )
+    }
+
+    /// Loading converts nothing, so the data must have had the program's migrations.
+    fn check_migrations(&self, program: &Program) -> Result<(), Failed> {
+        let (Some(had), Some((_, wanted))) = (
+            &self.migrations,
+            Schema::of(program).migrations().pop_last(),
+        ) else {
+            return Ok(());
+        };
+        match had.values().next_back() {
+            Some(last) if *last == wanted => Ok(()),
+            last => Err(self.error(format!(
+                "the program expects data after `{wanted}`, but the dump's last migration is {}; load it with the version that it came from, and then deploy this one",
+                last.map_or("none".to_owned(), |it| format!("`{}`", brief(it)))
+            ))),
+        }
+    }
+
+    fn machine(&self, mut origin: Origin) -> Result<Machine, Failed> {
+        self.check_migrations(&origin.program)?;
+        let is_service = is_replicated(&origin.program);
+        if is_service {
+            (origin.options.hash_key, origin.options.random_seed) =
+                ([self.hash[0], self.hash[1]], self.hash[2] >> 1);
+            origin.options = origin.options.sealed();
+        }
+        let state = self.verified(&origin.program, self.build(&origin)?)?;
+        let machine = if is_service {
+            switch::found(&origin, state)
+        } else {
+            origin.resume(state).map_err(switch::explain)
+        };
+        let mut machine = machine.map_err(|why| self.error(why))?;
+        match broken_invariants(&mut machine)?.first() {
+            Some(name) => Err(self.error(format!(
+                "with this data, the invariant \"{name}\" does not hold"
+            ))),
+            None => Ok(machine),
+        }
+    }
+
+    fn build(&self, origin: &Origin) -> Result<Image, Failed> {
+        let (program, mut timers_set) = (&origin.program, 0);
+        let mut options = Version::of(origin)
+            .filter(|_| is_replicated(program))
+            .map_or(origin.options.clone(), |it| it.options());
+        options.limits.state_words = origin.options.limits.state_words;
+        let mut loader = Loader::new(
+            Verified::new(program).map_err(|why| self.error(why))?,
+            &options.sealed(),
+        )
+        .map_err(|why| self.error(why))?;
+        self.each_item(program, "loaded line", |part, item, is_first| {
+            if is_first && !matches!(item, Item::Whole(_)) {
+                loader.add(part, &Item::Whole(Value::empty(&program.types, part.ty)))?;
+            }
+            loader.add(part, item)?;
+            timers_set = timers_set.max(order_of(part, item).map_or(0, |it| *it as u64));
+            Ok(())
+        })?;
+        let time = self.time.filter(|_| !uses_std_service(&loader.schema));
+        loader
+            .finish(
+                time,
+                timers_set,
+                &self.migrations.clone().unwrap_or_default(),
+            )
+            .map_err(|why| self.error(why))
+    }
+
+    /// Compares a checksum of each part with one from the file.
+    fn verified(&self, program: &Program, state: Image) -> Result<Image, Failed> {
+        let (crc, mut sums) = (state.tail.checksum, BTreeMap::<String, u64>::new());
+        self.each_item(program, "verified line", |part, item, _| {
+            add_to_sum(
+                sums.entry(part.name.clone()).or_default(),
+                program,
+                part,
+                item,
+            );
+            Ok(())
+        })?;
+        let contents = Contents::new(state).map_err(|why| self.error(why))?;
+        let is_equal = contents.schema.parts().iter().all(|part| {
+            sums.get(&part.name).is_none_or(|expected| {
+                let mut sum = 0;
+                contents
+                    .items(part)
+                    .flatten()
+                    .for_each(|item| add_to_sum(&mut sum, program, part, &item));
+                sum == *expected
+            })
+        });
+        let state = contents.into_image();
+        match is_equal && state.tail.checksum == crc {
+            true => Ok(state),
+            false => Err(Failed::new(
+                Code::Trap,
+                "the new state differs from the dump, so the file has changed or a bit has flipped; run it again",
+            )),
+        }
+    }
+
+    /// `visit` also learns whether an item is the first of its part. A collection in one line comes entry by entry.
+    fn each_item(
+        &self,
+        program: &Program,
+        noun: &'static str,
+        mut visit: impl FnMut(&Part, &mut Item, bool) -> Result<(), String>,
+    ) -> Result<(), Failed> {
+        let (parts, is_service, mut orders) = (
+            Schema::of(program).parts(),
+            is_replicated(program),
+            HashSet::new(),
+        );
+        let mut is_seen = vec![false; parts.len()];
+        each_object(self.path, noun, |object| {
+            let Ok(name) = line::subject(&object) else {
+                return Ok(());
+            };
+            let index = match find(&parts, &name) {
+                None if name.starts_with("pasc_") && !is_service => return Ok(()),
+                Some(index) if !is_service || !CLUSTER_VARIABLES.contains(&name.as_str()) => index,
+                _ => {
+                    return Err(format!(
+                        "the program has no `{}`{}",
+                        brief(&name),
+                        did_you_mean(&name, parts.iter().map(|it| it.name.as_str()))
+                    ));
+                }
+            };
+            let part = &parts[index];
+            let items = match line::read(&program.types, part, &object, &program.lifetime.defaults)?
+            {
+                Item::Whole(_) if is_seen[index] => {
+                    return Err(format!("`{name}` already has a value"));
+                }
+                Item::Whole(Value::List(items) | Value::Set(items)) if !items.is_empty() => {
+                    items.into_iter().map(Item::Element).collect()
+                }
+                Item::Whole(Value::Map(entries)) if !entries.is_empty() => entries
+                    .into_iter()
+                    .map(|(key, value)| Item::Entry(key, value))
+                    .collect(),
+                item => vec![item],
+            };
+            for mut item in items {
+                if let Some(order) = order_of(part, &mut item) {
+                    let mut candidates = Some(*order)
+                        .filter(|it| (1..FIRST_FREE_ORDER << 1).contains(it))
+                        .into_iter()
+                        .chain(FIRST_FREE_ORDER + orders.len() as i64..);
+                    *order = candidates.find(|it| orders.insert(*it)).unwrap_or(0);
+                }
+                visit(
+                    part,
+                    &mut item,
+                    !std::mem::replace(&mut is_seen[index], true),
+                )?;
+            }
+            Ok(())
+        })
+    }
+}
+
+fn order_of<'i>(part: &Part, item: &'i mut Item) -> Option<&'i mut i64> {
+    let Item::Entry(_, Value::Record(setting)) = item else {
+        return None;
+    };
+    match &mut setting[..] {
+        [_, Value::Int(order)] if part.name.starts_with("timer ") => Some(order),
+        _ => None,
+    }
+}
+
+/// An ordered collection sorts its entries, so their order does not count there.
+fn add_to_sum(sum: &mut u64, program: &Program, part: &Part, item: &Item) {
+    *sum = match item {
+        Item::Whole(Value::List(_) | Value::Set(_) | Value::Map(_)) => *sum,
+        _ if program.types.get(part.ty).is_some_and(Type::is_sorted) => {
+            sum.wrapping_add(checksum(item))
+        }
+        _ => checksum(&(*sum, item)),
+    };
+}

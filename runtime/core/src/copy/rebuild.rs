@@ -1,0 +1,79 @@
+//! Rebuilds the state of a service for another version, in a job of its own. The result waits beside the old state until the log has
+//! decided, and is then adopted like a copy.
+
+use super::fetch::Fetch;
+use crate::storage::change::Change;
+use pasc_host::process::Hosted;
+use pasc_host::replica::switch::Rebuild;
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
+use std::time::Duration;
+
+const POLL: Duration = Duration::from_millis(5);
+
+/// The job's end.
+pub(crate) struct Rebuilding {
+    work: Rebuild,
+    result: Sender<Result<u64, String>>,
+    commit: Receiver<()>,
+}
+
+/// The loop's end. Dropping it discards the new state.
+pub(crate) struct Rebuilder {
+    /// The digest of the new state, once that is on the disk.
+    pub(crate) result: Receiver<Result<u64, String>>,
+    pub(crate) commit: Sender<()>,
+}
+
+impl Rebuilding {
+    pub(crate) fn new(work: Rebuild) -> (Box<Rebuilding>, Rebuilder) {
+        let (result, commit) = (channel(), channel());
+        (
+            Box::new(Rebuilding {
+                work,
+                result: result.0,
+                commit: commit.1,
+            }),
+            Rebuilder {
+                result: result.1,
+                commit: commit.0,
+            },
+        )
+    }
+
+    /// Returns the new process and the change with its file, if the switch is committed.
+    pub(super) fn run(self, fetch: &Fetch) -> Option<(Box<Hosted>, Change)> {
+        let staged = stage(self.work, fetch);
+        self.result
+            .send(staged.as_ref().map(|it| it.2).map_err(String::clone))
+            .ok()?;
+        fetch.system.wake();
+        let (hosted, change, _) = staged.ok()?;
+        loop {
+            match self.commit.try_recv() {
+                Ok(()) => return Some((hosted, change)),
+                Err(TryRecvError::Empty) => fetch.system.sleep(POLL),
+                Err(TryRecvError::Disconnected) => return None,
+            }
+        }
+    }
+}
+
+fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Hosted>, Change, u64), String> {
+    let mut machine = work.run(fetch.origin.mode)?;
+    if machine.epoch() != fetch.epoch + pasc_host::copy::EPOCH_GAP {
+        return Err("the new state was damaged in memory".to_owned());
+    }
+    if fetch.repairs {
+        machine.enable_repair();
+    }
+    let change = fetch
+        .adopter
+        .stage(&fetch.origin.options.own_address, &mut machine)
+        .map_err(|error| format!("the new state cannot be saved: {error}"))?;
+    let digest = machine.digest().map_err(|it| it.to_string())? | 1;
+    Ok((
+        Box::new(Hosted::of(machine, &fetch.origin)?),
+        change,
+        digest,
+    ))
+}

@@ -1,0 +1,70 @@
+//! What a program says about its interface as a service. The machine ignores it.
+//!
+//! [`Program`] cannot get further fields, so each mark is the name of a field in a record type of its own.
+
+use super::Program;
+use super::types::{Field, Type, TypeId};
+use std::collections::{BTreeMap, BTreeSet};
+
+const RECORD: &str = "service marks";
+
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
+pub struct Marks {
+    /// The messages that only the program itself may send.
+    pub internal: BTreeSet<String>,
+    /// The HTTP status of each reply that has one.
+    pub statuses: BTreeMap<String, u16>,
+    /// The owners of reliable mailboxes, and how many letters each may have.
+    pub mailboxes: BTreeMap<String, u64>,
+}
+
+impl Marks {
+    pub fn of(program: &Program) -> Marks {
+        let mut marks = Marks::default();
+        for field in Marks::record(program)
+            .into_iter()
+            .flat_map(|it| program.types.fields(it))
+        {
+            let [kind, number, name] = field.name.splitn(3, ' ').collect::<Vec<_>>()[..] else {
+                continue;
+            };
+            let (name, number) = (name.to_owned(), number.parse().unwrap_or(0));
+            match kind {
+                "internal" => _ = marks.internal.insert(name),
+                "status" => _ = marks.statuses.insert(name, number as u16),
+                _ => _ = marks.mailboxes.insert(name, number),
+            }
+        }
+        marks
+    }
+
+    pub(crate) fn record(program: &Program) -> Option<TypeId> {
+        (0..program.types.len() as u32).map(TypeId).find(|it| matches!(program.types.get(*it), Some(Type::Record { name, .. }) if name == RECORD))
+    }
+
+    /// The type that holds them, if there are any. Its fields get the type `ty`.
+    pub fn to_type(&self, ty: TypeId) -> Option<Type> {
+        let internal = self
+            .internal
+            .iter()
+            .map(|name| format!("internal 0 {name}"));
+        let statuses = self
+            .statuses
+            .iter()
+            .map(|(name, status)| format!("status {status} {name}"));
+        let mailboxes = self
+            .mailboxes
+            .iter()
+            .map(|(name, size)| format!("mailbox {size} {name}"));
+        let fields = Vec::from_iter(
+            internal
+                .chain(statuses)
+                .chain(mailboxes)
+                .map(|name| Field { name, ty }),
+        );
+        (!fields.is_empty()).then(|| Type::Record {
+            name: RECORD.to_owned(),
+            fields,
+        })
+    }
+}

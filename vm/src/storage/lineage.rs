@@ -1,0 +1,185 @@
+//! What a state remembers of the programs that it has belonged to. It follows the types in a snapshot, where earlier releases
+//! ignore it.
+
+use crate::program::host_value::Value;
+use crate::program::types::{Field, TypeId, TypeTable, continue_hash, hash_bytes};
+use crate::program::{FieldDefault, Program};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The first byte of an encoded lineage.
+pub(super) const FORMAT: u8 = 1;
+const MOST_VERSIONS: usize = 1_000;
+/// The names of a service's own variables and files begin with this.
+const OWN: &str = "pasc_";
+/// An entry among a program's dropped variables that lets it go back at any cost. The program's earlier digest follows.
+pub(super) const LATER_VERSIONS: &str = "later versions ";
+
+#[derive(Clone, Copy, Default, Debug, Serialize, Deserialize)]
+pub(super) struct Version {
+    /// Two hashes, of which one must match. Both are 0 for a version that only an earlier release has run.
+    source: u64,
+    code: u64,
+    /// A hash of the names and types of the program's own variables.
+    pub(super) variables: u64,
+    /// The number of the last migration that its code expects.
+    pub(super) level: u32,
+    pub(super) has_handler: bool,
+    /// How often `on upgrade` had run when it took over.
+    pub(super) upgrades: u32,
+}
+
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(super) struct Lineage {
+    /// In the order in which they first ran.
+    versions: Vec<Version>,
+    pub(super) current: usize,
+    /// The names of the migrations that count as done, by number.
+    pub(super) migrations: BTreeMap<u32, String>,
+    /// Going back loses nothing with a field that has its default, or with a variable that has its initial value.
+    pub(super) defaults: Vec<FieldDefault>,
+    pub(super) initial: BTreeMap<String, Value>,
+    /// The words between the variables and the heap, which further variables can take.
+    pub(super) spare_words: u32,
+}
+
+/// Whether pasc has added this one to the variables of a program.
+pub fn is_own_variable(variables: &[Field], name: &str) -> bool {
+    name.starts_with(OWN) && variables.iter().any(|it| it.name == "pasc_version")
+}
+
+fn hash_variables(types: &TypeTable, state: TypeId) -> u64 {
+    let all = types.fields(state);
+    let variables = all.iter().filter(|it| !is_own_variable(all, &it.name));
+    variables.fold(hash_bytes(&[]), |hash, it| {
+        continue_hash(
+            continue_hash(hash, it.name.as_bytes()),
+            &types.fingerprint(it.ty).to_le_bytes(),
+        )
+    })
+}
+
+/// A hash of the user's files that depends neither on the release of pasc, nor on spaces and comments.
+fn hash_source(program: &Program) -> u64 {
+    let (mut hash, mut start) = (0, 0);
+    for line in program.debug.source_text.split_inclusive('\n') {
+        let file = program.debug.file_at(start).trim_start_matches("./");
+        start += line.len() as u32;
+        if ["std.", OWN].iter().any(|it| file.starts_with(it)) && file != program.debug.source_name
+            || line.starts_with("use \"./pasc_")
+        {
+            continue;
+        }
+        let comment = line
+            .match_indices("//")
+            .find(|(at, _)| line[..*at].matches('"').count() % 2 == 0);
+        let code = line[..comment.map_or(line.len(), |it| it.0)].trim_start_matches('\u{feff}');
+        hash = code
+            .split_whitespace()
+            .fold(hash, |hash, word| continue_hash(hash, word.as_bytes()));
+    }
+    hash
+}
+
+impl Version {
+    pub(super) fn of(program: &Program) -> Version {
+        let steps = program.upgrade_steps();
+        let digest = program
+            .lifetime
+            .dropped
+            .iter()
+            .find_map(|it| it.strip_prefix(LATER_VERSIONS)?.parse().ok());
+        Version {
+            source: hash_source(program),
+            code: digest.or(program.digest).unwrap_or(0),
+            variables: hash_variables(&program.types, program.state_record),
+            level: steps.last().map_or(0, |it| it.number),
+            has_handler: steps.iter().any(|it| it.number == 0),
+            upgrades: 0,
+        }
+    }
+}
+
+impl Lineage {
+    /// That of a new state.
+    pub(super) fn of(program: &Program) -> Lineage {
+        let mut lineage = Lineage::default();
+        lineage.advance(program, Version::of(program));
+        lineage
+    }
+
+    /// That of a state which an earlier release has saved.
+    pub(super) fn unknown(types: &TypeTable, state: TypeId) -> Lineage {
+        Lineage {
+            versions: vec![Version {
+                variables: hash_variables(types, state),
+                ..Version::default()
+            }],
+            ..Lineage::default()
+        }
+    }
+
+    pub(super) fn version(&self, index: usize) -> Version {
+        self.versions.get(index).copied().unwrap_or_default()
+    }
+
+    /// The number of the last migration that is done.
+    pub(super) fn done(&self) -> u32 {
+        self.migrations.last_key_value().map_or(0, |last| *last.0)
+    }
+
+    pub(super) fn find(&self, wanted: &Version) -> Option<usize> {
+        let same = |a: u64, b: u64| a == b && a != 0;
+        let known = || {
+            self.versions
+                .iter()
+                .enumerate()
+                .filter(|(_, it)| it.variables == wanted.variables && it.level >= wanted.level)
+        };
+        let exact =
+            known().filter(|(_, it)| same(it.source, wanted.source) || same(it.code, wanted.code));
+        let found = exact.max_by_key(|(index, _)| *index == self.current);
+        found
+            .or_else(|| known().find(|(_, it)| it.source | it.code == 0))
+            .map(|it| it.0)
+    }
+
+    /// Makes a program the current version.
+    pub(super) fn advance(&mut self, program: &Program, version: Version) {
+        if let Some(index) = self.find(&version) {
+            (self.current, self.versions[index]) = (index, version);
+        } else {
+            self.versions
+                .drain(..self.versions.len().saturating_sub(MOST_VERSIONS - 1));
+            self.current = self.versions.len();
+            self.versions.push(version);
+        }
+        self.migrations.extend(
+            program
+                .upgrade_steps()
+                .into_iter()
+                .filter(|it| it.number > 0)
+                .map(|it| (it.number, it.name)),
+        );
+        self.defaults = program
+            .lifetime
+            .defaults
+            .iter()
+            .filter(|it| it.record != program.params_record)
+            .cloned()
+            .collect();
+        let variables = program.types.fields(program.state_record);
+        self.initial
+            .retain(|name, _| variables.iter().any(|it| it.name == *name));
+    }
+
+    /// Counts further migrations as done, and as part of the current version.
+    pub(super) fn add_migrations(&mut self, migrations: &BTreeMap<u32, String>) {
+        self.migrations.extend(migrations.clone());
+        let level = self.done();
+        self.versions
+            .get_mut(self.current)
+            .into_iter()
+            .for_each(|it| it.level = level);
+    }
+}
