@@ -58,13 +58,14 @@ fn settings(args: &InjectArgs) -> Result<Settings, Failed> {
     let mut settings = Settings::new(executable(args)?, mode);
     settings.is_member = match args.campaign.as_deref() {
         None | Some("single") => false,
-        Some("member") => true,
+        Some("member" | "service") => true,
         Some(_) => {
             return Err(Failed::usage(
-                "with `--level host`, `--campaign` is `single` or `member`",
+                "with `--level host`, `--campaign` is `single`, `member` or `service`",
             ));
         }
     };
+    settings.is_service = args.campaign.as_deref() == Some("service");
     if let Some(name) = &args.only {
         let found = Target::ALL.iter().find(|(_, known, _)| known == name);
         let names = Target::ALL.map(|(_, name, _)| name).join(", ");
@@ -125,7 +126,11 @@ fn say_failures(args: &InjectArgs, settings: &Settings, report: &Report) {
     };
     let mut command = "pasc inject --level host".to_owned();
     if settings.is_member {
-        command += " --campaign member";
+        command += if settings.is_service {
+            " --campaign service"
+        } else {
+            " --campaign member"
+        };
     }
     if settings.mode == ModeName::Plain {
         command += " --mode plain";

@@ -14,6 +14,7 @@ use pasc_vm::program::HandlerId;
 use pasc_vm::record::bytes_variable;
 use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
+use pasc_vm::upgrade::{NO_DATA, drop_variables};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 use std::ops::Range;
@@ -405,9 +406,11 @@ impl Restoring {
         if let Some(active) = version::active_in(variable)? {
             return Restoring::of_version(mode, &active, saved);
         }
-        let mut options = options.clone();
+        // Until the log names the first version, a member can change its program freely.
+        let (mut program, mut options) = (program.program().clone(), options.clone());
+        drop_variables(&mut program, [NO_DATA.to_owned()]);
         options.limits = version::unlimited();
-        Restoring::exactly(mode, program, &options.sealed(), saved)
+        Restoring::exactly(mode, verified(&program)?, &options.sealed(), saved)
     }
 
     pub(crate) fn of_version(

@@ -2,8 +2,10 @@
 
 mod batch;
 mod bench;
+mod chains;
 mod code_bits;
 mod errors;
+mod migrations;
 mod recovery;
 mod state_bits;
 mod upgrade;

@@ -17,6 +17,10 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub const WAYS_BACK: &str = "restore a backup, or accept that with `--force-rollback` (`force_rollback = true` in a cluster file)";
 
+/// Among a service's dropped variables, this says that it has no data yet. Only the variables of pasc itself are then kept.
+#[doc(hidden)]
+pub const NO_DATA: &str = "all data";
+
 /// What becomes of a variable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
@@ -107,6 +111,18 @@ impl Plan {
     /// The errors are sentences, one for each variable or migration that stands in the way.
     pub fn new(old: &Schema, program: &Program) -> Result<Plan, Vec<String>> {
         let (lineage, mut own) = (old.lineage(), Version::of(program));
+        if program.lifetime.dropped.iter().any(|it| it == NO_DATA) {
+            let mut plan = Planner {
+                old,
+                program,
+                lineage: &Lineage::of(program),
+                own,
+            }
+            .plan(Unknown::Discarded, false)?;
+            plan.carried
+                .retain(|it| is_own_variable(old.variables(), &old.variables()[it.from].name));
+            return Ok(plan);
+        }
         let (current, known) = (lineage.version(lineage.current), lineage.find(&own));
         own.upgrades = lineage.version(known.unwrap_or(lineage.current)).upgrades;
         if own.level == 0 || known.is_some() {

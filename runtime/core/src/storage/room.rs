@@ -64,9 +64,9 @@ impl Space {
     }
 }
 
-/// The eighth is for the log between two merges.
+/// What it has beyond the states is for the log between two merges.
 fn reserve_for(state_bytes: u64) -> u64 {
-    BASE_BYTES + (state_bytes + state_bytes / 8) / MARGIN * MARGIN
+    (state_bytes + BASE_BYTES.max(state_bytes / 8)) / MARGIN * MARGIN
 }
 
 impl Room {

@@ -13,6 +13,8 @@ const MORE_FILES: usize = 3;
 const TICK: Duration = Duration::from_millis(1100);
 /// How long the client waits for work that it has caused, but that no request depends on.
 const LONGEST_WAIT: Duration = Duration::from_secs(3);
+/// More writes would use up the calls that a thread is followed through.
+const WRITE_PAUSE: Duration = Duration::from_millis(40);
 const POLL: Duration = Duration::from_millis(2);
 
 /// Whether a condition came true in time.
@@ -64,6 +66,20 @@ pub(super) fn perform(activity: Activity, client: &mut Client) -> Result<(), Int
         Activity::Stop => {
             // The connection closes when the node ends.
             wait_until(client, LONGEST_WAIT, || client.is_closed(0));
+            Ok(())
+        }
+        Activity::Deploy | Activity::Rebuild | Activity::Copy | Activity::Heal => {
+            let since = Instant::now();
+            let is_done = |client: &mut Client| {
+                client.is_ready()
+                    && (activity.late_node() == Some(0)
+                        || client.ask(1, "!").is_ok_and(|it| !it.is_empty()))
+            };
+            while !is_done(client) && since.elapsed() < LONGEST_WAIT {
+                client.write()?;
+                sleep(WRITE_PAUSE);
+                pause(client, since);
+            }
             Ok(())
         }
         Activity::Start => {

@@ -1,7 +1,7 @@
 //! The client of a run. It gives every write a new key, remembers which writes were acknowledged, and checks every answer.
 
 use super::PATIENCE;
-use super::cluster::{CLIENT_PORT, NODE_PORT};
+use super::cluster::{CLIENT_PORT, NODE_PORT, Server};
 use super::report::Outcome;
 use super::slots::Slot;
 use pasc_vm::seeded::mix;
@@ -33,7 +33,10 @@ pub(super) struct Client<'r> {
     connections: Vec<Option<BufReader<TcpStream>>>,
     timeout: Duration,
     sent: u64,
-    acknowledged: BTreeSet<u64>,
+    pub(super) acknowledged: BTreeSet<u64>,
+    is_http: bool,
+    /// Only a digest protects HTTP in the buffers of a socket, so the member that is about to be hit gets no writes.
+    pub(super) spares_first: bool,
     /// The worst that has happened so far.
     pub(super) outcome: Outcome,
     pub(super) detail: String,
@@ -63,13 +66,15 @@ fn quote(bytes: &[u8]) -> String {
 }
 
 impl<'r> Client<'r> {
-    pub(super) fn new(nodes: usize, slot: &'r Slot) -> Client<'r> {
+    pub(super) fn new(server: &Server, slot: &'r Slot) -> Client<'r> {
         Client {
             slot,
-            connections: (0..nodes).map(|_| None).collect(),
+            connections: (0..server.settings.nodes()).map(|_| None).collect(),
             timeout: FIRST_TIMEOUT,
-            sent: 0,
-            acknowledged: BTreeSet::new(),
+            sent: server.writes.last().copied().unwrap_or(0),
+            acknowledged: server.writes.clone(),
+            is_http: server.settings.is_service,
+            spares_first: server.settings.is_service,
             outcome: Outcome::NoEffect,
             detail: String::new(),
         }
@@ -94,7 +99,18 @@ impl<'r> Client<'r> {
     }
 
     /// Sends a line, and returns the line that answers it. A connection that fails is closed.
-    fn ask(&mut self, node: usize, request: &str) -> Result<Vec<u8>, Interrupted> {
+    pub(super) fn ask(&mut self, node: usize, request: &str) -> Result<Vec<u8>, Interrupted> {
+        if self.is_http {
+            let body = self.fetch(
+                CLIENT_PORT + node as u16,
+                "POST /Line",
+                &format!("{{\"line\": \"{request}\"}}"),
+            )?;
+            return Ok(body
+                .split_once("\"line\": \"")
+                .map_or(body.as_str(), |it| it.1.trim_end_matches("\"}}\n"))
+                .into());
+        }
         let mut connection = match self.connections[node].take() {
             Some(connection) => connection,
             None => BufReader::new(connect(CLIENT_PORT + node as u16)?),
@@ -121,6 +137,34 @@ impl<'r> Client<'r> {
         Ok(answer)
     }
 
+    /// The body of a response with the status 200.
+    fn fetch(&self, port: u16, request: &str, body: &str) -> Result<String, Interrupted> {
+        let (mut stream, since, mut response) = (connect(port)?, Instant::now(), Vec::new());
+        let headers = format!(
+            "Host: localhost\r\nConnection: close\r\nContent-Length: {}",
+            body.len()
+        );
+        stream.write_all(format!("{request} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes())?;
+        while let Err(error) = (&stream).take(LONGEST_ANSWER).read_to_end(&mut response) {
+            self.slot.release();
+            if error.kind() != ErrorKind::WouldBlock || since.elapsed() > 2 * FIRST_TIMEOUT {
+                return Err(Interrupted);
+            }
+        }
+        let response = String::from_utf8_lossy(&response);
+        Ok(response
+            .strip_prefix("HTTP/1.1 200")
+            .and_then(|it| it.split_once("\r\n\r\n"))
+            .ok_or(Interrupted)?
+            .1
+            .to_owned())
+    }
+
+    /// Whether the first node says so.
+    pub(super) fn is_ready(&self) -> bool {
+        self.fetch(NODE_PORT, "GET /ready", "").is_ok()
+    }
+
     fn note_garbled(&mut self, node: usize, request: &str, answer: &[u8]) {
         self.disconnect(node);
         self.note(
@@ -133,7 +177,11 @@ impl<'r> Client<'r> {
     pub(super) fn write(&mut self) -> Result<(), Interrupted> {
         self.sent += 1;
         let (key, writers) = (self.sent, self.connections.len().min(2));
-        let node = self.acknowledged.len() % writers;
+        let node = if self.spares_first {
+            1
+        } else {
+            self.acknowledged.len() % writers
+        };
         let answer = self.ask(node, &entry(key))?;
         if answer == format!("stored {key}").as_bytes() {
             self.acknowledged.insert(key);

@@ -1,6 +1,8 @@
 //! The nodes of one run: their files, and starting and stopping them. The first node is the one that faults hit.
 
+use super::fault::Activity;
 use super::sandbox;
+use super::service::{self, Files};
 use super::{Settings, system};
 use crate::error::NativeError;
 use crate::tracer::watchdog::ticks;
@@ -8,6 +10,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use seccompiler::BpfProgram;
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -29,6 +32,9 @@ pub(super) struct Server<'s> {
     pub(super) settings: &'s Settings,
     filter: BpfProgram,
     program: Vec<u8>,
+    /// Those of a service, and the writes that they hold.
+    files: Files,
+    pub(super) writes: BTreeSet<u64>,
 }
 
 impl<'s> Server<'s> {
@@ -38,6 +44,8 @@ impl<'s> Server<'s> {
             settings,
             filter: sandbox::filter().map_err(system("build a filter for system calls"))?,
             program: Vec::new(),
+            files: service::first_files(settings.mode.label(), CLIENT_PORT, NODE_PORT),
+            writes: BTreeSet::new(),
         };
         reset_directory(&[("store.pasc", SOURCE.as_bytes())])?;
         let mut build = server.spawn("build", &["build", "store.pasc", "-o", PROGRAM])?;
@@ -47,6 +55,13 @@ impl<'s> Server<'s> {
             NativeError::Start(format!("it cannot build a program: {messages}"))
         })?;
         Ok(server)
+    }
+
+    /// Makes later runs start from the files that the last one has left.
+    pub(super) fn keep_files(&mut self) -> Result<(), NativeError> {
+        self.files =
+            service::read_files(&path(""), "").map_err(system("read the files of the service"))?;
+        Ok(())
     }
 
     fn spawn(&self, name: &str, arguments: &[&str]) -> Result<Process, NativeError> {
@@ -59,6 +74,11 @@ impl<'s> Server<'s> {
             command.stdin(File::open(path("empty"))?);
             command.stdout(output.try_clone()?).stderr(output);
             sandbox::confine(&mut command, &self.filter);
+            command.envs(
+                self.settings
+                    .is_service
+                    .then(|| ("CACHE_DIRECTORY", path(""))),
+            );
             command.spawn().map(|child| child.id().cast_signed())
         };
         match start() {
@@ -85,9 +105,10 @@ fn reset_directory(files: &[(&str, &[u8])]) -> Result<(), NativeError> {
         }
         fs::create_dir(path(""))?;
         fs::write(path("empty"), "")?;
-        files
-            .iter()
-            .try_for_each(|(name, bytes)| fs::write(path(name), bytes))
+        files.iter().try_for_each(|(name, bytes)| {
+            fs::create_dir_all(path(name).with_file_name(""))
+                .and_then(|()| fs::write(path(name), bytes))
+        })
     };
     reset().map_err(system("prepare a directory"))
 }
@@ -115,6 +136,11 @@ pub(super) struct Process {
 }
 
 impl Process {
+    const UNSTARTED: Process = Process {
+        id: Pid::from_raw(i32::MAX),
+        end: Some(WaitStatus::StillAlive),
+    };
+
     /// Takes note of a status that waiting for one of its threads has returned.
     pub(super) fn note_end(&mut self, status: WaitStatus) {
         if status.pid() == Some(self.id) {
@@ -133,7 +159,7 @@ impl Process {
     /// How it has ended, if it has.
     pub(super) fn end(&mut self) -> Option<WaitStatus> {
         self.wait(Some(WaitPidFlag::WNOHANG));
-        self.end
+        self.end.filter(|it| *it != WaitStatus::StillAlive)
     }
 
     /// Whether a thread wants a processor, and the process has not yet had one for this long. A watchdog that counts
@@ -183,6 +209,7 @@ impl<'s> Cluster<'s> {
     pub(super) fn start(
         server: &'s Server,
         scrubbing: Scrubbing,
+        activity: Activity,
     ) -> Result<Cluster<'s>, NativeError> {
         let (count, mode) = (server.settings.nodes(), server.settings.mode.label());
         let file = format!(
@@ -199,10 +226,18 @@ impl<'s> Cluster<'s> {
             params = {{ members = ["@store"] }}"#,
             CLIENT_PORT - 1
         );
-        reset_directory(&[
-            (PROGRAM, &server.program),
-            ("cluster.toml", file.as_bytes()),
-        ])?;
+        let files = match server.settings.is_service {
+            true => service::files_for(activity, server.files.clone()),
+            false => vec![
+                (PROGRAM.to_owned(), server.program.clone()),
+                ("cluster.toml".to_owned(), file.into()),
+            ],
+        };
+        reset_directory(&Vec::from_iter(
+            files
+                .iter()
+                .map(|(name, bytes)| (name.as_str(), bytes.as_slice())),
+        ))?;
         let nodes = Vec::new();
         let mut cluster = Cluster {
             server,
@@ -211,7 +246,14 @@ impl<'s> Cluster<'s> {
         };
         // Its peers start first, so that the first node seldom has to retry a link.
         for node in (0..count).rev() {
-            cluster.nodes.insert(0, cluster.spawn(node)?);
+            cluster.nodes.insert(
+                0,
+                if Some(node) == activity.late_node() {
+                    Process::UNSTARTED
+                } else {
+                    cluster.spawn(node)?
+                },
+            );
         }
         Ok(cluster)
     }

@@ -36,8 +36,16 @@ fn weighted<T: Copy>(choices: &[(T, &str, u64)], random: &mut Random) -> T {
     choices[0].0
 }
 
-pub(super) fn target(random: &mut Random) -> Target {
-    weighted(&Target::ALL, random)
+/// Hot words are found during ordinary writes, which the campaign with a service does not hit.
+pub(super) fn target(is_service: bool, random: &mut Random) -> Target {
+    weighted(
+        &Vec::from_iter(
+            Target::ALL
+                .into_iter()
+                .filter(|it| !(is_service && it.0.is_hot())),
+        ),
+        random,
+    )
 }
 
 /// The area of a target, unless it is the registers.
@@ -53,11 +61,19 @@ pub(super) fn area(target: Target) -> Option<Area> {
 pub(super) fn schedule(survey: &Survey, target: Target, random: &mut Random) -> Option<Schedule> {
     let activity = match target.is_hot() {
         true => Activity::Write,
-        false => weighted(&Activity::ALL, random),
+        false => weighted(
+            &Vec::from_iter(
+                Activity::ALL
+                    .into_iter()
+                    .filter(|it| survey.contains_key(&it.0)),
+            ),
+            random,
+        ),
     };
     // Words that no write uses are mostly read by periodic work, if at all.
     let (kill, compact, scrub) = (Ending::Kill, Ending::Compact, Ending::Scrub);
     let ending = match target {
+        _ if activity.is_of_service() => random.pick(&[Ending::Crash, kill, kill, kill]),
         Target::Heap | Target::Statics => random.pick(&[kill, compact, scrub, scrub, scrub]),
         _ => random.pick(&[Ending::Crash, kill, kill, kill, compact, scrub]),
     };

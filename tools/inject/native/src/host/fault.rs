@@ -21,18 +21,40 @@ pub(super) enum Activity {
     Stop,
     /// Recovering from its files.
     Start,
+    /// A member of a service switches to another version in place.
+    Deploy,
+    /// The same, but it rebuilds its state.
+    Rebuild,
+    /// It starts with an empty directory, and copies the state.
+    Copy,
+    /// It starts with a damaged snapshot.
+    Heal,
 }
 
 impl Activity {
     /// Each with its name, and its percentage of the faults that can happen during any.
-    pub(super) const ALL: [(Activity, &str, u64); 6] = [
+    pub(super) const ALL: [(Activity, &str, u64); 10] = [
         (Activity::Write, "write", 45),
         (Activity::Read, "read", 10),
         (Activity::Compact, "compact", 20),
         (Activity::Scrub, "scrub", 10),
         (Activity::Stop, "stop", 3),
         (Activity::Start, "start", 12),
+        (Activity::Deploy, "deploy", 30),
+        (Activity::Rebuild, "rebuild", 30),
+        (Activity::Copy, "copy", 20),
+        (Activity::Heal, "heal", 20),
     ];
+
+    pub(super) fn is_of_service(self) -> bool {
+        self >= Activity::Deploy
+    }
+
+    /// The member of a service whose start begins the activity.
+    pub(super) fn late_node(self) -> Option<usize> {
+        self.is_of_service()
+            .then_some(if self <= Activity::Rebuild { 2 } else { 0 })
+    }
 
     pub(super) fn name(self) -> &'static str {
         Activity::ALL[self as usize].1

@@ -13,6 +13,7 @@ mod fault;
 mod memory;
 mod report;
 mod sandbox;
+mod service;
 mod slots;
 mod threads;
 mod trial;
@@ -53,6 +54,8 @@ pub struct Settings {
     pub mode: ModeName,
     /// Whether the node is one of three, or alone.
     pub is_member: bool,
+    /// Whether the three are a replicated service, which is hit during deploys, copies and healing.
+    pub is_service: bool,
     /// The only target to hit.
     pub only: Option<Target>,
     /// The seed for drawing faults.
@@ -68,6 +71,7 @@ impl Settings {
             executable,
             mode,
             is_member: false,
+            is_service: false,
             only: None,
             seed: 0,
             threads: 1,
@@ -76,7 +80,11 @@ impl Settings {
 
     /// How many nodes each run has.
     pub fn nodes(&self) -> usize {
-        if self.is_member { 3 } else { 1 }
+        if self.is_member || self.is_service {
+            3
+        } else {
+            1
+        }
     }
 }
 
@@ -89,15 +97,22 @@ pub fn run(
     progress: &(dyn Fn(u64) + Sync),
 ) -> Result<Report, NativeError> {
     let server = prepare(settings)?;
-    let survey = in_sandboxes(settings, Activity::ALL.len(), |index, slot| {
-        let activity = Activity::ALL[index].0;
+    let activities = Vec::from_iter(
+        Activity::ALL
+            .into_iter()
+            .filter(|it| it.0.is_of_service() == settings.is_service),
+    );
+    let survey = in_sandboxes(settings, activities.len(), |index, slot| {
+        let activity = activities[index].0;
         Ok((activity, trial::survey(&server, &slot.take(), activity)?))
     })?;
     let survey = Survey::from_iter(survey);
     let (done, missed) = (AtomicU64::new(0), AtomicU64::new(0));
     let runs = in_sandboxes(settings, samples, |index, slots| {
         let mut random = Random(mix(settings.seed) ^ mix(!(index as u64)));
-        let target = settings.only.unwrap_or_else(|| draw::target(&mut random));
+        let target = settings
+            .only
+            .unwrap_or_else(|| draw::target(settings.is_service, &mut random));
         let run = until_hit(slots, |slot| {
             let mut random = Random(random.word());
             let run = match draw::schedule(&survey, target, &mut random) {
@@ -124,6 +139,10 @@ pub fn run(
 
 /// Injects one fault, in each of `times` runs. The remark on [`run`] applies.
 pub fn replay(settings: &Settings, fault: &Fault, times: usize) -> Result<Vec<Run>, NativeError> {
+    let settings = &Settings {
+        is_service: fault.schedule.activity.is_of_service(),
+        ..settings.clone()
+    };
     let server = prepare(settings)?;
     in_sandboxes(settings, times, |_, slots| {
         let inject = |slot: &Slot| {
@@ -144,7 +163,11 @@ pub fn replay(settings: &Settings, fault: &Fault, times: usize) -> Result<Vec<Ru
 
 fn prepare(settings: &Settings) -> Result<Server<'_>, NativeError> {
     sandbox::become_owner().map_err(unconfined)?;
-    Ok(in_sandboxes(settings, 1, |_, _| Server::build(settings))?.remove(0))
+    let build = |_, slots: &Slots| match settings.is_service {
+        true => trial::found_service(Server::build(settings)?, &slots.take()),
+        false => Server::build(settings),
+    };
+    Ok(in_sandboxes(settings, 1, build)?.remove(0))
 }
 
 fn until_hit(

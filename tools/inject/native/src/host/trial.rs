@@ -20,7 +20,7 @@ use nix::unistd::Pid;
 use pasc_traces::random::Random;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// How many writes follow the fault, and again the ending.
 const LATER_WRITES: u32 = 4;
@@ -54,6 +54,31 @@ struct Trial<'r> {
     started_since: BTreeSet<usize>,
     /// Whether the first node was asked to stop.
     is_stopping: bool,
+    is_service: bool,
+}
+
+/// Founds the service that all runs start from, and writes until its log no longer reaches back to the beginning.
+pub(super) fn found_service<'s>(
+    mut server: Server<'s>,
+    slot: &Slot,
+) -> Result<Server<'s>, NativeError> {
+    /// The members agree on a checkpoint at most this often.
+    const CHECKPOINT: Duration = Duration::from_millis(1100);
+    let mut trial = Trial::start(&server, slot, Activity::Write, Ending::Kill)?;
+    let ran = (0..4).try_for_each(|_| {
+        trial
+            .write(LATER_WRITES)
+            .map(|()| std::thread::sleep(CHECKPOINT))
+    });
+    trial.conclude(ran)?;
+    for node in &mut trial.cluster.nodes {
+        node.signal(Signal::SIGTERM);
+        wait_until(&trial.client, PATIENCE, || node.end().is_some());
+    }
+    let writes = std::mem::take(&mut trial.client.acknowledged);
+    drop(trial);
+    server.writes = writes;
+    server.keep_files().map(|()| server)
 }
 
 /// The moments of an activity, in a run without a fault.
@@ -110,8 +135,9 @@ impl<'r> Trial<'r> {
             memory: activity == Activity::Scrub,
         };
         Ok(Trial {
-            cluster: Cluster::start(server, scrubbing)?,
-            client: Client::new(server.settings.nodes(), slot),
+            cluster: Cluster::start(server, scrubbing, activity)?,
+            client: Client::new(server, slot),
+            is_service: server.settings.is_service,
             is_hit: false,
             started_since: BTreeSet::new(),
             is_stopping: false,
@@ -202,16 +228,19 @@ impl<'r> Trial<'r> {
         visit: impl FnMut(Moment, Pid, Registers) -> ControlFlow<()>,
     ) -> Result<(), Abort> {
         self.retry(|client| activity::prepare(activity, client))?;
-        self.retry(|client| client.check(0))?;
+        self.retry(|client| client.check(usize::from(activity.late_node() == Some(0))))?;
         // Nodes that were still starting have refused connections.
         if self.client.outcome == Outcome::Recovered {
             self.client.outcome = Outcome::NoEffect;
         }
-        let is_starting = activity == Activity::Start;
-        if is_starting {
-            self.client.disconnect(0);
-            self.cluster.restart(0)?;
+        let late_node = activity
+            .late_node()
+            .or((activity == Activity::Start).then_some(0));
+        if let Some(node) = late_node {
+            self.client.disconnect(node);
+            self.cluster.restart(node)?;
         }
+        let is_starting = late_node == Some(0);
         self.is_stopping = activity == Activity::Stop;
         let (process, client) = (&mut self.cluster.nodes[0], &mut self.client);
         let id = process.id;
@@ -230,6 +259,7 @@ impl<'r> Trial<'r> {
 
     /// Everything after the fault. A node that hangs is restarted and checked too.
     fn finish(&mut self, ending: Ending) -> Result<(), Abort> {
+        self.client.spares_first = false;
         if let Err(Abort::Error(error)) = self.serve(ending) {
             return Err(error.into());
         }
@@ -305,6 +335,13 @@ impl<'r> Trial<'r> {
                 let Some(end) = self.cluster.nodes[node].end() else {
                     continue;
                 };
+                if self.is_service && node > 0 {
+                    self.client.note(
+                        Outcome::CannotStart,
+                        format!("another member was harmed: {}", describe(end)),
+                    );
+                    return Err(Abort::Down);
+                }
                 if !self.is_hit || !self.started_since.insert(node) {
                     self.client.note(Outcome::CannotStart, describe(end));
                     return Err(Abort::Down);
