@@ -113,9 +113,16 @@ fn param(program: &Program, name: &str, text: &str) -> Result<Value, String> {
             Some(digits) => json::unhex(digits).map(Value::Bytes).ok_or_else(wrong),
             None => Ok(Value::Bytes(text.as_bytes().to_vec())),
         },
-        _ => {
+        known => {
             let place = format!("the parameter `{name}`");
-            let json = json::parse(text).map_err(|error| format!("{place}: {error}"))?;
+            let inner = match known {
+                Some(Type::Option { value }) => program.types.get(*value),
+                other => other,
+            };
+            let json = match json::parse(text) {
+                Err(_) if inner == Some(&Type::Duration) => text.into(),
+                parsed => parsed.map_err(|error| format!("{place}: {error}"))?,
+            };
             json::read_with_defaults(program, ty, &json, &place)
         }
     }

@@ -73,7 +73,7 @@ pub(crate) struct RunArgs {
     output: OutputForm,
     /// Set a parameter of the program
     ///
-    /// Write a value of type `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
+    /// Write a duration as `3d`, `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
     /// processes, ADDRESS/NAME=VALUE sets the parameter only for the process with this address.
     #[arg(long, verbatim_doc_comment, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
     param: Vec<(String, String)>,

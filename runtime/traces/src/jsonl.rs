@@ -184,7 +184,7 @@ impl<'p> Codec<'p> {
             ));
         }
         let ordinal = object.number("ordinal")?.unwrap_or(self.next_ordinal());
-        let time = object.number("at")?.unwrap_or(self.time);
+        let time = object.time(self.time)?;
         let (frame, sent) = match object.text("frame")? {
             Some(digits) => {
                 let bytes =
@@ -463,6 +463,19 @@ impl<'j> Object<'j> {
             )
         };
         json.as_u64().map(Some).ok_or_else(wrong)
+    }
+
+    /// The time of the line. After a `+`, it counts from that of the previous line.
+    fn time(&self, previous: u64) -> Result<u64, String> {
+        let Some(Json::String(text)) = self.0.get("at") else {
+            return Ok(self.number("at")?.unwrap_or(previous));
+        };
+        let (start, text) = text
+            .strip_prefix('+')
+            .map_or((0, text.as_str()), |rest| (previous, rest));
+        let micros = crate::time::micros(text).map_err(|why| format!("`at`: {why}"))?;
+        let micros = u64::try_from(micros).map_err(|_| "`at` cannot be negative")?;
+        Ok(start.saturating_add(micros))
     }
 
     fn text(&self, key: &str) -> Result<Option<&'j str>, String> {

@@ -15,6 +15,7 @@ mod reader;
 mod record;
 mod summed;
 pub mod text;
+mod time;
 mod unusable;
 mod window;
 

@@ -3,7 +3,7 @@
 //! | type | JSON |
 //! | --- | --- |
 //! | `int` | a number without point or exponent |
-//! | `duration` | its microseconds, a number without point or exponent |
+//! | `duration` | its microseconds, a number without point or exponent; a string such as `"3d"` is read too |
 //! | `bool` | `true`, `false` |
 //! | `text`, `address` | a string |
 //! | `bytes` | a string where they are UTF-8, else `{"hex": "00ff"}`; both are read |

@@ -160,6 +160,9 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: Place) -> Result<Val
                 None => Err(wrong()),
             }
         }
+        (Some(Type::Duration), Json::String(text)) => crate::time::micros(text)
+            .map(Value::Duration)
+            .map_err(|why| format!("{place}: {why}")),
         (Some(Type::Float), Json::Number(number)) => number
             .as_f64()
             .and_then(Float::new)
