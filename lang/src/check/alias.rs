@@ -1,7 +1,7 @@
 //! `var` in patterns: a name for a part of a variable, through which the part can be changed.
 //!
 //! With `Shape.Circle(var radius)`, `radius` is short for the value that the variable's circle holds. Once something
-//! could have replaced the circle, the name cannot be used any more; `replaced.rs` checks that.
+//! has replaced the circle, the name cannot be used any more; `replaced.rs` checks that.
 
 use pasc_vm::types::TypeId;
 
@@ -24,6 +24,8 @@ pub(super) struct PartName {
 pub(super) struct Alias {
     pub(super) root: Root,
     pub(super) path: Vec<Step>,
+    /// For each enum on the path: the number of steps to it, and the variant that was matched.
+    pub(super) variants: Vec<(usize, usize)>,
     pub(super) ty: TypeId,
 }
 
@@ -49,6 +51,15 @@ impl Alias {
             part.ty = ty;
         }
         part
+    }
+
+    /// What the first steps of the path lead to.
+    pub(super) fn prefix(&self, steps: usize) -> Alias {
+        Alias {
+            path: self.path[..steps].to_vec(),
+            ty: self.path.get(steps).map_or(self.ty, Step::inside),
+            ..self.clone()
+        }
     }
 
     /// Its value.

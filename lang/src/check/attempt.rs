@@ -203,3 +203,19 @@ fn give(option: LocalId, whole: TypeId, index: usize, value: Expr) -> Statement 
     let kind = StatementKind::Assign { place, value };
     Statement { kind, span }
 }
+
+impl Statement {
+    /// An attempt that the compiler adds. It changes no part of a variable around it.
+    pub(super) fn attempt(
+        body: Vec<Statement>,
+        otherwise: Vec<Statement>,
+        span: Span,
+    ) -> Statement {
+        let kind = StatementKind::Attempt(Attempt {
+            body: Block::new(body),
+            otherwise: Block::new(otherwise),
+            variables: Vec::new(),
+        });
+        Statement { kind, span }
+    }
+}

@@ -34,6 +34,7 @@ impl Checker<'_> {
             let statements = checker.statements(before);
             if let Some(before) = before.last() {
                 checker.reached(before, last.span);
+                checker.check_leading_minus(before, last.span);
             }
             let value = match &last.kind {
                 ast::StatementKind::Expr(value) | ast::StatementKind::Value(value) => {

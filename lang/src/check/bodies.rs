@@ -1,19 +1,23 @@
 //! The checks that follow the flow of control. They run last, because they need to know what each function changes.
 
 use super::checker::Checker;
+use super::dropped::Dropped;
 use super::flow::{Builder, Graph};
 use super::origin::{Variable, variables};
 use super::replaced::{MatchedPart, matched_parts};
 use super::scope::Scope;
 use crate::resolve::PRELUDE;
-use crate::typed::{Block, FunctionId};
+use crate::source::Span;
+use crate::typed::{Block, Function, FunctionId};
 
 /// What those checks keep of a body.
 #[derive(Debug)]
 pub(super) struct BodyFlow {
     /// The function whose body it is.
     pub(super) function: Option<FunctionId>,
+    pub(super) span: Span,
     pub(super) graph: Graph,
+    dropped: Vec<Dropped>,
     /// Its `var` names from patterns.
     pub(super) parts: Vec<MatchedPart>,
     /// Its `var` variables, without the parameters.
@@ -22,7 +26,14 @@ pub(super) struct BodyFlow {
 
 impl Checker<'_> {
     /// Keeps the flow of a body that was checked in `scope`. If it is not complete, what is missing may read any change.
-    pub(super) fn note_flow(&mut self, block: &Block, scope: &Scope, is_complete: bool) {
+    pub(super) fn note_flow(
+        &mut self,
+        block: &Block,
+        span: Span,
+        scope: &mut Scope,
+        is_complete: bool,
+    ) {
+        let dropped = std::mem::take(&mut scope.dropped);
         let builder = Builder::new(block, scope);
         let body = BodyFlow {
             function: self.functions.current.filter(|_| is_complete),
@@ -32,14 +43,24 @@ impl Checker<'_> {
                 false => variables(self, &builder),
             },
             graph: builder.finish(),
+            span,
+            dropped,
         };
         self.functions.bodies.push(body);
     }
 
-    pub(super) fn check_flows(&mut self) {
+    /// `functions` have their effects, and are `None` if one of them has an error.
+    pub(super) fn check_flows(&mut self, functions: Option<&[Function]>) {
         let bodies = std::mem::take(&mut self.functions.bodies);
-        self.refuse_replaced_parts(&bodies);
+        self.check_replaced_parts(&bodies);
         self.warn_of_lost_changes(&bodies);
+        let Some(functions) = functions else { return };
+        for body in &bodies {
+            self.warn_of_unstored(body, functions);
+            for dropped in &body.dropped {
+                self.warn_of_dropped(dropped, functions);
+            }
+        }
     }
 
     /// The name of a function, and whether it belongs to the prelude.

@@ -238,6 +238,12 @@ impl Checker<'_> {
         let holds = joined(alternatives, ExprKind::Or, span)?;
         let guard = arm.condition.as_ref();
         let guard = guard.map(|guard| self.expr_of(guard, bool));
+        // Without a guard, a variable that is the whole pattern would leave nothing for later arms.
+        if guard.is_none() {
+            self.scope
+                .matched_constants
+                .retain(|name| arm.patterns.iter().all(|it| it.span != name.span));
+        }
         let mut checked = Arm::new(holds, self.asked_block(&arm.body, asked)?);
         match guard {
             Some(guard) => checked.conditions.push(Condition {

@@ -56,6 +56,7 @@ impl<'a> Checker<'a> {
             types: TypeTable::default(),
         };
         self.add_handlers(handlers?, &mut module)?;
+        self.watch_parts(&mut module);
         self.add_prebuilt(&mut module)?;
         module.types = std::mem::take(&mut self.names.types);
         Some(module)

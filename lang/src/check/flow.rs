@@ -64,9 +64,20 @@ pub(super) enum Event {
     Call(FunctionId, Vec<(usize, Target)>, Span),
 }
 
+/// Where a value goes.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Sink {
+    Variable(Root),
+    Argument(FunctionId),
+    Result,
+    Message,
+}
+
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) event: Event,
+    /// For a read, where the value, or something computed from it, may go.
+    pub(super) sinks: Vec<Sink>,
     previous: Vec<usize>,
 }
 
@@ -113,6 +124,8 @@ pub(super) struct Builder<'b> {
     /// The head of each loop around the code, and the nodes that leave it.
     loops: Vec<(Option<usize>, Vec<usize>)>,
     returns: Vec<usize>,
+    /// Where the value of the current expression goes.
+    sinks: Vec<Sink>,
     pub(super) scope: &'b Scope,
     pub(super) initial: BTreeMap<LocalId, Initial<'b>>,
 }
@@ -122,6 +135,7 @@ impl<'b> Builder<'b> {
     pub(super) fn new(body: &'b Block, scope: &'b Scope) -> Self {
         let entry = Node {
             event: Event::Join,
+            sinks: Vec::new(),
             previous: Vec::new(),
         };
         let mut builder = Builder {
@@ -129,6 +143,7 @@ impl<'b> Builder<'b> {
             current: Some(0),
             loops: Vec::new(),
             returns: Vec::new(),
+            sinks: vec![Sink::Result],
             scope,
             initial: BTreeMap::new(),
         };
@@ -165,7 +180,15 @@ impl<'b> Builder<'b> {
         if let Some(current) = self.current {
             let previous = vec![current];
             self.current = Some(self.nodes.len());
-            self.nodes.push(Node { event, previous });
+            let sinks = match event {
+                Event::Read(_) => self.sinks.clone(),
+                _ => Vec::new(),
+            };
+            self.nodes.push(Node {
+                event,
+                sinks,
+                previous,
+            });
         }
     }
 
@@ -174,11 +197,23 @@ impl<'b> Builder<'b> {
         let previous: Vec<usize> = others.into_iter().chain(self.current).collect();
         self.current = (!previous.is_empty()).then_some(self.nodes.len());
         let event = Event::Join;
-        self.nodes.push(Node { event, previous });
+        self.nodes.push(Node {
+            event,
+            sinks: Vec::new(),
+            previous,
+        });
+    }
+
+    fn with_sinks(&mut self, sinks: Vec<Sink>, run: impl FnOnce(&mut Self)) {
+        let outer = std::mem::replace(&mut self.sinks, sinks);
+        run(self);
+        self.sinks = outer;
     }
 
     fn bind(&mut self, local: LocalId, value: &'b Expr) {
-        self.expr(value);
+        self.with_sinks(vec![Sink::Variable(Root::Local(local))], |it| {
+            it.expr(value)
+        });
         self.initial.insert(local, Initial::Value(value));
         self.add(Event::Bind(local));
     }
@@ -189,6 +224,24 @@ impl<'b> Builder<'b> {
     }
 
     fn statement(&mut self, statement: &'b Statement) {
+        use StatementKind::*;
+        let sinks = match &statement.kind {
+            Assign { place, .. }
+            | Put { place, .. }
+            | Update { place, .. }
+            | Change { place, .. } => vec![Sink::Variable(place.root)],
+            For { clause, .. } => {
+                let locals = clause.key.into_iter().chain(clause.value);
+                locals.map(|it| Sink::Variable(Root::Local(it))).collect()
+            }
+            Return(_) => vec![Sink::Result],
+            Send { .. } | Broadcast { .. } => vec![Sink::Message],
+            _ => Vec::new(),
+        };
+        self.with_sinks(sinks, |it| it.execute(statement));
+    }
+
+    fn execute(&mut self, statement: &'b Statement) {
         let span = statement.span;
         match &statement.kind {
             StatementKind::Let { local, value } => self.bind(*local, value),
@@ -438,7 +491,7 @@ impl<'b> Builder<'b> {
                 self.change(ChangeKind::Remove, place, key, span, is_value);
             }
             Insert(place, item) => {
-                self.expr(item);
+                self.with_sinks(vec![Sink::Variable(place.root)], |it| it.expr(item));
                 self.change(ChangeKind::Grow, place, None, span, is_value);
             }
             MapComprehension { key, value, clause } => self.each(clause, &[key, value]),
@@ -455,11 +508,16 @@ impl<'b> Builder<'b> {
     }
 
     fn call(&mut self, function: FunctionId, given: &'b [Argument], span: Span, is_value: bool) {
+        let outer = self.sinks.len();
+        self.sinks.push(Sink::Argument(function));
+        let changed = given.iter().filter_map(Argument::place);
+        self.sinks.extend(changed.map(|it| Sink::Variable(it.root)));
         for argument in given {
             if let Argument::Value(value) = argument {
                 self.expr(value);
             }
         }
+        self.sinks.truncate(outer);
         let places = given.iter().enumerate();
         let places = places.filter_map(|(index, argument)| Some((index, argument.place()?)));
         places.clone().for_each(|(_, place)| self.keys(&place.path));

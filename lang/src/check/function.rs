@@ -48,9 +48,12 @@ impl<'a> Checker<'a> {
                 self.functions.used.insert(callee.declared);
             }
         }
-        self.check_flows();
-        let mut functions = all(functions)?;
-        self.settle_effects(&mut functions);
+        let mut functions = all(functions);
+        if let Some(functions) = &mut functions {
+            self.settle_effects(functions);
+        }
+        self.check_flows(functions.as_deref());
+        let functions = functions?;
         self.judge_calls(&functions).then_some(functions)
     }
 

@@ -47,7 +47,7 @@ fn overlap(ours: &[Step], theirs: &[Step]) -> bool {
 }
 
 /// The nodes after which one of `reads` can see the value that a variable has at `steps`.
-fn live(
+pub(super) fn live(
     graph: &Graph,
     local: LocalId,
     steps: &[Step],
@@ -260,7 +260,7 @@ impl Checker<'_> {
     }
 
     /// How to make the change last.
-    fn working_form(&self, name: &Name, target: &Target) -> String {
+    pub(super) fn working_form(&self, name: &Name, target: &Target) -> String {
         let copy = &name.text;
         match &name.origin {
             Origin::Place(place) => match self.rewritten(target, copy, place) {

@@ -57,7 +57,7 @@ pub(super) fn jumps(expr: &Expr) -> bool {
 }
 
 /// The keys on the way to a part of a variable, from left to right; `None` for any other expression.
-fn keys_of(part: &mut Expr) -> Option<Vec<&mut Expr>> {
+pub(super) fn keys_of(part: &mut Expr) -> Option<Vec<&mut Expr>> {
     match &mut part.kind {
         ExprKind::Local(_) | ExprKind::State(_) | ExprKind::Param(_) | ExprKind::Prebuilt(..) => {
             Some(Vec::new())

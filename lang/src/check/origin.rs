@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::types::Type;
+use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
 use super::flow::{Builder, Initial};
@@ -21,6 +21,16 @@ pub(super) struct Variable {
     pub(super) name: Option<Name>,
     /// The `var` names from patterns for parts of a hidden variable, by the places where they are used.
     pub(super) parts: BTreeMap<Span, Name>,
+    /// The stored data that it starts as a copy of.
+    pub(super) original: Option<Original>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Original {
+    /// A state variable or `var` parameter, or a part of one.
+    Stored(Root),
+    /// What a `proc` returns.
+    Result(FunctionId),
 }
 
 #[derive(Clone, Debug)]
@@ -28,6 +38,7 @@ pub(super) struct Name {
     pub(super) text: String,
     pub(super) span: Span,
     pub(super) origin: Origin,
+    pub(super) ty: Option<TypeId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,10 +108,17 @@ pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variab
             let name = (!known.is_hidden()).then(|| Name {
                 text: known.name.clone(),
                 span: known.span,
+                ty: known.ty,
                 origin,
             });
             let parts = BTreeMap::new();
-            let variable = Variable { local, name, parts };
+            let original = tracer.original(value, MAX_STEPS);
+            let variable = Variable {
+                local,
+                name,
+                parts,
+                original,
+            };
             variables.insert(Root::Local(local), variable);
         }
     }
@@ -113,6 +131,7 @@ pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variab
             let name = Name {
                 text: known.name.clone(),
                 span: known.span,
+                ty: known.ty,
                 origin: tracer.origin(&part.alias.value(known.span), MAX_STEPS),
             };
             variable.parts.insert(used, name);
@@ -197,6 +216,66 @@ impl Tracer<'_> {
             },
             ExprKind::Param(_) | ExprKind::Take(..) | ExprKind::ListSlice(..) => Origin::Value,
             _ => Origin::New,
+        }
+    }
+
+    fn original(&self, value: &Expr, steps: usize) -> Option<Original> {
+        let of = |value| self.original(value, steps.checked_sub(1)?);
+        match &value.kind {
+            ExprKind::State(state) => Some(Original::Stored(Root::State(*state))),
+            ExprKind::Local(local) => match self.body.initial.get(local) {
+                Some(Initial::Value(value)) => of(value),
+                Some(Initial::Element(Clause {
+                    source: Source::Values(values),
+                    ..
+                })) => of(values),
+                _ => self
+                    .is_place(value)
+                    .then_some(Original::Stored(Root::Local(*local))),
+            },
+            ExprKind::Field(base, _)
+            | ExprKind::Index(base, _)
+            | ExprKind::Get(base, _)
+            | ExprKind::GetOr(base, ..) => of(base),
+            ExprKind::Call(function, arguments) => {
+                match (self.checker.function_name_of(*function), arguments.first()) {
+                    (
+                        (
+                            "list_get" | "list_get_or" | "list_first" | "list_last"
+                            | "option_get_or",
+                            true,
+                        ),
+                        Some(Argument::Value(base)),
+                    ) => of(base),
+                    _ => self.checker.functions.instances[function.0]
+                        .acts
+                        .then_some(Original::Result(*function)),
+                }
+            }
+            ExprKind::If { arms, otherwise } => {
+                let blocks = arms.iter().map(|arm| &arm.block).chain([otherwise]);
+                blocks
+                    .filter_map(|it| it.value.as_deref())
+                    .find_map(|it| self.original(it, steps / 4))
+            }
+            ExprKind::Block(block) => {
+                // `find` is a loop over its list.
+                let searched = block.statements.iter().find_map(|it| match &it.kind {
+                    StatementKind::For {
+                        clause:
+                            Clause {
+                                source: Source::Values(list),
+                                ..
+                            },
+                        ..
+                    } => Some(&**list),
+                    _ => None,
+                });
+                of(searched
+                    .filter(|_| self.checker.option_value(value.ty).is_some())
+                    .or(block.value.as_deref())?)
+            }
+            _ => None,
         }
     }
 

@@ -3,6 +3,7 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::alias::{Alias, PartName};
+use super::captured::captured;
 use super::checker::Checker;
 use super::shape::{Search, Shape};
 use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, codes, lacks};
@@ -151,7 +152,15 @@ impl Checker<'_> {
                     span,
                     depth: 1,
                 };
-                self.literal_pattern(&constant, part, taken)
+                // A second pattern with the constant does not count as reading it.
+                let mut matched = std::mem::take(&mut self.scope.matched_constants);
+                let shape = self.literal_pattern(&constant, part, taken);
+                matched.push(ast::Name {
+                    text: name.clone(),
+                    span,
+                });
+                self.scope.matched_constants = matched;
+                shape
             }
             PatternKind::Name(name) => {
                 let name = ast::Name {
@@ -206,7 +215,12 @@ impl Checker<'_> {
                 let mut shapes = Some(Vec::new());
                 for (pattern, slot) in parts.iter().zip(slots) {
                     let slot_ty = self.types().fields(ty)[slot].ty;
-                    let slot = part.slot(slot, slot_ty);
+                    let mut slot = part.slot(slot, slot_ty);
+                    if let Some(variable) = &mut slot.variable {
+                        variable
+                            .variants
+                            .push((variable.path.len() + part.steps.len(), variant));
+                    }
                     let shape = self.pattern(pattern, &slot, changeable, taken);
                     shapes = shapes.zip(shape).map(|(mut shapes, shape)| {
                         shapes.push(shape);
@@ -288,6 +302,9 @@ impl Checker<'_> {
                 complete = false;
                 continue;
             };
+            if field.span == pattern.span && self.constant_named(&field.text).is_some() {
+                self.report(captured(field));
+            }
             let slot = part.slot(index, field_ty);
             match self.pattern(pattern, &slot, changeable, taken) {
                 Some(shape) => shapes[index] = shape,

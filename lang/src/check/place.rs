@@ -153,6 +153,7 @@ impl Checker<'_> {
             return Some(Alias {
                 root: Root::Local(local),
                 path: Vec::new(),
+                variants: Vec::new(),
                 ty,
             });
         }
@@ -175,7 +176,15 @@ impl Checker<'_> {
             });
         }
         let (root, ty) = (place.root, place.ty);
-        Some(Alias { root, path, ty })
+        let outer = self.scope.alias_uses.get(&place.span);
+        let outer = outer.and_then(|it| self.scope.locals[it.0].alias.as_ref());
+        let variants = outer.map_or(Vec::new(), |it| it.alias.variants.clone());
+        Some(Alias {
+            root,
+            path,
+            variants,
+            ty,
+        })
     }
 
     /// Notes a call, which may change these roots.

@@ -1,8 +1,8 @@
-//! Refuses a `var` name from a pattern where the part that it stands for may no longer exist.
+//! Finds the uses of a `var` name from a pattern where the part that it stands for may no longer exist.
 //!
 //! The name is short for a path. That path leads to the matched part until something replaces an enum, option or
-//! collection on the way, or removes or moves the element. So no path of control may lead from the match through such a
-//! change to a use of the name. A call makes all changes that its function can make.
+//! collection on the way, or removes or moves the element. A direct change of this kind before a use is an error. If a change
+//! only might hit the part, as in a call, there is a warning, and `watched.rs` adds a check at run time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,6 +12,7 @@ use super::alias;
 use super::bodies::BodyFlow;
 use super::checker::Checker;
 use super::flow::{Builder, ChangeKind, Event, Path, Step};
+use super::watched::{Evidence, WatchedPart};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::typed::{FunctionId, LocalId, Root};
@@ -20,6 +21,8 @@ use crate::typed::{FunctionId, LocalId, Root};
 #[derive(Debug)]
 pub(super) struct MatchedPart {
     name: LocalId,
+    text: String,
+    alias: alias::Alias,
     subject: LocalId,
     skipped_guards: Vec<Span>,
     path: Path,
@@ -27,11 +30,11 @@ pub(super) struct MatchedPart {
     fragile: usize,
 }
 
-/// A change that can end a part: a replacement or a removal.
-type Replacement = (Path, ChangeKind);
+/// A path, and how it changes.
+type Change = (Path, ChangeKind);
 
-/// The replacements that each function can make in the state and in its `var` parameters.
-type Summaries = BTreeMap<FunctionId, BTreeSet<Replacement>>;
+/// The changes that each function can make in the state and in its `var` parameters.
+type Summaries = BTreeMap<FunctionId, BTreeSet<Change>>;
 
 /// The `var` names in the patterns of a body.
 pub(super) fn matched_parts(body: &Builder<'_>, types: &TypeTable) -> Vec<MatchedPart> {
@@ -48,6 +51,8 @@ pub(super) fn matched_parts(body: &Builder<'_>, types: &TypeTable) -> Vec<Matche
         let last = name.alias.path.iter().rposition(is_fragile)?;
         Some(MatchedPart {
             name: LocalId(index),
+            text: local.name.clone(),
+            alias: name.alias.clone(),
             subject: name.subject,
             skipped_guards: name.skipped_guards.clone(),
             path: body.path_of(&name.alias.value(local.span))?,
@@ -58,16 +63,35 @@ pub(super) fn matched_parts(body: &Builder<'_>, types: &TypeTable) -> Vec<Matche
 }
 
 impl MatchedPart {
-    fn is_ended_by(&self, (path, kind): &Replacement) -> bool {
+    fn overlaps(&self, path: &Path) -> bool {
         let may_be_same = |steps: (&Step, &Step)| match steps {
             (Step::Key(None), _) | (_, Step::Key(None)) => true,
             (ours, theirs) => ours == theirs,
         };
+        path.root == self.path.root && path.steps.iter().zip(&self.path.steps).all(may_be_same)
+    }
+
+    fn is_ended_by(&self, (path, kind): &Change) -> bool {
         // A removal affects its last step, a replacement only the steps after that.
-        let intact = path.steps.len() - usize::from(*kind == ChangeKind::Remove);
-        path.root == self.path.root
-            && intact < self.fragile
-            && path.steps.iter().zip(&self.path.steps).all(may_be_same)
+        let intact = match kind {
+            ChangeKind::Remove => path.steps.len() - 1,
+            ChangeKind::Replace => path.steps.len(),
+            ChangeKind::Update | ChangeKind::Grow => return false,
+        };
+        intact < self.fragile && self.overlaps(path)
+    }
+
+    /// How to tell at run time whether code with these changes has ended the part.
+    fn evidence(&self, made: &[Change]) -> Evidence {
+        let (ending, others): (Vec<_>, Vec<_>) = made.iter().partition(|it| self.is_ended_by(it));
+        if !others
+            .iter()
+            .any(|it| it.0.steps.len() >= self.fragile && self.overlaps(&it.0))
+        {
+            return Evidence::Value;
+        }
+        let removals = ending.iter().filter(|it| it.1 == ChangeKind::Remove);
+        Evidence::Lengths(removals.map(|it| it.0.steps.len() - 1).collect())
     }
 
     /// Whether the code at `span` lies in a guard that does not run before the arm of this name.
@@ -77,15 +101,15 @@ impl MatchedPart {
     }
 }
 
-/// The replacements that an event can make.
-fn replacements(event: &Event, summaries: &Summaries) -> Vec<Replacement> {
+/// The changes that an event can make.
+fn changes(event: &Event, summaries: &Summaries) -> Vec<Change> {
     match event {
-        Event::Change(kind @ (ChangeKind::Replace | ChangeKind::Remove), target) => {
+        Event::Change(kind, target) => {
             vec![(target.path.clone(), *kind)]
         }
         Event::Call(function, places, _) => {
             let made = summaries.get(function).into_iter().flatten();
-            let in_caller = |(path, kind): &Replacement| {
+            let in_caller = |(path, kind): &Change| {
                 let Root::Local(parameter) = path.root else {
                     return Some((path.clone(), *kind));
                 };
@@ -101,7 +125,7 @@ fn replacements(event: &Event, summaries: &Summaries) -> Vec<Replacement> {
 }
 
 impl Checker<'_> {
-    pub(super) fn refuse_replaced_parts(&mut self, bodies: &[BodyFlow]) {
+    pub(super) fn check_replaced_parts(&mut self, bodies: &[BodyFlow]) {
         let parts = bodies.iter().flat_map(|body| &body.parts);
         let matched: BTreeSet<Root> = parts.map(|part| part.path.root).collect();
         if matched.is_empty() {
@@ -109,9 +133,16 @@ impl Checker<'_> {
         }
         let summaries = self.summaries(bodies, &matched);
         for body in bodies {
-            for part in &body.parts {
-                self.check_uses(body, part, &summaries);
-            }
+            let parts = body
+                .parts
+                .iter()
+                .filter_map(|part| self.check_uses(body, part, &summaries));
+            let parts = parts.collect();
+            self.functions
+                .watched
+                .entry(body.span)
+                .or_default()
+                .push_back(parts);
         }
     }
 
@@ -125,12 +156,12 @@ impl Checker<'_> {
                 let signature = self.functions.instances[id.0].signature.as_ref();
                 let parameters = signature.map_or(0, |it| it.parameters.len());
                 let nodes = body.graph.nodes.iter();
-                let made = nodes.flat_map(|node| replacements(&node.event, &summaries));
+                let made = nodes.flat_map(|node| changes(&node.event, &summaries));
                 let made = made.filter(|(path, _)| match path.root {
                     Root::Local(local) => local.0 < parameters,
                     Root::State(_) => matched.contains(&path.root),
                 });
-                let made: BTreeSet<Replacement> = made.collect();
+                let made: BTreeSet<Change> = made.collect();
                 grew |= made.len() > summaries.get(&id).map_or(0, BTreeSet::len);
                 summaries.insert(id, made);
             }
@@ -139,42 +170,81 @@ impl Checker<'_> {
     }
 
     /// Reports the first use of a name after each change that may end its part.
-    fn check_uses(&mut self, body: &BodyFlow, part: &MatchedPart, summaries: &Summaries) {
-        let mut seen = BTreeSet::new();
+    fn check_uses(
+        &mut self,
+        body: &BodyFlow,
+        part: &MatchedPart,
+        summaries: &Summaries,
+    ) -> Option<WatchedPart> {
+        let (mut seen, mut uses, mut causes) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
         for (index, node) in body.graph.nodes.iter().enumerate() {
             let used = match node.event {
                 Event::Use(name, span) if name == part.name => span,
                 _ => continue,
             };
-            let mut cause = None;
+            uses.insert(used);
+            let mut found = Vec::new();
             body.graph.search(index, &mut seen, |event| {
-                let made = replacements(event, summaries);
-                if cause.is_none() && made.iter().any(|it| part.is_ended_by(it)) {
-                    cause = self.cause(event).filter(|(span, _)| !part.skips(*span));
+                let made = changes(event, summaries);
+                if let Some((path, _)) = made.iter().find(|it| part.is_ended_by(it))
+                    && let Some((span, diagnostic)) = self.cause(event, part, path, used)
+                    && !part.skips(span)
+                {
+                    causes.insert(span, part.evidence(&made));
+                    found.push(diagnostic);
                 }
                 !matches!(event, Event::Bind(local) if *local == part.subject)
             });
-            if let Some((span, how)) = cause {
-                let message = "this value may no longer exist";
-                self.report(
-                    Diagnostic::new(&codes::CHANGED_TWICE, used, message)
-                        .label(span, how)
-                        .hint("use it before it is replaced, or match the variable again"),
-                );
+            if let Some(worst) = found.into_iter().min_by_key(|it| it.code.severity) {
+                self.report(worst);
             }
         }
+        (!causes.is_empty()).then(|| WatchedPart {
+            name: part.text.clone(),
+            alias: part.alias.clone(),
+            subject: part.subject,
+            uses,
+            causes,
+        })
     }
 
-    /// The label for an event that ends a part.
-    fn cause(&self, event: &Event) -> Option<(Span, String)> {
-        let here = || "it is replaced here".to_string();
-        Some(match event {
-            Event::Change(_, target) => (target.span, here()),
-            Event::Call(function, _, span) => match self.function_name_of(*function) {
-                (_, true) => (*span, here()),
-                (name, false) => (*span, format!("`{name}` may replace it")),
+    /// The code of an event that may end a part by changing `path`, and the diagnostic for a later use.
+    fn cause(
+        &self,
+        event: &Event,
+        part: &MatchedPart,
+        path: &Path,
+        used: Span,
+    ) -> Option<(Span, Diagnostic)> {
+        let (target, callee) = match event {
+            Event::Change(_, target) => (Some(target), None),
+            Event::Call(function, places, span) => match self.function_name_of(*function) {
+                (_, true) => (places.first().map(|it| &it.1), None),
+                (name, false) => (None, Some((*span, format!("`{name}` may replace it")))),
             },
             _ => return None,
-        })
+        };
+        let is_certain =
+            !path.steps.contains(&Step::Key(None)) && part.path.steps.starts_with(&path.steps);
+        let message = "this value may no longer exist";
+        let hint = "use it before it is replaced, or match the variable again";
+        if let Some(target) =
+            target.filter(|it| is_certain || !it.is_value && it.whole.end <= used.start)
+        {
+            let error = Diagnostic::new(&codes::CHANGED_TWICE, used, message);
+            return Some((
+                target.whole,
+                error.label(target.span, "it is replaced here").hint(hint),
+            ));
+        }
+        let (span, how) =
+            callee.or(target.map(|it| (it.whole, "this may replace it".to_string())))?;
+        let message = format!("{message}, which would be a runtime error");
+        Some((
+            span,
+            Diagnostic::new(&codes::PART_MAY_BE_REPLACED, used, message)
+                .label(span, how)
+                .hint(hint),
+        ))
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use pasc_vm::types::TypeId;
 
 use super::alias::PartName;
+use super::dropped::Dropped;
 use super::sketch::Sketch;
 use crate::source::Span;
 use crate::syntax::ast;
@@ -131,6 +132,10 @@ pub(super) struct Scope {
     pub(super) sketches: BTreeMap<Span, Sketch>,
     /// The statements without errors of the last block that had some.
     pub(super) remains: Option<Block>,
+    /// The values that its statements drop.
+    pub(super) dropped: Vec<Dropped>,
+    /// The constants in patterns that would be in scope if they were variables.
+    pub(super) matched_constants: Vec<ast::Name>,
     /// What it calls.
     pub(super) calls: Vec<CallSite>,
     /// The type of the function's value: `None` outside of functions.
@@ -154,6 +159,8 @@ impl Scope {
             alias_uses: BTreeMap::new(),
             sketches: BTreeMap::new(),
             remains: None,
+            dropped: Vec::new(),
+            matched_constants: Vec::new(),
             calls: Vec::new(),
             result: None,
             too_many: None,

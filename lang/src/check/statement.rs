@@ -7,6 +7,7 @@ use super::alias::has_alias;
 use super::branch::Asked;
 use super::call::Given;
 use super::checker::Checker;
+use super::dropped::MOVE_THE_MINUS;
 use super::order::jumps;
 use super::pattern::lets;
 use super::place::Change;
@@ -31,8 +32,12 @@ impl Checker<'_> {
                 operator,
                 value,
             } => self.assign(place, *operator, value, span)?,
-            ast::StatementKind::Expr(value) => self.call_statement(value)?,
-            ast::StatementKind::Value(value) => self.dropped_value(value)?,
+            ast::StatementKind::Expr(value) => self
+                .call_statement(value)
+                .inspect(|it| self.note_dropped(value, it))?,
+            ast::StatementKind::Value(value) => self
+                .dropped_value(value)
+                .inspect(|it| self.note_dropped(value, it))?,
             ast::StatementKind::If(value) => self.if_statement(value)?,
             ast::StatementKind::Match(value) => self.match_statement(value, span)?,
             ast::StatementKind::Attempt(value) => self.attempt_statement(value)?,
@@ -158,20 +163,31 @@ impl Checker<'_> {
 
     /// `assert condition`: a runtime error if it does not hold.
     fn assertion(&mut self, condition: &ast::Expr) -> Option<StatementKind> {
-        let (basic, span) = (self.names.basic, condition.span);
-        let condition = self.expr_of(condition, basic.bool)?;
-        let nothing = self.number(0, span);
-        let fails = self.native_expr(Native::Fail, vec![nothing], span);
+        let holds = self.expr_of(condition, self.names.basic.bool)?;
+        Some(self.unless(holds, None, condition.span))
+    }
+
+    /// Code that fails, with this message, unless the condition holds.
+    pub(super) fn unless(
+        &self,
+        condition: Expr,
+        message: Option<Expr>,
+        span: Span,
+    ) -> StatementKind {
+        let fails = match message {
+            Some(_) => self.native_expr(Native::Fail, vec![self.number(0, span)], span),
+            None => self.native_expr(Native::Fail, vec![self.number(0, span)], span),
+        };
         let block = Block::new(vec![Statement {
             kind: StatementKind::Expr(fails),
             span,
         }]);
         let kind = ExprKind::Not(condition.into());
-        let ty = basic.bool;
-        Some(StatementKind::If {
+        let ty = self.names.basic.bool;
+        StatementKind::If {
             arms: vec![Arm::new(Expr::new(kind, ty, span), block)],
             otherwise: None,
-        })
+        }
     }
 
     fn reply(&mut self, message: &ast::Expr, span: Span) -> Option<StatementKind> {
@@ -367,6 +383,8 @@ impl Checker<'_> {
         // A function without a type of its value.
         let hint = matches!(self.scope.result, Some(None))
             .then(|| "to return it, declare the return type of the function: `-> int`".to_string());
+        let is_negated = self.source.slice(span).starts_with('-');
+        let hint = is_negated.then(|| MOVE_THE_MINUS.to_string()).or(hint);
         let message = "this value is not used";
         self.report(Diagnostic::new(&codes::UNUSED_VALUE, span, message).maybe_hint(hint));
     }

@@ -63,7 +63,9 @@ impl Checker<'_> {
     /// What `check` declares is to be seen inside it alone.
     pub(super) fn scoped<T>(&mut self, check: impl FnOnce(&mut Self) -> T) -> T {
         let before = self.scope.visible.len();
+        let constants = self.scope.matched_constants.len();
         let result = check(self);
+        self.scope.matched_constants.truncate(constants);
         self.scope.visible.truncate(before);
         result
     }
@@ -85,6 +87,7 @@ impl Checker<'_> {
         } else if let Some((index, row)) = self.param_named(name) {
             (ExprKind::Param(ParamId(index)), row.ty, "a parameter")
         } else if let Some(index) = self.constant_named(name) {
+            self.check_captured(name, span);
             return self.constant_value(index, span);
         } else if name == "self" {
             (
@@ -259,8 +262,8 @@ impl Checker<'_> {
         }
         // A local without a type had an error in its value.
         let known = scope.locals.iter().all(|local| local.ty.is_some());
-        if let Some(code) = block.as_ref().or(scope.remains.as_ref()) {
-            self.note_flow(code, &scope, known && block.is_some());
+        if let Some(code) = block.as_ref().or(scope.remains.take().as_ref()) {
+            self.note_flow(code, span, &mut scope, known && block.is_some());
         }
         let locals = scope.locals.into_iter();
         let locals = locals.map(|local| Local {

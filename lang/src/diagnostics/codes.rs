@@ -145,6 +145,9 @@ codes! {
     IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
     LOST_CHANGE = "W0007" Warning "change to a copy is lost"
     UNREPLICATED_CHANGE = "W0008" Warning "replicated data changed outside a command"
+    DROPPED_VALUE = "W0009" Warning "value is not used"
+    CONSTANT_IN_PATTERN = "W0010" Warning "constant looks like a new variable"
+    PART_MAY_BE_REPLACED = "W0011" Warning "matched value may be replaced"
 
     UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
 }

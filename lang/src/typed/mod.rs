@@ -3,6 +3,7 @@
 //! Names are resolved and every expression has a type from the machine's type table.
 
 pub(crate) mod constant;
+pub(crate) mod rewrite;
 mod tree;
 pub(crate) mod walk;
 
