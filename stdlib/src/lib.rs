@@ -10,8 +10,8 @@ macro_rules! modules {
     };
 }
 modules! {
-    "ballot" "bytes" "checkpoint" "clock" "list" "lww" "map" "merkle" "port" "quorum" "random" "ring" "service"
-    "text" "window"
+    "ballot" "bytes" "checkpoint" "clock" "date" "decimal" "list" "lww" "map" "merkle" "port" "quorum" "random"
+    "ring" "service" "text" "window"
 }
 
 /// The text of a module.
