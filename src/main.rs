@@ -70,6 +70,8 @@ enum Command {
     Check(source::check::CheckArgs),
     /// Run the tests in your programs
     Test(run::test::TestArgs),
+    /// Generate inputs until an invariant breaks, and print them as a test
+    Explore(run::explore::ExploreArgs),
     /// Run a program on recorded messages, and print the messages that it sends
     Run(run::replay::RunArgs),
     /// Explain an error or warning code, such as E0102
@@ -174,6 +176,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::New(args) => source::new::new(args),
         Command::Check(args) => source::check::check(args),
         Command::Test(args) => run::test::test(args),
+        Command::Explore(args) => run::explore::explore(args),
         Command::Run(args) => run::replay::run(args),
         Command::Explain(args) => source::explain::explain(args),
         Command::Fmt(args) => source::fmt::fmt(args),

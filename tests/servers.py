@@ -42,6 +42,7 @@ SHORT = {
     ],
     "services": ["tests/services.py counter growth removal"],
     "metrics": ["tests/metrics.py"],
+    "library": ["tests/library/compare.py --cases 20000"],
     "http": ["tests/http_service.py"],
 }
 SIDE_BY_SIDE = 4

@@ -82,7 +82,7 @@ fn compile_new_code(
     files: Files,
     scope_at: impl Fn(Span) -> Scope,
 ) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
-    let (mut module, files, mut found) = checked_files(source, files)?;
+    let (mut module, files, mut found) = checked_files(source, files, Default::default())?;
     let is_new = |body: &Body| scope_at(body.span) != Scope::Called;
     module.handlers.retain(|handler| is_new(&handler.body));
     let generated = codegen::diagnose(&module, &files, |it| !it.hidden && is_new(&it.body));

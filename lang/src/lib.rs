@@ -32,6 +32,8 @@ mod optimise;
 mod resolve;
 mod source;
 mod syntax;
+#[doc(hidden)]
+pub mod testing;
 mod typed;
 
 #[doc(hidden)]
@@ -56,11 +58,12 @@ use codegen::Build;
 use pasc_vm::Program;
 use pasc_vm::cores;
 use std::hint::black_box;
+use testing::{Extras, Tested};
 
 /// Checks a program and its tests as far as compiling them goes; without errors there
 /// are only warnings left. Only this function warns of implicit copies.
 pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
-    let (module, files, mut warnings) = checked(source)?;
+    let (module, files, mut warnings) = checked(source, Extras::default())?;
     let build = Build {
         optimises: true,
         with_tests: true,
@@ -87,35 +90,51 @@ pub struct Compiled {
 
 /// Compiles a program without its tests, twice: see [`seal`].
 pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_twice::<true, false>(source).map(Compiled::from)
+    compile_twice::<true, false>(source, Extras::default).map(|it| CompiledTests::from(it).into())
 }
 
 /// The same as [`compile`], but without the optimiser, inlining and copy elision. The program means the same and has
 /// the same state, but needs more instructions, calls and temporary memory.
 pub fn compile_unoptimised(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_twice::<false, false>(source).map(Compiled::from)
+    compile_twice::<false, false>(source, Extras::default).map(|it| CompiledTests::from(it).into())
 }
 
 /// Compiles a program and its tests, twice: see [`seal`].
 pub fn compile_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
-    compile_twice::<true, true>(source)
+    compile_twice::<true, true>(source, Extras::default).map(CompiledTests::from)
 }
 
 /// The same as [`compile_tests`], but without optimisations, like [`compile_unoptimised`].
 pub fn compile_tests_unoptimised(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
-    compile_twice::<false, true>(source)
+    compile_twice::<false, true>(source, Extras::default).map(CompiledTests::from)
 }
 
 /// Compiles a program once, for the search for miscompiles. The program is neither sealed nor verified, so nothing
 /// replaces code that the verifier would refuse.
 #[doc(hidden)]
 pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec<Diagnostic>> {
-    let (module, files, _) = checked(source)?;
+    let (module, files, _) = checked(
+        source,
+        Extras {
+            debug: true,
+            ..Extras::default()
+        },
+    )?;
     let build = Build {
         optimises,
         with_tests: false,
     };
     Ok(codegen::generate_unverified(&module, &files, build)?.program)
+}
+
+impl From<Tested> for CompiledTests {
+    fn from(tested: Tested) -> CompiledTests {
+        CompiledTests {
+            program: tested.program,
+            tests: tested.tests.into_iter().map(|it| it.case).collect(),
+            warnings: tested.warnings,
+        }
+    }
 }
 
 impl From<CompiledTests> for Compiled {
@@ -130,15 +149,16 @@ impl From<CompiledTests> for Compiled {
 /// The settings are constants because variables would be shared: one flipped bit would change both compilations alike.
 fn compile_twice<const OPTIMISES: bool, const WITH_TESTS: bool>(
     source: &SourceFile,
-) -> Result<CompiledTests, Vec<Diagnostic>> {
-    let once = || -> Result<CompiledTests, Vec<Diagnostic>> {
-        let (module, files, warnings) = checked(black_box(source))?;
+    extras: impl Fn() -> Extras + Sync,
+) -> Result<Tested, Vec<Diagnostic>> {
+    let once = || -> Result<Tested, Vec<Diagnostic>> {
+        let (module, files, warnings) = checked(black_box(source), extras())?;
         let build = Build {
             optimises: OPTIMISES,
             with_tests: WITH_TESTS,
         };
         let generated = codegen::generate(&module, &files, build)?;
-        Ok(CompiledTests {
+        Ok(Tested {
             program: generated.program,
             tests: generated.tests,
             warnings,
@@ -173,13 +193,17 @@ fn seal(program: &mut Program, again: Result<Program, Vec<Diagnostic>>, source: 
 type Checked = (typed::Module, resolve::Files, Vec<Diagnostic>);
 
 /// The checked program with its warnings, or its errors and warnings.
-fn checked(source: &SourceFile) -> Result<Checked, Vec<Diagnostic>> {
-    checked_files(source, resolve::load(source))
+fn checked(source: &SourceFile, extras: Extras) -> Result<Checked, Vec<Diagnostic>> {
+    checked_files(source, resolve::load(source), extras)
 }
 
-fn checked_files(source: &SourceFile, files: resolve::Files) -> Result<Checked, Vec<Diagnostic>> {
+fn checked_files(
+    source: &SourceFile,
+    files: resolve::Files,
+    extras: Extras,
+) -> Result<Checked, Vec<Diagnostic>> {
     let mut diagnostics = files.diagnostics.clone();
-    let (module, mut found) = check::check(&files);
+    let (module, mut found) = check::check(&files, extras);
     if !diagnostics.is_empty() {
         // What could not be read may have declared or used the names in question.
         found.retain(|diagnostic| diagnostic.is_error() && !diagnostic.code.is_about_names());

@@ -6,6 +6,7 @@ use super::sources;
 use super::unloaded::Unloaded;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{coloured, say};
+use pasc_lang::testing::{self, Extras};
 use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, SourceFile};
 use pasc_traces::bounded::Bounded;
 use pasc_traces::text::{self, Style};
@@ -13,6 +14,22 @@ use pasc_vm::Program;
 use pasc_vm::file::{MAGIC, MAX_FILE_BYTES};
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Whether this command prints the values of `debug` statements.
+static KEEPS_DEBUG: AtomicBool = AtomicBool::new(false);
+
+/// Programs that are compiled from now on have the code of their `debug` statements.
+pub(crate) fn keep_debug() {
+    KEEPS_DEBUG.store(true, Ordering::Relaxed);
+}
+
+fn extras() -> Extras {
+    Extras {
+        debug: KEEPS_DEBUG.load(Ordering::Relaxed),
+        ..Extras::default()
+    }
+}
 
 /// What a file holds.
 pub(crate) enum Loaded {
@@ -90,6 +107,27 @@ pub(crate) fn runnable(path: &Path, build: Build) -> Result<Program, Failed> {
     Ok(program)
 }
 
+/// The same with a mark before each statement, unless the program is built already.
+pub(crate) fn with_coverage(path: &Path, build: Build) -> Result<Program, Failed> {
+    let source = match load(path)? {
+        Loaded::Source(source) => source,
+        Loaded::Built(program) => return intact(&program, path).map(|()| *program),
+    };
+    let compiled = testing::compile(
+        &source,
+        build == Build::Optimised,
+        Extras {
+            coverage: true,
+            ..extras()
+        },
+    );
+    let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    show(&compiled.warnings, &source);
+    intact(&compiled.program, path)?;
+    source.name_files(&mut compiled.program);
+    Ok(compiled.program)
+}
+
 /// The unoptimised build of `program`, which was loaded from `path`. The source of a built program must be beside it.
 pub(crate) fn unoptimised(path: &Path, program: &Program) -> Result<Program, Failed> {
     let source = match load(path)? {
@@ -151,7 +189,15 @@ pub(super) fn compiled(
     build: Build,
     shows_warnings: bool,
 ) -> Result<(Program, Option<SourceFile>), Failed> {
+    // The members of a service would each print the same values, so only the simulator's model does.
+    let is_member = source
+        .modules
+        .iter()
+        .any(|it| it.name == super::service::MODULES[0]);
     let compiled = match build {
+        _ if extras().debug && !is_member => {
+            testing::compile(&source, build == Build::Optimised, extras())
+        }
         Build::Optimised => pasc_lang::compile(&source),
         Build::Unoptimised => pasc_lang::compile_unoptimised(&source),
     };

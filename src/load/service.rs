@@ -11,7 +11,7 @@ use std::path::Path;
 use toml::{Table, Value, toml};
 
 /// The module that joins the program, and the one that it uses.
-const MODULES: [&str; 2] = ["pasc_service.pasc", "pasc_calls.pasc"];
+pub(super) const MODULES: [&str; 2] = ["pasc_service.pasc", "pasc_calls.pasc"];
 /// With the member's number and `-gateway`, a name must still be an address.
 const MOST_NAME_BYTES: usize = 50;
 

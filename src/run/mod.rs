@@ -1,5 +1,7 @@
 //! The commands that run programs without a network.
 
+mod coverage;
+pub(crate) mod explore;
 #[cfg(feature = "inject")]
 pub(crate) mod profile;
 pub(crate) mod replay;

@@ -1,5 +1,6 @@
 //! `pasc run`: gives a trace to one process or several, and prints what they send.
 
+use super::coverage::CoverageArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
 use crate::cli::process::{limits, params};
@@ -10,8 +11,11 @@ use pasc_backup::data;
 use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_run::coverage::Coverage;
 use pasc_run::process::{Subject, TimersBy};
 use pasc_run::run::{OutputForm, Settings, StateForm, StatsForm, find_process};
+use pasc_vm::extension::observer;
+use pasc_vm::natives::Native;
 use pasc_vm::process::Options;
 use pasc_vm::record::contents::Contents;
 use std::hash::{BuildHasher, RandomState};
@@ -62,6 +66,8 @@ pub(crate) struct RunArgs {
     compare: bool,
     #[command(flatten)]
     optimise: OptimiseArgs,
+    #[command(flatten)]
+    coverage: CoverageArgs,
     /// Print the state as JSON; `--state` alone means `--state=final`
     #[arg(long, value_enum, value_name = "WHICH", num_args = 0..=1, require_equals = true, default_missing_value = "final")]
     state: Option<StateForm>,
@@ -132,6 +138,7 @@ pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
     if args.two_cores {
         crate::cli::use_two_cores()?;
     }
+    load::keep_debug();
     if let [mode] = args.mode[..] {
         return run_in(mode, args);
     }
@@ -178,7 +185,26 @@ fn run_in(mode: ModeName, args: &RunArgs) -> Result<Code, Failed> {
         Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
     });
     let builds = builds.collect::<Result<Vec<_>, _>>()?;
-    pasc_run::run::run_from(state, &subjects, &builds, &args.trace, &settings)
+    let covered = subjects
+        .first()
+        .map(|it| &it.program)
+        .filter(|_| args.coverage.is_wanted());
+    if covered.is_some_and(|first| {
+        !first.calls(Native::Reach) || subjects.iter().any(|it| it.program != *first)
+    }) {
+        return Err(Failed::usage(
+            "coverage needs the source of a program with handlers, and all processes must run that program",
+        ));
+    }
+    let (code, observed) = observer::collect(|| {
+        pasc_run::run::run_from(state, &subjects, &builds, &args.trace, &settings)
+    });
+    if let Some(program) = covered.filter(|_| code.is_ok()) {
+        let mut coverage = Coverage::default();
+        coverage.add(program, &observed.reached);
+        args.coverage.report(&coverage)?;
+    }
+    code
 }
 
 /// Also gives the process the address and the settings that belong to that state, unless the options name others.
@@ -218,7 +244,10 @@ fn subjects(args: &RunArgs) -> Result<(Vec<PathBuf>, Vec<Subject>), Failed> {
     let limits = limits(&args.limit)?;
     let mut processes = Vec::new();
     for (index, (address, file)) in files.iter().enumerate() {
-        let program = load::runnable(file, args.optimise.build())?;
+        let program = match args.coverage.is_wanted() {
+            true => load::with_coverage(file, args.optimise.build())?,
+            false => load::runnable(file, args.optimise.build())?,
+        };
         let options = Options {
             limits,
             // Each process draws numbers of its own.

@@ -1,11 +1,14 @@
 //! `pasc trace`: generates, converts, checks, compares and shrinks traces.
 
+use super::explore::{INPUTS_BEFORE_TRACE, InputArgs};
 use crate::cli::mode::{self, ModeName};
 use crate::cli::process::ProcessArgs;
 use crate::load;
 use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::protect_program;
+use pasc_console::report::say;
+use pasc_run::explore::{Explorer, Walk};
 use pasc_run::process::TimersBy;
 use pasc_run::trace::{Generator, Shrinker, compare, convert, verify};
 use pasc_traces::Whose;
@@ -13,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 #[derive(Subcommand)]
 pub(crate) enum TraceCommand {
-    /// Generate a trace of random messages for a program
+    /// Generate a trace that reaches as much of a program as it can
     Generate(GenerateArgs),
     /// Check that a trace is intact and matches a program, without running the program
     Verify(VerifyArgs),
@@ -67,24 +70,17 @@ pub(crate) struct GenerateArgs {
     /// Trace to write; `-` writes to stdout
     #[arg(value_name = "OUTPUT")]
     output: PathBuf,
-    /// Number of messages
+    /// Number of inputs: messages, timers and the start
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     count: u64,
-    /// Generate only messages of this type; can be repeated
-    #[arg(long, value_name = "NAME")]
-    message: Vec<String>,
-    /// Address of a sender; can be repeated [default: p1, p2 and p3]
-    #[arg(long, value_name = "ADDRESS")]
-    from: Vec<String>,
-    /// Average time between two messages, in microseconds
-    #[arg(long, default_value_t = 1000, value_name = "MICROSECONDS")]
-    every: u64,
-    /// Random seed; the same seed gives the same trace
-    #[arg(long, default_value_t = 0, value_name = "NUMBER")]
-    seed: u64,
-    /// Address of the process [default: the program's file name without its extension]
-    #[arg(long = "self", value_name = "ADDRESS")]
-    own: Option<String>,
+    /// Average time between two messages, in microseconds [default: 1000, and some long pauses]
+    #[arg(long, value_name = "MICROSECONDS")]
+    every: Option<u64>,
+    /// Write only messages with random values, without running the program
+    #[arg(long)]
+    random: bool,
+    #[command(flatten)]
+    inputs: InputArgs,
 }
 
 #[derive(Args)]
@@ -125,19 +121,7 @@ pub(crate) struct ShrinkArgs {
 
 pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
     match command {
-        TraceCommand::Generate(args) => {
-            protect_program(&args.program, &args.output)?;
-            let generator = Generator {
-                count: args.count,
-                messages: &args.message,
-                senders: &args.from,
-                every_us: args.every,
-                seed: args.seed,
-            };
-            with_program(&args.program, &args.own, |whose| {
-                generator.write(whose, &args.output)
-            })
-        }
+        TraceCommand::Generate(args) => generate(args),
         TraceCommand::Verify(args) => with_program(&args.program, &args.own, |whose| {
             verify(whose, &args.trace, args.json)
         }),
@@ -162,6 +146,30 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
             shrinker.shrink(&args.trace, &args.output)
         }
     }
+}
+
+fn generate(args: &GenerateArgs) -> Result<Code, Failed> {
+    protect_program(&args.program, &args.output)?;
+    let (inputs, every_us) = (&args.inputs, args.every.unwrap_or(1000));
+    let (subject, mut scope) = inputs.load(&args.program)?;
+    scope.pauses = args.every.is_none();
+    if !args.random {
+        match Explorer::search(&subject, &scope, INPUTS_BEFORE_TRACE) {
+            Ok(explorer) => return Walk::new(explorer, every_us).write(args.count, &args.output),
+            Err(failed) => say(format!(
+                "warning: the values are random, because the program does not start: {}",
+                failed.text
+            )),
+        }
+    }
+    let generator = Generator {
+        count: args.count,
+        messages: &inputs.message,
+        senders: &inputs.from,
+        every_us,
+        seed: inputs.seed,
+    };
+    generator.write(subject.whose(), &args.output)
 }
 
 /// Loads the program that declares the messages of a trace, and runs a tool with it.

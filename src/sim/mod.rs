@@ -2,6 +2,7 @@
 //!
 //! Exits 1 if one failed, and 6 if a run reached a limit before there was a verdict.
 
+mod generated;
 pub(crate) mod model;
 mod one;
 mod replay;
@@ -96,6 +97,7 @@ const MOST_SEED: u64 = i64::MAX as u64;
 
 /// Runs the seeds.
 pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
+    crate::load::keep_debug();
     if let Some(path) = &args.replay {
         return replay::replay(args, path);
     }
@@ -103,7 +105,9 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         return Err(Failed::usage("name a program or a cluster file"));
     };
     let cluster = load(args, path, &args.set, &args.service)?;
-    args.service.note_omissions();
+    if cluster.service.is_some() {
+        args.service.note_omissions();
+    }
     if !cluster.has_clients() && args.until.is_none() {
         let why = "a cluster without [clients] runs on for ever; say how long with `--for 10s`";
         return Err(Failed::usage(why));
@@ -112,7 +116,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         until: args.until.map(|until| until.0),
         ..Settings::default()
     };
-    if one::is_wanted(args) {
+    if one::is_wanted(args) || one::has_debug(&cluster) {
         one::show(
             &cluster,
             args,

@@ -13,6 +13,8 @@ use pasc_sim::story::Story;
 use pasc_sim::{Chart, Cluster, Outcome, Schedule, Settings, Worker, chart};
 use pasc_traces::Whose;
 use pasc_traces::jsonl::{self, Codec};
+use pasc_vm::extension::observer;
+use pasc_vm::natives::Native;
 use std::path::Path;
 
 /// Whether the first run is to be shown.
@@ -20,6 +22,18 @@ pub(super) fn is_wanted(args: &SimArgs) -> bool {
     args.log.is_some() || args.record.is_some() || !args.chart.is_empty()
 }
 
+pub(super) fn has_debug(cluster: &Cluster) -> bool {
+    let models = cluster
+        .service
+        .iter()
+        .flat_map(|it| &it.versions)
+        .map(|it| &it.ordinary);
+    models
+        .chain(cluster.kinds.iter().map(|it| &it.program))
+        .any(|it| it.calls(Native::Show))
+}
+
+/// Also prints the values of `debug` statements.
 pub(super) fn run(
     cluster: &Cluster,
     (schedule, story): (&Schedule, &Story),
@@ -29,7 +43,12 @@ pub(super) fn run(
         logs: true,
         ..settings
     };
-    let ran = on_a_deep_stack(|| Worker::new(cluster).run_story(schedule, story, settings));
+    let ran = on_a_deep_stack(|| {
+        let (ran, observed) =
+            observer::collect(|| Worker::new(cluster).run_story(schedule, story, settings));
+        pasc_run::debug::print(&observed.values, cluster.service.is_none());
+        ran
+    });
     let (outcome, log) = ran.and_then(|ran| ran).map_err(Failed::usage)?;
     Ok((outcome, log.unwrap_or_default()))
 }

@@ -1,5 +1,6 @@
 //! `pasc sim PROGRAM`: builds a replicated service for the simulator, with the settings that `pasc serve` would give it.
 
+use super::generated;
 use crate::cli::assignment;
 use crate::load::{Build, cluster, service};
 use crate::node::serve::cluster_file;
@@ -50,7 +51,7 @@ const VARIANTS: [(&str, &str); 4] = [
 #[group(conflicts_with = "replay")]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ServiceArgs {
-    /// The calls that clients make, again and again
+    /// The calls that clients make, again and again [default: generated from the program]
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
     /// Another version of the program for the operator to deploy; can be repeated
@@ -146,7 +147,7 @@ impl ServiceArgs {
                 .filter(|it| UNSOUND.contains(&it.1))
                 .map(|it| it.0),
         );
-        if self.trace.is_some() && self.faults.is_empty() {
+        if self.faults.is_empty() {
             say(format!(
                 "note: pasc itself does not yet survive every case of {}; `--faults all` tries these too",
                 names.join(", ")
@@ -215,19 +216,22 @@ impl ServiceArgs {
 
     fn versions(&self, path: &Path, build: Build) -> Result<Vec<Version>, Failed> {
         let source = service::source(path)?;
-        let trace = self.trace.as_ref().ok_or_else(|| {
-            Failed::usage("a program needs `--trace FILE`, with the calls that its clients make")
-        })?;
         let address = crate::load::own_address(None, path)?;
         let (ordinary, replicated) = service::build_both(path, &source, build, false)?;
-        let (calls, others) = read_calls(trace, &ordinary, &address)?;
-        if others > 0 {
-            say(format!(
-                "note: {}: left out {} that no client can send, such as timers",
-                trace.display(),
-                count(others, "input")
-            ));
-        }
+        let calls = match &self.trace {
+            Some(trace) => {
+                let (calls, others) = read_calls(trace, &ordinary, &address)?;
+                if others > 0 {
+                    say(format!(
+                        "note: {}: left out {} that no client can send, such as timers",
+                        trace.display(),
+                        count(others, "input")
+                    ));
+                }
+                calls
+            }
+            None => generated::calls(path, &ordinary, &address, &self.param)?,
+        };
         if calls.len() > MOST_CALLS {
             say(format!(
                 "warning: a run sends only the first {MOST_CALLS} calls, unless `--for` makes it longer"
@@ -243,12 +247,10 @@ impl ServiceArgs {
         for path in &self.upgrade {
             let (ordinary, replicated) =
                 service::build_both(path, &service::source(path)?, build, true)?;
-            let calls = match read_calls(
-                self.upgrade_trace.as_ref().unwrap_or(trace),
-                &ordinary,
-                &address,
-            ) {
-                Err(_) if self.upgrade_trace.is_none() => {
+            let trace = self.upgrade_trace.as_ref().or(self.trace.as_ref());
+            let calls = match trace.map(|it| read_calls(it, &ordinary, &address)) {
+                None => generated::calls(path, &ordinary, &address, &self.param)?,
+                Some(Err(_)) if self.upgrade_trace.is_none() => {
                     let advice = "its clients keep sending the old messages; name others with `--upgrade-trace`";
                     say(format!(
                         "warning: the trace does not fit {}, so {advice}",
@@ -256,7 +258,7 @@ impl ServiceArgs {
                     ));
                     calls.clone()
                 }
-                read => read?.0,
+                Some(read) => read?.0,
             };
             versions.push(Version {
                 name: path.display().to_string(),

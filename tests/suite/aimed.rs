@@ -6,7 +6,10 @@ use pasc_vm::natives::Native;
 use std::collections::BTreeSet;
 
 /// The native functions that optimised code never calls.
-const NEVER_EMITTED: [Native; 4] = [
+const NEVER_EMITTED: [Native; 6] = [
+    // Only builds for testing have these.
+    Native::Reach,
+    Native::Show,
     // The optimiser replaces it with the instruction of the same name.
     Native::ByteAt,
     // Only program files of format 2 have these.

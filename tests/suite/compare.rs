@@ -43,7 +43,12 @@ fn compared(optimised: &str, unoptimised: &str, effort: Effort) -> Result<Tally,
     let optimised = compile_tests(&SourceFile::new("p.pasc", optimised)).unwrap();
     let unoptimised = compile_tests_unoptimised(&SourceFile::new("p.pasc", unoptimised)).unwrap();
     let builds = Builds::new(&optimised.program, &unoptimised.program).unwrap();
-    pasc_run::test::compare(builds, &optimised.tests[0], "p", effort)
+    pasc_run::test::compare(
+        builds,
+        &pasc_lang::testing::Script::of(&optimised.tests[0]),
+        "p",
+        effort,
+    )
 }
 
 fn changed(source: &str, from: &str, to: &str) -> String {

@@ -169,11 +169,7 @@ fn the_end_of_a_long_trace_is_reached() {
 fn a_run_that_would_check_nothing_does_not_pass() {
     expect(&shop("--for 10ms"), 6, "before any call was answered");
     expect(&shop("--set faults.crashes=3"), 2, "use `--faults`");
-    expect(
-        &pasc(&["sim", "tests/sim/service/shop.pasc"]),
-        2,
-        "needs `--trace FILE`",
-    );
+
     expect(
         &pasc(&["sim", "tests/sim/write.toml", "--nodes", "3"]),
         2,

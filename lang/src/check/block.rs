@@ -50,7 +50,9 @@ impl Checker<'_> {
                     None
                 }
             };
-            Some(Block::with_value(statements?, value?))
+            let mut statements = statements?;
+            statements.extend(checker.reach(last.span));
+            Some(Block::with_value(statements, value?))
         })
     }
 

@@ -1,7 +1,7 @@
 //! The checks that follow the flow of control. They run last, because they need to know what each function changes.
 
 use super::checker::Checker;
-use super::dropped::Dropped;
+use super::dropped::{Actions, Dropped};
 use super::flow::{Builder, Graph};
 use super::origin::{Variable, variables};
 use super::replaced::{MatchedPart, matched_parts};
@@ -18,6 +18,7 @@ pub(super) struct BodyFlow {
     pub(super) span: Span,
     pub(super) graph: Graph,
     dropped: Vec<Dropped>,
+    debugged: Vec<(Span, Actions)>,
     /// Its `var` names from patterns.
     pub(super) parts: Vec<MatchedPart>,
     /// Its `var` variables, without the parameters.
@@ -45,6 +46,7 @@ impl Checker<'_> {
             graph: builder.finish(),
             span,
             dropped,
+            debugged: std::mem::take(&mut scope.debugged),
         };
         self.functions.bodies.push(body);
     }
@@ -57,6 +59,9 @@ impl Checker<'_> {
         let Some(functions) = functions else { return };
         for body in &bodies {
             self.warn_of_unstored(body, functions);
+            for (span, _) in body.debugged.iter().filter(|it| it.1.has_effect(functions)) {
+                self.report(super::observed::has_effect(*span));
+            }
             for dropped in &body.dropped {
                 self.warn_of_dropped(dropped, functions);
             }

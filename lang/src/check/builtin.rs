@@ -7,6 +7,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
+use super::observed::DEBUG;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{OWN_FUNCTIONS, PRELUDE};
 use crate::source::Span;
@@ -35,7 +36,7 @@ pub(crate) fn built_in_functions() -> BTreeSet<&'static str> {
         .map(|row| row.0)
         .chain(STATE_SIZES)
         .chain(REMAINDERS)
-        .chain([MERGE_FREE_MEMORY, EXTENSION])
+        .chain([MERGE_FREE_MEMORY, EXTENSION, DEBUG])
         .chain(OWN_FUNCTIONS)
         .collect()
 }
@@ -191,6 +192,7 @@ impl Checker<'_> {
                 }
                 return Some(self.native_expr(Native::Sha256, vec![encoded], span));
             }
+            DEBUG => self.no_value(span),
             "some" => return self.some(name, arguments, hint, span),
             "address" => {
                 let [argument] = self.arguments(name, arguments)?;

@@ -7,12 +7,14 @@ use pasc_vm::types::{TypeId, TypeTable};
 
 use super::inspect::Watch;
 use super::instances::Functions;
+use super::observed::Extras;
 use super::prebuilt::Prebuilt;
 use super::scope::{Region, Scope};
+use super::test::Tests;
 use super::trees::ExprTypes;
 use super::uses::Uses;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve::Names;
+use crate::resolve::{Files, Names};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast;
 
@@ -21,6 +23,9 @@ pub(super) struct Checker<'a> {
     pub(super) names: Names<'a>,
     /// The text of all files, for hints.
     pub(super) source: &'a SourceFile,
+    pub(super) files: &'a Files,
+    pub(super) extras: Extras,
+    pub(super) tests: Tests,
     /// The body that is being checked.
     pub(super) scope: Scope,
     pub(super) functions: Functions,
@@ -51,10 +56,13 @@ pub(super) enum DefaultValue<'a> {
 }
 
 impl<'a> Checker<'a> {
-    pub(super) fn new(names: Names<'a>, source: &'a SourceFile) -> Self {
+    pub(super) fn new(names: Names<'a>, files: &'a Files) -> Self {
         Checker {
             names,
-            source,
+            source: &files.source,
+            files,
+            extras: Extras::default(),
+            tests: Tests::default(),
             scope: Scope::new(Region::Constant),
             functions: Functions::default(),
             used_bytes: 0,

@@ -53,6 +53,8 @@ impl<'a> Checker<'a> {
             packings: std::mem::take(&mut self.names.packed.list),
             invariants: all(invariants)?,
             tests: all(tests)?,
+            probes: std::mem::take(&mut self.tests.probes),
+            probe_messages: std::mem::take(&mut self.tests.messages),
             types: TypeTable::default(),
         };
         self.add_handlers(handlers?, &mut module)?;
@@ -69,8 +71,7 @@ impl<'a> Checker<'a> {
             self.in_module(module, |checker| match &item.kind {
                 ast::ItemKind::Invariant(it) => invariants.push(checker.invariant(it)),
                 ast::ItemKind::Test(test) if checker.names.module(module).is_checked_whole() => {
-                    let test = checker.test(test, item.span);
-                    tests.extend(module.is_empty().then_some(test));
+                    checker.test_or_setup(test, item.span, &mut tests);
                 }
                 _ => {}
             });

@@ -72,6 +72,9 @@ impl Checker<'_> {
                 let message = format!("`{name}` uses `now`, which is not available here");
                 Diagnostic::new(&codes::NO_TIME, span, message)
             } else if effects.reads && region == Region::Initial {
+                if self.tests.note_stateful_call(span) {
+                    continue;
+                }
                 let message = format!("`{name}` reads the state, which has no value yet");
                 Diagnostic::new(&codes::STATE_TOO_EARLY, span, message)
             } else if let Some((_, span)) = twice {

@@ -31,6 +31,7 @@ mod method;
 mod method_table;
 mod migration;
 mod modules;
+mod observed;
 mod operator;
 mod order;
 mod ordered;
@@ -65,6 +66,7 @@ use checker::Checker;
 
 pub(crate) use builtin::built_in_functions;
 pub(crate) use inspect::{Inspector, Local, check_every_module, inspect};
+pub use observed::Extras;
 pub(crate) use trees::trees;
 pub use trees::{Tree, Trees};
 pub(crate) use uses::{Meaning, uses};
@@ -73,12 +75,24 @@ pub(crate) use uses::{Meaning, uses};
 const PRELUDE_TEXT: &str = include_str!("prelude.pasc");
 
 /// Checks a program. The module is there if no diagnostic is an error.
-pub(crate) fn check(files: &Files) -> (Option<Module>, Vec<Diagnostic>) {
-    with_checker(
-        files,
-        |_| false,
-        |mut checker| (checker.program(), checker.names.diagnostics),
-    )
+pub(crate) fn check(files: &Files, extras: Extras) -> (Option<Module>, Vec<Diagnostic>) {
+    let pass = |stateful_calls| {
+        with_checker(
+            files,
+            |_| false,
+            |mut checker| {
+                (checker.extras, checker.tests.stateful_calls) = (extras, stateful_calls);
+                (
+                    (checker.program(), checker.names.diagnostics),
+                    checker.tests.stateful_calls,
+                )
+            },
+        )
+    };
+    match pass(Vec::new()) {
+        (checked, stateful_calls) if stateful_calls.is_empty() => checked,
+        (_, stateful_calls) => pass(stateful_calls).0,
+    }
 }
 
 /// Resolves the names of a program, and passes `run` a checker for it.
@@ -104,7 +118,7 @@ fn with_checker<T>(
         module.is_edited = is_edited(module);
     }
     modules.push(prelude);
-    let mut checker = Checker::new(resolve(&modules), &files.source);
+    let mut checker = Checker::new(resolve(&modules), files);
     checker.declare_defaults(&modules);
     run(checker)
 }

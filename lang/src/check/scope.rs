@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pasc_vm::types::TypeId;
 
 use super::alias::PartName;
-use super::dropped::Dropped;
+use super::dropped::{Actions, Dropped};
 use super::sketch::Sketch;
 use crate::source::Span;
 use crate::syntax::ast;
@@ -134,6 +134,8 @@ pub(super) struct Scope {
     pub(super) remains: Option<Block>,
     /// The values that its statements drop.
     pub(super) dropped: Vec<Dropped>,
+    /// The values of its `debug` statements.
+    pub(super) debugged: Vec<(Span, Actions)>,
     /// The constants in patterns that would be in scope if they were variables.
     pub(super) matched_constants: Vec<ast::Name>,
     /// What it calls.
@@ -160,6 +162,7 @@ impl Scope {
             sketches: BTreeMap::new(),
             remains: None,
             dropped: Vec::new(),
+            debugged: Vec::new(),
             matched_constants: Vec::new(),
             calls: Vec::new(),
             result: None,

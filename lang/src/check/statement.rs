@@ -14,7 +14,7 @@ use super::place::Change;
 use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::ast;
+use crate::syntax::{ast, steps};
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -24,8 +24,14 @@ impl Checker<'_> {
         statement: &ast::Statement,
         out: &mut Vec<Statement>,
     ) -> Option<()> {
+        out.extend(self.reach(statement.span));
         let span = statement.span;
         let kind = match &statement.kind {
+            ast::StatementKind::Expr(value) | ast::StatementKind::Value(value)
+                if let Some(values) = self.debugged(value) =>
+            {
+                return self.debug(values, span, out);
+            }
             ast::StatementKind::Let { .. } => return self.let_statement(statement, out),
             ast::StatementKind::Assign {
                 place,
@@ -163,8 +169,13 @@ impl Checker<'_> {
 
     /// `assert condition`: a runtime error if it does not hold.
     fn assertion(&mut self, condition: &ast::Expr) -> Option<StatementKind> {
-        let holds = self.expr_of(condition, self.names.basic.bool)?;
-        Some(self.unless(holds, None, condition.span))
+        let (condition, message) = steps::assertion(condition);
+        let holds = self.expr_of(condition, self.names.basic.bool);
+        let message = match message {
+            Some(message) => Some(self.expr_of(message, self.names.basic.text)?),
+            None => None,
+        };
+        Some(self.unless(holds?, message, condition.span))
     }
 
     /// Code that fails, with this message, unless the condition holds.
@@ -175,7 +186,7 @@ impl Checker<'_> {
         span: Span,
     ) -> StatementKind {
         let fails = match message {
-            Some(_) => self.native_expr(Native::Fail, vec![self.number(0, span)], span),
+            Some(message) => self.native_expr(Native::FailWith, vec![message], span),
             None => self.native_expr(Native::Fail, vec![self.number(0, span)], span),
         };
         let block = Block::new(vec![Statement {

@@ -110,9 +110,8 @@ impl Checker<'_> {
         if matches!(kind, ExprKind::State(_)) && region == Region::Initial {
             let message = format!("the state variable `{name}` cannot be used here");
             return self.reject(
-                Diagnostic::new(&codes::STATE_TOO_EARLY, span, message).hint(
-                    "initial values, and `let` in tests, can use only constants and parameters",
-                ),
+                Diagnostic::new(&codes::STATE_TOO_EARLY, span, message)
+                    .hint("initial values can use only constants and parameters"),
             );
         }
         if region == Region::Pure {
@@ -240,8 +239,11 @@ impl Checker<'_> {
     }
 
     /// Ends the current scope with this body.
-    pub(super) fn finish(&mut self, block: Option<Block>, span: Span) -> Option<Body> {
+    pub(super) fn finish(&mut self, mut block: Option<Block>, span: Span) -> Option<Body> {
         let region = self.scope.region;
+        if let (Some(block), Region::Handler | Region::Alone) = (&mut block, region) {
+            block.statements.splice(..0, self.reach(span));
+        }
         let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
         self.functions.calls.append(&mut scope.calls);
         if let Some(name) = scope.too_many {

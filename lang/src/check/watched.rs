@@ -43,7 +43,11 @@ impl Checker<'_> {
         let initial = module.state.iter_mut().flat_map(|it| &mut it.initial);
         let probes = initial.chain(&mut module.invariants).map(|it| &mut it.body);
         let functions = module.functions.iter_mut().map(|it| &mut it.body);
-        for body in functions.chain(handlers).chain(probes) {
+        let tests = module.probes.iter_mut().map(|it| match it {
+            TestProbe::Plain(probe) => &mut probe.body,
+            TestProbe::WithVariables(handler) => &mut handler.body,
+        });
+        for body in functions.chain(handlers).chain(probes).chain(tests) {
             let parts = self
                 .functions
                 .watched

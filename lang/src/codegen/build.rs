@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use pasc_vm::Program;
-use pasc_vm::program::Region;
+use pasc_vm::program::{MessageSchema, Region};
 use pasc_vm::verify::{Fault, verify};
 
 use super::generator::{Caller, Generator};
-use super::test_cases::TestCase;
+use super::scripts::Script;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::Files;
 use crate::source::Span;
@@ -25,7 +25,7 @@ pub(crate) struct Build {
 
 pub(crate) struct Generated {
     pub(crate) program: Program,
-    pub(crate) tests: Vec<TestCase>,
+    pub(crate) tests: Vec<Script>,
     /// About the copies that the source does not show. Those in tests do not count.
     pub(crate) warnings: Vec<Diagnostic>,
     /// The module's number for each function of the program.
@@ -82,8 +82,13 @@ fn generate_except(
     };
     generator.called_functions();
     let functions = generator.functions.keys().copied().collect();
+    let mut program = generator.finish(files)?;
+    let hidden = module.probe_messages.iter().filter(|_| build.with_tests);
+    program
+        .messages
+        .extend(hidden.map(|&record| MessageSchema { record }));
     Ok(Generated {
-        program: generator.finish(files)?,
+        program,
         tests,
         warnings,
         functions,

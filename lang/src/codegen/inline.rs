@@ -66,6 +66,11 @@ impl Code<'_, '_> {
         let call = (self.frame, function, arguments.as_ptr().addr(), span);
         let count = self.generator.frames.len();
         let frame = *self.generator.frames.entry(call).or_insert(count + 1);
+        let outer_calls = self.generator.listing.open_calls.clone();
+        if !callee.hidden {
+            self.generator.listing.open_calls =
+                [&[(span.start, span.end)], &*outer_calls].concat().into();
+        }
         let mut code = Code::new(self.generator, &callee.body);
         code.frame = frame;
         code.caller = self.caller;
@@ -88,6 +93,7 @@ impl Code<'_, '_> {
         code.run_function();
         code.close(0);
         (self.registers, self.marks) = (code.registers, code.marks);
+        self.generator.listing.open_calls = outer_calls;
         self.reachable = false;
         self.place_mark(mark);
         result

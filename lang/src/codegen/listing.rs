@@ -4,10 +4,11 @@
 //! word of the code for each position. A position counts labels and instructions until then.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use pasc_vm::assemble::{self, Assembler};
 use pasc_vm::instructions::{Instruction, Kind, Target};
-use pasc_vm::program::Region;
+use pasc_vm::program::{CodeSpan, Region};
 use pasc_vm::types::TypeTable;
 
 use crate::optimise::{self, Flow, Item, Label, Source};
@@ -16,6 +17,10 @@ use crate::optimise::{self, Flow, Item, Label, Source};
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     items: Vec<Item>,
+    /// For each item, the inlined calls around it, the innermost first.
+    calls: Vec<Rc<[Source]>>,
+    /// The same for the next item.
+    pub(super) open_calls: Rc<[Source]>,
     labels: u32,
     /// Where the regions start that are assembled as they were generated.
     unoptimised: BTreeSet<Target>,
@@ -31,15 +36,18 @@ impl Listing {
     /// Binds the label here.
     pub(super) fn bind(&mut self, label: Label) {
         self.items.push(Item::Label(label));
+        self.calls.push(self.open_calls.clone());
     }
 
     pub(super) fn emit(&mut self, instruction: Instruction, source: Source) {
         self.items.push(Item::Code(instruction, source));
+        self.calls.push(self.open_calls.clone());
     }
 
     /// Takes out what was emitted from a position on.
     pub(super) fn truncate(&mut self, position: Target) {
         self.items.truncate(position.0 as usize);
+        self.calls.truncate(position.0 as usize);
     }
 
     /// Keeps the optimiser away from the region that starts at a position.
@@ -68,11 +76,17 @@ impl Listing {
     /// The code of the regions, which hold all that was emitted, in their order; `entries` are the
     /// labels of functions.
     pub(super) fn assemble(
-        self,
+        mut self,
         types: &TypeTable,
         regions: &[Region],
         entries: &[Label],
     ) -> Assembled {
+        // Instructions are moved and merged, so each carries the number of its item in place of its source.
+        let sources = (0..).zip(&mut self.items).map(|(number, item)| match item {
+            Item::Code(_, source) => std::mem::replace(source, (number, number)),
+            Item::Label(_) => (0, 0),
+        });
+        let sources: Vec<Source> = sources.collect();
         let mut assembler = Assembler::new();
         let calls: BTreeMap<Label, assemble::Label> = entries
             .iter()
@@ -101,10 +115,35 @@ impl Listing {
             );
             positions[region.end.0 as usize] = assembler.position().0;
         }
-        Assembled {
-            code: assembler.finish(),
-            positions,
+        let mut code = assembler.finish();
+        code.spans = self.spans(&code.spans, &sources);
+        Assembled { code, positions }
+    }
+
+    /// Turns the numbers of items into their sources and calls, as [`pasc_vm::program::Debug::spans`] has them.
+    fn spans(&self, numbered: &[CodeSpan], sources: &[Source]) -> Vec<CodeSpan> {
+        let (mut spans, mut last_source, mut last_calls) = (Vec::new(), None, &[][..]);
+        for &CodeSpan {
+            position,
+            start: item,
+            ..
+        } in numbered
+        {
+            let (source, calls) = (&sources[item as usize], &*self.calls[item as usize]);
+            let here = |&(start, end): &Source| CodeSpan {
+                position,
+                start,
+                end,
+            };
+            if calls != last_calls {
+                spans.extend([(0, 0)].iter().chain(calls).map(here));
+            }
+            if calls != last_calls || Some(source) != last_source {
+                spans.push(here(source));
+            }
+            (last_source, last_calls) = (Some(source), calls);
         }
+        spans
     }
 }
 

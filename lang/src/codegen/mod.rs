@@ -27,6 +27,8 @@ mod parts;
 mod place;
 mod program;
 mod registers;
+#[doc(hidden)]
+mod scripts;
 mod shapes;
 mod source;
 mod statement;
@@ -39,4 +41,5 @@ mod views;
 
 pub(crate) use build::{Build, generate, generate_unverified};
 pub(crate) use partial::diagnose;
+pub use scripts::Script;
 pub use test_cases::{CompiledTests, Expected, Step, StepKind, TestCase};

@@ -129,7 +129,7 @@ impl<'m> Generator<'m> {
         (self.listing.region(start), registers)
     }
 
-    fn handler(&mut self, handler: &Handler) {
+    pub(super) fn handler(&mut self, handler: &Handler) {
         let mut registers = 0;
         let guard = handler.guard.as_ref().map(|guard| {
             let region;

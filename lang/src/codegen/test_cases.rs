@@ -3,14 +3,11 @@
 //! Whatever a test computes is computed by the machine itself, in handlers of kind
 //! `Probe` that stand after the program's own.
 
-use pasc_vm::program::{HandlerId, HandlerKind, MessageId};
+use pasc_vm::program::{HandlerId, MessageId};
 use pasc_vm::{Program, Value};
 
-use super::generator::Generator;
 use crate::diagnostics::Diagnostic;
-use crate::resolve::Files;
-use crate::source::{Lines, SourceFile, Span};
-use crate::typed;
+use crate::source::Span;
 
 /// A program together with its tests.
 #[derive(Debug)]
@@ -36,7 +33,7 @@ pub struct TestCase {
     pub params: Vec<(String, Value)>,
     /// The process's own address, if the test gives it one.
     pub own: Option<String>,
-    /// What happens, in order.
+    /// What happens, in order. A step that [`StepKind`] cannot express, such as a loop, is an assertion that fails.
     pub steps: Vec<Step>,
 }
 
@@ -95,62 +92,4 @@ pub enum StepKind {
         /// The condition as it is written.
         text: String,
     },
-}
-
-impl Generator<'_> {
-    /// Generates the probes of all tests.
-    pub(super) fn tests(&mut self, files: &Files) -> Vec<TestCase> {
-        let source = &files.source;
-        let lines = Lines::new(&source.text);
-        let line = |span: Span| lines.line(span.start);
-        let tests = self.module.tests.iter().map(|test| TestCase {
-            name: test.title.clone(),
-            span: test.span,
-            line: line(test.span),
-            params: test.with.clone(),
-            own: test.own.clone(),
-            steps: test
-                .steps
-                .iter()
-                .map(|step| Step {
-                    span: step.span,
-                    line: line(step.span),
-                    kind: compile_step(&step.kind, source, self),
-                })
-                .collect(),
-        });
-        tests.collect()
-    }
-}
-
-fn compile_step(
-    kind: &typed::StepKind,
-    source: &SourceFile,
-    generator: &mut Generator<'_>,
-) -> StepKind {
-    let mut add = |probe: &typed::Probe| generator.probe(probe, HandlerKind::Probe);
-    let expected =
-        |expected: &typed::Expected, add: &mut dyn FnMut(&typed::Probe) -> HandlerId| Expected {
-            message: expected.message,
-            probe: expected.probe.as_ref().map(add),
-            fields: expected.fields.clone(),
-            to: expected.to.clone(),
-        };
-    match kind {
-        typed::StepKind::Start => StepKind::Start,
-        typed::StepKind::Send { probe, from } => StepKind::Send {
-            probe: add(probe),
-            from: from.clone(),
-        },
-        typed::StepKind::Expect(one) => StepKind::Expect(expected(one, &mut add)),
-        typed::StepKind::ExpectUnordered(all) => {
-            StepKind::ExpectUnordered(all.iter().map(|one| expected(one, &mut add)).collect())
-        }
-        typed::StepKind::Advance { micros } => StepKind::Advance { micros: *micros },
-        typed::StepKind::ExpectNothing => StepKind::ExpectNothing,
-        typed::StepKind::Assert { probe } => StepKind::Assert {
-            probe: add(probe),
-            text: source.slice(probe.body.span).to_string(),
-        },
-    }
 }

@@ -7,6 +7,7 @@ use super::symbol::Kind;
 use crate::source::{MAX_SOURCE_BYTES, SourceFile, Span};
 use crate::syntax::ast::{self, Event, ItemKind};
 use crate::syntax::parse;
+use crate::syntax::steps::Setup;
 
 /// A declaration, or a field or variant of one.
 #[derive(Clone, Debug)]
@@ -86,6 +87,7 @@ impl Outliner<'_> {
             }
             ItemKind::Handler(it) => block("on", &event(&it.event)),
             ItemKind::Invariant(it) => block("invariant", &format!("{:?}", it.title)),
+            ItemKind::Test(it) if Setup::of(it).is_some() => block("setup", &it.title),
             ItemKind::Test(it) => block("test", &format!("{:?}", it.title)),
             ItemKind::Use(_) | ItemKind::Drop(_) | ItemKind::Error => return Vec::new(),
         }]

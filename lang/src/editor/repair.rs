@@ -119,7 +119,9 @@ impl Version {
         let first = lex(lines[0]).tokens.first().map(|token| token.1);
         let has_code = matches!(
             first,
-            Some(Token::On | Token::Fn | Token::Proc | Token::Test | Token::Invariant)
+            Some(
+                Token::On | Token::Fn | Token::Proc | Token::Test | Token::Setup | Token::Invariant
+            )
         );
         // The parser notices an unfinished line only at the next token.
         let previous = (0..line).rfind(|index| !lex(lines[*index]).tokens.is_empty());

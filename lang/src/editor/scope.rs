@@ -17,8 +17,8 @@ pub fn keywords() -> impl Iterator<Item = &'static str> {
     include_str!("../syntax/grammar.lalrpop").lines().filter_map(|line| {
         let (word, _) = line.trim().strip_prefix('"')?.split_once("\" => Token::")?;
         let is_keyword = matches!(lex(word).tokens[..], [(_, token, _)] if !matches!(token, Token::Lower(_)));
-        // These two are lexed as names outside their statements.
-        let is_keyword = is_keyword || ["attempt", "fail"].contains(&word);
+        // These are lexed as names outside their statements.
+        let is_keyword = is_keyword || ["attempt", "fail", "error"].contains(&word);
         (is_keyword && word.bytes().all(|byte| byte.is_ascii_lowercase())).then_some(word)
     })
 }

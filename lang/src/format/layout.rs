@@ -227,7 +227,12 @@ impl Layout {
     fn begin(&mut self, token: Token, indent: Option<usize>) {
         let runs_on = matches!(
             token,
-            Token::Send | Token::Broadcast | Token::For | Token::Reply | Token::Test
+            Token::Send
+                | Token::Broadcast
+                | Token::For
+                | Token::Reply
+                | Token::Test
+                | Token::Assert
         );
         match self.open.last_mut() {
             Some(open) => {

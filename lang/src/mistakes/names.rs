@@ -180,7 +180,7 @@ const FUNCTIONS: &[(&[&str], &str)] = &[
         &[
             "print", "println", "printf", "log", "console", "echo", "debug", "fmt", "trace", "puts",
         ],
-        "a program cannot print; to see its state, run it with `pasc run --state=changes`",
+        "write `debug(value)`, which prints in `pasc test`, `pasc run` and `pasc sim`",
     ),
     (
         &["rand", "randint", "rnd", "math", "Math"],

@@ -87,6 +87,7 @@ const STATEMENTS: &[(&[&str], &str)] = &[
         &["switch", "case", "when"],
         "use `match`: `match x { 1 => …, _ => … }`",
     ),
+    (&["debug", "print"], "write `debug(value)`"),
     (&["unless"], "use `if not`"),
     (&["until"], "use `while not`"),
     (
@@ -347,7 +348,9 @@ fn statements(around: &Around) -> Option<Guess> {
         "else" if matches!(first, "for" | "while") && !line.contains("if ") => {
             Guess::new("loops have no `else`; set a flag before `break`, or use `any(…)`")
         }
-        "," if first == "assert" => Guess::new("`assert` takes only a condition, and no message"),
+        "," if first == "assert" => {
+            Guess::new("`assert` takes a condition and at most one message")
+        }
         "or" if line.starts_with("if let ") => {
             Guess::new("only `and` can follow a `let` in a condition; use `else if` or `match`")
         }

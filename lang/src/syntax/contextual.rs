@@ -62,6 +62,8 @@ pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
             {
                 Token::Reliable
             }
+            Token::Lower("setup") if outer.is_empty() && before == Token::Separator => Token::Setup,
+            Token::Lower("error") if before == Token::Expect => Token::Error,
             token => token,
         };
         match token {

@@ -9,10 +9,12 @@ mod contextual;
 mod dump;
 mod foreign;
 mod lexer;
-mod literals;
+pub(crate) mod literals;
 mod parser;
 mod recovery;
 pub(crate) mod shorthands;
+#[doc(hidden)]
+pub mod steps;
 mod token;
 
 pub use dump::{dump_tokens, dump_tree};

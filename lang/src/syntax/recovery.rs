@@ -166,7 +166,7 @@ fn expectation(expected: &[&str], skipped: Skipped) -> Option<String> {
     if has("param") && has("record") && !has("lower") {
         return Some("a declaration such as `on`, `message` or `state`".to_string());
     }
-    if skipped == Skipped::Step && has("start") && has("expect") && !has("lower") {
+    if skipped == Skipped::Step && has("start") && has("expect") && !has("param") {
         return Some("`start`, `send`, `advance`, `expect` or `assert`".to_string());
     }
     if has("let") && has("return") {

@@ -144,6 +144,9 @@ pub(crate) enum Token<'s> {
     /// These two are names, until `contextual.rs` finds them at the start of a declaration.
     Migration,
     Reliable,
+    /// Likewise `setup`, and `error` after `expect`.
+    Setup,
+    Error,
     #[token("volatile")]
     Volatile,
     #[token("timer")]
@@ -332,6 +335,7 @@ impl Token<'_> {
             Token::Record | Token::Message | Token::Enum => matches!(next, Some(Token::Upper(_))),
             Token::On => matches!(next, Some(Token::Upper(_) | Token::Start | Token::Timer)),
             Token::Lower("migration") => matches!(next, Some(Token::Number(_))),
+            Token::Lower("setup") => matches!(next, Some(Token::Lower(_))),
             Token::State => next == Some(Token::LeftBrace),
             Token::Invariant | Token::Test => matches!(next, Some(Token::Text(_))),
             _ => false,

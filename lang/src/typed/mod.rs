@@ -4,6 +4,8 @@
 
 pub(crate) mod constant;
 pub(crate) mod rewrite;
+#[doc(hidden)]
+pub(crate) mod script;
 mod tree;
 pub(crate) mod walk;
 

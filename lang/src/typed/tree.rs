@@ -118,6 +118,9 @@ pub(crate) struct Module {
     pub(crate) packings: Vec<Packing>,
     pub(crate) invariants: Vec<Probe>,
     pub(crate) tests: Vec<Test>,
+    pub(crate) probes: Vec<TestProbe>,
+    /// The hidden messages of the probes, which are numbered after [`Module::messages`].
+    pub(crate) probe_messages: Vec<TypeId>,
 }
 
 /// The ids of the types without parts.
@@ -219,33 +222,14 @@ pub(crate) struct Test {
     pub(crate) with: Vec<(String, Value)>,
     /// The process's own address, if the test gives it one.
     pub(crate) own: Option<String>,
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<super::script::Step>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Step {
-    pub(crate) span: Span,
-    pub(crate) kind: StepKind,
-}
-
-/// A message that a test expects.
-#[derive(Debug)]
-pub(crate) struct Expected {
-    pub(crate) message: MessageId,
-    pub(crate) probe: Option<Probe>,
-    pub(crate) fields: Vec<usize>,
-    pub(crate) to: Option<String>,
-}
-
-#[derive(Debug)]
-pub(crate) enum StepKind {
-    Start,
-    Send { probe: Probe, from: String },
-    Expect(Expected),
-    ExpectUnordered(Vec<Expected>),
-    ExpectNothing,
-    Advance { micros: u64 },
-    Assert { probe: Probe },
+pub(crate) enum TestProbe {
+    Plain(Probe),
+    /// It gets variables of its test in a message.
+    WithVariables(Handler),
 }
 
 /// Statements and, for blocks that have one, their value.

@@ -5,12 +5,13 @@ use pasc_compare::Builds;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_lang::SourceFile;
+use pasc_lang::testing::{self, Extras};
 use pasc_vm::Program;
 use std::path::Path;
 
 /// The unoptimised build of a program and its tests, unless it exceeds a limit of the compiler.
 pub(super) fn unoptimised(path: &Path, source: &SourceFile) -> Result<Option<Program>, Failed> {
-    match pasc_lang::compile_tests_unoptimised(source) {
+    match testing::compile_tests(source, false, Extras::default()) {
         Ok(mut compiled) => {
             load::intact(&compiled.program, path)?;
             source.name_files(&mut compiled.program);

@@ -2,8 +2,10 @@
 
 mod compare;
 mod report;
+mod rerun;
 mod watch;
 
+use super::coverage::CoverageArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
 use crate::load::{self, Build, Loaded, folders};
@@ -11,9 +13,13 @@ use clap::Args;
 use pasc_compare::{Effort, Tally};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_lang::testing::{self, Extras};
+use pasc_run::coverage::Coverage;
 use pasc_run::folder::Imports;
 use pasc_run::project::{self, Shown};
+use pasc_vm::extension::observer;
 use report::{Report, Tested};
+use rerun::Rerun;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -48,6 +54,8 @@ pub(crate) struct TestArgs {
     no_compare: bool,
     #[command(flatten)]
     optimise: OptimiseArgs,
+    #[command(flatten)]
+    coverage: CoverageArgs,
     /// Print each result as a JSON object on stdout
     #[arg(long)]
     json: bool,
@@ -72,10 +80,11 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
     let imports = Imports::read(&files);
     let files = imports.cover(&files, |file| imports.has_tests(file));
     let mut shown = Shown::default();
+    let mut coverage = Coverage::default();
     let mut report = Report::open(args.json, args.junit.as_deref())?;
     let mut code = Code::Done;
     for file in &files {
-        match test_file(file, args, &modes, &mut report, &mut shown) {
+        match test_file(file, args, &modes, &mut report, &mut shown, &mut coverage) {
             Ok(found) => code = code.max(found),
             Err(failed) => {
                 code = code.max(failed.report());
@@ -83,6 +92,7 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
             }
         }
     }
+    args.coverage.report(&coverage)?;
     report.finish(args.filter.as_deref())?;
     Ok(code)
 }
@@ -93,6 +103,7 @@ fn test_file(
     modes: &[ModeName],
     report: &mut Report,
     shown: &mut Shown,
+    coverage: &mut Coverage,
 ) -> Result<Code, Failed> {
     let Loaded::Source(source) = load::load(path)? else {
         let text = format!(
@@ -101,11 +112,12 @@ fn test_file(
         );
         return Err(Failed::usage(text));
     };
-    let compile = match args.optimise.build() {
-        Build::Optimised => pasc_lang::compile_tests,
-        Build::Unoptimised => pasc_lang::compile_tests_unoptimised,
+    let optimises = args.optimise.build() == Build::Optimised;
+    let extras = Extras {
+        debug: true,
+        ..Extras::default()
     };
-    let mut compiled = compile(&source).map_err(|found| {
+    let mut compiled = testing::compile_tests(&source, optimises, extras).map_err(|found| {
         load::show(&shown.select(path, &source, &found), &source);
         load::failure(&found, &source)
     })?;
@@ -119,9 +131,11 @@ fn test_file(
     let own = load::own_address(None, &program).unwrap_or_else(|_| "process".to_owned());
     let filter = args.filter.as_deref().unwrap_or("");
     let (tests, others): (Vec<_>, Vec<_>) =
-        (compiled.tests.iter()).partition(|test| test.name.contains(filter));
-    others.iter().for_each(|test| report.leave_out(&test.name));
-    let compares = !args.no_compare && args.optimise.build() == Build::Optimised;
+        (compiled.tests.iter().enumerate()).partition(|(_, test)| test.case.name.contains(filter));
+    others
+        .iter()
+        .for_each(|(_, test)| report.leave_out(&test.case.name));
+    let compares = !args.no_compare && optimises;
     let unoptimised = match compares && !tests.is_empty() {
         true => compare::unoptimised(path, &source)?,
         false => None,
@@ -134,9 +148,16 @@ fn test_file(
         Effort::Bounded
     };
     let mut code = Code::Done;
-    for test in tests {
+    let rerun = Rerun::new(&source, &own, optimises);
+    if args.coverage.is_wanted() {
+        rerun.cover(filter, coverage)?;
+    }
+    for (number, test) in tests {
         let since = Instant::now();
-        let (mode, failed) = pasc_run::test::run(&compiled.program, test, &own, modes);
+        let ((mode, failed), observed) =
+            observer::collect(|| pasc_run::test::run_script(&compiled.program, test, &own, modes));
+        pasc_run::debug::print(&observed.values, false);
+        let failed = failed.map(|it| rerun.explain(number, it, modes));
         // A difference comes first, because it may be why the test fails.
         let (failed, tally) = match builds.map(|it| pasc_run::test::compare(it, test, &own, effort))
         {
@@ -147,8 +168,8 @@ fn test_file(
         code = code.max(failed.as_ref().map_or(Code::Done, |failed| failed.code));
         report.take(Tested {
             source: &source,
-            name: &test.name,
-            line: test.line,
+            name: &test.case.name,
+            line: test.case.line,
             mode,
             seconds: since.elapsed().as_secs_f64(),
             failed,

@@ -8,6 +8,7 @@ use crate::pair::{Pair, Trial};
 use crate::report;
 use crate::verdict::{Skip, Verdict};
 use pasc_vm::Program;
+use pasc_vm::extension::observer;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::trial::{self, Answers};
 use pasc_vm::process::{Input, Options};
@@ -87,7 +88,7 @@ impl<'p> Comparison<'p> {
 
     /// Compares the initial values of the state.
     pub fn initial_values(&mut self) -> Verdict {
-        match Pair::initial_values(self.builds, &self.options) {
+        match observer::collect(|| Pair::initial_values(self.builds, &self.options)).0 {
             Trial::Same => Verdict::Same,
             Trial::Exhausted => Verdict::Skipped(Skip::Limit),
             Trial::Differs(found) => Verdict::Differs(report::text("the initial values", &found)),
@@ -134,7 +135,9 @@ impl<'p> Comparison<'p> {
         let Some(mut pair) = pair else {
             return Trial::Exhausted;
         };
-        let trial = pair.run(self.builds.optimised(), state, step, &mut self.work);
+        // Only the process itself prints its `debug` values.
+        let (trial, _) =
+            observer::collect(|| pair.run(self.builds.optimised(), state, step, &mut self.work));
         if !pair.is_short_of_memory() {
             *slot = Some(pair);
             return trial;

@@ -2,6 +2,7 @@
 
 use crate::project::{is_named_as_main, is_test_file, neighbours};
 use pasc_lang::ast::ItemKind;
+use pasc_lang::testing::steps::Setup;
 use pasc_lang::{MAX_SOURCE_BYTES, SourceFile, parse, used_files};
 use pasc_traces::bounded::read_text;
 use std::cmp::Reverse;
@@ -135,7 +136,9 @@ fn outline(file: &Path) -> Option<Outline> {
     let uses = uses.filter_map(|key| file.with_file_name(key).canonicalize().ok());
     let has_tests = text.contains("test") && {
         let items = parse(&SourceFile::new("", text.as_str())).program.items;
-        items.iter().any(|it| matches!(it.kind, ItemKind::Test(_)))
+        items
+            .iter()
+            .any(|it| matches!(&it.kind, ItemKind::Test(test) if Setup::of(test).is_none()))
     };
     Some(Outline {
         uses: uses.collect(),

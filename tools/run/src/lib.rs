@@ -3,7 +3,15 @@
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
 #[doc(hidden)]
+pub mod coverage;
+#[doc(hidden)]
+pub mod debug;
+#[doc(hidden)]
+pub mod explore;
+#[doc(hidden)]
 pub mod folder;
+mod literal;
+mod message;
 pub mod process;
 pub mod project;
 pub mod run;

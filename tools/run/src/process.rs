@@ -6,7 +6,7 @@ use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
-use pasc_vm::process::Owner;
+use pasc_vm::process::{Batch, End, Owner};
 use pasc_vm::process::{Failure, Location, Mode, Options, StartError, Statistics};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::stream::Image;
@@ -132,6 +132,8 @@ pub(crate) trait Process<'p> {
     fn handle(&mut self, record: &Record) -> Result<Outcome, Failure>;
     /// Runs a handler that changes nothing, and returns its result and its outputs.
     fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure>;
+    /// Handles an input without committing it, and returns its outputs.
+    fn query(&mut self, record: &Record) -> Result<(Option<End>, Vec<u8>), Failure>;
     fn state(&mut self) -> Result<Value, Failure>;
     /// The words of the state's first copy.
     fn words(&mut self) -> &[u64];
@@ -166,6 +168,14 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
     fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure> {
         let (result, outputs) = self.process.probe(handler)?;
         Ok((result, outputs.bytes().to_vec()))
+    }
+
+    fn query(&mut self, record: &Record) -> Result<(Option<End>, Vec<u8>), Failure> {
+        let mut batch = Batch::default();
+        Ok((
+            self.process.query(&record.input(), &mut batch)?,
+            batch.frames,
+        ))
     }
 
     fn state(&mut self) -> Result<Value, Failure> {

@@ -218,15 +218,26 @@ pub struct RuntimeError {
     pub handler: String,
     /// The place: file, line and column.
     pub place: String,
-    /// The source line, without the white space around it.
+    /// The source line, without the white space around it. In a function, a line for each call follows.
     pub source_line: String,
-    /// The values involved, for example `key 7`.
+    /// The values involved, for example `key 7`, or the message of an `assert`.
     pub values: Vec<String>,
     /// The message that was being handled, with its values as far as they are short; empty outside of
     /// messages.
     pub message: String,
     /// Whether it happened in an invariant or probe, which looks at what is committed already.
     pub in_probe: bool,
+}
+
+impl RuntimeError {
+    /// What a caller may know: the message of a failed `assert`, or else the kind of error.
+    #[doc(hidden)]
+    pub fn cause(&self) -> &str {
+        match (self.code, &self.values[..]) {
+            (ErrorCode::Assertion, [message]) => message,
+            _ => self.code.text(),
+        }
+    }
 }
 
 impl std::fmt::Display for RuntimeError {

@@ -6,11 +6,11 @@ use crate::lane::Lane;
 use crate::lane::inspect::render;
 use crate::memory::Single;
 use crate::memory::state::StateCopy;
-use crate::program::Program;
 use crate::program::host_value::Value;
 use crate::program::instructions::{Instruction, Reg, Word};
 use crate::program::natives::{Native, NativeType};
 use crate::program::types::{Type, TypeId};
+use crate::program::{Debug, Program};
 use crate::seam::copied;
 use crate::values::{bytes, list};
 
@@ -20,15 +20,8 @@ pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Ru
     let program = lane.constants.program.clone();
     copied!(program);
     let debug = &program.debug;
-    // Code without a place in the source is a part of what called it.
-    let calls = lane.work.local.calls.returns();
-    let mut places = [error.position]
-        .into_iter()
-        .chain(calls.into_iter().map(|after| after.saturating_sub(2)))
-        .filter_map(|position| debug.span_at(position));
-    let (start, _) = places.find(|(start, end)| start < end).unwrap_or((0, 0));
-    let (line, column) = debug.line_and_column(start);
-    let source_line = debug.line_at(start);
+    let places = places(&program, error.position, lane.work.local.calls.returns());
+    let start = places.first().copied().unwrap_or(0);
     let chosen = lane
         .chosen
         .and_then(|id| program.handlers.get(id.0 as usize));
@@ -82,6 +75,7 @@ pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Ru
                 |value: Value| shortened(format!("key {}", value.display(&program.types, key)));
             value.map(text).into_iter().collect()
         }
+        (ErrorCode::Assertion, _) => Vec::from_iter(assertion_message(lane, copy)),
         (_, Some(instruction)) => arguments(code, instruction, lane, copy),
         _ => Vec::new(),
     };
@@ -89,11 +83,85 @@ pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Ru
     RuntimeError {
         code,
         handler: handler.to_owned(),
-        place: format!("{}:{line}:{column}", debug.file_at(start)),
-        source_line: source_line.trim().to_owned(),
+        place: place(debug, start),
+        source_line: debug.line_at(start).trim().to_owned()
+            + &call_sites(debug, places.get(1..).unwrap_or_default()),
         values,
         message: shortened(message),
         in_probe: false,
+    }
+}
+
+/// The offsets in the source of an instruction, and of the calls that led to it. Code without a place in the source is a
+/// part of what called it.
+fn places(program: &Program, position: u32, returns: Vec<u32>) -> Vec<u32> {
+    let debug = &program.debug;
+    let mut places = Vec::new();
+    for position in [position]
+        .into_iter()
+        .chain(returns.into_iter().map(|after| after.saturating_sub(2)))
+    {
+        // Attempts are on the stack too.
+        let word = program.code.get(position as usize).copied().unwrap_or(0);
+        if places.is_empty()
+            || matches!(
+                Instruction::decode(Word(word)),
+                Some(Instruction::Call { .. })
+            )
+        {
+            let inlined = debug
+                .inlined_calls(position)
+                .iter()
+                .map(|it| (it.start, it.end));
+            let spans = debug.span_at(position).into_iter().chain(inlined);
+            places.extend(spans.filter(|(start, end)| start < end).map(|it| it.0));
+        }
+    }
+    places
+}
+
+fn place(debug: &Debug, start: u32) -> String {
+    let (line, column) = debug.line_and_column(start);
+    format!("{}:{line}:{column}", debug.file_at(start))
+}
+
+/// How many of the innermost calls an error shows, and as many of the outermost.
+const CALLS_SHOWN: usize = 5;
+
+/// A line for each call, each after a line break.
+fn call_sites(debug: &Debug, calls: &[u32]) -> String {
+    let hidden = CALLS_SHOWN..calls.len().saturating_sub(CALLS_SHOWN);
+    let lines = calls
+        .iter()
+        .enumerate()
+        .map(|(index, &start)| match hidden.contains(&index) {
+            false => format!(
+                "\n   = called from {}: {}",
+                place(debug, start),
+                shortened(debug.line_at(start).trim().to_owned())
+            ),
+            true if index == hidden.start => format!("\n   = … {} more", hidden.len()),
+            true => String::new(),
+        });
+    lines.collect()
+}
+
+/// The message of the `assert` at which the lane has failed, if it has one.
+pub(super) fn assertion_message(lane: &mut Lane, copy: &StateCopy) -> Option<String> {
+    let (program, error) = (&lane.constants.program, lane.work.error_place);
+    let Instruction::Native { which, .. } =
+        Instruction::decode(Word(*program.code.get(error.position as usize)?))?
+    else {
+        return None;
+    };
+    let text = program
+        .types
+        .known_id(&Type::Text)
+        .ok()
+        .filter(|_| which.0 == Native::FailWith as u32)?;
+    match render(lane, copy, text, error.operands[0])? {
+        Value::Text(message) => Some(shortened(message)),
+        _ => None,
     }
 }
 

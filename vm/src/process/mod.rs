@@ -465,6 +465,13 @@ impl<M: Mode> Process<M> {
                 self.statistics.failed += 1;
                 let (lane, copy) = self.gate.first();
                 let described = describe(code, lane, copy);
+                // Callers of a service get this message, so both lanes must vouch for it.
+                if let (ErrorCode::Assertion, ([_, lane], [_, copy])) =
+                    (code, self.gate.parts_mut())
+                    && describe::assertion_message(lane, copy).as_slice() != described.values
+                {
+                    return self.fail(Trap::Error.into());
+                }
                 self.gate.abandon();
                 Failure::Error(Box::new(described))
             }

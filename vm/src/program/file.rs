@@ -16,7 +16,7 @@ use super::{Program, legacy};
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
 pub const VERSION: u32 = 7;
-/// A program without prebuilt constants or migrations keeps this version. The members of a service write their program into their
+/// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write their program into their
 /// state, so members of different releases must write the same bytes.
 const PREVIOUS: u32 = 6;
 /// The first version with these tables. Later ones have added types, instructions, native functions and prebuilt constants.
@@ -65,7 +65,9 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let tables = postcard::to_stdvec(program).map_err(|_| FileError::Tables)?;
     let mut bytes = Vec::with_capacity(tables.len() + 12);
     bytes.extend(MAGIC);
-    let is_recent = program.prebuilt().next().is_some() || program.migrations_record().is_some();
+    let is_recent = program.calls(super::natives::Native::FailWith)
+        || program.prebuilt().next().is_some()
+        || program.migrations_record().is_some();
     let version = if is_recent { VERSION } else { PREVIOUS };
     bytes.extend(version.to_le_bytes());
     bytes.extend(tables);

@@ -6,6 +6,8 @@
 pub mod abi;
 pub mod assemble;
 pub(crate) mod conversion;
+#[doc(hidden)]
+pub mod debugging;
 pub mod disassemble;
 pub mod file;
 pub mod float;
@@ -31,7 +33,7 @@ use host_value::Value;
 #[doc(inline)]
 pub use {instructions::released as isa, natives::released as native};
 
-use instructions::{FixedOffset, Instruction, Kind, NativeId, StateOffset, Target, Word};
+use instructions::{FixedOffset, NativeId, StateOffset, Target};
 use packing::Packing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -210,6 +212,9 @@ pub struct Debug {
     /// The files that it uses, by where they begin, ascending.
     pub modules: Vec<DebugModule>,
     /// The places in the source, by position in the code, ascending; each holds up to the next.
+    ///
+    /// Where the code enters or leaves an inlined function, a position has several: an empty one, the calls that are open from
+    /// there on, and its own.
     pub spans: Vec<CodeSpan>,
     /// Names of registers, for listings.
     pub names: Vec<RegisterName>,
@@ -346,30 +351,14 @@ impl Program {
     /// The names of the extensions that the program calls.
     pub fn extensions(&self) -> BTreeSet<String> {
         self.native_calls()
-            .into_iter()
-            .filter_map(|which| self.extension_name(which))
+            .filter_map(|(_, which)| self.extension_name(which))
             .collect()
     }
 
     /// Whether it calls `merge_free_memory()`.
     #[doc(hidden)]
     pub fn merges_free_memory(&self) -> bool {
-        self.native_calls()
-            .contains(&NativeId(natives::Native::MergeFreeMemory as _))
-    }
-
-    fn native_calls(&self) -> Vec<NativeId> {
-        let mut calls = Vec::new();
-        let mut words = self.code.iter();
-        while let Some(word) = words.next() {
-            match Instruction::decode(Word(*word)) {
-                Some(Instruction::Native { which, .. }) => calls.push(which),
-                // A signature follows, which may look like an instruction.
-                Some(last) if last.opcode().kind() == Kind::End => _ = words.next(),
-                _ => {}
-            }
-        }
-        calls
+        self.calls(natives::Native::MergeFreeMemory)
     }
 
     /// The name of the extension that a number stands for.

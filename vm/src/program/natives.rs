@@ -41,6 +41,9 @@ macro_rules! native_table {
             51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of such a string at an index, if it has this marker; else -1";
             52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of such a string at an index, or an error";
             82 Remaining(Int) -> Int = usage::remaining, "what the handler has left: instructions (0), or temporary bytes (1)";
+            19 FailWith(Text) -> Int = number::fail_with, "always an error: an `assert` with this message does not hold";
+            112 Reach(Int) -> Int = observed::reach, "tells a testing tool that the statement at this offset of the source runs";
+            113 Show(Bytes, Bytes, Address) -> Int = observed::show, "gives a testing tool the site, the value and the process of a `debug` statement";
         }
     };
 }

@@ -79,6 +79,13 @@ impl<'p> Evaluator<'p> {
     }
 
     pub(super) fn built_in(&mut self, call: &'p Expr, name: &str, arguments: &'p [Expr]) -> Result {
+        if name == "debug" {
+            // It has no effect, even if it fails, but it may be too much work.
+            let mut results = arguments.iter().map(|it| self.expr(it));
+            return results
+                .find(|it| matches!(it, Err(Stop::Unspecified(_))))
+                .unwrap_or(Ok(Value::Nothing));
+        }
         let bytes = |bytes: &[u8]| Value::Bytes(bytes.into());
         let arguments = self.all(arguments)?;
         self.spend(arguments.iter().map(Value::len).sum::<usize>() / 8)?;
@@ -175,6 +182,13 @@ impl<'p> Evaluator<'p> {
             let arguments = self.all(arguments)?;
             arguments.iter().try_for_each(|it| self.spend_on(it))?;
             let place = self.place(base)?;
+            match (name, self.read(&place)?) {
+                ("push" | "extend", Value::List(_)) => {}
+                ("insert" | "remove", Value::Map(_)) => {
+                    self.note_replaced(&place, arguments.first())
+                }
+                _ => self.note_replaced(&place, None),
+            }
             return collections::change(self.changeable(&place)?, name, &arguments);
         }
         let base = self.expr(base)?;

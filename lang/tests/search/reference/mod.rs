@@ -9,6 +9,7 @@
 //! - work that could reach a limit, here measured against a budget of steps;
 //! - `state_bytes` and the other functions about memory;
 //! - a random element of a hashed set or map with several elements, which depends on the layout of its table;
+//! - the use of a `var` name from a pattern after its part was replaced;
 //! - `extension`, which the host defines.
 //!
 //! It runs one version of a program, so it never runs `on upgrade`.

@@ -114,7 +114,7 @@ impl<'p> Evaluator<'p> {
     }
 
     /// The module that the expression before a dot names, unless a variable hides it.
-    fn module_named(&self, base: &'p Expr) -> Option<usize> {
+    pub(super) fn module_named(&self, base: &'p Expr) -> Option<usize> {
         let ExprKind::Name(name) = &base.kind else {
             return None;
         };

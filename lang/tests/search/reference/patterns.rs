@@ -5,7 +5,7 @@ use std::rc::Rc;
 use pasc_lang::ast::*;
 
 use super::names::Local;
-use super::places::{Place, Step};
+use super::places::{Place, REPLACED, Step};
 use super::process::Evaluator;
 use super::value::Value;
 use super::{Result, Stop};
@@ -29,7 +29,11 @@ impl<'p> Evaluator<'p> {
                 }
             },
             PatternKind::Var(name) => {
-                let alias = Local::Alias(place.unwrap().clone());
+                let alias = Local::Alias(place.unwrap().clone().named(self.locals.len()));
+                // The guard of an earlier arm may have changed it.
+                if self.read(place.unwrap()).ok().as_ref() != Some(value) {
+                    return Err(REPLACED);
+                }
                 self.locals.push((&name.text, alias));
                 return Ok(true);
             }

@@ -5,18 +5,24 @@ use std::rc::Rc;
 use pasc_lang::ast::*;
 use pasc_vm::error::ErrorCode;
 
-use super::Result;
 use super::names::{Local, Meaning};
 use super::process::Evaluator;
 use super::value::Value;
+use super::{Result, Stop};
+
+/// Using such a name is a runtime error, unless the machine cannot tell the new value from the old one.
+pub(super) const REPLACED: Stop = Stop::Unspecified("a `var` of a pattern whose part was replaced");
 
 #[derive(Clone)]
 pub(super) struct Place<'p> {
     root: Root,
     path: Vec<Step<'p>>,
+    /// The local variable of the `var` pattern that it starts from.
+    name: Option<usize>,
+    is_replaced: bool,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) enum Root {
     Local(usize),
     State(usize),
@@ -33,7 +39,19 @@ pub(super) enum Step<'p> {
 impl<'p> Place<'p> {
     pub(super) fn new(root: Root) -> Self {
         let path = Vec::new();
-        Place { root, path }
+        Place {
+            root,
+            path,
+            name: None,
+            is_replaced: false,
+        }
+    }
+
+    pub(super) fn named(self, local: usize) -> Self {
+        Place {
+            name: Some(local),
+            ..self
+        }
     }
 
     pub(super) fn then(mut self, step: Step<'p>) -> Self {
@@ -60,6 +78,38 @@ impl<'p> Evaluator<'p> {
         })
     }
 
+    /// Marks the names for parts inside a place that got a new value, or only those under one of its keys.
+    pub(super) fn note_replaced(&mut self, changed: &Place, key: Option<&Value>) {
+        let may_be_same = |steps: (&Step, &Step)| match steps {
+            (Step::Index(a), Step::Index(b)) => a == b,
+            (Step::Field(a), Step::Field(b)) => a == b,
+            (Step::Part(_, a), Step::Part(_, b)) => a == b,
+            _ => true,
+        };
+        let key = key.cloned().map(Step::Index);
+        for (_, local) in &mut self.locals {
+            if let Local::Alias(place) = local
+                && place.root == changed.root
+            {
+                let mut inside = place.path.iter().skip(changed.path.len());
+                place.is_replaced |= inside
+                    .any(|it| matches!(it, Step::Index(_) | Step::Part(Some(_), _)))
+                    && place
+                        .path
+                        .iter()
+                        .zip(changed.path.iter().chain(&key))
+                        .all(may_be_same);
+            }
+        }
+    }
+
+    fn check_replaced(&self, place: &Place) -> Result<()> {
+        match place.name.map(|it| &self.locals[it].1) {
+            Some(Local::Alias(it)) if it.is_replaced => Err(REPLACED),
+            _ => Ok(()),
+        }
+    }
+
     fn root(&mut self, root: Root) -> &mut Value {
         match root {
             Root::State(at) => &mut self.world.state[at],
@@ -71,10 +121,14 @@ impl<'p> Evaluator<'p> {
     }
 
     pub(super) fn read(&mut self, place: &Place) -> Result {
+        self.check_replaced(place)?;
         let mut value = self.root(place.root).clone();
         for step in &place.path {
             value = match (&value, step) {
                 (_, Step::Field(name)) => value.parts().1[value.field(name)].clone(),
+                (_, Step::Part(variant, _)) if value.parts().0.variant != *variant => {
+                    return Err(REPLACED);
+                }
                 (_, Step::Part(variant, at)) => value.matched(*variant)[*at].clone(),
                 (Value::List(items), Step::Index(at)) => items[at.index(items.len())?].clone(),
                 (Value::Map(map), Step::Index(key)) => map.get(key).ok_or(ErrorCode::MissingKey)?,
@@ -86,6 +140,7 @@ impl<'p> Evaluator<'p> {
 
     /// The value in a place, which no other value shares afterwards.
     pub(super) fn changeable(&mut self, place: &Place) -> Result<&mut Value> {
+        self.check_replaced(place)?;
         let mut value = self.root(place.root);
         for step in &place.path {
             let at = match (&*value, step) {

@@ -1,6 +1,7 @@
 //! Blocks and statements.
 
 use pasc_lang::ast::*;
+use pasc_lang::testing::steps;
 use pasc_vm::error::ErrorCode;
 
 use super::operators::binary;
@@ -75,6 +76,9 @@ impl<'p> Evaluator<'p> {
                     self.spend_on(&value)?;
                 }
                 self.write(&place, value)?;
+                if operator.is_none() {
+                    self.note_replaced(&place, None);
+                }
             }
             StatementKind::For { clause, body } => {
                 self.each(clause, |this| {
@@ -84,8 +88,10 @@ impl<'p> Evaluator<'p> {
             StatementKind::While { conditions, body } => {
                 while loop_continues(self.guarded(conditions, body).map(|it| it.is_some()))? {}
             }
-            StatementKind::Assert(condition) => {
+            StatementKind::Assert(written) => {
+                let (condition, message) = steps::assertion(written);
                 if !self.holds(Some(condition))? {
+                    self.optional(message)?;
                     return Err(ErrorCode::Assertion.into());
                 }
             }

@@ -2,6 +2,7 @@
 
 use pasc_lang::Trees;
 use pasc_lang::ast::*;
+use pasc_lang::testing::steps::{Setup, Written, assertion, written};
 use pasc_vm::error::ErrorCode;
 
 use super::names::Local;
@@ -50,6 +51,10 @@ struct Runner<'p> {
     transcript: Transcript,
     /// The outputs that no `expect` has checked yet.
     unchecked: Vec<(Value, Value)>,
+    /// The runtime errors that no `expect error` has checked yet, with their steps.
+    errors: Vec<(usize, ErrorCode)>,
+    /// What the last setup returned.
+    returned: Value,
 }
 
 /// Runs all steps, even after one has failed. `budget` is the number of evaluation steps for each input.
@@ -59,6 +64,8 @@ pub(crate) fn run_test(trees: &Trees, test: &Test, own_address: &str, budget: us
         budget,
         transcript: Transcript::default(),
         unchecked: Vec::new(),
+        errors: Vec::new(),
+        returned: Value::Nothing,
     };
     if let Err(Stop::Unspecified(reason)) = runner.run(test) {
         runner.transcript.unspecified.push(reason);
@@ -77,14 +84,32 @@ impl<'p> Runner<'p> {
         transcript.own_address = evaluator.own_address.to_text();
         started?;
         transcript.initial = Some(evaluator.world.clone());
-        for (number, step) in test.steps.iter().enumerate() {
+        self.steps(&test.steps, None)?;
+        self.fail_on_errors();
+        Ok(())
+    }
+
+    fn fail_on_errors(&mut self) {
+        for (step, _) in self.errors.drain(..) {
+            self.transcript.failed_step.get_or_insert(step);
+        }
+    }
+
+    /// The steps in a loop or setup count as the `outer` step of the test.
+    fn steps(&mut self, steps: &'p [Step], outer: Option<usize>) -> Result<()> {
+        for (number, (step, _)) in written(steps).enumerate() {
+            let number = outer.unwrap_or(number);
+            if !matches!(step, Written::ExpectError(..)) {
+                self.fail_on_errors();
+            }
             self.evaluator.steps_left = self.budget;
-            match self.step(number, &step.kind) {
+            match self.written_step(number, &step) {
                 Ok(true) => {}
                 Ok(false) | Err(Stop::Error(_)) => {
                     self.transcript.failed_step.get_or_insert(number);
                 }
-                Err(Stop::Unspecified(reason)) if !matches!(step.kind, StepKind::Advance(_)) => {
+                Err(Stop::Unspecified(reason)) if matches!(step, Written::Plain(it) if !matches!(it, StepKind::Advance(_) | StepKind::Let(_))) =>
+                {
                     self.transcript.unspecified.push(reason);
                 }
                 Err(stop) => return Err(stop),
@@ -94,6 +119,83 @@ impl<'p> Runner<'p> {
     }
 
     /// Whether the step succeeds.
+    fn written_step(&mut self, number: usize, step: &Written<'p>) -> Result<bool> {
+        match *step {
+            Written::Plain(step) => return self.step(number, step),
+            Written::Bind(name, message, to) => {
+                let next = self.unchecked.first().map(|it| it.1.received());
+                // Later steps cannot run without the variable.
+                if !self.expect(&[(message, to)])? {
+                    self.transcript.failed_step.get_or_insert(number);
+                    return Err(Stop::Break);
+                }
+                self.evaluator
+                    .locals
+                    .push((&name.text, Local::Value(next.unwrap())));
+            }
+            // The evaluator knows only the codes of errors.
+            Written::ExpectError(code, _) => {
+                return Ok(self
+                    .errors
+                    .pop()
+                    .is_some_and(|it| code.text.is_empty() || it.1.code() == code.text));
+            }
+            Written::For(clause, body) => {
+                let (outer, mut turns) = (self.evaluator.locals.len(), Vec::new());
+                self.evaluator.each(clause, |it| {
+                    turns.push(it.locals[outer..].to_vec());
+                    Ok(true)
+                })?;
+                for turn in turns {
+                    self.evaluator.locals.extend(turn);
+                    self.steps(body, Some(number))?;
+                    self.evaluator.locals.truncate(outer);
+                }
+            }
+            Written::Call(call) => _ = self.value(number, call)?,
+            Written::Return(value) => self.returned = self.evaluator.expr(value)?.received(),
+        }
+        Ok(true)
+    }
+
+    /// The setup that an expression calls, with its module and the arguments.
+    fn setup(&self, call: &'p Expr) -> Option<(usize, Setup<'p>, &'p [Expr])> {
+        let (module, name, arguments) = match &call.kind {
+            ExprKind::Call(name, arguments) => (self.evaluator.module, name, arguments),
+            ExprKind::Method(base, name, arguments) => {
+                (self.evaluator.module_named(base)?, name, arguments)
+            }
+            _ => return None,
+        };
+        self.evaluator.trees.files[module]
+            .program
+            .items
+            .iter()
+            .find_map(|item| match &item.kind {
+                ItemKind::Test(test) if test.title == name.text => {
+                    Some((module, Setup::of(test)?, &arguments[..]))
+                }
+                _ => None,
+            })
+    }
+
+    /// Runs a setup, or evaluates any other expression.
+    fn value(&mut self, number: usize, call: &'p Expr) -> Result {
+        let Some((module, setup, arguments)) = self.setup(call) else {
+            return self.evaluator.expr(call);
+        };
+        let arguments = setup.parameters.iter().zip(self.evaluator.all(arguments)?);
+        let locals =
+            arguments.map(|(it, value)| (it.0.text.as_str(), Local::Value(value.received())));
+        let outer = (
+            std::mem::replace(&mut self.evaluator.locals, locals.collect()),
+            std::mem::replace(&mut self.evaluator.module, module),
+        );
+        self.steps(setup.steps, Some(number))?;
+        (self.evaluator.locals, self.evaluator.module) = outer;
+        Ok(self.returned.clone())
+    }
+
     fn step(&mut self, number: usize, step: &'p StepKind) -> Result<bool> {
         let evaluator = &mut self.evaluator;
         match step {
@@ -107,21 +209,23 @@ impl<'p> Runner<'p> {
                 self.advance(number, end)
             }
             StepKind::Let(binding) => {
-                let value = Local::Value(evaluator.expr(&binding.value)?);
-                evaluator.locals.push((&binding.name.text, value));
+                let value = Local::Value(self.value(number, &binding.value)?);
+                self.evaluator.locals.push((&binding.name.text, value));
                 Ok(true)
             }
-            StepKind::Assert(condition) => evaluator.holds(Some(condition)),
+            StepKind::Assert(condition) => evaluator.holds(Some(assertion(condition).0)),
             StepKind::ExpectNothing => Ok(self.unchecked.is_empty()),
-            StepKind::Expect { message, to } => self.expect(&[(message, to)]),
-            StepKind::ExpectUnordered(all) => {
-                self.expect(&all.iter().map(|it| (&it.0, &it.1)).collect::<Vec<_>>())
-            }
+            StepKind::Expect { message, to } => self.expect(&[(message, to.as_ref())]),
+            StepKind::ExpectUnordered(all) => self.expect(
+                &all.iter()
+                    .map(|it| (&it.0, it.1.as_ref()))
+                    .collect::<Vec<_>>(),
+            ),
             StepKind::Error => panic!("the tree has an error"),
         }
     }
 
-    /// Whether the input is handled without an error, and all invariants hold afterwards.
+    /// Whether all invariants hold after the input.
     fn input(&mut self, step: usize, input: Input) -> Result<bool> {
         self.evaluator.steps_left = self.budget;
         let error = match self.evaluator.handle(&input) {
@@ -145,7 +249,8 @@ impl<'p> Runner<'p> {
             has_large_values: self.evaluator.largest > LARGE_VALUE,
             invariants: invariants.collect(),
         };
-        let succeeds = error.is_none() && turn.invariants.iter().all(|it| it.1 == Ok(true));
+        self.errors.extend(error.map(|it| (step, it)));
+        let succeeds = turn.invariants.iter().all(|it| it.1 == Ok(true));
         self.unchecked.extend_from_slice(&turn.world.outputs);
         self.transcript.turns.push(turn);
         Ok(succeeds)
@@ -171,13 +276,13 @@ impl<'p> Runner<'p> {
     }
 
     /// Whether the next outputs are the expected ones, in any order.
-    fn expect(&mut self, expected: &[(&'p Literal, &'p Option<Expr>)]) -> Result<bool> {
+    fn expect(&mut self, expected: &[(&'p Literal, Option<&'p Expr>)]) -> Result<bool> {
         let count = expected.len().min(self.unchecked.len());
         let outputs: Vec<_> = self.unchecked.drain(..count).collect();
         let mut candidates = Vec::new();
         for (literal, to) in expected {
             let wanted = self.evaluator.record(literal)?;
-            let to = self.evaluator.optional(to.as_ref())?;
+            let to = self.evaluator.optional(*to)?;
             let fits = |(receiver, message): &(Value, Value)| {
                 let mut fields = literal.fields.iter().map(|it| wanted.field(&it.0.text));
                 to.as_ref().is_none_or(|to| to == receiver)

@@ -20,6 +20,7 @@ use pasc_console::report::{clear_progress, say};
 use pasc_host::trace::{Outcome, start_before};
 use pasc_traces::{Problem, Reader, Record, jsonl};
 use pasc_vm::Value;
+use pasc_vm::extension::observer;
 use pasc_vm::frame::Frame;
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -100,6 +101,7 @@ impl<'a> World<'a> {
 
     /// Hands over one input after the other until the trace, or the interest in it, ends.
     pub(super) fn feed(&mut self, trace: &mut Reader) -> Result<(), Failed> {
+        self.show_debugged()?;
         self.show_changes()?;
         while !self.is_over() {
             if trace.may_wait() {
@@ -276,6 +278,7 @@ impl<'a> World<'a> {
         }
         self.compare(index, &record, &place)?;
         let handled = self.members[index].handle(&record);
+        self.show_debugged()?;
         for repair in self.members[index].take_repairs() {
             self.tell(format!("warning: {place}: {repair}"))?;
         }
@@ -297,6 +300,14 @@ impl<'a> World<'a> {
         }
         self.show_changes()?;
         self.check_invariants(index, &place)
+    }
+
+    fn show_debugged(&mut self) -> Result<(), Failed> {
+        if let Some(values) = observer::take_values().filter(|it| !it.shown.is_empty()) {
+            self.sink.flush()?;
+            crate::debug::print(&values, self.members.len() > 1);
+        }
+        Ok(())
     }
 
     /// Prints a line for people, after the outputs that came before it.
@@ -359,7 +370,9 @@ impl<'a> World<'a> {
         if !self.settings.checks_invariants {
             return Ok(());
         }
-        match self.members[index].violation() {
+        let violation = self.members[index].violation();
+        self.show_debugged()?;
+        match violation {
             Err(failure) => self.stop(index, ended(place, &failure)),
             Ok(None) => Ok(()),
             Ok(Some(text)) => {

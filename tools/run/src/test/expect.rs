@@ -16,7 +16,7 @@ pub(super) struct Wanted<'a> {
     /// The numbers of the fields that matter.
     pub(super) fields: &'a [usize],
     /// The receiver, if that matters.
-    pub(super) to: Option<&'a str>,
+    pub(super) to: Option<String>,
 }
 
 impl Wanted<'_> {
@@ -48,6 +48,7 @@ pub(super) fn shown(program: &Program, wanted: &Wanted) -> String {
     };
     let to = wanted
         .to
+        .as_ref()
         .map_or_else(String::new, |to| format!(" to {to:?}"));
     format!("{}{body}{to}", program.message_name(wanted.message))
 }
@@ -122,7 +123,7 @@ pub(super) fn compare(
             }
         }
     }
-    if let Some(to) = wanted.to
+    if let Some(to) = &wanted.to
         && to != frame.destination
     {
         let got = frame.destination;

@@ -4,7 +4,9 @@
 //! a step expects them. Invariants are checked after the start and after each message.
 
 mod expect;
+mod probes;
 mod runner;
+mod steps;
 
 pub use runner::FailedTest;
 
@@ -12,8 +14,10 @@ use pasc_compare::{Budgeted, Builds, Effort, Tally};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_lang::TestCase;
+use pasc_lang::testing::Script;
 use pasc_traces::Whose;
 use pasc_vm::Program;
+use pasc_vm::extension::observer;
 use pasc_vm::process::{Lockstep, Mode, Options};
 use pasc_vm::program::HandlerId;
 use runner::Runner;
@@ -25,9 +29,25 @@ pub fn run(
     own: &str,
     modes: &[ModeName],
 ) -> (&'static str, Option<FailedTest>) {
-    let options = options(test, own);
+    run_script(program, &Script::of(test), own, modes)
+}
+
+/// Like [`run`]. An observer sees only the first mode.
+#[doc(hidden)]
+pub fn run_script(
+    program: &Program,
+    test: &Script,
+    own: &str,
+    modes: &[ModeName],
+) -> (&'static str, Option<FailedTest>) {
+    let options = options(&test.case, own);
     let run = |mode: &ModeName| {
-        let ran = Runner::run(program, test, &options, *mode, None);
+        let run = || Runner::run(program, test, &options, *mode, None);
+        let ran = if *mode == modes[0] {
+            run()
+        } else {
+            observer::collect(run).0
+        };
         (mode.label(), ran.err())
     };
     let results: Vec<_> = modes.iter().map(run).collect();
@@ -43,11 +63,11 @@ pub fn run(
 #[doc(hidden)]
 pub fn compare(
     builds: Builds,
-    test: &TestCase,
+    test: &Script,
     own: &str,
     effort: Effort,
 ) -> Result<Tally, FailedTest> {
-    let options = options(test, own);
+    let options = options(&test.case, own);
     let mut compared = Budgeted::new(builds, &options, effort);
     let (program, mode) = (builds.optimised(), ModeName::Plain);
     match Runner::run(program, test, &options, mode, Some(&mut compared)) {

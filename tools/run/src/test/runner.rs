@@ -6,13 +6,15 @@ use pasc_compare::{Budgeted, Step};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
-use pasc_lang::{Expected, FROM_MIGRATION, StepKind, TestCase};
+use pasc_lang::testing::{Expected, Operand, ProbeId, Script};
+use pasc_lang::{FROM_MIGRATION, TestCase};
 use pasc_traces::{Record, Whose};
+use pasc_vm::error::RuntimeError;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::loader::state_before;
 use pasc_vm::process::{Failure, Options};
 use pasc_vm::program::{HandlerId, HandlerKind};
-use pasc_vm::timer::start_input;
+
 use pasc_vm::{Program, Value};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -32,33 +34,40 @@ pub struct FailedTest {
 
 /// A process in a test.
 pub(super) struct Runner<'a, 'p> {
-    program: &'a Program,
-    own: &'a str,
-    process: Box<dyn Process<'a> + 'a>,
+    pub(super) program: &'a Program,
+    pub(super) own: &'a str,
+    pub(super) process: Box<dyn Process<'a> + 'a>,
     compared: Option<&'a mut Budgeted<'p>>,
     /// Frames that no step has expected yet.
     waiting: VecDeque<Vec<u8>>,
     /// The last ordinal.
-    ordinal: u64,
+    pub(super) ordinal: u64,
     /// Microseconds since the test began.
-    time: u64,
+    pub(super) time: u64,
     /// The last number of each sender.
-    numbers: BTreeMap<&'a str, u64>,
+    numbers: BTreeMap<String, u64>,
+    pub(super) script: &'a Script,
+    /// The variables that probes cannot compute themselves.
+    pub(super) variables: BTreeMap<&'a str, Value>,
+    /// Whether the next step is `expect error`.
+    pub(super) may_fail: bool,
+    /// The runtime error that it will check.
+    pub(super) error: Option<Box<RuntimeError>>,
 }
 
 /// The outcome of a step: a text says why it failed.
-type Stepped = Result<(), (Code, String)>;
+pub(super) type Stepped<T = ()> = Result<T, (Code, String)>;
 
 impl<'a, 'p> Runner<'a, 'p> {
     /// Runs a test to its end or its first failure.
     pub(super) fn run(
         program: &Program,
-        test: &TestCase,
+        script: &Script,
         options: &Options,
         mode: ModeName,
         mut compared: Option<&mut Budgeted<'p>>,
     ) -> Result<(), FailedTest> {
-        let own = options.own_address.as_str();
+        let (test, own) = (&script.case, options.own_address.as_str());
         let fail = |line| move |(code, text)| FailedTest { code, line, text };
         if let Some(compared) = &mut compared {
             let same = compared.initial_values();
@@ -75,41 +84,33 @@ impl<'a, 'p> Runner<'a, 'p> {
             ordinal: 0,
             time: 0,
             numbers: BTreeMap::new(),
+            script,
+            variables: BTreeMap::new(),
+            may_fail: false,
+            error: None,
         };
         runner.check_invariants().map_err(fail(test.line))?;
-        for step in &test.steps {
-            runner.step(&step.kind).map_err(fail(step.line))?;
-        }
-        Ok(())
+        let line = |offset| program.debug.line_and_column(offset).0;
+        runner
+            .steps(&script.steps)
+            .map_err(|(span, why)| fail(line(span.start))(why))
     }
 
-    fn step(&mut self, step: &'a StepKind) -> Stepped {
-        match step {
-            StepKind::Start => self.handle(&start_input()),
-            StepKind::Advance { micros } => self.advance(*micros),
-            StepKind::Send { probe, from } => self.send(*probe, from),
-            StepKind::ExpectUnordered(expected) => self.expect_unordered(expected),
-            StepKind::Expect(expected) => {
-                let wanted = self.wanted(expected)?;
-                let got = self.waiting.pop_front();
-                let compared = expect::compare(self.program, &wanted, got.as_deref());
-                compared.map_err(|text| (Code::Found, text + &self.still_waiting(&wanted)))
-            }
-            StepKind::ExpectNothing => match self.waiting.pop_front() {
-                None => Ok(()),
-                Some(frame) => {
-                    let got = expect::describe(self.program, &frame);
-                    Err((Code::Found, format!("expected nothing\n     got {got}")))
-                }
-            },
-            StepKind::Assert { probe, text } => {
-                if self.probe(*probe)?.0 == Some(1) {
-                    return Ok(());
-                }
-                let state = self.process.state_lines().map_err(broken)?;
-                Err((Code::Found, format!("`{text}` does not hold\n{state}")))
-            }
-        }
+    /// Checks the next output, and returns it.
+    pub(super) fn expect(&mut self, expected: &'a Expected) -> Stepped<Vec<u8>> {
+        let wanted = self.wanted(expected)?;
+        let got = self.waiting.pop_front();
+        let compared = expect::compare(self.program, &wanted, got.as_deref());
+        compared.map_err(|text| (Code::Found, text + &self.still_waiting(&wanted)))?;
+        Ok(got.unwrap_or_default())
+    }
+
+    pub(super) fn expect_nothing(&self) -> Stepped {
+        let Some(frame) = self.waiting.front() else {
+            return Ok(());
+        };
+        let got = expect::describe(self.program, frame);
+        Err((Code::Found, format!("expected nothing\n     got {got}")))
     }
 
     fn wanted(&mut self, expected: &'a Expected) -> Result<expect::Wanted<'a>, (Code, String)> {
@@ -121,12 +122,16 @@ impl<'a, 'p> Runner<'a, 'p> {
             message: expected.message,
             frame,
             fields: &expected.fields,
-            to: expected.to.as_deref(),
+            to: expected
+                .to
+                .as_ref()
+                .map(|it| self.address(it))
+                .transpose()?,
         })
     }
 
     /// The next outputs are these, each once, in any order.
-    fn expect_unordered(&mut self, expected: &'a [Expected]) -> Stepped {
+    pub(super) fn expect_unordered(&mut self, expected: &'a [Expected]) -> Stepped {
         let wanted = expected.iter().map(|expected| self.wanted(expected));
         let wanted: Vec<expect::Wanted> = wanted.collect::<Result<_, _>>()?;
         let count = wanted.len().min(self.waiting.len());
@@ -168,14 +173,8 @@ impl<'a, 'p> Runner<'a, 'p> {
         text
     }
 
-    /// The result and the output of a probe.
-    fn probe(&mut self, probe: HandlerId) -> Result<(Option<u64>, Vec<u8>), (Code, String)> {
-        self.compare(Step::Probe(probe))?;
-        self.process.probe(probe).map_err(broken)
-    }
-
     /// Compares the builds on the step that the process takes next.
-    fn compare(&mut self, step: Step) -> Stepped {
+    pub(super) fn compare(&mut self, step: Step) -> Stepped {
         let Some(compared) = &mut self.compared else {
             return Ok(());
         };
@@ -183,9 +182,10 @@ impl<'a, 'p> Runner<'a, 'p> {
         same.map_err(|report| (Code::Found, report))
     }
 
-    fn send(&mut self, probe: HandlerId, from: &'a str) -> Stepped {
+    pub(super) fn send(&mut self, probe: ProbeId, from: &Operand<String>) -> Stepped {
+        let from = self.address(from)?;
         let (_, bytes) = self.probe(probe)?;
-        let number = self.numbers.entry(from).or_default();
+        let number = self.numbers.entry(from.clone()).or_default();
         *number += 1;
         let unsent = |problem| {
             (
@@ -193,12 +193,12 @@ impl<'a, 'p> Runner<'a, 'p> {
                 format!("the message cannot be sent: {problem}"),
             )
         };
-        let frame = readdressed(&bytes, [from, self.own], *number).map_err(unsent)?;
+        let frame = readdressed(&bytes, [&from, self.own], *number).map_err(unsent)?;
         self.handle(&frame)
     }
 
     /// Lets time pass; what becomes due on the way fires at its deadline.
-    fn advance(&mut self, micros: u64) -> Stepped {
+    pub(super) fn advance(&mut self, micros: u64) -> Stepped {
         let too_far = || (Code::Found, "the time is too large".to_owned());
         let end = self.time.checked_add(micros).ok_or_else(too_far)?;
         let mut fired = 0;
@@ -221,7 +221,7 @@ impl<'a, 'p> Runner<'a, 'p> {
     }
 
     /// Hands an input over, keeps the outputs and looks at the invariants.
-    fn handle(&mut self, bytes: &[u8]) -> Stepped {
+    pub(super) fn handle(&mut self, bytes: &[u8]) -> Stepped {
         self.ordinal += 1;
         let record = Record::new(self.ordinal, self.time, bytes.to_vec());
         self.compare(Step::Input(record.input()))?;
@@ -231,6 +231,9 @@ impl<'a, 'p> Runner<'a, 'p> {
             Outcome::Refused(refusal) => {
                 let text = format!("the input was refused: {} {refusal}", refusal.code());
                 return Err((Code::Found, text));
+            }
+            Outcome::Failed(error) if self.may_fail && self.error.is_none() => {
+                self.error = Some(error)
             }
             Outcome::Failed(error) => return Err(broken(Failure::Error(error))),
         }
@@ -271,7 +274,7 @@ fn start<'p>(
 }
 
 /// A handler or probe that did not come to its end. A runtime error fails the test; a trap is more.
-fn broken(failure: Failure) -> (Code, String) {
+pub(super) fn broken(failure: Failure) -> (Code, String) {
     let code = match failure {
         Failure::Error(_) => Code::Found,
         Failure::Trap(_) | Failure::Stopped => Code::Trap,

@@ -1,4 +1,4 @@
-//! `pasc trace generate`: random messages of the types that a program handles.
+//! `pasc trace generate --random`: random messages of the types that a program handles.
 //!
 //! The same program, seed and options give the same trace.
 
@@ -7,10 +7,10 @@ use pasc_console::exit::{Code, Failed};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::random::{Random, Values};
 use pasc_traces::{Form, MAX_TIME, Record, Whose, jsonl};
-use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
+use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::program::{HandlerKind, MessageId, Program};
 use pasc_vm::types::TypeId;
-use pasc_vm::wire;
+
 use std::path::Path;
 
 /// Describes a trace of random messages.
@@ -47,21 +47,16 @@ impl Generator<'_> {
                 addresses: &senders,
             };
             let value = values.of(record, &mut random);
-            let mut body = Vec::new();
-            let encoded = wire::encode_value(&program.types, record, &value, &mut body);
             numbers[sender] += 1;
-            let header = Header {
-                fingerprint: program.types.fingerprint(record),
-                incarnation: 0,
-                number: numbers[sender],
-                sender: senders[sender].as_bytes(),
-                destination: own.as_bytes(),
-            };
-            let frame = encoded
-                .and_then(|()| frame::build(&header, &body))
-                .map_err(|problem| {
-                    Failed::usage(format!("{}: {problem}", program.message_name(message)))
-                })?;
+            let frame = crate::message::encode(
+                program,
+                (record, &value),
+                [&senders[sender], own],
+                numbers[sender],
+            )
+            .map_err(|problem| {
+                Failed::usage(format!("{}: {problem}", program.message_name(message)))
+            })?;
             let step = random.below(self.every_us.saturating_mul(2).saturating_add(1));
             time = time.saturating_add(step).min(MAX_TIME);
             writer.write(&Record::new(first + index, time, frame))?;
@@ -74,7 +69,7 @@ impl Generator<'_> {
 }
 
 /// The messages that were asked for, or all that have a handler.
-fn messages(program: &Program, wanted: &[String]) -> Result<Vec<MessageId>, Failed> {
+pub(crate) fn messages(program: &Program, wanted: &[String]) -> Result<Vec<MessageId>, Failed> {
     let has_handler = |id: MessageId| {
         program
             .handlers
@@ -104,7 +99,7 @@ fn messages(program: &Program, wanted: &[String]) -> Result<Vec<MessageId>, Fail
     wanted.iter().map(find).collect()
 }
 
-fn senders(given: &[String]) -> Result<Vec<String>, Failed> {
+pub(crate) fn senders(given: &[String]) -> Result<Vec<String>, Failed> {
     if given.is_empty() {
         return Ok(["p1", "p2", "p3"].map(str::to_owned).to_vec());
     }

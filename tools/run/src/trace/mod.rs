@@ -2,11 +2,11 @@
 
 mod compare;
 mod convert;
-mod generate;
+pub(crate) mod generate;
 mod shrink;
-mod smaller;
+pub(crate) mod smaller;
 mod verify;
-mod writer;
+pub(crate) mod writer;
 
 pub use compare::compare;
 pub use convert::convert;

@@ -68,7 +68,7 @@ pub(super) fn rebuilt(frame: &Frame, number: u64, body: &[u8]) -> Option<Vec<u8>
 }
 
 /// Visits values that are smaller, until the visitor has enough.
-pub(super) fn smaller(value: &Value, visit: Visit) -> ControlFlow<()> {
+pub(crate) fn smaller(value: &Value, visit: Visit) -> ControlFlow<()> {
     match value {
         Value::Int(number) => numbers(*number, &mut |n| visit(Value::Int(n))),
         Value::Duration(number) => numbers(*number, &mut |n| visit(Value::Duration(n))),
@@ -120,7 +120,7 @@ pub(super) fn smaller(value: &Value, visit: Visit) -> ControlFlow<()> {
 }
 
 /// Adds the values in a value that have no parts.
-pub(super) fn leaves(value: &Value, found: &mut BTreeMap<Value, usize>) {
+pub(crate) fn leaves(value: &Value, found: &mut BTreeMap<Value, usize>) {
     match value {
         Value::Int(_) | Value::Duration(_) | Value::Float(_) | Value::Text(_) | Value::Bytes(_) => {
             *found.entry(value.clone()).or_default() += 1;
@@ -140,7 +140,7 @@ pub(super) fn leaves(value: &Value, found: &mut BTreeMap<Value, usize>) {
 }
 
 /// The value with another one in each place where there is a certain one without parts.
-pub(super) fn replaced(value: &Value, from: &Value, to: &Value) -> Value {
+pub(crate) fn replaced(value: &Value, from: &Value, to: &Value) -> Value {
     let all = |items: &[Value]| items.iter().map(|item| replaced(item, from, to)).collect();
     match value {
         _ if value == from => to.clone(),

@@ -7,7 +7,7 @@ use pasc_traces::{Form, Record, Whose, frames, jsonl, shown};
 use std::path::Path;
 
 /// A trace that is being written; the file is whole or as before.
-pub(super) struct Writer<'p> {
+pub(crate) struct Writer<'p> {
     out: Target,
     form: Form,
     codec: jsonl::Codec<'p>,
@@ -18,7 +18,7 @@ pub(super) struct Writer<'p> {
 
 impl<'p> Writer<'p> {
     /// The form is the one that the name of the file tells, else this one.
-    pub(super) fn create(path: &Path, whose: Whose<'p>, form: Form) -> Result<Writer<'p>, Failed> {
+    pub(crate) fn create(path: &Path, whose: Whose<'p>, form: Form) -> Result<Writer<'p>, Failed> {
         let form = Form::of_name(path).unwrap_or(form);
         let mut out = Target::create(path)?;
         if form == Form::Frames {
@@ -33,7 +33,7 @@ impl<'p> Writer<'p> {
         })
     }
 
-    pub(super) fn write(&mut self, record: &Record) -> Result<(), Failed> {
+    pub(crate) fn write(&mut self, record: &Record) -> Result<(), Failed> {
         self.records += 1;
         match self.form {
             Form::Jsonl => self.out.write(self.codec.write(record).as_bytes()),
@@ -46,12 +46,12 @@ impl<'p> Writer<'p> {
     }
 
     /// Whether nobody reads any more.
-    pub(super) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.out.is_closed()
     }
 
     /// Completes the file, and says how many records it has.
-    pub(super) fn finish_and_report(self, path: &Path) -> Result<Code, Failed> {
+    pub(crate) fn finish_and_report(self, path: &Path) -> Result<Code, Failed> {
         let records = count(self.records, "record");
         self.finish()?;
         say(format!("wrote {records} to {}", shown(path, "stdout")));
@@ -59,7 +59,7 @@ impl<'p> Writer<'p> {
     }
 
     /// Completes the file.
-    pub(super) fn finish(self) -> Result<(), Failed> {
+    pub(crate) fn finish(self) -> Result<(), Failed> {
         self.out.finish()
     }
 }

@@ -68,9 +68,9 @@ impl Typing<'_> {
         }
         let name = register.0;
         let fits = match self.read(registers, register)? {
+            Kind::At { .. } if self.program.types.width(param.ty) == 0 => Some(Roots::NONE),
             Kind::At { ty, offset, lies } if lies.write && !lies.roots.is_held() => {
-                let fits = self.sites.is_start(param.ty, ty, offset)
-                    || self.program.types.width(param.ty) == 0;
+                let fits = self.sites.is_start(param.ty, ty, offset);
                 fits.then_some(lies.roots.spanning(self.program.types.width(param.ty)))
             }
             Kind::Fresh {

@@ -209,8 +209,11 @@ impl Typing<'_> {
                 offset,
                 lies,
             } => {
-                let empty = self.program.types.width(ty) == 0;
-                if !empty && !self.sites.is_start(ty, outer, offset) {
+                // Nothing is written, and the address may be that of the next variable.
+                if self.program.types.width(ty) == 0 {
+                    return Ok(());
+                }
+                if !self.sites.is_start(ty, outer, offset) {
                     return wrong(format!("r{} is not a place of a {name}", place.0));
                 }
                 if !lies.write {

@@ -9,6 +9,7 @@ mod extension;
 mod float;
 mod hash;
 mod number;
+mod observed;
 #[cfg(pasc_threaded)]
 pub(crate) mod quick;
 mod range;

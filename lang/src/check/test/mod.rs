@@ -1,0 +1,131 @@
+//! Tests and setups, which become scripts and their probes.
+
+mod assertion;
+mod probes;
+mod setups;
+mod steps;
+
+use std::collections::BTreeMap;
+
+use pasc_vm::Value;
+use pasc_vm::types::TypeId;
+
+use super::checker::{Checker, all};
+use super::modules::unqualified;
+use crate::diagnostics::{Diagnostic, codes};
+use crate::source::Span;
+use crate::syntax::ast;
+use crate::syntax::steps::Setup;
+use crate::typed::*;
+
+/// What the checker collects about all tests.
+#[derive(Default)]
+pub(super) struct Tests {
+    pub(super) probes: Vec<TestProbe>,
+    pub(super) messages: Vec<TypeId>,
+    /// By the span of their names; `None` after an error.
+    setups: BTreeMap<Span, Option<setups::Checked>>,
+    /// The setups that are being checked.
+    open_setups: Vec<Span>,
+    /// The values of `let` steps that are taken not to depend on the state.
+    stateless: Vec<Span>,
+    /// The calls in them that turn out to read it. If there are any, the program is checked a second time.
+    pub(super) stateful_calls: Vec<Span>,
+}
+
+impl Tests {
+    /// Returns whether the call is part of a `let` step.
+    pub(super) fn note_stateful_call(&mut self, call: Span) -> bool {
+        let is_in_let = self.stateless.iter().any(|it| it.to(call) == *it);
+        self.stateful_calls.extend(is_in_let.then_some(call));
+        is_in_let
+    }
+}
+
+impl Checker<'_> {
+    /// Only the tests of the main file are kept.
+    pub(super) fn test_or_setup(
+        &mut self,
+        test: &ast::Test,
+        span: Span,
+        out: &mut Vec<Option<Test>>,
+    ) {
+        let (count, probes, setups) = (
+            out.len(),
+            self.tests.probes.len(),
+            self.tests.setups.clone(),
+        );
+        match Setup::of(test) {
+            Some(setup) => self.declare_setup(&setup),
+            None => out.push(self.test(test, span)),
+        }
+        if !self.functions.module.is_empty() {
+            out.truncate(count);
+            self.tests.probes.truncate(probes);
+            self.tests.setups = setups;
+        }
+    }
+
+    fn test(&mut self, test: &ast::Test, span: Span) -> Option<Test> {
+        let mut with: Vec<Option<(String, Value)>> = Vec::new();
+        let mut own = None;
+        for (index, (name, value)) in test.with.iter().enumerate() {
+            self.given_once(name, &test.with[..index]);
+            if name.text == "self" {
+                own = Some(self.address_constant(value)?);
+            } else if let Some(setting) = self.old_setting(test, name, value) {
+                with.push(setting);
+            } else {
+                with.push(self.setting(name, value));
+            }
+        }
+        let steps = self.steps(&test.steps, &mut Vec::new());
+        Some(Test {
+            title: test.title.clone(),
+            span,
+            with: all(with)?,
+            own,
+            steps: steps?,
+        })
+    }
+
+    /// `with` gives no name a second value.
+    fn given_once(&mut self, name: &ast::Name, before: &[(ast::Name, ast::Expr)]) {
+        if let Some((first, _)) = before
+            .iter()
+            .find(|(first, _)| unqualified(&first.text) == unqualified(&name.text))
+        {
+            let message = format!("`{}` is set twice", name.text);
+            self.report(
+                Diagnostic::new(&codes::GIVEN_TWICE, name.span, message)
+                    .label(first.span, "first set here"),
+            );
+        }
+    }
+
+    /// A value that `with` gives to a parameter.
+    fn setting(&mut self, name: &ast::Name, value: &ast::Expr) -> Option<(String, Value)> {
+        // As on the command line, the module can be left out.
+        let param = self.names.params.get(name.text.as_str());
+        let Some(param) = param.or_else(|| Some(self.param_named(&name.text)?.1)) else {
+            let hint = self
+                .names
+                .near(&name.text, self.names.params.keys().copied());
+            let message = format!("there is no parameter `{}`", name.text);
+            return self.reject(
+                Diagnostic::new(&codes::UNKNOWN_PARAMETER, name.span, message).maybe_hint(hint),
+            );
+        };
+        let (declared, ty) = (&param.declared.name, param.ty);
+        self.note_use(&name.text, name.span, declared.span);
+        Some((declared.text.clone(), self.constant(value, ty)?))
+    }
+
+    fn address_constant(&mut self, value: &ast::Expr) -> Option<String> {
+        let address = self.names.basic.address;
+        match self.constant(value, Some(address))? {
+            Value::Address(text) => Some(text),
+            _ => None,
+        }
+    }
+}

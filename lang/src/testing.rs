@@ -1,0 +1,76 @@
+//! What pasc's own tools need to test and debug programs.
+
+use pasc_vm::{Program, Value};
+
+pub use crate::check::Extras;
+pub use crate::codegen::Script;
+pub use crate::syntax::steps;
+use crate::syntax::{Token, lex, literals};
+pub use crate::typed::script::*;
+use crate::{Compiled, Diagnostic, SourceFile, compile_twice};
+
+#[derive(Debug)]
+pub struct Tested {
+    pub program: Program,
+    pub tests: Vec<Script>,
+    pub warnings: Vec<Diagnostic>,
+}
+
+/// Like [`crate::compile`], with code that reports to a tool.
+pub fn compile(
+    source: &SourceFile,
+    optimises: bool,
+    extras: Extras,
+) -> Result<Compiled, Vec<Diagnostic>> {
+    let Tested {
+        program, warnings, ..
+    } = match optimises {
+        true => compile_twice::<true, false>(source, || extras)?,
+        false => compile_twice::<false, false>(source, || extras)?,
+    };
+    Ok(Compiled { program, warnings })
+}
+
+/// The same with its tests.
+pub fn compile_tests(
+    source: &SourceFile,
+    optimises: bool,
+    extras: Extras,
+) -> Result<Tested, Vec<Diagnostic>> {
+    match optimises {
+        true => compile_twice::<true, true>(source, || extras),
+        false => compile_twice::<false, true>(source, || extras),
+    }
+}
+
+/// The numbers, durations, texts and bytes that are written in a source, apart from titles. Each comes with the field that it
+/// is given to or compared with, or with an empty name.
+pub fn literals(text: &str) -> Vec<(&str, Value)> {
+    let tokens = lex(text).tokens;
+    let found = tokens.array_windows().filter_map(|[name, before, own]| {
+        let value = match (before.1, own.1) {
+            (Token::Test | Token::Invariant | Token::Use, _) => return None,
+            (_, Token::Text(it)) => Value::Text(literals::text(it).ok()?),
+            (_, Token::Bytes(it)) => Value::Bytes(literals::bytes(it).ok()?),
+            (_, Token::Number(it)) => match literals::duration(it) {
+                Some(micros) => Value::Duration(micros.ok()?.cast_signed()),
+                None if literals::is_float(it) => Value::Float(literals::float(it).ok()?),
+                None => Value::Int(literals::integer(it).ok()?.cast_signed()),
+            },
+            _ => return None,
+        };
+        let field = match before.1 {
+            Token::From => "sender",
+            Token::Colon
+            | Token::Equal
+            | Token::NotEqual
+            | Token::Less
+            | Token::LessEqual
+            | Token::Greater
+            | Token::GreaterEqual => &text[name.0..name.2],
+            _ => "",
+        };
+        Some((field, value))
+    });
+    found.collect()
+}

@@ -1,0 +1,173 @@
+//! One long trace, made with what a search has learnt.
+//!
+//! It begins with the inputs that break an invariant, if there are any. After that, each message is the one among several
+//! candidates whose path the trace has taken least often.
+
+use super::memory::Memory;
+use super::search::Explorer;
+use super::trial::{Input, Message};
+use crate::trace::smaller::leaves;
+use crate::trace::writer::Writer;
+use pasc_console::exit::{Code, Failed};
+use pasc_traces::{Form, MAX_TIME, Record, jsonl};
+use pasc_vm::Value;
+use pasc_vm::timer::{Order, Setting, start_input};
+use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
+
+/// The candidates for each of the first `CAREFUL_RECORDS` records, and for the later ones.
+const CANDIDATES: [usize; 2] = [24, 3];
+const CAREFUL_RECORDS: u64 = 1000;
+/// A pause ends early after so many timers.
+const MAX_FIRINGS: u32 = 8;
+
+/// An endless series of records.
+pub struct Walk<'p> {
+    explorer: Explorer<'p>,
+    every_us: u64,
+    planned: VecDeque<Input>,
+    memory: Memory<'p>,
+    /// How often each path was taken.
+    taken: BTreeMap<u64, u64>,
+    /// The last number of each sender.
+    numbers: BTreeMap<String, u64>,
+    ordinal: u64,
+    /// The time of the next message, and how many timers may fire before it.
+    pause: (u64, u32),
+}
+
+impl<'p> Walk<'p> {
+    /// `every_us` is the average time between two messages.
+    pub fn new(mut explorer: Explorer<'p>, every_us: u64) -> Self {
+        let program = &explorer.trial.subject.program;
+        explorer.trial.restore(&explorer.initial);
+        Walk {
+            planned: explorer
+                .violation
+                .take()
+                .map(|it| it.inputs)
+                .unwrap_or_else(|| Vec::from_iter(jsonl::starts(program).then_some(Input::Start)))
+                .into(),
+            ordinal: jsonl::first_ordinal(program) - u64::from(jsonl::starts(program)),
+            explorer,
+            every_us,
+            memory: Memory::default(),
+            taken: BTreeMap::new(),
+            numbers: BTreeMap::new(),
+            pause: (0, 0),
+        }
+    }
+
+    /// Writes a trace of so many records.
+    pub fn write(self, count: u64, output: &Path) -> Result<Code, Failed> {
+        let mut writer = Writer::create(output, self.explorer.trial.subject.whose(), Form::Jsonl)?;
+        for record in self.take(count as usize) {
+            writer.write(&record)?;
+            if writer.is_closed() {
+                return Ok(Code::Done);
+            }
+        }
+        writer.finish_and_report(output)
+    }
+
+    fn best_message(&mut self) -> Option<Message> {
+        let [most, least] = CANDIDATES;
+        let wanted = if self.ordinal < CAREFUL_RECORDS {
+            most
+        } else {
+            least
+        };
+        let mut candidates = Vec::new();
+        while candidates.len() < wanted
+            || candidates.len() < most && candidates.iter().all(|(is_poor, _, _)| *is_poor)
+        {
+            let message = self.explorer.inputs.message(&self.memory);
+            let effect = self.explorer.trial.preview(&message);
+            candidates.push((
+                effect.stop.is_some() || is_extreme(&message.value),
+                effect.path,
+                message,
+            ));
+        }
+        let (_, path, message) = candidates
+            .into_iter()
+            .min_by_key(|it| (it.0, self.taken.get(&it.1).copied()))?;
+        *self.taken.entry(path).or_default() += 1;
+        Some(message)
+    }
+
+    fn plan(&mut self) -> Option<Input> {
+        let message = self.best_message()?;
+        let Explorer {
+            inputs,
+            trial,
+            pauses,
+            ..
+        } = &mut self.explorer;
+        let micros = match *pauses && inputs.chance(5) {
+            true => inputs.pause(trial),
+            false => inputs
+                .random
+                .below(self.every_us.saturating_mul(2).saturating_add(1)),
+        };
+        self.pause = (trial.time.saturating_add(micros).min(MAX_TIME), MAX_FIRINGS);
+        Some(Input::Send(message))
+    }
+
+    fn deliver(&mut self, input: &Input, frame: Vec<u8>) -> Record {
+        let trial = &mut self.explorer.trial;
+        let effect = trial.deliver(&frame);
+        self.memory
+            .note_step(&trial.subject.program.types, input, &effect);
+        self.memory.note_state(trial);
+        self.ordinal += 1;
+        Record::new(self.ordinal - 1, trial.time, frame)
+    }
+}
+
+/// Whether it has a number that would make most later sums overflow.
+fn is_extreme(message: &Value) -> bool {
+    let mut found = BTreeMap::new();
+    leaves(message, &mut found);
+    found
+        .keys()
+        .any(|it| matches!(it, Value::Int(it) if it.unsigned_abs() > i64::MAX as u64 - (1 << 32)))
+}
+
+impl Iterator for Walk<'_> {
+    type Item = Record;
+
+    fn next(&mut self) -> Option<Record> {
+        let trial = &mut self.explorer.trial;
+        if let (end, firings @ 1..) = std::mem::take(&mut self.pause) {
+            if let Some(order) = trial.next_timer(end) {
+                self.pause = (end, firings - 1);
+                // A trace names the timer, and leaves its deadline to the run.
+                let mut record = self.deliver(&Input::Advance(0), order);
+                let (order, key) = Order::parse(&record.frame).ok()?;
+                record.frame = Order {
+                    now: Setting::NONE,
+                    before: Setting::NONE,
+                    ..order
+                }
+                .to_bytes(key);
+                return Some(Record::new(record.ordinal, record.time, record.frame));
+            }
+            trial.time = end;
+        }
+        let input = self.planned.pop_front().or_else(|| self.plan())?;
+        let frame = match &input {
+            Input::Start => start_input().to_vec(),
+            Input::Send(message) => {
+                let number = self.numbers.entry(message.from.clone()).or_default();
+                *number += 1;
+                self.explorer.trial.frame(message, *number).ok()?
+            }
+            Input::Advance(micros) => {
+                self.pause = (self.explorer.trial.time + micros, u32::MAX);
+                return self.next();
+            }
+        };
+        Some(self.deliver(&input, frame))
+    }
+}

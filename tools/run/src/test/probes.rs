@@ -1,0 +1,91 @@
+//! Has the machine compute the values of a test.
+
+use super::runner::{Runner, Stepped, broken};
+use crate::message;
+use pasc_compare::Step;
+use pasc_console::exit::Code;
+use pasc_lang::testing::{Operand, ProbeId};
+use pasc_traces::Record;
+use pasc_vm::Value;
+use pasc_vm::process::{End, Failure};
+use pasc_vm::program::HandlerKind;
+use pasc_vm::types::TypeId;
+
+fn unusable() -> (Code, String) {
+    (
+        Code::Found,
+        "the values of this step do not fit into a message".to_owned(),
+    )
+}
+
+impl Runner<'_, '_> {
+    /// The result and the output of a probe.
+    pub(super) fn probe(&mut self, probe: ProbeId) -> Stepped<(Option<u64>, Vec<u8>)> {
+        let (program, handler) = (self.program, self.script.handler(probe));
+        let Some(HandlerKind::Message(input)) =
+            program.handlers.get(handler.0 as usize).map(|it| it.kind)
+        else {
+            self.compare(Step::Probe(handler))?;
+            return self.process.probe(handler).map_err(broken);
+        };
+        let ty = program.messages[input.0 as usize].record;
+        let variables = program
+            .types
+            .fields(ty)
+            .iter()
+            .map(|it| self.variables.get(it.name.as_str()).cloned());
+        let variables = Value::Record(variables.collect::<Option<_>>().ok_or_else(unusable)?);
+        let frame =
+            message::encode(program, (ty, &variables), [self.own; 2], 1).map_err(|_| unusable())?;
+        let record = Record::new(self.ordinal + 1, self.time, frame);
+        self.compare(Step::Input(record.input()))?;
+        match self.process.query(&record).map_err(broken)? {
+            (Some(End::Handled(_)), output) => Ok((None, output)),
+            (Some(End::Failed(mut error)), _) => {
+                (error.message, error.in_probe) = (String::new(), true);
+                Err(broken(Failure::Error(error)))
+            }
+            _ => Err(unusable()),
+        }
+    }
+
+    pub(super) fn holds(&mut self, probe: ProbeId) -> Stepped<bool> {
+        let (result, output) = self.probe(probe)?;
+        let sent = message::decode(self.program, &output).map(|it| it.1);
+        Ok(result == Some(1) || sent == Some(Value::Record(vec![Value::Bool(true)])))
+    }
+
+    pub(super) fn values(&mut self, probe: ProbeId) -> Stepped<Vec<(TypeId, Value)>> {
+        let Some((ty, Value::Record(values))) =
+            message::decode(self.program, &self.probe(probe)?.1)
+        else {
+            return Err(unusable());
+        };
+        Ok(self
+            .program
+            .types
+            .fields(ty)
+            .iter()
+            .map(|it| it.ty)
+            .zip(values)
+            .collect())
+    }
+
+    pub(super) fn value(&mut self, probe: ProbeId) -> Stepped<(TypeId, Value)> {
+        self.values(probe)?.pop().ok_or_else(unusable)
+    }
+
+    pub(super) fn text(&mut self, probe: ProbeId) -> Stepped<String> {
+        match self.value(probe)?.1 {
+            Value::Text(text) | Value::Address(text) => Ok(text),
+            _ => Err(unusable()),
+        }
+    }
+
+    pub(super) fn address(&mut self, address: &Operand<String>) -> Stepped<String> {
+        match address {
+            Operand::Constant(address) => Ok(address.clone()),
+            Operand::Computed(probe) => self.text(*probe),
+        }
+    }
+}
