@@ -551,7 +551,7 @@ impl Turn<'_> {
             Some(End::Done) => (Outcome::Replied as u64, self.take_orders()?),
             Some(End::Unhandled) => (Outcome::Unhandled as u64, Vec::new()),
             Some(End::Failed(error)) => {
-                let text = format!("{}\n{}\n{}", error.code.code(), error.place, error.code);
+                let text = format!("{}\n{}\n{}", error.code.code(), error.place, error.cause());
                 (Outcome::Failed as u64, text.into_bytes())
             }
             // The CRC and the order of the inputs are this file's business.

@@ -95,8 +95,8 @@ pub fn explain(error: RecoverError) -> String {
             format!(
                 "{step} fails at {}: {}, in `{}`",
                 error.place,
-                error.code,
-                error.source_line.trim()
+                error.cause(),
+                error.source_line.lines().next().unwrap_or_default()
             )
         }
         error => error.to_string(),
