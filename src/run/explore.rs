@@ -17,7 +17,7 @@ use pasc_vm::program::HandlerKind;
 use std::path::{Path, PathBuf};
 
 /// How many inputs are tried before a trace is generated.
-pub(crate) const INPUTS_BEFORE_TRACE: u64 = 20_000;
+pub(crate) const INPUTS_BEFORE_TRACE: u64 = 50_000;
 
 #[derive(Args)]
 pub(crate) struct ExploreArgs {

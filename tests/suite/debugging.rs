@@ -164,7 +164,7 @@ fn the_guide_shows_what_its_commands_print() {
 fn a_simulated_service_generates_its_calls_and_prints_debug_values() {
     let ran = shop("debugging_sim", &[])("sim shop.pasc --faults none --nodes 2");
     assert!(
-        ran.code == 0 && ran.err.contains(DEBUGGED.lines().next().unwrap()),
+        ran.code == 0 && ran.err.contains("debug: shop.pasc:12: m = Buy { item: "),
         "{}",
         ran.err
     );

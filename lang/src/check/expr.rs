@@ -444,10 +444,14 @@ impl Checker<'_> {
             }
             _ => {
                 let message = format!("`{}` cannot be converted to text", self.type_name(value.ty));
-                self.reject(
-                    Diagnostic::new(&codes::MISMATCH, span, message)
-                        .hint("numbers, booleans, addresses and durations can; for bytes, use `.to_text()` or `.to_hex()`"),
-                )
+                let hint = match self.type_name(value.ty).as_str() {
+                    "Decimal" => "use `decimal.to_text(value, places)`",
+                    "Date" => "use `date.to_text(value)`",
+                    _ => {
+                        "numbers, booleans, addresses and durations can; for bytes, use `.to_text()` or `.to_hex()`"
+                    }
+                };
+                self.reject(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint))
             }
         }
     }

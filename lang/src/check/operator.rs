@@ -295,6 +295,12 @@ impl Checker<'_> {
                 Some(Type::Set { .. } | Type::OrderedSet { .. }) => {
                     "add elements to a set with `.insert(x)`"
                 }
+                Some(Type::Record { name, .. }) if name == "Decimal" => {
+                    "use `decimal.add`, `sub`, `mul` or `div`"
+                }
+                Some(Type::Record { name, .. }) if name == "Date" => {
+                    "use `date.add_days`, `add_months` or `days_between`"
+                }
                 _ => "arithmetic works on `int` and `float`; `+` also joins text, bytes and lists",
             };
             self.bad_operand(operator, ty, span, hint);

@@ -120,7 +120,11 @@ impl<'f> Follower<'f> {
                 &mut before,
                 |it| !matches!(it, Event::Bind(it) if *it == local),
             );
-            if self.is_scratch(name, kind, target, before.contains(&node)) {
+            // A `var` in a pattern says that the original is meant.
+            let is_meant = variable.name.is_none() && matches!(self.original, Original::Stored(_));
+            if name.text.starts_with('_')
+                || !is_meant && self.is_scratch(name, kind, target, before.contains(&node))
+            {
                 return None;
             }
             if finishes.contains(&node)
@@ -142,7 +146,7 @@ impl<'f> Follower<'f> {
         repeats: bool,
     ) -> bool {
         let Checker { names, source, .. } = self.checker;
-        let Some(ty) = name.ty.filter(|_| !name.text.starts_with('_')) else {
+        let Some(ty) = name.ty else {
             return true;
         };
         let is_reassigned = kind == Some(ChangeKind::Replace)
@@ -156,11 +160,11 @@ impl<'f> Follower<'f> {
             .get(ty)
             .is_some_and(|it| matches!(it, Type::List { .. }) || it.entries().is_some());
         let is_stored = match self.original {
-            // A number from a field or variable is usually the start of a calculation.
+            // A number that is not in a collection is usually the start of a calculation.
             Original::Stored(_) => {
                 is_record
                     || is_collection
-                    || !repeats && name.origin.place().is_some_and(|it| it.ends_with(']'))
+                    || !repeats && name.origin.place().is_some_and(|it| it.contains('['))
             }
             Original::Result(function) => {
                 let effects = &self.functions[function.0].effects;

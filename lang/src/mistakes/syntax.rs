@@ -69,6 +69,7 @@ const BITS: &str = "there are no bitwise operators; use methods such as `a.bit_a
 /// What was probably meant where the text does not have the shape of a program.
 pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
     foreign_statement(around)
+        .or_else(|| testing(around))
         .or_else(|| bindings(around))
         .or_else(|| sending(around))
         .or_else(|| operators(around))
@@ -78,6 +79,20 @@ pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
         .or_else(|| declarations(around))
         .or_else(|| missing_part(around, expected))
         .or_else(|| late(around))
+}
+
+fn testing(around: &Around) -> Option<Guess> {
+    Guess::new(
+        match (around.first_word(), around.last_word(), around.found) {
+            (_, "setup", _) | ("setup", _, "{") if around.line().starts_with("setup ") => {
+                "write `setup name(parameters) { … }` with a name that is not a keyword, and call it in a test"
+            }
+            ("expect", _, "let" | "var") => "name the whole message: `let answer = expect Message`",
+            (_, "expect", "fail" | "failure" | "panic") => "write `expect error`",
+            ("assert", _, found) if found.starts_with('"') => "put a comma before the message",
+            _ => return None,
+        },
+    )
 }
 
 /// Statements that do not exist, with what is used instead.

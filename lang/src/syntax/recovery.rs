@@ -43,6 +43,17 @@ impl<'s> Builder<'s> {
             // A call of `unpack` may begin so, but hardly anybody means that.
             (token, span, expected) = (Some(variant), at, vec!["upper"]);
         }
+        if skipped == Skipped::Step
+            && expected == ["(", "."]
+            && let Some(&(start, name, end)) = self.lexed.tokens[..self
+                .lexed
+                .tokens
+                .partition_point(|it| it.0 < span.start as usize)]
+                .last()
+        {
+            // A name that is not called is more likely a misspelt step.
+            (token, span, expected) = (Some(name), self.span(start, end), vec!["start", "expect"]);
+        }
         let found = match token {
             None => "unexpected end of file".to_string(),
             Some(Token::Separator) => "unexpected end of line".to_string(),

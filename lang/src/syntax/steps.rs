@@ -72,9 +72,13 @@ pub(super) fn with_message(condition: Expr, message: Expr) -> Expr {
     )
 }
 
-/// The condition and the message of an `assert`.
+/// The condition and the message of an `assert`. Both may stand in one pair of parentheses.
 pub fn assertion(expr: &Expr) -> (&Expr, Option<&Expr>) {
-    match unwrap(expr, MESSAGE) {
+    let parts = match &expr.kind {
+        ExprKind::Tuple(parts) => Some(&parts[..]),
+        _ => unwrap(expr, MESSAGE),
+    };
+    match parts {
         Some([condition, message]) => (condition, Some(message)),
         _ => (expr, None),
     }

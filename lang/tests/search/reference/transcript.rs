@@ -105,7 +105,8 @@ impl<'p> Runner<'p> {
             self.evaluator.steps_left = self.budget;
             match self.written_step(number, &step) {
                 Ok(true) => {}
-                Ok(false) | Err(Stop::Error(_)) => {
+                Err(Stop::Error(code)) => self.errors.push((number, code)),
+                Ok(false) => {
                     self.transcript.failed_step.get_or_insert(number);
                 }
                 Err(Stop::Unspecified(reason)) if matches!(step, Written::Plain(it) if !matches!(it, StepKind::Advance(_) | StepKind::Let(_))) =>

@@ -5,6 +5,7 @@
 
 mod actions;
 mod operands;
+mod replaced;
 mod settings;
 
 use pasc_lang::SourceFile;

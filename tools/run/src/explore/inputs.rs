@@ -2,13 +2,14 @@
 
 use super::memory::{Memory, SENDER, Seen, Source, gather};
 use super::search::Scope;
-use super::trial::{Message, Trial};
+use super::trial::{Effect, Message, Trial};
 use crate::coverage::own_files;
 use crate::process::Subject;
 use pasc_traces::random::{Random, Values};
 use pasc_vm::Value;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::instructions::OperandValue;
+use pasc_vm::program::Debug;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
@@ -33,17 +34,22 @@ const MAX_PAUSE_US: i64 = 36_500 * 86_400_000_000;
 struct Example<'p> {
     message: Message,
     sources: Vec<Option<Source<'p>>>,
+    /// The fields that the last lines of the path read. They probably decide whether the handler goes on.
+    suspects: Vec<usize>,
 }
 
 pub(super) struct Inputs<'p> {
+    debug: &'p Debug,
     types: &'p TypeTable,
     messages: Vec<TypeId>,
     senders: Vec<String>,
     has_fixed_senders: bool,
-    /// By the field that they are written next to. All of them are also under the empty name.
+    /// By the field that they are written next to. Most are also under the empty name.
     constants: BTreeMap<&'p str, BTreeSet<Value>>,
     /// By path: those that change nothing, and those that change the state.
     examples: [BTreeMap<u64, Vec<Example<'p>>>; 2],
+    /// How often each path was taken.
+    hits: BTreeMap<u64, u64>,
     pub(super) random: Random,
 }
 
@@ -96,10 +102,21 @@ fn constants(
     }
     let mut constants: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for (field, value) in found {
-        constants.entry("").or_default().insert(value.clone());
-        constants.entry(field).or_default().insert(value);
+        // A sentence is usually the text of a refusal.
+        if !matches!(&value, Value::Text(it) if it.matches(' ').count() > 1) {
+            constants.entry("").or_default().insert(value.clone());
+        }
+        if !field.is_empty() {
+            constants.entry(field).or_default().insert(value);
+        }
     }
     constants
+}
+
+/// Whether two names may mean the same thing, like `customer_id` and `customers`.
+fn are_alike(a: &str, b: &str) -> bool {
+    let [a, b] = [a, b].map(|it| it.trim_end_matches("_id"));
+    a.starts_with(b) || b.starts_with(a)
 }
 
 fn is_address(name: &str) -> bool {
@@ -110,7 +127,9 @@ impl<'p> Inputs<'p> {
     pub(super) fn new(subject: &'p Subject, scope: &Scope) -> Self {
         let has_fixed_senders = !scope.senders.is_empty();
         Inputs {
+            debug: &subject.program.debug,
             types: &subject.program.types,
+            hits: BTreeMap::new(),
             messages: scope
                 .messages
                 .iter()
@@ -136,12 +155,13 @@ impl<'p> Inputs<'p> {
     pub(super) fn learn(
         &mut self,
         message: &Message,
-        path: u64,
+        effect: &Effect,
         changes_state: bool,
         memory: &Memory<'p>,
     ) {
+        *self.hits.entry(effect.path).or_default() += 1;
         let known = self.examples[usize::from(changes_state)]
-            .entry(path)
+            .entry(effect.path)
             .or_default();
         if known.len() == MAX_EXAMPLES {
             if self.random.below(4) > 0 {
@@ -158,10 +178,25 @@ impl<'p> Inputs<'p> {
                 .iter()
                 .copied()
                 .flatten()
-                .filter(|it| it.value == *value);
+                .filter(|it| it.value == *value && it.source.0 != message.ty);
             choose(&mut self.random, same).map(|it| it.source)
         });
+        let last_lines = effect
+            .reached
+            .keys()
+            .rev()
+            .take(4)
+            .map(|it| self.debug.line_at(*it));
+        let mut read = last_lines.map(|line| {
+            let fields = self.types.fields(message.ty).iter().enumerate();
+            Vec::from_iter(
+                fields
+                    .filter(|it| line.contains(&format!(".{}", it.1.name)))
+                    .map(|it| it.0),
+            )
+        });
         known.push(Example {
+            suspects: read.find(|it| !it.is_empty()).unwrap_or_default(),
             message: message.clone(),
             sources: sources.collect(),
         });
@@ -189,8 +224,13 @@ impl<'p> Inputs<'p> {
         let focus =
             choose(&mut self.random, groups.iter().copied().rev().take(recent)).unwrap_or_default();
         let context = Context { groups, focus };
-        let (kind, is_new) = (usize::from(self.chance(75)), self.chance(25));
-        let examples = choose(&mut self.random, self.examples[kind].values()).filter(|_| !is_new);
+        let (kind, is_new) = (usize::from(self.chance(60)), self.chance(20));
+        // New code usually lies behind the paths that are hard to reach.
+        let drawn = (0..2).filter_map(|_| choose(&mut self.random, self.examples[kind].iter()));
+        let examples = drawn
+            .min_by_key(|it| self.hits[it.0])
+            .map(|it| it.1)
+            .filter(|_| !is_new);
         if let Some(example) = examples
             .and_then(|it| choose(&mut self.random, it.iter()))
             .cloned()
@@ -210,10 +250,13 @@ impl<'p> Inputs<'p> {
         Example {
             mut message,
             mut sources,
+            suspects,
         }: Example<'p>,
         context: &Context,
     ) -> Message {
-        let changed = self.random.below(sources.len() as u64 * 3 / 2 + 1) as usize;
+        let suspect = choose(&mut self.random, suspects.into_iter()).filter(|_| self.chance(40));
+        let changed =
+            suspect.unwrap_or_else(|| self.random.below(sources.len() as u64 * 3 / 2 + 1) as usize);
         let sender = sources.pop().flatten().filter(|_| !self.has_fixed_senders);
         if changed == sources.len() {
             message.from = self.sender(context);
@@ -314,8 +357,8 @@ impl<'p> Inputs<'p> {
         let types = self.types;
         let fits = |it: &&Seen| it.value.has_type(types, ty);
         let seen = match self.random.below(10) {
-            0..2 => self.recall(context, |it| it.source.1 == field && fits(it)),
-            2..5 => self.recall(context, fits),
+            0..4 => self.recall(context, |it| are_alike(it.source.1, field) && fits(it)),
+            4..7 => self.recall(context, fits),
             _ => None,
         };
         let value = seen.unwrap_or_else(|| self.new_value(ty, field, most, context));

@@ -43,6 +43,11 @@ impl<'p> Memory<'p> {
             .collect()
     }
 
+    /// The number of values that it knows from the state.
+    pub(super) fn state_size(&self) -> usize {
+        self.state.iter().map(|it| it.len()).sum()
+    }
+
     pub(super) fn note_step(&mut self, types: &'p TypeTable, input: &Input, effect: &Effect) {
         let mut group = Vec::new();
         if let Input::Send(it) = input {

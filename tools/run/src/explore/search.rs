@@ -9,9 +9,9 @@ use crate::process::Subject;
 use crate::trace::generate;
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::jsonl;
-use pasc_vm::Program;
 use pasc_vm::error::RuntimeError;
 use pasc_vm::program::{HandlerId, MessageId};
+use pasc_vm::{Program, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -119,8 +119,10 @@ impl<'p> Explorer<'p> {
         while explorer.tried < count && explorer.trial.work < budget && explorer.violation.is_none()
         {
             let random = &mut explorer.inputs.random;
-            let kept =
-                choose(random, explorer.kept.values()).and_then(|it| choose(random, it.iter()));
+            let drawn = (0..2).filter_map(|_| {
+                choose(random, explorer.kept.values()).and_then(|it| choose(random, it.iter()))
+            });
+            let kept = drawn.max_by_key(|it| it.memory.state_size());
             let sequence = kept
                 .filter(|_| random.below(8) > 0)
                 .unwrap_or(&first)
@@ -180,7 +182,11 @@ impl<'p> Explorer<'p> {
         let repeats = self.inputs.random.pick(&[5, 5, 15, 15, 80]);
         for _ in 0..count {
             self.tried += 1;
-            let earlier = choose(&mut self.inputs.random, sequence.steps.iter().rev().take(3));
+            let reach = self.inputs.random.pick(&[1, 3, MAX_LENGTH]);
+            let earlier = choose(
+                &mut self.inputs.random,
+                sequence.steps.iter().rev().take(reach),
+            );
             let input = match earlier.map(|it| &*it.0).filter(|it| **it != Input::Start) {
                 Some(earlier) if self.inputs.chance(repeats) => earlier.clone(),
                 _ if self.pauses && self.inputs.chance(8) => {
@@ -194,7 +200,7 @@ impl<'p> Explorer<'p> {
                 && !matches!(effect.stop, Some(Stop::Unusable))
             {
                 self.inputs
-                    .learn(message, effect.path, changes, &sequence.memory);
+                    .learn(message, &effect, changes, &sequence.memory);
             }
             match effect.stop {
                 None => {
@@ -230,7 +236,13 @@ impl<'p> Explorer<'p> {
             path,
             if before < 16 { before } else { before / 8 * 8 },
         ));
-        if changes || is_new || self.inputs.chance(15) {
+        if changes
+            || effect
+                .outputs
+                .iter()
+                .any(|it| it.1 != Value::Record(Vec::new()))
+                && (is_new || self.inputs.chance(10))
+        {
             sequence
                 .memory
                 .note_step(&self.trial.subject.program.types, &input, effect);
@@ -243,8 +255,29 @@ impl<'p> Explorer<'p> {
         }
         if is_new && sequence.steps.len() < MAX_LENGTH && self.saved_words < MAX_SAVED_WORDS {
             self.saved_words += sequence.saved.words.len() + WORDS_PER_SEQUENCE;
-            self.kept.entry(path).or_default().push(sequence.clone());
+            self.kept
+                .entry(if changes { path } else { last })
+                .or_default()
+                .push(sequence.clone());
         }
+    }
+
+    /// The inputs that break an invariant, or else a short sequence that takes many paths and has only inputs that `fit`.
+    pub(super) fn best_inputs(&self, fit: impl Fn(&Input) -> bool) -> Option<Vec<Input>> {
+        if let Some(violation) = &self.violation {
+            return Some(violation.inputs.clone());
+        }
+        let sequences = self
+            .kept
+            .values()
+            .flatten()
+            .map(|it| &it.steps)
+            .filter(|steps| steps.iter().all(|it| fit(&it.0)));
+        let best = sequences.max_by_key(|steps| {
+            (10 * BTreeSet::from_iter(steps.iter().map(|it| it.1)).len())
+                .saturating_sub(steps.len())
+        })?;
+        Some(best.iter().map(|it| Input::clone(&it.0)).collect())
     }
 
     fn found(&mut self, invariant: HandlerId, inputs: Vec<Input>) {

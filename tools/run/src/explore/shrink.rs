@@ -42,6 +42,7 @@ pub(super) fn shrink(
     loop {
         let before = shrinker.best.clone();
         shrinker.leave_out();
+        shrinker.join_pauses();
         shrinker.simplify();
         if shrinker.best == before {
             return before;
@@ -127,6 +128,18 @@ impl Shrinker<'_, '_> {
                 }
             }
         }
+    }
+
+    fn join_pauses(&mut self) {
+        let mut inputs = self.best.clone();
+        inputs.dedup_by(|later, earlier| match (earlier, later) {
+            (Input::Advance(sum), Input::Advance(more)) => {
+                *sum += *more;
+                true
+            }
+            _ => false,
+        });
+        let _ = self.attempt(inputs, &[]);
     }
 
     fn simplify(&mut self) {

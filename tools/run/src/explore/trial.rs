@@ -62,6 +62,8 @@ pub(super) struct Effect {
     pub(super) reached: BTreeMap<u32, u64>,
     pub(super) outputs: Vec<(TypeId, Value)>,
     pub(super) stop: Option<Stop>,
+    /// After a preview: whether the state would change.
+    pub(super) would_change: bool,
 }
 
 #[derive(Clone)]
@@ -157,7 +159,10 @@ impl<'p> Trial<'p> {
             match trial.process.query(&input, &mut Batch::default())? {
                 Some(process::End::Failed(error)) => Err(Failure::Error(error).into()),
                 Some(process::End::Refused(_)) => Err(Stop::Unusable),
-                _ => Ok(()),
+                end => {
+                    effect.would_change = end.is_none();
+                    Ok(())
+                }
             }
         })
     }

@@ -1,7 +1,7 @@
 //! One long trace, made with what a search has learnt.
 //!
-//! It begins with the inputs that break an invariant, if there are any. After that, each message is the one among several
-//! candidates whose path the trace has taken least often.
+//! It begins with the best sequence of the search. After that, each message is the one among several candidates whose path the
+//! trace has taken least often. Paths that build up the state count less than those that leave it alone or tear it down.
 
 use super::memory::Memory;
 use super::search::Explorer;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
 /// The candidates for each of the first `CAREFUL_RECORDS` records, and for the later ones.
-const CANDIDATES: [usize; 2] = [24, 3];
+const CANDIDATES: [usize; 2] = [48, 3];
 const CAREFUL_RECORDS: u64 = 1000;
 /// A pause ends early after so many timers.
 const MAX_FIRINGS: u32 = 8;
@@ -27,8 +27,10 @@ pub struct Walk<'p> {
     every_us: u64,
     planned: VecDeque<Input>,
     memory: Memory<'p>,
-    /// How often each path was taken.
+    /// How often each path was taken, with weights.
     taken: BTreeMap<u64, u64>,
+    /// The last path, if it was chosen, and whether it changes the state.
+    chosen: Option<(u64, bool)>,
     /// The last number of each sender.
     numbers: BTreeMap<String, u64>,
     ordinal: u64,
@@ -43,9 +45,7 @@ impl<'p> Walk<'p> {
         explorer.trial.restore(&explorer.initial);
         Walk {
             planned: explorer
-                .violation
-                .take()
-                .map(|it| it.inputs)
+                .best_inputs(|it| !matches!(it, Input::Send(it) if is_extreme(&it.value)))
                 .unwrap_or_else(|| Vec::from_iter(jsonl::starts(program).then_some(Input::Start)))
                 .into(),
             ordinal: jsonl::first_ordinal(program) - u64::from(jsonl::starts(program)),
@@ -53,6 +53,7 @@ impl<'p> Walk<'p> {
             every_us,
             memory: Memory::default(),
             taken: BTreeMap::new(),
+            chosen: None,
             numbers: BTreeMap::new(),
             pause: (0, 0),
         }
@@ -85,14 +86,14 @@ impl<'p> Walk<'p> {
             let effect = self.explorer.trial.preview(&message);
             candidates.push((
                 effect.stop.is_some() || is_extreme(&message.value),
-                effect.path,
+                effect,
                 message,
             ));
         }
-        let (_, path, message) = candidates
+        let (_, effect, message) = candidates
             .into_iter()
-            .min_by_key(|it| (it.0, self.taken.get(&it.1).copied()))?;
-        *self.taken.entry(path).or_default() += 1;
+            .min_by_key(|it| (it.0, self.taken.get(&it.1.path).copied()))?;
+        self.chosen = Some((effect.path, effect.would_change));
         Some(message)
     }
 
@@ -117,9 +118,20 @@ impl<'p> Walk<'p> {
     fn deliver(&mut self, input: &Input, frame: Vec<u8>) -> Record {
         let trial = &mut self.explorer.trial;
         let effect = trial.deliver(&frame);
-        self.memory
-            .note_step(&trial.subject.program.types, input, &effect);
+        let (chosen, size) = (self.chosen.take(), self.memory.state_size());
+        let changes = chosen.is_none_or(|it| it.1);
+        if changes || self.explorer.inputs.chance(15) {
+            self.memory
+                .note_step(&trial.subject.program.types, input, &effect);
+        }
         self.memory.note_state(trial);
+        if let Some((path, _)) = chosen {
+            *self.taken.entry(path).or_default() += match changes {
+                true if self.memory.state_size() < size => 16,
+                true => 1,
+                false => 4,
+            };
+        }
         self.ordinal += 1;
         Record::new(self.ordinal - 1, trial.time, frame)
     }

@@ -11,6 +11,9 @@ use pasc_vm::process::{End, Failure};
 use pasc_vm::program::HandlerKind;
 use pasc_vm::types::TypeId;
 
+/// The result and the output of a probe.
+type Probed = (Option<u64>, Vec<u8>);
+
 fn unusable() -> (Code, String) {
     (
         Code::Found,
@@ -19,14 +22,17 @@ fn unusable() -> (Code, String) {
 }
 
 impl Runner<'_, '_> {
-    /// The result and the output of a probe.
-    pub(super) fn probe(&mut self, probe: ProbeId) -> Stepped<(Option<u64>, Vec<u8>)> {
+    pub(super) fn probe(&mut self, probe: ProbeId) -> Stepped<Probed> {
+        self.try_probe(probe)?.map_err(broken)
+    }
+
+    fn try_probe(&mut self, probe: ProbeId) -> Stepped<Result<Probed, Failure>> {
         let (program, handler) = (self.program, self.script.handler(probe));
         let Some(HandlerKind::Message(input)) =
             program.handlers.get(handler.0 as usize).map(|it| it.kind)
         else {
             self.compare(Step::Probe(handler))?;
-            return self.process.probe(handler).map_err(broken);
+            return Ok(self.process.probe(handler));
         };
         let ty = program.messages[input.0 as usize].record;
         let variables = program
@@ -40,17 +46,23 @@ impl Runner<'_, '_> {
         let record = Record::new(self.ordinal + 1, self.time, frame);
         self.compare(Step::Input(record.input()))?;
         match self.process.query(&record).map_err(broken)? {
-            (Some(End::Handled(_)), output) => Ok((None, output)),
+            (Some(End::Handled(_)), output) => Ok(Ok((None, output))),
             (Some(End::Failed(mut error)), _) => {
                 (error.message, error.in_probe) = (String::new(), true);
-                Err(broken(Failure::Error(error)))
+                Ok(Err(Failure::Error(error)))
             }
             _ => Err(unusable()),
         }
     }
 
     pub(super) fn holds(&mut self, probe: ProbeId) -> Stepped<bool> {
-        let (result, output) = self.probe(probe)?;
+        let (result, output) = match self.try_probe(probe)? {
+            Err(Failure::Error(error)) if self.may_fail && self.error.is_none() => {
+                self.error = Some(error);
+                return Ok(true);
+            }
+            probed => probed.map_err(broken)?,
+        };
         let sent = message::decode(self.program, &output).map(|it| it.1);
         Ok(result == Some(1) || sent == Some(Value::Record(vec![Value::Bool(true)])))
     }
