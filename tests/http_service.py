@@ -103,6 +103,15 @@ def anonymous_callers_and_a_renamed_file():
         expect(member.start().wait().call("Read", {}), count(5, 0))
 
 
+def the_message_of_an_assert():
+    member = Member(free_ports(), 1, 1)
+    member.program = member.directory / "limit.pasc"
+    member.program.write_text('message Add { n: int }\non Add(m) { assert m.n < 10, "{m.n} is too much" }\n')
+    with serving([member]):
+        status, problem = member.call("Add", {"n": 12})
+        expect((status, problem["detail"].split(": ")[-1]), (422, "12 is too much"))
+
+
 def client_certificates():
     directory = new_directory("tls")
     for arguments in (["init", "n1=127.0.0.1"], ["client", "ann"]):
@@ -122,5 +131,6 @@ if __name__ == "__main__":
     isolate()
     three_members_with_tokens()
     anonymous_callers_and_a_renamed_file()
+    the_message_of_an_assert()
     client_certificates()
     verdict(True, "a served program answers over HTTP")

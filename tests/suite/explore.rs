@@ -78,7 +78,7 @@ fn the_search_and_a_generated_trace_reach_every_line() {
         );
         let replayed = pasc(&["run", &program, "--trace", &trace, "--check", "--coverage"]);
         assert!(replayed.err.contains("refused 0"), "{}", replayed.err);
-        for ran in [replayed, pasc(&["explore", &program, "--count", "20000"])] {
+        for ran in [replayed, pasc(&["explore", &program, "--count", "50000"])] {
             assert!(
                 ran.code == 0 && ran.err.contains("(100 %)"),
                 "{path}: {}",

@@ -221,8 +221,9 @@ impl<'p> Inputs<'p> {
     pub(super) fn message(&mut self, memory: &Memory<'p>) -> Message {
         let groups = memory.groups();
         let recent = if self.chance(50) { 3 } else { groups.len() };
-        let focus =
-            choose(&mut self.random, groups.iter().copied().rev().take(recent)).unwrap_or_default();
+        let focus = choose(&mut self.random, groups.iter().copied().rev().take(recent));
+        // Some calls need two different ids.
+        let focus = focus.filter(|_| self.chance(65)).unwrap_or_default();
         let context = Context { groups, focus };
         let (kind, is_new) = (usize::from(self.chance(60)), self.chance(20));
         // New code usually lies behind the paths that are hard to reach.

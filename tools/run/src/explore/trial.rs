@@ -135,7 +135,10 @@ impl<'p> Trial<'p> {
         self.observe(|trial, effect| {
             let frame = match input {
                 Input::Start => start_input().to_vec(),
-                Input::Send(message) => trial.frame(message, 1)?,
+                Input::Send(message) => {
+                    effect.path = mix(message.ty.0.into());
+                    trial.frame(message, 1)?
+                }
                 Input::Advance(micros) => return trial.advance(*micros, effect),
             };
             trial.handle(&frame, effect)?;
