@@ -60,6 +60,8 @@ const cases = [
   ["    state = start + to\n    message.from = set\n    fail = timer", "keyword", "= + = ="],
   ['test "a" with n = 1 {\n    start\n    send A { to: 1 } from "b"\n    expect nothing\n}\nfn f() { start }', "keyword.other",
     "with start from expect nothing"],
+  ["setup a(setup: int) {\n    let b = expect B\n    expect error R18\n    debug(error)\n}", "keyword", "= expect expect error debug"],
+  ["setup a(setup: int) {\n}", "storage", "setup"],
 ];
 
 for (const [source, scope, expected] of cases) {

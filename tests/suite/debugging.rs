@@ -35,7 +35,8 @@ debug: shop.pasc:12: \"at 0\"
 /// Returns a function that runs a command beside `shop.pasc` and the trace `t` of these times and items.
 fn shop(name: &str, purchases: &[(&str, &str)]) -> impl Fn(&str) -> Ran + use<> {
     let folder = folder(name);
-    let lines = purchases.iter().map(|(at, item)| format!("{{\"at\": {at:?}, \"from\": \"ann\", \"type\": \"Buy\", \"body\": {{\"item\": {item:?}}}}}\n"));
+    let line = |(at, item): &(&str, &str)| serde_json::json!({"at": at, "from": "ann", "type": "Buy", "body": {"item": item}});
+    let lines = purchases.iter().map(|it| format!("{}\n", line(it)));
     file(&folder, "shop.pasc", SHOP);
     file(&folder, "t", String::from_iter(lines));
     move |line| {

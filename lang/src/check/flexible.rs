@@ -162,6 +162,7 @@ impl<'a> Checker<'a> {
         let (locals, calls, unstable) =
             (scope.locals.len(), scope.calls.len(), scope.unstable.len());
         let (reported, instances) = (self.names.diagnostics.len(), self.functions.instances.len());
+        let (dropped, debugged) = (scope.dropped.len(), scope.debugged.len());
         let (used_bytes, watch) = (self.used_bytes, self.watch.take());
         let sketch = self.scoped(check);
         (self.used_bytes, self.watch) = (used_bytes, watch);
@@ -171,6 +172,8 @@ impl<'a> Checker<'a> {
         }
         self.scope.remains = None;
         self.scope.calls.truncate(calls);
+        self.scope.dropped.truncate(dropped);
+        self.scope.debugged.truncate(debugged);
         self.scope.unstable.truncate(unstable);
         if self.functions.instances.len() > instances {
             self.functions.instances.truncate(instances);

@@ -89,6 +89,17 @@ pub(super) struct Graph {
 }
 
 impl Graph {
+    /// The nodes of each loop that begins after a variable is declared.
+    pub(super) fn loops_after(&self, local: LocalId) -> Vec<std::ops::RangeInclusive<usize>> {
+        let nodes = self
+            .nodes
+            .iter()
+            .enumerate()
+            .skip_while(|it| !matches!(it.1.event, Event::Bind(it) if it == local));
+        let ranges = nodes.filter_map(|(head, node)| Some(head..=*node.previous.iter().max()?));
+        ranges.filter(|it| !it.is_empty()).collect()
+    }
+
     /// Walks backwards from `start`, and adds the nodes before it to `seen`. It does not go beyond a node that was
     /// seen before, or for which `passes` returns false.
     pub(super) fn search(

@@ -3,7 +3,7 @@
 //! A copy counts as stored if it goes into the state or to the caller, or if a part of it goes back to the variable that it
 //! came from. Cursors and work lists also start as copies, so they are recognised and left alone.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
@@ -14,6 +14,9 @@ use super::lost::live;
 use super::origin::{Name, Original, Variable};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::typed::{Function, LocalId, Root};
+
+/// Whether each variable is stored, if it holds the whole copy or a part. It is `false` while that is being found out.
+type Followed = BTreeMap<(LocalId, bool), bool>;
 
 /// Follows the value of one copy through a body.
 struct Follower<'f> {
@@ -29,7 +32,7 @@ impl<'f> Follower<'f> {
         &self,
         local: LocalId,
         (is_whole, depth): (bool, usize),
-        seen: &mut BTreeSet<(LocalId, bool)>,
+        seen: &mut Followed,
     ) -> Vec<(usize, &'f Path)> {
         let mut found = Vec::new();
         for (index, Node { event, sinks, .. }) in self.body.graph.nodes.iter().enumerate() {
@@ -52,8 +55,7 @@ impl<'f> Follower<'f> {
         found
     }
 
-    /// `seen` has the variables that lead nowhere, or that are being followed.
-    fn keeps(&self, sink: Sink, is_whole: bool, seen: &mut BTreeSet<(LocalId, bool)>) -> bool {
+    fn keeps(&self, sink: Sink, is_whole: bool, seen: &mut Followed) -> bool {
         let function = self.body.function.map(|it| &self.functions[it.0]);
         let counts =
             |root| is_whole || !matches!(self.original, Original::Stored(it) if it != root);
@@ -61,9 +63,13 @@ impl<'f> Follower<'f> {
             Sink::Variable(Root::Local(local))
                 if local.0 >= function.map_or(0, |it| it.parameters.len()) =>
             {
-                seen.insert((local, is_whole))
-                    && !self.stores(local, (is_whole, usize::MAX), seen).is_empty()
-                    && seen.remove(&(local, is_whole))
+                if let Some(known) = seen.get(&(local, is_whole)) {
+                    return *known;
+                }
+                seen.insert((local, is_whole), false);
+                let is_stored = !self.stores(local, (is_whole, usize::MAX), seen).is_empty();
+                seen.insert((local, is_whole), is_stored);
+                is_stored
             }
             Sink::Variable(root) => counts(root),
             Sink::Argument(callee) => self.functions[callee.0]
@@ -103,27 +109,28 @@ impl<'f> Follower<'f> {
         let stores = self.stores(
             local,
             (true, depth),
-            &mut BTreeSet::from([(local, true), (local, false)]),
+            &mut Followed::from([((local, true), false), ((local, false), false)]),
         );
         let stored = live(graph, local, &[], &stores);
         let mut finishes = BTreeSet::new();
         graph.search(graph.exit?, &mut finishes, |_| true);
         let mut first = None;
+        let loops = graph.loops_after(local);
         for (node, kind, target) in changes {
             let name = variable
                 .name
                 .as_ref()
                 .or(variable.parts.get(&target.span))?;
-            let mut before = BTreeSet::new();
-            graph.search(
-                node,
-                &mut before,
-                |it| !matches!(it, Event::Bind(it) if *it == local),
-            );
             // A `var` in a pattern says that the original is meant.
             let is_meant = variable.name.is_none() && matches!(self.original, Original::Stored(_));
             if name.text.starts_with('_')
-                || !is_meant && self.is_scratch(name, kind, target, before.contains(&node))
+                || !is_meant
+                    && self.is_scratch(
+                        name,
+                        kind,
+                        target,
+                        loops.iter().any(|it| it.contains(&node)),
+                    )
             {
                 return None;
             }

@@ -79,6 +79,14 @@ mod tests {
     }
 
     #[test]
+    fn setups_and_messages_of_assertions() {
+        assert_formatted(
+            "setup a ( n:int )->int{\nlet b=expect B\nfor i in 0..n{debug( i )}\nassert n>0 ,\n\"no\"\nreturn -n\n}\n",
+            "setup a(n: int) -> int {\n    let b = expect B\n    for i in 0..n { debug(i) }\n    assert n > 0,\n        \"no\"\n    return -n\n}\n",
+        );
+    }
+
+    #[test]
     fn indentation_follows_the_brackets() {
         assert_formatted(
             "message Ask{n:int}\nstate{\ntotal:int=0\n}\non Ask(m)  {\n  if m.n>0{\n total+=m.n\n}\nelse {\n\t\ttotal -= 1 }\n}\n",

@@ -16,8 +16,8 @@ use super::{Program, legacy};
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
 pub const VERSION: u32 = 7;
-/// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write their program into their
-/// state, so members of different releases must write the same bytes.
+/// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write
+/// their program into their state, so members of different releases must write the same bytes.
 const PREVIOUS: u32 = 6;
 /// The first version with these tables. Later ones have added types, instructions, native functions and prebuilt constants.
 const SAME_TABLES: u32 = 4;

@@ -133,7 +133,9 @@ impl<'a> Checker<'a> {
                 self.names
                     .near(&name.text, known.iter().map(String::as_str))
             });
-        let hint = hint.unwrap_or("a step can call only `debug` or a `setup`; check values with `assert`, and change the state with `send`".to_string());
+        let usual =
+            "a step can call only `debug` or a `setup`; call a function in `assert` or `let`";
+        let hint = hint.unwrap_or(usual.to_string());
         let message = format!("there is no setup `{}`", name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).hint(hint))
     }

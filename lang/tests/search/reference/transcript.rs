@@ -109,7 +109,9 @@ impl<'p> Runner<'p> {
                 Ok(false) => {
                     self.transcript.failed_step.get_or_insert(number);
                 }
-                Err(Stop::Unspecified(reason)) if matches!(step, Written::Plain(it) if !matches!(it, StepKind::Advance(_) | StepKind::Let(_))) =>
+                Err(Stop::Unspecified(reason))
+                    if let Written::Plain(it) = step
+                        && !matches!(it, StepKind::Advance(_) | StepKind::Let(_)) =>
                 {
                     self.transcript.unspecified.push(reason);
                 }
