@@ -105,32 +105,32 @@ impl<'p> Evaluator<'p> {
                 self.send(to.elements(), message)?;
             }
             StatementKind::SetTimer { timer, delay } => {
-                let mut timer = self.cancel(timer)?;
+                let mut timer = self.timer(timer)?;
                 let delay = self.expr(delay)?.int();
                 if delay < 0 {
                     return Err(ErrorCode::BadDelay.into());
                 }
                 timer.deadline = self.now.checked_add(delay).ok_or(ErrorCode::Overflow)?;
-                // The delay's expression may have set this timer too.
                 self.world.timers.retain(|it| !it.is(&timer));
                 self.world.timers.push(timer);
             }
-            StatementKind::CancelTimer(timer) => _ = self.cancel(timer)?,
+            StatementKind::CancelTimer(timer) => {
+                let timer = self.timer(timer)?;
+                self.world.timers.retain(|it| !it.is(&timer));
+            }
             StatementKind::Error => panic!("the tree has an error"),
         }
         Ok(Value::Nothing)
     }
 
-    /// Evaluates a timer's key, and stops that timer.
-    fn cancel(&mut self, timer: &'p TimerName) -> Result<Timer> {
-        let timer = Timer {
+    /// Evaluates a timer's key.
+    fn timer(&mut self, timer: &'p TimerName) -> Result<Timer> {
+        Ok(Timer {
             name: timer.name.text.rsplit('.').next().unwrap().to_string(),
             key: self.optional(timer.key.as_ref())?,
             deadline: 0,
             has_failed: false,
-        };
-        self.world.timers.retain(|it| !it.is(&timer));
-        Ok(timer)
+        })
     }
 
     fn send(&mut self, receivers: Vec<Value>, message: &'p Expr) -> Result<()> {
