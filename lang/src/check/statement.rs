@@ -7,13 +7,14 @@ use super::alias::has_alias;
 use super::branch::Asked;
 use super::call::Given;
 use super::checker::Checker;
+use super::dropped::MOVE_THE_MINUS;
 use super::order::jumps;
 use super::pattern::lets;
 use super::place::Change;
 use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::ast;
+use crate::syntax::{ast, steps};
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -23,16 +24,26 @@ impl Checker<'_> {
         statement: &ast::Statement,
         out: &mut Vec<Statement>,
     ) -> Option<()> {
+        out.extend(self.reach(statement.span));
         let span = statement.span;
         let kind = match &statement.kind {
+            ast::StatementKind::Expr(value) | ast::StatementKind::Value(value)
+                if let Some(values) = self.debugged(value) =>
+            {
+                return self.debug(values, span, out);
+            }
             ast::StatementKind::Let { .. } => return self.let_statement(statement, out),
             ast::StatementKind::Assign {
                 place,
                 operator,
                 value,
             } => self.assign(place, *operator, value, span)?,
-            ast::StatementKind::Expr(value) => self.call_statement(value)?,
-            ast::StatementKind::Value(value) => self.dropped_value(value)?,
+            ast::StatementKind::Expr(value) => self
+                .call_statement(value)
+                .inspect(|it| self.note_dropped(value, it))?,
+            ast::StatementKind::Value(value) => self
+                .dropped_value(value)
+                .inspect(|it| self.note_dropped(value, it))?,
             ast::StatementKind::If(value) => self.if_statement(value)?,
             ast::StatementKind::Match(value) => self.match_statement(value, span)?,
             ast::StatementKind::Attempt(value) => self.attempt_statement(value)?,
@@ -158,20 +169,36 @@ impl Checker<'_> {
 
     /// `assert condition`: a runtime error if it does not hold.
     fn assertion(&mut self, condition: &ast::Expr) -> Option<StatementKind> {
-        let (basic, span) = (self.names.basic, condition.span);
-        let condition = self.expr_of(condition, basic.bool)?;
-        let nothing = self.number(0, span);
-        let fails = self.native_expr(Native::Fail, vec![nothing], span);
+        let (condition, message) = steps::assertion(condition);
+        let holds = self.expr_of(condition, self.names.basic.bool);
+        let message = match message {
+            Some(message) => Some(self.expr_of(message, self.names.basic.text)?),
+            None => None,
+        };
+        Some(self.unless(holds?, message, condition.span))
+    }
+
+    /// Code that fails, with this message, unless the condition holds.
+    pub(super) fn unless(
+        &self,
+        condition: Expr,
+        message: Option<Expr>,
+        span: Span,
+    ) -> StatementKind {
+        let fails = match message {
+            Some(message) => self.native_expr(Native::FailWith, vec![message], span),
+            None => self.native_expr(Native::Fail, vec![self.number(0, span)], span),
+        };
         let block = Block::new(vec![Statement {
             kind: StatementKind::Expr(fails),
             span,
         }]);
         let kind = ExprKind::Not(condition.into());
-        let ty = basic.bool;
-        Some(StatementKind::If {
+        let ty = self.names.basic.bool;
+        StatementKind::If {
             arms: vec![Arm::new(Expr::new(kind, ty, span), block)],
             otherwise: None,
-        })
+        }
     }
 
     fn reply(&mut self, message: &ast::Expr, span: Span) -> Option<StatementKind> {
@@ -367,6 +394,8 @@ impl Checker<'_> {
         // A function without a type of its value.
         let hint = matches!(self.scope.result, Some(None))
             .then(|| "to return it, declare the return type of the function: `-> int`".to_string());
+        let is_negated = self.source.slice(span).starts_with('-');
+        let hint = is_negated.then(|| MOVE_THE_MINUS.to_string()).or(hint);
         let message = "this value is not used";
         self.report(Diagnostic::new(&codes::UNUSED_VALUE, span, message).maybe_hint(hint));
     }

@@ -63,7 +63,9 @@ impl Checker<'_> {
     /// What `check` declares is to be seen inside it alone.
     pub(super) fn scoped<T>(&mut self, check: impl FnOnce(&mut Self) -> T) -> T {
         let before = self.scope.visible.len();
+        let constants = self.scope.matched_constants.len();
         let result = check(self);
+        self.scope.matched_constants.truncate(constants);
         self.scope.visible.truncate(before);
         result
     }
@@ -85,6 +87,7 @@ impl Checker<'_> {
         } else if let Some((index, row)) = self.param_named(name) {
             (ExprKind::Param(ParamId(index)), row.ty, "a parameter")
         } else if let Some(index) = self.constant_named(name) {
+            self.check_captured(name, span);
             return self.constant_value(index, span);
         } else if name == "self" {
             (
@@ -107,9 +110,8 @@ impl Checker<'_> {
         if matches!(kind, ExprKind::State(_)) && region == Region::Initial {
             let message = format!("the state variable `{name}` cannot be used here");
             return self.reject(
-                Diagnostic::new(&codes::STATE_TOO_EARLY, span, message).hint(
-                    "initial values, and `let` in tests, can use only constants and parameters",
-                ),
+                Diagnostic::new(&codes::STATE_TOO_EARLY, span, message)
+                    .hint("initial values can use only constants and parameters"),
             );
         }
         if region == Region::Pure {
@@ -237,8 +239,11 @@ impl Checker<'_> {
     }
 
     /// Ends the current scope with this body.
-    pub(super) fn finish(&mut self, block: Option<Block>, span: Span) -> Option<Body> {
+    pub(super) fn finish(&mut self, mut block: Option<Block>, span: Span) -> Option<Body> {
         let region = self.scope.region;
+        if let (Some(block), Region::Handler | Region::Alone) = (&mut block, region) {
+            block.statements.splice(..0, self.reach(span));
+        }
         let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
         self.functions.calls.append(&mut scope.calls);
         if let Some(name) = scope.too_many {
@@ -259,8 +264,8 @@ impl Checker<'_> {
         }
         // A local without a type had an error in its value.
         let known = scope.locals.iter().all(|local| local.ty.is_some());
-        if let Some(code) = block.as_ref().or(scope.remains.as_ref()) {
-            self.note_flow(code, &scope, known && block.is_some());
+        if let Some(code) = block.as_ref().or(scope.remains.take().as_ref()) {
+            self.note_flow(code, span, &mut scope, known && block.is_some());
         }
         let locals = scope.locals.into_iter();
         let locals = locals.map(|local| Local {

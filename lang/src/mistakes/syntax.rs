@@ -69,6 +69,7 @@ const BITS: &str = "there are no bitwise operators; use methods such as `a.bit_a
 /// What was probably meant where the text does not have the shape of a program.
 pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
     foreign_statement(around)
+        .or_else(|| testing(around))
         .or_else(|| bindings(around))
         .or_else(|| sending(around))
         .or_else(|| operators(around))
@@ -80,6 +81,20 @@ pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
         .or_else(|| late(around))
 }
 
+fn testing(around: &Around) -> Option<Guess> {
+    Guess::new(
+        match (around.first_word(), around.last_word(), around.found) {
+            (_, "setup", _) | ("setup", _, "{") if around.line().starts_with("setup ") => {
+                "write `setup name(parameters) { … }` with a name that is not a keyword, and call it in a test"
+            }
+            ("expect", _, "let" | "var") => "name the whole message: `let answer = expect Message`",
+            (_, "expect", "fail" | "failure" | "panic") => "write `expect error`",
+            ("assert", _, found) if found.starts_with('"') => "put a comma before the message",
+            _ => return None,
+        },
+    )
+}
+
 /// Statements that do not exist, with what is used instead.
 const STATEMENTS: &[(&[&str], &str)] = &[
     (&["foreach"], "use `for x in xs { … }`"),
@@ -87,6 +102,7 @@ const STATEMENTS: &[(&[&str], &str)] = &[
         &["switch", "case", "when"],
         "use `match`: `match x { 1 => …, _ => … }`",
     ),
+    (&["debug", "print"], "write `debug(value)`"),
     (&["unless"], "use `if not`"),
     (&["until"], "use `while not`"),
     (
@@ -347,7 +363,9 @@ fn statements(around: &Around) -> Option<Guess> {
         "else" if matches!(first, "for" | "while") && !line.contains("if ") => {
             Guess::new("loops have no `else`; set a flag before `break`, or use `any(…)`")
         }
-        "," if first == "assert" => Guess::new("`assert` takes only a condition, and no message"),
+        "," if first == "assert" => {
+            Guess::new("`assert` takes a condition and at most one message")
+        }
         "or" if line.starts_with("if let ") => {
             Guess::new("only `and` can follow a `let` in a condition; use `else if` or `match`")
         }

@@ -3,6 +3,9 @@
 //! Names are resolved and every expression has a type from the machine's type table.
 
 pub(crate) mod constant;
+pub(crate) mod rewrite;
+#[doc(hidden)]
+pub(crate) mod script;
 mod tree;
 pub(crate) mod walk;
 
