@@ -120,7 +120,8 @@ pub(crate) struct InjectArgs {
     ///
     /// With `--level native`, the available sets are `targeted`, `recovery` and `full`.
     ///
-    /// With `--level host`, `single` tests a node that runs alone, and `member` one of three.
+    /// With `--level host`, `single` tests a node that runs alone, and `member` one of three. `service` tests a member of a
+    /// service during deploys, copies and healing.
     #[arg(long, value_name = "NAME", help_heading = CHOICE)]
     pub(crate) campaign: Option<String>,
     /// Newer version of the program that the process continues with, for `--level native --campaign recovery`

@@ -28,6 +28,11 @@ pub(crate) const RESIDUE: u32 = 0x2144_df1c;
 pub(crate) const EPOCH_AT: usize = 32;
 /// The word of the state that holds the epoch.
 pub(crate) const EPOCH: usize = 1;
+
+/// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
+/// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.
+pub const EPOCH_GAP: u64 = 1 << 36;
+
 /// The words of the state that hold the random generator.
 pub(crate) const RANDOM: Range<usize> = 8..12;
 

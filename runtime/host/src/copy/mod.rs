@@ -10,6 +10,7 @@ pub use messages::{CopyFailure, CopyMessages, CopyRequest};
 pub use records::each_record;
 
 use crate::batch::word;
+pub use crate::compact::EPOCH_GAP;
 use crate::compact::{EPOCH_AT, RANDOM};
 use crate::config::ModeName;
 use crate::control::Control;
@@ -25,10 +26,6 @@ use std::io;
 /// Words of the state; see [`pasc_vm::record`].
 pub const EPOCH: usize = crate::compact::EPOCH;
 pub const TIME: usize = 6;
-
-/// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
-/// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.
-pub const EPOCH_GAP: u64 = 1 << 36;
 
 /// `Copied` may have to check the whole state, so its limits grow by this much for each word.
 const INSTRUCTIONS_PER_WORD: u64 = 1_000;

@@ -9,9 +9,8 @@ pub use messages::{Action, Order, Subject};
 
 use super::body::Writer;
 use super::run::tell_module;
-use crate::compact::{EPOCH, Origin, RESIDUE};
+use crate::compact::{EPOCH, EPOCH_GAP, Origin, RESIDUE};
 use crate::config::ModeName;
-use crate::copy::EPOCH_GAP;
 use crate::guard::{Damaged, Guarded, checksum};
 use crate::machine::{Machine, Restoring, Saved, verified};
 use crate::records::{CRC_BYTES, RECORD_HEADER};
