@@ -100,6 +100,8 @@ enum Command {
     Send(node::send::SendArgs),
     /// Add a member to a replicated service, or remove one
     Members(node::members::MembersArgs),
+    /// Set a replicated service's time to its members' clocks; timers and keys keep their remaining time
+    ResetTime(node::members::ResetTimeArgs),
     /// Show the current status of a running cluster and exit
     Status(node::status::StatusArgs),
     /// Measure how fast a running cluster answers, and check that the answers are correct
@@ -193,6 +195,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Up(args) => node::up::up(args),
         Command::Send(args) => node::send::send(args),
         Command::Members(args) => node::members::members(args),
+        Command::ResetTime(args) => node::members::reset_time(args),
         Command::Status(args) => node::status::status(args),
         Command::Bench(args) => node::bench::bench(args),
         Command::Watch(args) => node::status::watch(args),

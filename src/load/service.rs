@@ -10,8 +10,8 @@ use pasc_vm::Program;
 use std::path::Path;
 use toml::{Table, Value, toml};
 
-/// The module that joins the program, and the one that it uses.
-pub(super) const MODULES: [&str; 2] = ["pasc_service.pasc", "pasc_calls.pasc"];
+/// The module that joins the program, and those that it uses.
+pub(super) const MODULES: [&str; 3] = ["pasc_service.pasc", "pasc_calls.pasc", "pasc_mail.pasc"];
 /// With the member's number and `-gateway`, a name must still be an address.
 const MOST_NAME_BYTES: usize = 50;
 

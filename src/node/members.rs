@@ -1,4 +1,4 @@
-//! `pasc members`: adds a member to a replicated service, or removes one, while the others keep running.
+//! An operator's commands to a running service: `pasc members` adds or removes a member, and `pasc reset-time` corrects its time.
 
 use crate::load::cluster;
 use clap::{Args, Subcommand, value_parser};
@@ -64,7 +64,30 @@ enum Change {
     },
 }
 
-/// Asks the gateways in turn, until one has seen the change.
+#[derive(Args)]
+#[command(after_help = "\
+Examples:
+  Correct the machines' clocks, and then a service whose `now` is in the future:
+    pasc reset-time counter-data/cluster.toml")]
+pub(crate) struct ResetTimeArgs {
+    /// The cluster file of any member
+    cluster: PathBuf,
+    /// How long to keep trying
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = Span::parse)]
+    wait: Span,
+}
+
+pub(crate) fn reset_time(args: &ResetTimeArgs) -> Result<Code, Failed> {
+    order(
+        &cluster::plan(&args.cluster, &[])?,
+        None,
+        r#"{"type": "ResetTime", "body": {}}"#,
+        args.wait,
+    )?;
+    say("the service's time is that of its members' clocks");
+    Ok(Code::Done)
+}
+
 pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
     let plan = cluster::plan(&args.cluster, &[])?;
     let (number, message, done) = match &args.change {
@@ -86,20 +109,31 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
             )
         }
     };
+    order(&plan, Some(number.into()), &message.to_string(), args.wait)?;
+    say(format!("n{number} {done}"));
+    Ok(Code::Done)
+}
+
+/// Asks the gateways in turn, apart from that of the member `except`, until one has seen the change.
+fn order(plan: &Plan, except: Option<u32>, message: &str, wait: Span) -> Result<(), Failed> {
     let all = &plan.members.all;
     let services = all
         .iter()
         .filter(|it| is_replicated(&plan.programs[it.kind]));
-    let others = services.filter(|it| it.number != u32::from(number));
+    let others = services.filter(|it| Some(it.number) != except);
     let gateway_of = |service: &Member| {
         all.iter()
             .find(|it| it.address == format!("{}-gateway", service.address))
     };
     let gateways: Vec<&Member> = others.filter_map(gateway_of).collect();
     if gateways.is_empty() {
-        return Err(plan.error("it has no other member of a replicated service"));
+        return Err(plan.error(if except.is_some() {
+            "it has no other member of a replicated service"
+        } else {
+            "it has no replicated service"
+        }));
     }
-    let until = Instant::now() + Duration::from_micros(args.wait.0);
+    let until = Instant::now() + Duration::from_micros(wait.0);
     let mut last = "no member answers".to_owned();
     let mut skipped_until = vec![Instant::now(); gateways.len()];
     for turn in (0..gateways.len())
@@ -110,11 +144,8 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
         if asked < skipped_until[turn] && skipped_until.iter().any(|&time| time <= asked) {
             continue;
         }
-        match ask(&plan, gateways[turn], &message.to_string())? {
-            Some(result) if result == "ok" => {
-                say(format!("n{number} {done}"));
-                return Ok(Code::Done);
-            }
+        match ask(plan, gateways[turn], message)? {
+            Some(result) if result == "ok" => return Ok(()),
             Some(result) if !result.starts_with(PENDING) => return Err(Failed::usage(result)),
             Some(result) => last = result,
             None => {
@@ -125,7 +156,7 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
     }
     Err(Failed::new(
         Code::Undecided,
-        format!("not done after {}: {last}", args.wait),
+        format!("not done after {wait}: {last}"),
     ))
 }
 

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
 /// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
-const UNSOUND: [Topic; 2] = [Topic::Clocks, Topic::WrongLists];
+const UNSOUND: [Topic; 1] = [Topic::WrongLists];
 
 /// What the operator deploys if the user names no version: a name, and what is added to the program. `NEXT` is the number of its next
 /// migration.

@@ -13,7 +13,7 @@ use crate::compare::{Difference, Kind, Tally};
 use crate::reference::{Input, Transcript, Turn, Value, World};
 
 /// A miscompiled loop may never end. This limit is far above what the evaluator's budget allows, but soon reached.
-const INSTRUCTIONS: u64 = 10_000_000;
+const INSTRUCTIONS: u64 = 100_000_000;
 
 struct Machine<'a, M: Mode> {
     program: &'a Program,

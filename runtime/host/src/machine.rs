@@ -264,6 +264,18 @@ impl Machine {
         each!(Machine, self, process => process.usage())
     }
 
+    pub fn shift_time(&mut self, micros: i64) -> Result<Vec<u8>, Failure> {
+        each!(Machine, self, process => process.shift_time(micros))
+    }
+
+    pub(crate) fn unsent(&self, side: usize) -> Vec<&[u8]> {
+        each!(Machine, self, process => process.unsent(side))
+    }
+
+    pub fn fuel_left(&self, side: usize) -> u64 {
+        each!(Machine, self, process => process.fuel_left(side))
+    }
+
     pub(crate) fn usage_after_query(&self) -> Usage {
         each!(Machine, self, process => process.usage_after_query())
     }

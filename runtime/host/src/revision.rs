@@ -12,8 +12,8 @@
 pub(crate) enum Revision {
     /// The service's module has each call run by itself.
     SingleCalls = 1,
-    /// The host runs a batch of calls, and answers them. The log decides on a switch. How free memory is reclaimed and how a state is converted
-    /// belong to the revision too.
+    /// The host runs a batch of calls, and answers them. The log decides on a switch. The budgets of fuel, the order of
+    /// timers, how free memory is reclaimed and how a state is converted belong to the revision too.
     Batches = 2,
 }
 

@@ -1,14 +1,13 @@
 //! Who is calling, and whether they may.
 
 use crate::problem::Problem;
+use crate::sites::Sites;
 use crate::tokens::Tokens;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, ORIGIN};
-use hyper::http::uri::Authority;
+use hyper::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderName, TRANSFER_ENCODING};
 use hyper::{HeaderMap, StatusCode};
 use pasc_host::guard::Guarded;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use std::hash::{BuildHasher, RandomState};
-use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The name of a caller. It becomes `sender`, so a flipped bit in it would be stored.
@@ -47,8 +46,9 @@ pub(crate) fn random() -> u64 {
 
 pub(crate) struct Access {
     pub(crate) tokens: Option<Arc<Tokens>>,
-    /// A web page can point its own host name at a loopback port. Without TLS, only `Host` gives that away.
+    /// A web page can point its own host name at a loopback port. Without TLS or tokens, only `Host` gives that away.
     pub(crate) checks_host: bool,
+    pub(crate) sites: Sites,
 }
 
 impl Access {
@@ -58,7 +58,6 @@ impl Access {
         headers: &HeaderMap,
         certified: Option<Name>,
     ) -> Result<Option<Name>, Problem> {
-        self.check_site(headers)?;
         let Some(tokens) = &self.tokens else {
             return Ok(certified);
         };
@@ -73,34 +72,10 @@ impl Access {
         };
         name.map(Some).ok_or_else(|| unauthorized(detail))
     }
-
-    /// Refuses what a page of another site makes a browser send.
-    fn check_site(&self, headers: &HeaderMap) -> Result<(), Problem> {
-        let text = |name| Some(headers.get(name)?.to_str().unwrap_or_default());
-        let host = text(HOST);
-        let is_foreign =
-            |origin: &str| origin.split_once("://").is_none_or(|it| Some(it.1) != host);
-        let detail = if text(ORIGIN).is_some_and(is_foreign) {
-            "Origin: requests from other sites are refused"
-        } else if self.checks_host && !host.is_none_or(is_loopback) {
-            "Host: this port serves only `localhost` and loopback addresses"
-        } else {
-            return Ok(());
-        };
-        Err(Problem::new(StatusCode::FORBIDDEN, "cross-site", detail))
-    }
 }
 
 pub(crate) fn unauthorized(detail: &str) -> Problem {
     Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail)
-}
-
-fn is_loopback(authority: &str) -> bool {
-    authority.parse::<Authority>().is_ok_and(|authority| {
-        let host = authority.host().trim_matches(['[', ']']);
-        let ip = host.parse::<IpAddr>().map(|ip| ip.to_canonical());
-        host.eq_ignore_ascii_case("localhost") || ip.is_ok_and(|ip| ip.is_loopback())
-    })
 }
 
 /// A form on any web page can post the other types.
@@ -114,4 +89,28 @@ pub(crate) fn check_is_json(headers: &HeaderMap) -> Result<(), Problem> {
     is_json
         .then_some(())
         .ok_or_else(|| Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "not-json", detail))
+}
+
+/// Refuses a body that is compressed.
+pub(crate) fn check_codings(headers: &HeaderMap) -> Result<(), Problem> {
+    let has_other = |name: HeaderName, known: &[u8]| {
+        let mut codings = headers
+            .get_all(name)
+            .into_iter()
+            .flat_map(|it| it.as_bytes().split(|byte| *byte == b','));
+        codings
+            .any(|it| !it.trim_ascii().is_empty() && !it.trim_ascii().eq_ignore_ascii_case(known))
+    };
+    if has_other(TRANSFER_ENCODING, b"chunked") {
+        return Err(Problem::new(
+            StatusCode::NOT_IMPLEMENTED,
+            "encoded",
+            "Transfer-Encoding: only `chunked` is supported",
+        ));
+    }
+    if has_other(CONTENT_ENCODING, b"identity") {
+        Err(Problem::encoded())
+    } else {
+        Ok(())
+    }
 }

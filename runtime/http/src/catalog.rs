@@ -6,11 +6,13 @@ use pasc_host::replica::{self, Version, calls};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{brief, json};
 use pasc_vm::program::MessageId;
+use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{TypeId, TypeTable};
 use pasc_vm::versions::converter;
 use pasc_vm::{Program, Value, wire};
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 
 /// A message can be much larger than its JSON, because of defaults and short numbers.
 const MOST_MESSAGE_BYTES: usize = 4 << 20;
@@ -32,6 +34,8 @@ pub(crate) struct Catalog {
     /// Stored replies and letters may have their types.
     earlier: Vec<Version>,
     pub(crate) routes: Vec<(String, MessageId)>,
+    /// By fingerprint, as the latest version with that message has it.
+    statuses: BTreeMap<u64, StatusCode>,
 }
 
 impl Catalog {
@@ -42,15 +46,29 @@ impl Catalog {
         let routes = replica::routes(&active.program).into_iter();
         let routes = routes.map(|message| (active.program.message_name(message), message));
         let routes = routes.filter(|(name, _)| expose.is_none_or(|names| names.contains(name)));
+        let earlier = Vec::from_iter(versions);
         Some(Catalog {
             routes: routes.collect(),
-            earlier: versions.collect(),
+            statuses: earlier
+                .iter()
+                .rev()
+                .chain([&active])
+                .flat_map(|it| statuses(&it.program))
+                .collect(),
+            earlier,
             active,
         })
     }
 
     fn versions(&self) -> impl Iterator<Item = &Version> {
         [&self.active].into_iter().chain(&self.earlier)
+    }
+
+    pub(crate) fn status(&self, fingerprint: u64) -> StatusCode {
+        self.statuses
+            .get(&fingerprint)
+            .copied()
+            .unwrap_or(StatusCode::OK)
     }
 
     pub(crate) fn knows(&self, version: u64) -> bool {
@@ -80,7 +98,7 @@ impl Catalog {
         })?;
         let parsed = json::parse(if text.is_empty() { "{}" } else { text });
         let parsed = parsed.map_err(|why| Problem::invalid(format!("body: {why}")))?;
-        let value = json::read_with_defaults(program, record, &parsed, "body");
+        let value = json::read_request(program, record, &parsed, "body");
         Ok(calls::Call {
             id: 0,
             version: self.active.id,
@@ -128,6 +146,7 @@ impl Catalog {
         &self,
         fingerprint: u64,
         body: &[u8],
+        quotes_integers: bool,
         out: &mut String,
     ) -> Option<()> {
         let (active, (program, record)) = (&self.active.program, self.find(fingerprint)?);
@@ -139,9 +158,10 @@ impl Catalog {
             Some(Ok((message, convert))) if let Some(body) = convert(body) => self.write(
                 active.types.fingerprint(active.message_record(message)?),
                 &body,
+                quotes_integers,
                 out,
             ),
-            _ => self.write(fingerprint, body, out),
+            _ => self.write(fingerprint, body, quotes_integers, out),
         }
     }
 
@@ -152,16 +172,35 @@ impl Catalog {
     }
 
     /// Appends `{"type": …, "body": …}`; `None` if no known version has this message.
-    pub(crate) fn write(&self, fingerprint: u64, body: &[u8], out: &mut String) -> Option<()> {
+    pub(crate) fn write(
+        &self,
+        fingerprint: u64,
+        body: &[u8],
+        quotes_integers: bool,
+        out: &mut String,
+    ) -> Option<()> {
         let (program, record) = self.find(fingerprint)?;
         let value = wire::decode_value(&program.types, record, body)?;
         out.push_str("{\"type\": ");
         json::quote(&program.types.name(record), out);
         out.push_str(", \"body\": ");
-        json::write(&program.types, record, &value, out);
+        json::write_as(quotes_integers, &program.types, record, &value, out);
         out.push('}');
         Some(())
     }
+}
+
+fn statuses(program: &Program) -> impl Iterator<Item = (u64, StatusCode)> {
+    let marked = Marks::of(program).statuses;
+    program.messages.iter().map(move |it| {
+        let status = marked
+            .get(&program.types.name(it.record))
+            .and_then(|it| StatusCode::from_u16(*it).ok());
+        (
+            program.types.fingerprint(it.record),
+            status.unwrap_or(StatusCode::OK),
+        )
+    })
 }
 
 /// Encodes one field at a time, so that an error can name it.

@@ -6,9 +6,12 @@ use crate::routes::Front;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use nix::errno::Errno;
+use nix::sys::socket::{MsgFlags, recv};
 use pasc_node::{ClientChain, ServerTls};
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
+use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,8 +30,21 @@ const LINGER_TIME: Duration = Duration::from_secs(2);
 const MOST_HEADER_BYTES: usize = 32 << 10;
 const RETRY: Duration = Duration::from_millis(100);
 
-/// Connections over the limit wait in the system's queue.
+/// Closes the port once the node is stopping, so that a proxy turns to another member.
 pub(crate) async fn accept(
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    most_connections: usize,
+    front: Rc<Front>,
+) {
+    tokio::select! {
+        () = keep_accepting(listener, tls, most_connections, front.clone()) => {}
+        () = front.health.stopping() => std::future::pending().await,
+    }
+}
+
+/// Connections over the limit wait in the system's queue.
+async fn keep_accepting(
     listener: TcpListener,
     tls: Option<ServerTls>,
     most_connections: usize,
@@ -62,8 +78,9 @@ pub(crate) async fn accept(
 async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front) {
     // Without it, responses are only slower.
     let _ = stream.set_nodelay(true);
+    let socket = stream.as_raw_fd();
     let Some(tls) = tls else {
-        return serve(stream, front, || Ok(None)).await;
+        return serve(stream, socket, front, || Ok(None)).await;
     };
     let peer = stream.peer_addr();
     let config = tls.config();
@@ -78,7 +95,7 @@ async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front) {
                 let name = checked.and_then(|()| name.clone().transpose());
                 name.map_err(|why| unauthorized(&format!("the client's certificate: {why}")))
             };
-            serve(stream, front, certified).await;
+            serve(stream, socket, front, certified).await;
         }
         (Ok(Err(error)), Ok(peer)) => tls.note_refusal(peer, &error),
         _ => {}
@@ -88,16 +105,28 @@ async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front) {
 /// `certified` gives the name in the client's certificate.
 async fn serve(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    socket: RawFd,
     front: &Front,
     certified: impl Fn() -> Result<Option<Name>, Problem>,
 ) {
+    let Some(serving) = front.health.serve() else {
+        return;
+    };
+    // Whatever arrives during a request is the end of the connection, or another request that would have to wait.
+    let is_waiting = &|| {
+        recv(
+            socket,
+            &mut [0],
+            MsgFlags::MSG_PEEK | MsgFlags::MSG_DONTWAIT,
+        ) == Err(Errno::EAGAIN)
+    };
     // There is no deadline while a request is handled, because each of its steps has one.
     let deadline = &Cell::new(Some(Instant::now() + FIRST_REQUEST_TIME));
     let service = service_fn(|request| {
         let certified = certified();
         async move {
             deadline.set(None);
-            let response = front.respond(request, certified).await;
+            let response = front.respond(request, certified, is_waiting).await;
             deadline.set(Some(Instant::now() + IDLE_TIME));
             Ok::<_, Infallible>(response)
         }
@@ -108,6 +137,15 @@ async fn serve(
         .writev(false)
         .max_buf_size(MOST_HEADER_BYTES)
         .serve_connection(TokioIo::new(&mut stream), service);
+    let connection = async {
+        let mut connection = std::pin::pin!(connection);
+        tokio::select! {
+            biased;
+            ended = &mut connection => return ended,
+            () = front.health.stopping() => connection.as_mut().graceful_shutdown(),
+        }
+        connection.await
+    };
     let expiry = async {
         while deadline.get().is_none_or(|it| it > Instant::now()) {
             sleep_until(deadline.get().unwrap_or_else(|| Instant::now() + IDLE_TIME)).await;
@@ -118,6 +156,7 @@ async fn serve(
         _ = connection => {}
         () = expiry => return,
     }
+    drop(serving);
     let linger = async {
         let _ = stream.shutdown().await;
         let mut ignored = vec![0; 16 << 10];

@@ -3,7 +3,7 @@
 use crate::problem::Problem;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyper::header::HeaderName;
+use hyper::header::{HeaderName, TRAILER};
 use hyper::{HeaderMap, StatusCode};
 use sha2::{Digest, Sha256, Sha512};
 
@@ -83,4 +83,23 @@ pub(crate) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Problem> {
         }
     }
     Ok(())
+}
+
+/// A digest that was announced as a trailer must arrive, because a proxy may have dropped it.
+pub(crate) fn check_trailers(
+    headers: &HeaderMap,
+    trailers: Option<&HeaderMap>,
+    body: &[u8],
+) -> Result<(), Problem> {
+    let mut announced = headers
+        .get_all(TRAILER)
+        .into_iter()
+        .flat_map(|it| it.to_str().unwrap_or_default().split(','));
+    match trailers.filter(|it| it.contains_key(&HEADER)) {
+        Some(trailers) => check(trailers, body),
+        None if announced.any(|it| HEADER == it.trim()) && !headers.contains_key(&HEADER) => Err(
+            Problem::invalid("Trailer: it announces `Content-Digest`, but none has arrived"),
+        ),
+        None => Ok(()),
+    }
 }

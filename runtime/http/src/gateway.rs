@@ -3,13 +3,15 @@
 use crate::Settings;
 use crate::access::random;
 use crate::catalog::Catalog;
+use crate::health::Health;
 use crate::problem::Problem;
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_host::replica::calls::{Answer, Call, DESCRIBE, Outcome};
+use pasc_host::replica::calls::{Answer, Call, DESCRIBE, MAILBOX, Outcome};
 use pasc_vm::process::Outputs;
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -20,14 +22,26 @@ pub(crate) const CALL_TIME: Duration = Duration::from_secs(10);
 const RESEND_TIME: Duration = Duration::from_secs(1);
 /// The pause before the program's versions are asked for again.
 const DESCRIBE_PAUSE: Duration = Duration::from_millis(100);
+/// The server makes a call of its own this often, and is not ready after the second time without an answer.
+const PROBE_PAUSE: Duration = Duration::from_secs(1);
+const PROBE_TIME: Duration = Duration::from_secs(5);
 /// How much memory an emptied batch keeps.
 const KEPT_BYTES: usize = 64 << 10;
 
 /// Two copies, so that a flipped bit in a name or a type cannot affect both conversions.
 pub(crate) type Catalogs = Rc<[Catalog; 2]>;
 
+#[derive(Clone, PartialEq)]
+struct Names {
+    address: String,
+    gateway: String,
+    expose: Option<Vec<String>>,
+}
+
 pub(crate) struct Gateway {
-    settings: Settings,
+    /// One for each conversion.
+    names: [Names; 2],
+    on_corruption: fn(&str),
     last_id: RefCell<Guarded<u64>>,
     waiting: RefCell<HashMap<u64, oneshot::Sender<Vec<u8>>>>,
     unsent: RefCell<Vec<u8>>,
@@ -69,8 +83,14 @@ impl Gateway {
     pub(crate) fn new(settings: Settings) -> Gateway {
         // Answers to the calls of an earlier run may still arrive.
         let last_id = Guarded::new("the id of an HTTP request", random() >> 2);
+        let names = Names {
+            address: settings.address,
+            gateway: settings.gateway,
+            expose: settings.expose,
+        };
         Gateway {
-            settings,
+            names: [names.clone(), names],
+            on_corruption: settings.on_corruption,
             last_id: last_id.into(),
             waiting: RefCell::default(),
             unsent: RefCell::default(),
@@ -124,6 +144,40 @@ impl Gateway {
         }
     }
 
+    /// Keeps reading a mailbox that is always empty. That takes the way of any call, through the leader and a majority.
+    pub(crate) async fn probe(&self, health: &Health) {
+        let mut answered = None;
+        loop {
+            if self.names[0] != self.names[1] {
+                self.corrupted(Damaged("a name in the HTTP server"));
+            }
+            let is_answered = self.catalogs(RESEND_TIME, |_| true).await.is_some()
+                && self.call_once().await == Some(Outcome::Replied);
+            answered = is_answered.then(Instant::now).or(answered);
+            health.is_answered.store(
+                answered.is_some_and(|it| it.elapsed() < PROBE_TIME),
+                Ordering::SeqCst,
+            );
+            sleep(if is_answered {
+                PROBE_PAUSE
+            } else {
+                DESCRIBE_PAUSE
+            })
+            .await;
+        }
+    }
+
+    async fn call_once(&self) -> Option<Outcome> {
+        let (id, frame) = self
+            .frame(|_| Ok(built_in(MAILBOX, "~", Vec::new())))
+            .ok()?;
+        let received = self
+            .call(id, &frame, true, Instant::now() + PROBE_TIME)
+            .await
+            .ok()?;
+        Some(received.answer().ok()?.outcome)
+    }
+
     async fn follow_versions(&self) {
         loop {
             let known = self.catalogs.borrow().as_ref().map(|it| it[0].active.id);
@@ -139,20 +193,20 @@ impl Gateway {
     }
 
     async fn describe(&self) -> Option<Catalogs> {
-        let call = |_| Ok(built_in(DESCRIBE, &self.settings.address, Vec::new()));
+        let call = |copy: usize| Ok(built_in(DESCRIBE, &self.names[copy].address, Vec::new()));
         let (id, frame) = self.frame(call).ok()?;
         let received = self
             .call(id, &frame, true, Instant::now() + CALL_TIME)
             .await
             .ok()?;
-        let read = || {
+        let read = |copy: usize| {
             let answer = received
                 .answer()
                 .ok()
                 .filter(|it| it.outcome == Outcome::Replied)?;
-            Catalog::read(answer.body, self.settings.expose.as_deref())
+            Catalog::read(answer.body, self.names[copy].expose.as_deref())
         };
-        Some(Rc::new([read()?, read()?]))
+        Some(Rc::new([read(0)?, read(1)?]))
     }
 
     /// Waits until the program is known, in a version that `fits`.
@@ -183,10 +237,10 @@ impl Gateway {
             *id
         });
         let id = id.map_err(|damaged| self.corrupted(damaged))?;
-        let Settings {
-            address, gateway, ..
-        } = &self.settings;
-        let attempt = |copy| {
+        let attempt = |copy: usize| {
+            let Names {
+                address, gateway, ..
+            } = &self.names[copy];
             pasc_node::watchdog::beat();
             let frame = Call { id, ..build(copy)? }.to_frame(address, gateway);
             frame.map_err(|why| Problem::too_large(format!("body: {why}")))
@@ -233,7 +287,7 @@ impl Gateway {
 
     /// Reports corruption, and gives the answer for a request that has met it.
     pub(crate) fn corrupted(&self, damaged: Damaged) -> Problem {
-        (self.settings.on_corruption)(&damaged.to_string());
+        (self.on_corruption)(&damaged.to_string());
         Problem::unanswered()
     }
 }

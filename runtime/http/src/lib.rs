@@ -8,17 +8,21 @@ mod access;
 mod catalog;
 mod connections;
 mod digest;
+mod failures;
 mod gateway;
+mod health;
 mod metrics;
 mod openapi;
 mod problem;
 mod render;
 mod routes;
 mod schemas;
+mod sites;
 mod tokens;
 
 use access::Access;
 use gateway::Gateway;
+use health::{Health, Watch};
 use metrics::Metrics;
 use pasc_node::{ServerTls, watchdog};
 use routes::Front;
@@ -27,9 +31,13 @@ use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use tokens::Tokens;
 use tokio::sync::{Semaphore, mpsc};
+
+#[doc(hidden)]
+pub use sites::Sites;
 
 const BACKLOG: i32 = 4096;
 const HEARTBEAT: Duration = Duration::from_millis(100);
@@ -51,6 +59,8 @@ pub struct Settings {
     pub tokens: Option<PathBuf>,
     /// The messages that callers may send, if not all.
     pub expose: Option<Vec<String>>,
+    #[doc(hidden)]
+    pub sites: Sites,
     /// How many connections it serves at once.
     pub most_connections: usize,
     /// Is told about corrupted memory, and should restart the node. If it returns, the request fails.
@@ -67,6 +77,7 @@ impl Settings {
             gateway: format!("{service}{member}-gateway"),
             tokens: None,
             expose: None,
+            sites: Sites::default(),
             most_connections: 4096,
             on_corruption: |what| log::error!("corruption detected: {what}"),
         }
@@ -78,6 +89,7 @@ pub struct Server {
     settings: Settings,
     listener: TcpListener,
     access: Access,
+    health: Arc<Health>,
     tls: Option<ServerTls>,
     answers: (
         mpsc::UnboundedSender<Vec<u8>>,
@@ -87,12 +99,15 @@ pub struct Server {
 
 impl Server {
     /// Reads the tokens and opens the port. The error is a sentence.
-    pub fn bind(settings: Settings, tls: Option<ServerTls>) -> Result<Server, String> {
+    pub fn bind(mut settings: Settings, tls: Option<ServerTls>) -> Result<Server, String> {
         let tokens = settings.tokens.as_ref();
         let tokens = tokens.map(|path| Tokens::watch(path, &settings.service));
         let access = Access {
             tokens: tokens.transpose()?,
-            checks_host: tls.is_none() && settings.listen.ip().to_canonical().is_loopback(),
+            sites: std::mem::take(&mut settings.sites),
+            checks_host: tls.is_none()
+                && settings.tokens.is_none()
+                && settings.listen.ip().to_canonical().is_loopback(),
         };
         let listener = listen(settings.listen)
             .map_err(|error| format!("cannot listen on {}: {error}", settings.listen))?;
@@ -101,6 +116,7 @@ impl Server {
             listener,
             access,
             tls,
+            health: Arc::default(),
             answers: mpsc::unbounded_channel(),
         })
     }
@@ -114,6 +130,12 @@ impl Server {
     pub fn deliverer(&self) -> impl FnMut(Vec<u8>) + Send + use<> {
         let answers = self.answers.0.clone();
         move |frames| drop(answers.send(frames))
+    }
+
+    /// What the node asks before it reports that it is ready, and before it stops.
+    #[doc(hidden)]
+    pub fn attendant(&self) -> Box<dyn pasc_node::Attendant> {
+        Box::new(Watch(self.health.clone()))
     }
 
     /// Starts the server's thread. `send` passes a batch of frames to the gateway, and must not block.
@@ -132,6 +154,7 @@ impl Server {
             listener,
             access,
             tls,
+            health,
             answers,
         } = self;
         let listener = {
@@ -144,6 +167,8 @@ impl Server {
             let front = Rc::new(Front {
                 access,
                 metrics,
+                health,
+                failures: Default::default(),
                 service: settings.service.clone(),
                 room: Semaphore::new(routes::MOST_BUFFERED_BYTES),
                 gateway: Gateway::new(settings),
@@ -152,6 +177,7 @@ impl Server {
                 tokio::select! {
                     () = front.gateway.run(send, answers) => {}
                     () = connections::accept(listener, tls, most_connections, front.clone()) => {}
+                    () = front.gateway.probe(&front.health) => {}
                     () = keep_beating() => {}
                 }
             });

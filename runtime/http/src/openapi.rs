@@ -3,32 +3,45 @@
 use crate::catalog::Catalog;
 use crate::routes::{MOST_KEY_BYTES, MOST_WAIT_SECONDS};
 use crate::schemas::{Schemas, integer, object, reference};
-use pasc_host::replica::{Version, is_reserved};
+use pasc_host::replica::{Version, is_reserved, sent_messages};
 use pasc_vm::Program;
-use pasc_vm::instructions::{Instruction, Kind, Word};
-use pasc_vm::program::MessageId;
+use pasc_vm::program::marks::Marks;
 use serde_json::{Map, Value as Json, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) fn document(catalog: &Catalog, has_tokens: bool) -> Json {
+const INTEGERS: &str = "Write integers without a point or an exponent, or as strings. With the header `Pasc-Integers: string`, messages and this document have them as strings.";
+
+pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: bool) -> Json {
     let Version {
         id, name, program, ..
     } = &catalog.active;
-    let mut schemas = Schemas::new(program);
+    let mut schemas = Schemas::new(program, quotes_integers);
+    let marks = Marks::of(program);
     let mut paths = json!({});
     for (name, message) in &catalog.routes {
         let body = program.message_record(*message).map(|ty| schemas.of(ty));
         paths[format!("/{name}")]["post"] = call(name, &body.unwrap_or_default());
     }
     paths["/mailbox"]["get"] = mailbox();
-    add_replies(program, &mut schemas);
+    paths["/mailbox"]["delete"] = acknowledgement();
+    for (status, replies) in add_replies(program, &marks, &mut schemas) {
+        for (name, _) in &catalog.routes {
+            let mut response = if status >= 400 { problems() } else { json!({}) };
+            response["description"] = "A reply to which the program gives this status.".into();
+            response["content"]["application/json"] = json!({ "schema": { "oneOf": replies } });
+            paths[format!("/{name}")]["post"]["responses"][status.to_string()] = response;
+        }
+    }
     schemas.add("pasc.Problem", problem());
     let mut document = json!({
         "openapi": "3.1.0",
-        "info": { "title": name, "version": id.to_string(), "description": "Write integers without a point or an exponent." },
+        "info": { "title": name, "version": id.to_string(), "description": INTEGERS },
         "paths": paths,
         "components": { "schemas": schemas.components },
     });
+    if !marks.internal.is_empty() {
+        document["x-pasc-internal-messages"] = json!(marks.internal);
+    }
     if has_tokens {
         document["components"]["securitySchemes"] =
             json!({ "token": { "type": "http", "scheme": "bearer" } });
@@ -84,14 +97,37 @@ fn mailbox() -> Json {
     })
 }
 
-/// Adds `pasc.Reply`, which is any message that the program sends, and `pasc.Mailbox`.
-fn add_replies(program: &Program, schemas: &mut Schemas) {
-    let (mut choices, mut mapping) = (Vec::new(), Map::new());
-    for message in sent_messages(program) {
+fn acknowledgement() -> Json {
+    let schema = json!({ "type": "integer", "format": "int64", "minimum": 0, "maximum": i64::MAX });
+    json!({
+        "operationId": "acknowledgeLetters",
+        "parameters": [{ "name": "through", "in": "query", "required": true, "description": "The `cursor` of the last letter to remove.", "schema": schema }],
+        "responses": { "204": { "description": "The letters are removed." }, "default": problems() },
+    })
+}
+
+/// Adds `pasc.Reply`, which is any message that the program sends, and `pasc.Mailbox`. Returns the replies for each status but 200.
+fn add_replies(
+    program: &Program,
+    marks: &Marks,
+    schemas: &mut Schemas,
+) -> BTreeMap<u16, Vec<Json>> {
+    let (mut choices, mut mapping, mut by_status) =
+        (Vec::new(), Map::new(), BTreeMap::<_, Vec<_>>::new());
+    let is_shown = |name: &str, is_to_self| {
+        !(is_reserved(name) || is_to_self && marks.internal.contains(name))
+    };
+    let sent = sent_messages(program)
+        .into_iter()
+        .filter(|it| is_shown(&program.message_name(it.0), it.1));
+    for message in BTreeSet::from_iter(sent.map(|it| it.0)) {
         let name = program.message_name(message);
         let body = program.message_record(message).map(|ty| schemas.of(ty));
         let reply = object(json!({ "type": { "type": "string", "enum": [name] }, "body": body }));
         let choice = reference(&schemas.add(&format!("pasc.Reply.{name}"), reply));
+        if let Some(status) = marks.statuses.get(&name).filter(|it| **it != 200) {
+            by_status.entry(*status).or_default().push(choice.clone());
+        }
         mapping.insert(name, choice["$ref"].clone());
         choices.push(choice);
     }
@@ -104,26 +140,15 @@ fn add_replies(program: &Program, schemas: &mut Schemas) {
     schemas.add("pasc.Reply", reply);
     let letter = json!({ "cursor": integer(), "message": reference("pasc.Reply") });
     schemas.add("pasc.Letter", object(letter));
-    let mailbox = object(json!({
+    let mut mailbox = object(json!({
         "letters": { "type": "array", "items": reference("pasc.Letter") },
         "cursor": integer(),
         "dropped": { "type": "boolean", "description": "Whether letters were lost before these." },
     }));
+    mailbox["properties"]["restored"] =
+        json!({ "type": "boolean", "description": "Present if `after` is from before a restore." });
     schemas.add("pasc.Mailbox", mailbox);
-}
-
-fn sent_messages(program: &Program) -> BTreeSet<MessageId> {
-    let (mut sent, mut code) = (BTreeSet::new(), program.code.iter());
-    while let Some(word) = code.next() {
-        match Instruction::decode(Word(*word)) {
-            Some(Instruction::Send { message, .. }) => _ = sent.insert(message),
-            // A signature follows, which may look like an instruction.
-            Some(last) if last.opcode().kind() == Kind::End => _ = code.next(),
-            _ => {}
-        }
-    }
-    sent.retain(|message| !is_reserved(&program.message_name(*message)));
-    sent
+    by_status
 }
 
 fn problem() -> Json {

@@ -10,6 +10,7 @@ pub(crate) struct Page {
     pub(crate) status: StatusCode,
     pub(crate) header: Option<(HeaderName, &'static str)>,
     pub(crate) body: String,
+    pub(crate) is_problem: bool,
 }
 
 impl Page {
@@ -19,6 +20,7 @@ impl Page {
             status,
             header,
             body,
+            is_problem: false,
         }
     }
 }
@@ -68,6 +70,14 @@ impl Problem {
         }
     }
 
+    pub(crate) fn encoded() -> Problem {
+        let detail = "Content-Encoding: send the body without one";
+        Problem {
+            header: Some((header::ACCEPT_ENCODING, "identity")),
+            ..Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoded", detail)
+        }
+    }
+
     pub(crate) fn busy() -> Problem {
         let detail = "the service is busy or has no quorum; the call did not run";
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "busy", detail)
@@ -91,6 +101,7 @@ impl From<Problem> for Page {
             status: problem.status,
             header: problem.header,
             body: format!("{}\n", problem.members),
+            is_problem: true,
         }
     }
 }

@@ -6,13 +6,13 @@ use hyper::StatusCode;
 use pasc_host::replica::calls::{Answer, Mail, Outcome};
 
 /// The response to a call.
-pub(crate) fn reply(catalog: &Catalog, answer: &Answer) -> Page {
+pub(crate) fn reply(catalog: &Catalog, answer: &Answer, quotes_integers: bool) -> Page {
     if answer.outcome != Outcome::Replied {
         return without_reply(answer);
     }
     let mut body = String::with_capacity(answer.body.len() + 128);
-    match catalog.write(answer.fingerprint, answer.body, &mut body) {
-        Some(()) => Page::new(StatusCode::OK, body + "\n"),
+    match catalog.write(answer.fingerprint, answer.body, quotes_integers, &mut body) {
+        Some(()) => Page::new(catalog.status(answer.fingerprint), body + "\n"),
         None => {
             let detail =
                 "the call ran, but its reply belongs to a version of the program that is gone";
@@ -33,6 +33,13 @@ fn without_reply(answer: &Answer) -> Page {
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "key-reused", detail)
         }
         Outcome::Outdated | Outcome::Busy => Problem::busy(),
+        Outcome::Full if !answer.body.is_empty() => {
+            let detail = format!(
+                "too many messages are waiting for `{}`, so the call changed nothing; try again later",
+                String::from_utf8_lossy(answer.body)
+            );
+            Problem::new(StatusCode::INSUFFICIENT_STORAGE, "mailbox-full", detail)
+        }
         Outcome::Full => {
             let detail = "the service has no room left; the call did not run";
             Problem::new(StatusCode::INSUFFICIENT_STORAGE, "full", detail)
@@ -72,14 +79,27 @@ pub(crate) fn is_empty_mailbox(answer: &Answer) -> bool {
 }
 
 /// The response to a read of the mailbox. A letter whose type is no longer known counts as dropped.
-pub(crate) fn mailbox(catalog: &Catalog, answer: &Answer, after: u64) -> Page {
+pub(crate) fn mailbox(
+    catalog: &Catalog,
+    answer: &Answer,
+    after: u64,
+    quotes_integers: bool,
+) -> Page {
     let Some(Mail { letters, has_gap }) = mail(answer) else {
         return Problem::busy().into();
     };
-    let cursor = letters.last().map_or(after, |letter| letter.cursor);
+    let last = letters.last().map_or(after, |letter| letter.cursor);
+    let (cursor, is_restored) = Mail::with_cursor(answer.body)
+        .and_then(|it| it.1)
+        .unwrap_or((last, false));
+    let restored = if is_restored {
+        ", \"restored\": true"
+    } else {
+        ""
+    };
     let readable = letters.iter().filter_map(|letter| {
         let mut text = format!("{{\"cursor\": {}, \"message\": ", letter.cursor);
-        catalog.write_converted(letter.fingerprint, letter.body, &mut text)?;
+        catalog.write_converted(letter.fingerprint, letter.body, quotes_integers, &mut text)?;
         Some(text + "}")
     });
     let readable = Vec::from_iter(readable);
@@ -87,7 +107,20 @@ pub(crate) fn mailbox(catalog: &Catalog, answer: &Answer, after: u64) -> Page {
         has_gap || readable.len() < letters.len(),
         readable.join(", "),
     );
-    let body =
-        format!("{{\"letters\": [{letters}], \"cursor\": {cursor}, \"dropped\": {dropped}}}\n");
+    let body = format!(
+        "{{\"letters\": [{letters}], \"cursor\": {cursor}, \"dropped\": {dropped}{restored}}}\n"
+    );
     Page::new(StatusCode::OK, body)
+}
+
+/// The response to an acknowledgement.
+pub(crate) fn acknowledgement(answer: &Answer) -> Page {
+    match answer.outcome {
+        Outcome::Silent => Page::new(StatusCode::NO_CONTENT, String::new()),
+        Outcome::Outdated => {
+            let detail = "through: this cursor is unknown, or from before a restore, so nothing was removed; read the mailbox again";
+            Problem::new(StatusCode::CONFLICT, "stale-cursor", detail).into()
+        }
+        _ => Problem::busy().into(),
+    }
 }

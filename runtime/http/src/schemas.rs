@@ -10,6 +10,7 @@ use std::collections::HashMap;
 /// Collects the records and enums that schemas refer to.
 pub(crate) struct Schemas<'p> {
     program: &'p Program,
+    quotes_integers: bool,
     names: HashMap<TypeId, String>,
     pub(crate) components: Map<String, Json>,
 }
@@ -29,9 +30,10 @@ pub(crate) fn integer() -> Json {
 }
 
 impl<'p> Schemas<'p> {
-    pub(crate) fn new(program: &'p Program) -> Schemas<'p> {
+    pub(crate) fn new(program: &'p Program, quotes_integers: bool) -> Schemas<'p> {
         Schemas {
             program,
+            quotes_integers,
             names: HashMap::new(),
             components: Map::new(),
         }
@@ -43,6 +45,9 @@ impl<'p> Schemas<'p> {
             return false.into();
         };
         match found {
+            Type::Int | Type::Duration if self.quotes_integers => {
+                json!({ "type": "string", "format": "int64", "pattern": "^(0|-?[1-9][0-9]{0,18})$" })
+            }
             Type::Int => integer(),
             Type::Duration => with(integer(), "description", "microseconds"),
             Type::Float => {
@@ -103,7 +108,13 @@ impl<'p> Schemas<'p> {
             match defaults.find(|it| (it.record, it.field) == (ty, index)) {
                 Some(default) => {
                     let mut text = String::new();
-                    json::write(&self.program.types, field.ty, &default.value, &mut text);
+                    json::write_as(
+                        self.quotes_integers,
+                        &self.program.types,
+                        field.ty,
+                        &default.value,
+                        &mut text,
+                    );
                     schema["default"] = json::parse(&text).unwrap_or_default();
                 }
                 None => required.push(field.name.as_str()),

@@ -53,7 +53,7 @@ pub use error::Failed;
 pub use hardware::RECENT_FAULTS;
 pub use net::Channel;
 #[doc(hidden)]
-pub use node::{CallReceipt, Inlet};
+pub use node::{Attendant, CallReceipt, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
 pub use recorder::trace_file;

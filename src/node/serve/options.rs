@@ -113,6 +113,12 @@ pub(crate) struct ServeArgs {
     /// Let callers send only these messages to the program [default: all that have a handler]
     #[arg(long, value_name = "MESSAGE,…", value_delimiter = ',')]
     pub(super) expose: Vec<String>,
+    /// Serve the program only under these host names, as a proxy passes them on, and on `localhost`
+    #[arg(long, value_name = "HOST,…", value_delimiter = ',')]
+    pub(super) allow_host: Vec<String>,
+    /// Let web pages of these origins call the program, as in `https://shop.example`
+    #[arg(long, value_name = "ORIGIN,…", value_delimiter = ',')]
+    pub(super) allow_origin: Vec<String>,
     /// File with the password for Redis clients
     #[arg(long, value_name = "FILE")]
     pub(super) password_file: Option<PathBuf>,
@@ -214,6 +220,8 @@ impl ServeArgs {
             ("--limit", !self.limit.is_empty(), PROGRAM),
             ("--token-file", self.token_file.is_some(), PROGRAM),
             ("--expose", !self.expose.is_empty(), PROGRAM),
+            ("--allow-host", !self.allow_host.is_empty(), PROGRAM),
+            ("--allow-origin", !self.allow_origin.is_empty(), PROGRAM),
         ];
         match options
             .iter()

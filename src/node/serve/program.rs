@@ -77,6 +77,14 @@ impl Layout {
             checked.map_err(|why| Failed::usage(format!("`--expose`: {why}")))?;
             http.extend(toml! { expose = (args.expose.clone()) });
         }
+        for (key, values) in [
+            ("allowed_hosts", &args.allow_host),
+            ("allowed_origins", &args.allow_origin),
+        ] {
+            if !values.is_empty() {
+                http.insert(key.to_owned(), values.clone().into());
+            }
+        }
         layout.add(toml! { http = http });
         layout.add_security(args, &name)
     }

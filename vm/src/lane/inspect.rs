@@ -74,13 +74,34 @@ pub(crate) fn armed_timers<R: Role>(
     Ok(orders)
 }
 
+/// The addresses of the deadlines of all timers that are set.
+pub(crate) fn deadlines(lane: &mut Lane, copy: &StateCopy) -> Result<Vec<u64>, Stop> {
+    let (program, memory) = reader::<Single>(lane, [copy, copy]);
+    let mut addresses = Vec::new();
+    for timer in (0..program.timers.len() as u32).map(TimerId) {
+        let (map, place) = program.timer_place(timer).ok_or(Trap::Code)?;
+        let ty = MapType::of(&program.types, map)?;
+        let map = values::value_at(memory, &program.types, map, u64::from(place.0))?;
+        let mut entry = map::first_entry(memory, map)?;
+        while entry != 0 {
+            memory.charge(1)?;
+            addresses.push(ty.value_of(entry));
+            entry = map::next_entry(memory, entry)?;
+        }
+    }
+    Ok(addresses)
+}
+
 /// Renders an operand for an error message, with as much fuel as it takes.
 pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) -> Option<Value> {
     let program = lane.constants.program.clone();
     copied!(program);
+    let left = lane.work.fuel.left();
     lane.work.refuel(lane.constants.limits.instructions);
     let memory = lane.memory::<Single>(copy, copy);
-    host::read(memory, &program.types, ty, value).ok()
+    let rendered = host::read(memory, &program.types, ty, value).ok();
+    lane.work.refuel(left);
+    rendered
 }
 
 /// How many words of the heap would still be in use after freeing all variables. Nothing is committed.

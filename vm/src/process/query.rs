@@ -50,6 +50,21 @@ impl<M: Mode> Process<M> {
         Ok(Some(end))
     }
 
+    /// After a query that would have changed the state: what one lane would have sent, without CRCs.
+    pub fn unsent(&self, side: usize) -> Vec<&[u8]> {
+        let lanes = self.gate.parts().0;
+        let outbox = &lanes[side % lanes.len()].outbox;
+        (0..outbox.len())
+            .filter_map(|index| outbox.frame(index))
+            .collect()
+    }
+
+    /// The fuel that the last input has left in one lane.
+    pub fn fuel_left(&self, side: usize) -> u64 {
+        let lanes = self.gate.parts().0;
+        lanes[side % lanes.len()].work.fuel.left()
+    }
+
     /// A hash of the state, apart from the numbers of commits and outputs. It is fast if the process keeps checksums of its pages.
     pub fn digest(&mut self) -> Result<u64, Failure> {
         let digest = self.repairing(|process| {

@@ -8,9 +8,9 @@ use crate::codec::frame::CRC_BYTES;
 use crate::gate::Gate;
 use crate::gate::agree::{agree, both};
 use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC, is_intact};
-use crate::lane::Lane;
-use crate::memory::reclaim::{Heap, Reclaim, Step, Usage};
-use crate::memory::state::{ORDINAL, StateCopy};
+use crate::lane::{Lane, inspect};
+use crate::memory::reclaim::{Edits, Heap, Reclaim, Step, Usage};
+use crate::memory::state::{ORDINAL, StateCopy, TIME};
 use crate::storage::redo::each_run;
 use crate::storage::schema::types_of;
 use crate::storage::stream::{Head, Image, Tail};
@@ -46,6 +46,25 @@ impl<M: Mode> Process<M> {
                 .transpose()
         });
         applied.map_err(|stop| self.fail(stop))
+    }
+
+    /// Moves the time of the last input and the deadlines of all timers, and returns the redo record.
+    pub fn shift_time(&mut self, micros: i64) -> Result<Vec<u8>, Failure> {
+        if self.trap.is_some() {
+            return Err(Failure::Stopped);
+        }
+        let planned = self.repairing(|process| {
+            let (lanes, copies) = process.gate.parts_mut();
+            let last = copies.len() - 1;
+            let mut record = |side: usize| {
+                plan_shift(&mut lanes[side], &copies[side], black_box(micros))
+                    .ok_or(Stop::from(Trap::State))
+            };
+            agree(record(0), record(last), Trap::State)
+        });
+        planned
+            .and_then(|record| apply(self.gate.parts_mut().1, record))
+            .map_err(|stop| self.fail(stop))
     }
 
     /// Returns the memory that an unusually large record has taken.
@@ -110,7 +129,10 @@ fn plan(
         return Ok(None);
     };
     let record = |side: usize| {
-        record_of(&lanes[side], &copies[side], black_box(step)).ok_or(Stop::from(Trap::State))
+        Heap(copies[side].words())
+            .plan(black_box(step))
+            .and_then(|edits| record_of(&lanes[side], &copies[side], edits))
+            .ok_or(Stop::from(Trap::State))
     };
     if last == 0 {
         return record(0).map(Some);
@@ -124,9 +146,22 @@ fn plan(
     agree(first, second, Trap::State).map(Some)
 }
 
-fn record_of(lane: &Lane, copy: &StateCopy, step: Step) -> Option<Vec<u8>> {
+fn plan_shift(lane: &mut Lane, copy: &StateCopy, micros: i64) -> Option<Vec<u8>> {
+    let (mut addresses, mut edits) = (inspect::deadlines(lane, copy).ok()?, Edits::default());
+    addresses.push(TIME);
+    addresses.sort_unstable();
+    for address in addresses {
+        let time = Heap(copy.words())
+            .word(address)
+            .saturating_add_signed(micros);
+        edits.write(address, time.min(i64::MAX as u64));
+    }
+    record_of(lane, copy, edits)
+}
+
+fn record_of(lane: &Lane, copy: &StateCopy, edits: Edits) -> Option<Vec<u8>> {
     let heap = Heap(copy.words());
-    let pages = heap.plan(step)?.words;
+    let pages = edits.words;
     let length = RECORD_HEADER + 8 * pages.len() + CRC_BYTES;
     let mut record = Vec::with_capacity(length);
     record.extend(RECORD_MAGIC);

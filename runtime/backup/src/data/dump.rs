@@ -13,7 +13,7 @@ use serde_json::json;
 use std::path::Path;
 
 /// The variables of a service that belong to its cluster or its version, and not to its data.
-pub(super) const CLUSTER_VARIABLES: [&str; 11] = [
+pub(super) const CLUSTER_VARIABLES: [&str; 23] = [
     "pasc_position",
     "pasc_requests",
     "pasc_peers",
@@ -25,6 +25,18 @@ pub(super) const CLUSTER_VARIABLES: [&str; 11] = [
     "pasc_next_id",
     "pasc_refusal",
     "pasc_failed",
+    "pasc_failures",
+    "pasc_running",
+    "pasc_is_restored",
+    "pasc_limit_bytes",
+    "pasc_reliable",
+    "pasc_full",
+    "pasc_inbox_bytes",
+    "pasc_mailbox_bytes",
+    "pasc_fullest",
+    "pasc_mail_order",
+    "pasc_mail_count",
+    "pasc_mail_bytes",
 ];
 
 /// `std.service` replicates only `data`.

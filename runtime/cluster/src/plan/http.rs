@@ -7,7 +7,7 @@ use pasc_host::cluster_file::Http;
 use pasc_host::config::ClientCertificates;
 use pasc_host::members::numbered;
 use pasc_host::replica;
-use pasc_http::Settings;
+use pasc_http::{Settings, Sites};
 use pasc_node::PortTls;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
@@ -41,6 +41,9 @@ impl Plan {
         let mut settings = Settings::new(listen, &kind.name, member.number);
         settings.tokens = http.tokens.as_ref().map(|path| self.expand(node, path));
         settings.expose = http.expose.clone();
+        settings.sites = Sites::new(&http.allowed_hosts, &http.allowed_origins)
+            .map_err(|why| self.error(why))?;
+        warn_of_open_routes(&self.programs[served], http.expose.as_deref());
         // The node raises its limit to the hard one, and needs descriptors for its log and its links.
         if let Ok((_, files)) = getrlimit(Resource::RLIMIT_NOFILE) {
             let half = usize::try_from(files / 2).unwrap_or(usize::MAX);
@@ -69,6 +72,7 @@ impl Plan {
                 ));
             }
         };
+        Sites::new(&http.allowed_hosts, &http.allowed_origins).map_err(|why| error(&why))?;
         let checked = check_exposed(
             &self.programs[kind],
             http.expose.as_deref().unwrap_or_default(),
@@ -95,6 +99,21 @@ impl HttpPort {
             Some(_) => {}
         }
         Ok(())
+    }
+}
+
+fn warn_of_open_routes(program: &Program, expose: Option<&[String]>) {
+    let sent = replica::sent_messages(program);
+    for route in replica::routes(program)
+        .into_iter()
+        .filter(|it| sent.contains(&(*it, true)))
+    {
+        let name = program.message_name(route);
+        if expose.is_none_or(|names| names.contains(&name)) {
+            log::warn!(
+                "the program sends `{name}` to itself, but any caller can send it too; to prevent that, declare it as `message {name} internal`"
+            );
+        }
     }
 }
 

@@ -31,6 +31,12 @@ pub struct Http {
     pub tokens: Option<String>,
     /// The messages that callers may send, if not all.
     pub expose: Option<Vec<String>>,
+    /// The host names under which callers reach the service, if others are to be refused.
+    #[serde(default)]
+    pub allowed_hosts: Vec<String>,
+    /// The origins of the web pages that may call it.
+    #[serde(default)]
+    pub allowed_origins: Vec<String>,
 }
 
 impl Http {

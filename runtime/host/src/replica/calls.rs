@@ -28,6 +28,9 @@ pub(super) static ANSWER: LazyLock<u64> = LazyLock::new(|| {
 pub const DESCRIBE: u64 = 1;
 /// The fingerprint of a call that reads the caller's mailbox. Its body is the cursor in 8 bytes; see [`Mail`].
 pub const MAILBOX: u64 = 2;
+/// The same for a call that removes the letters up to the cursor. Its outcome is `Outdated` if the cursor is from before a restore.
+#[doc(hidden)]
+pub const ACKNOWLEDGE: u64 = 3;
 
 /// A message for the program.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -83,7 +86,7 @@ pub enum Outcome {
     Outdated = 6,
     /// It has not run; try again later.
     Busy = 7,
-    /// It has not run, because its key cannot be stored.
+    /// It has not run, for lack of room. The body names the mailbox that is full, if any.
     Full = 8,
 }
 
@@ -153,6 +156,12 @@ pub struct Mail<'b> {
 impl<'b> Mail<'b> {
     /// Reads the body of the answer.
     pub fn parse(body: &'b [u8]) -> Option<Mail<'b>> {
+        Some(Mail::with_cursor(body)?.0)
+    }
+
+    /// Also returns the cursor to go on with, and whether the given one is from before a restore. A version of `f147907` says neither.
+    #[doc(hidden)]
+    pub fn with_cursor(body: &'b [u8]) -> Option<(Mail<'b>, Option<(u64, bool)>)> {
         let mut body = Reader(body);
         let letters = body.list(|body| {
             Some(Letter {
@@ -162,6 +171,6 @@ impl<'b> Mail<'b> {
             })
         })?;
         let has_gap = body.flag()?;
-        Some(Mail { letters, has_gap })
+        Some((Mail { letters, has_gap }, body.int().zip(body.flag())))
     }
 }

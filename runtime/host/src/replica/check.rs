@@ -4,6 +4,7 @@ use crate::control::Control;
 use pasc_vm::Program;
 use pasc_vm::instructions::{Instruction, Kind, Word};
 use pasc_vm::natives::FIRST_EXTENSION;
+use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerKind, MessageId};
 
 /// The messages about copies of the state. The service declares them itself.
@@ -15,9 +16,10 @@ const COPYING: [&str; 5] = [
     "Copied",
 ];
 
-/// The messages that have a handler, apart from those of the node and of the service itself.
+/// The messages that have a handler, apart from internal ones and those of the node and of the service itself.
 pub fn routes(program: &Program) -> Vec<MessageId> {
     let harmless = Control::of(program).harmless_inputs();
+    let internal = Marks::of(program).internal;
     let is_route = |message: &MessageId| {
         let (name, kind) = (
             program.message_name(*message),
@@ -25,6 +27,7 @@ pub fn routes(program: &Program) -> Vec<MessageId> {
         );
         program.handlers.iter().any(|handler| handler.kind == kind)
             && !is_reserved(&name)
+            && !internal.contains(&name)
             && !harmless.contains(&fingerprint_of(program, *message))
     };
     let all = (0..program.messages.len() as u32).map(MessageId);
@@ -53,19 +56,47 @@ pub fn refusals(program: &Program) -> Vec<(u32, String)> {
         let text = format!("a replicated program cannot handle `{name}`: {reason}");
         refusals.push((handler.body.start.0, text));
     }
-    let mut code = (0..).zip(&program.code);
-    while let Some((position, word)) = code.next() {
-        match Instruction::decode(Word(*word)) {
-            Some(Instruction::Native { which, .. }) if which.0 >= FIRST_EXTENSION => {
-                let text = "a replicated program cannot call an extension, whose result may differ between members";
-                refusals.push((position, text.to_owned()));
-            }
-            // A signature follows, which may look like an instruction.
-            Some(last) if last.opcode().kind() == Kind::End => _ = code.next(),
-            _ => {}
+    for (position, instruction) in instructions(program) {
+        if matches!(instruction, Instruction::Native { which, .. } if which.0 >= FIRST_EXTENSION) {
+            let text = "a replicated program cannot call an extension, whose result may differ between members";
+            refusals.push((position, text.to_owned()));
         }
     }
     refusals
+}
+
+fn instructions(program: &Program) -> impl Iterator<Item = (u32, Instruction)> {
+    let mut code = (0..).zip(&program.code);
+    std::iter::from_fn(move || {
+        let found =
+            code.find_map(|(position, word)| Some((position, Instruction::decode(Word(*word))?)))?;
+        // A signature follows, which may look like an instruction.
+        if found.1.opcode().kind() == Kind::End {
+            code.next();
+        }
+        Some(found)
+    })
+}
+
+/// The message of each `send`, and whether it plainly goes to `self`.
+#[doc(hidden)]
+pub fn sent_messages(program: &Program) -> Vec<(MessageId, bool)> {
+    let (mut sent, mut holding_self) = (Vec::new(), Vec::new());
+    for (_, instruction) in instructions(program) {
+        let operands = instruction.operands();
+        let written = operands
+            .iter()
+            .find(|it| it.name == "dst")
+            .map(|it| it.value);
+        let holds_self = |index: usize| holding_self.contains(&Some(operands[index].value));
+        match instruction {
+            Instruction::Send { message, .. } => sent.push((message, holds_self(0))),
+            Instruction::SelfAddress { .. } => holding_self.push(written),
+            Instruction::Move { .. } if holds_self(1) => holding_self.push(written),
+            _ => holding_self.retain(|it| *it != written),
+        }
+    }
+    sent
 }
 
 /// Whether a message belongs to the service itself.

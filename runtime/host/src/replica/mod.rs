@@ -19,5 +19,5 @@ pub mod switch;
 pub use crate::version::{Version, is_replicated, most_state_words};
 #[doc(hidden)]
 pub use bundle::bundle;
-pub use check::{is_reserved, refusals, routes};
+pub use check::{is_reserved, refusals, routes, sent_messages};
 pub use run::{Allowance, Replica, Step};

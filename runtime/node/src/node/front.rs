@@ -39,10 +39,20 @@ impl Inlet {
     }
 }
 
+/// What a node needs to know about a thread that serves its clients.
+#[doc(hidden)]
+pub trait Attendant: Send {
+    /// Why it cannot serve.
+    fn problem(&self) -> Option<String>;
+    /// Makes it take no more calls, and returns whether it has answered all others.
+    fn finish(&self) -> bool;
+}
+
 /// The node's end.
 pub(super) struct Front {
     inlet: Inlet,
     outputs: Vec<u8>,
+    attendant: Option<Box<dyn Attendant>>,
     deliver: Box<dyn FnMut(Vec<u8>) + Send>,
 }
 
@@ -81,9 +91,22 @@ impl Node {
         self.sockets.front = Some(Front {
             inlet: inlet.clone(),
             outputs: Vec::new(),
+            attendant: None,
             deliver: Box::new(deliver),
         });
         inlet
+    }
+
+    /// Lets the attached thread take part in `/ready` and in stopping.
+    #[doc(hidden)]
+    pub fn attend(&mut self, attendant: Box<dyn Attendant>) {
+        if let Some(front) = &mut self.sockets.front {
+            front.attendant = Some(attendant);
+        }
+    }
+
+    pub(super) fn attendant(&self) -> Option<&dyn Attendant> {
+        self.sockets.front.as_ref()?.attendant.as_deref()
     }
 
     /// The credentials for a port of that thread. The error is a sentence.

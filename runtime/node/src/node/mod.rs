@@ -22,7 +22,7 @@ use crate::recorder::Recorder;
 use crate::watchdog::{self, Observer};
 pub use embedded::CallReceipt;
 use front::Front;
-pub use front::Inlet;
+pub use front::{Attendant, Inlet};
 use handshakes::Handshakes;
 use listeners::Listeners;
 use mio::event::Event;
@@ -39,6 +39,8 @@ use std::time::{Duration, Instant};
 const EVENTS_PER_TURN: usize = 1024;
 /// Reading ends after this many microseconds, so that answers can leave. Unread sockets come first in the next turn.
 const READ_TIME: u64 = 5_000;
+/// How long a node that stops waits for the answers to its HTTP calls.
+const LAST_CALLS: Duration = Duration::from_secs(5);
 /// How long a node that stops waits for others to read its last outputs.
 const DRAIN: Duration = Duration::from_secs(1);
 /// A node that has handled more inputs has done more than start.
@@ -135,7 +137,10 @@ impl Node {
             self.wait(&mut events)?;
             self.turn(&events, &mut buffer)?;
         }
-        while let Phase::HandingOver(_) = self.core.stop(&mut self.sockets)? {
+        let until = Instant::now() + LAST_CALLS;
+        while self.attendant().is_some_and(|it| !it.finish()) && Instant::now() < until
+            || matches!(self.core.stop(&mut self.sockets)?, Phase::HandingOver(_))
+        {
             let pause = self.idle_time().min(STOP_PAUSE);
             let _ = self.sockets.network.poller.wait(&mut events, pause);
             self.turn(&events, &mut buffer)?;
@@ -317,7 +322,14 @@ impl Node {
             peers,
             ..
         } = &self.sockets;
-        Ok(monitor.publish(statuses, clients, peers, &self.core, &self.hardware)?)
+        Ok(monitor.publish(
+            statuses,
+            clients,
+            peers,
+            &self.core,
+            &self.hardware,
+            self.attendant().and_then(Attendant::problem),
+        )?)
     }
 
     /// Gets all records to the disk, and then all outputs to the sockets.

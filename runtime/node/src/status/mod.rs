@@ -129,6 +129,7 @@ impl Monitor {
         peers: &Peers,
         core: &Core,
         hardware: &Hardware,
+        front_problem: Option<String>,
     ) -> Result<(), Damaged> {
         let links = peers.link_statuses();
         let Core {
@@ -137,11 +138,15 @@ impl Monitor {
             membership,
             ..
         } = core;
-        let problems = core.problems(
+        let mut problems = core.problems(
             &processes,
             &Vec::from_iter(links.iter().map(reach)),
             hardware.problem(),
         );
+        // Any other problem explains why calls fail.
+        if problems.is_empty() {
+            problems.extend(front_problem);
+        }
         self.web.publish(Status {
             identity: membership.identity()?.id().map(str::to_owned),
             ready: problems.is_empty(),

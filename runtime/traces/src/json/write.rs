@@ -7,8 +7,21 @@ use std::fmt::Write;
 
 /// Appends the JSON of a value of type `ty`.
 pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
+    write_as(false, types, ty, value, out);
+}
+
+/// Like [`write()`], but can put integers and durations in quotes, because JavaScript rounds large numbers.
+#[doc(hidden)]
+pub fn write_as(
+    quotes_integers: bool,
+    types: &TypeTable,
+    ty: TypeId,
+    value: &Value,
+    out: &mut String,
+) {
     match value {
         // Writing to a String cannot fail.
+        Value::Int(int) | Value::Duration(int) if quotes_integers => drop(write!(out, "\"{int}\"")),
         Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
         Value::Float(float) if float.get().is_finite() => drop(write!(out, "{float}")),
         Value::Float(infinite) => drop(write!(out, "\"{infinite}\"")),
@@ -19,7 +32,12 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
                 ) => *element,
                 _ => ty,
             };
-            write_array(types, items.iter().map(|item| (&element, item)), out);
+            write_array(
+                quotes_integers,
+                types,
+                items.iter().map(|item| (&element, item)),
+                out,
+            );
         }
         Value::Bool(bool) => drop(write!(out, "{bool}")),
         Value::Text(text) | Value::Address(text) => quote(text, out),
@@ -27,20 +45,20 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
             Ok(text) => quote(text, out),
             Err(_) => drop(write!(out, "{{\"hex\": \"{}\"}}", hex(bytes))),
         },
-        Value::Map(entries) => write_map(types, ty, entries, out),
+        Value::Map(entries) => write_map(quotes_integers, types, ty, entries, out),
         Value::Record(values) => {
             out.push('{');
             for (index, (field, value)) in types.fields(ty).iter().zip(values).enumerate() {
                 separate(index, out);
                 quote(&field.name, out);
                 out.push_str(": ");
-                write(types, field.ty, value, out);
+                write_as(quotes_integers, types, field.ty, value, out);
             }
             out.push('}');
         }
         Value::Tuple(values) => {
             if let Some(Type::Tuple { elements }) = types.get(ty) {
-                write_array(types, elements.iter().zip(values), out);
+                write_array(quotes_integers, types, elements.iter().zip(values), out);
             }
         }
         Value::Option(None) => out.push_str("null"),
@@ -48,7 +66,7 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
             if let Some(Type::Option { value: content }) = types.get(ty) {
                 let named = is_named(types, *content);
                 out.push_str(if named { "{\"some\": " } else { "" });
-                write(types, *content, value, out);
+                write_as(quotes_integers, types, *content, value, out);
                 out.push_str(if named { "}" } else { "" });
             }
         }
@@ -58,7 +76,12 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
                 out.push('{');
                 quote(&variant.name, out);
                 out.push_str(": ");
-                write_array(types, variant.fields.iter().zip(values), out);
+                write_array(
+                    quotes_integers,
+                    types,
+                    variant.fields.iter().zip(values),
+                    out,
+                );
                 out.push('}');
             }
             None => {}
@@ -67,6 +90,7 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
 }
 
 fn write_array<'v>(
+    quotes_integers: bool,
     types: &TypeTable,
     items: impl Iterator<Item = (&'v TypeId, &'v Value)>,
     out: &mut String,
@@ -74,12 +98,18 @@ fn write_array<'v>(
     out.push('[');
     for (index, (ty, value)) in items.enumerate() {
         separate(index, out);
-        write(types, *ty, value, out);
+        write_as(quotes_integers, types, *ty, value, out);
     }
     out.push(']');
 }
 
-fn write_map(types: &TypeTable, ty: TypeId, entries: &[(Value, Value)], out: &mut String) {
+fn write_map(
+    quotes_integers: bool,
+    types: &TypeTable,
+    ty: TypeId,
+    entries: &[(Value, Value)],
+    out: &mut String,
+) {
     let (key_type, value_type) = match types.get(ty) {
         Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => (*key, *value),
         _ => (ty, ty),
@@ -91,7 +121,7 @@ fn write_map(types: &TypeTable, ty: TypeId, entries: &[(Value, Value)], out: &mu
         match key {
             _ if !as_object => {
                 out.push('[');
-                write(types, key_type, key, out);
+                write_as(quotes_integers, types, key_type, key, out);
                 out.push_str(", ");
             }
             Value::Text(text) | Value::Address(text) => quote(text, out),
@@ -100,7 +130,7 @@ fn write_map(types: &TypeTable, ty: TypeId, entries: &[(Value, Value)], out: &mu
             _ => quote("", out),
         }
         out.push_str(if as_object { ": " } else { "" });
-        write(types, value_type, value, out);
+        write_as(quotes_integers, types, value_type, value, out);
         out.push_str(if as_object { "" } else { "]" });
     }
     out.push(if as_object { '}' } else { ']' });

@@ -9,6 +9,7 @@ use pasc_host::replica::calls::Outcome;
 use pasc_host::replica::{Step, Version};
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input, Outputs};
+use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::timer::Order;
 use std::collections::{BTreeMap, HashMap};
@@ -31,6 +32,13 @@ pub(crate) enum Flaw {
     Impossible(String),
 }
 
+pub(crate) struct Letter {
+    /// Where in the history it was sent.
+    pub(crate) point: usize,
+    pub(crate) fingerprint: u64,
+    pub(crate) body: Vec<u8>,
+}
+
 #[derive(Default)]
 pub(crate) struct Model {
     point: usize,
@@ -39,6 +47,8 @@ pub(crate) struct Model {
     pub(crate) results: HashMap<u64, Expected>,
     /// By generation: when each timer that is set should fire in virtual time, and its order.
     pub(crate) timers: BTreeMap<u64, (u64, Vec<u8>)>,
+    /// What has been sent to each reliable mailbox.
+    pub(crate) letters: HashMap<String, Vec<Letter>>,
     outputs: Batch,
 }
 
@@ -63,6 +73,7 @@ impl Model {
         let path = Vec::from_iter(history.ancestry(target).take_while(|it| *it != self.point));
         for point in path.into_iter().rev() {
             let at = history.points[point].at;
+            self.point = point;
             match &history.points[point].change {
                 Change::Steps(steps) => steps
                     .iter()
@@ -71,13 +82,13 @@ impl Model {
                     self.switch(&service.versions[*index], version, *time)?
                 }
             }
-            self.point = point;
         }
         Ok(())
     }
 
     fn switch(&mut self, to: &super::Version, version: &Version, time: u64) -> Result<(), Flaw> {
         let (program, options) = (&to.ordinary, version.options());
+        let is_first = self.machine.is_none();
         let mut machine = match self.machine.take() {
             None => Machine::start(ModeName::Plain, program, &options).map_err(impossible)?,
             Some(mut old) => {
@@ -94,6 +105,13 @@ impl Model {
             }
         };
         machine.set_limits(&version.limits);
+        // A mailbox that a later version makes reliable may already have lost letters.
+        let reliable = Marks::of(program).mailboxes;
+        self.letters.retain(|owner, _| reliable.contains_key(owner));
+        if is_first {
+            self.letters
+                .extend(reliable.into_keys().map(|owner| (owner, Vec::new())));
+        }
         let (armed, before) = (
             machine.armed_timers().map_err(impossible)?,
             std::mem::take(&mut self.timers),
@@ -106,6 +124,12 @@ impl Model {
     }
 
     fn apply(&mut self, step: &Step, at: u64, service: &Service) -> Result<(), Flaw> {
+        if let (Ok(shift), Some(machine)) = (step.input[..].try_into(), &mut self.machine) {
+            return machine
+                .shift_time(i64::from_le_bytes(shift))
+                .map(drop)
+                .map_err(impossible);
+        }
         if let Ok((firing, _)) = Order::parse(&step.input)
             && let Some((due, order)) = self.timers.remove(&firing.now.generation)
             && due > at + EARLY
@@ -118,7 +142,18 @@ impl Model {
         {
             return Err(Flaw::RanTwice(call));
         }
+        let mut caller = Frame::parse(&step.input).ok().map(|frame| frame.sender);
         for output in Outputs::new(&self.outputs.frames) {
+            if let Ok(frame) = Frame::parse(output)
+                && caller.take_if(|it| *it == frame.destination).is_none()
+                && let Some(letters) = self.letters.get_mut(frame.destination)
+            {
+                letters.push(Letter {
+                    point: self.point,
+                    fingerprint: frame.fingerprint,
+                    body: frame.body.to_vec(),
+                });
+            }
             let Ok((order, _)) = Order::parse(output) else {
                 continue;
             };

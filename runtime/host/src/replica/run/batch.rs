@@ -5,9 +5,10 @@
 //! Two copies of [`Progress`] go through the batch, and must build the same frames. Nothing leaves before the batch's CRC has been
 //! checked again. Which handlers run must not depend on whether this member answers, because the state counts them.
 
+use super::budget::Work;
 use super::{DAMAGED, NEEDS_LOG, OWN, Ran, Stop, Turn};
 use crate::replica::body::{Reader, Writer};
-use crate::replica::calls::{ANSWER, DESCRIBE, MAILBOX, Outcome};
+use crate::replica::calls::{ACKNOWLEDGE, ANSWER, DESCRIBE, MAILBOX, Outcome};
 use crate::replica::entry::Entry;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::timer::Setting;
@@ -57,7 +58,7 @@ impl<'b> Progress<'b> {
     fn needs_check(&self) -> bool {
         let is_plain = |entry: Entry| {
             entry.key.is_empty()
-                && ![DESCRIBE, MAILBOX].contains(&entry.fingerprint)
+                && ![DESCRIBE, MAILBOX, ACKNOWLEDGE].contains(&entry.fingerprint)
                 && self.version != 0
                 && [0, self.version].contains(&entry.version)
         };
@@ -127,7 +128,11 @@ impl<'b> Progress<'b> {
 /// The outcome, the fingerprint and the body of the answer, if the handler has sent nothing else.
 fn plain_result<'r>(ran: &'r Ran, caller: &[u8]) -> Option<(u64, u64, &'r [u8])> {
     if ran.outcome != Outcome::Replied as u64 {
-        return (ran.outcome != NEEDS_LOG).then_some((ran.outcome, 0, &ran.results));
+        return (![NEEDS_LOG, Outcome::Full as u64].contains(&ran.outcome)).then_some((
+            ran.outcome,
+            0,
+            &ran.results,
+        ));
     }
     if ran.results.is_empty() {
         return Some((Outcome::Silent as u64, 0, &[]));
@@ -152,12 +157,21 @@ impl Turn<'_> {
     pub(super) fn run_calls(&mut self, request: &[u8]) -> Result<(), Stop> {
         let begin = || Progress::new(request).ok_or(DAMAGED);
         let copies = &mut [begin()?, begin()?];
+        self.renew(Work::Calls);
         if agree(copies, |it| Some(it.needs_check()))? {
             return self
                 .run_module(&self.addressed_to_module(request)?)
                 .map(drop);
         }
         while agree(copies, |it| Some(!it.rest.0.is_empty()))? {
+            if self.is_spent(Work::Calls)? {
+                if agree(copies, |it| Some(!it.gateway.is_empty()))? {
+                    self.emit(&agree(copies, |it| {
+                        self.deferral(it.current?.fingerprint, it.rest.0)
+                    })?)?;
+                }
+                break;
+            }
             self.run_next_call(copies)?;
             if agree(copies, |it| Some(it.kept.0.len() > MOST_KEPT_BYTES))? {
                 self.summarize(copies)?;
@@ -175,7 +189,9 @@ impl Turn<'_> {
             self.names()
                 .frame(entry.fingerprint, entry.caller, entry.body)
         })?;
-        let ran = self.execute(&input, || copies[0].current.map(|entry| entry.id))?;
+        let ran = self.execute(Work::Calls, &input, || {
+            copies[0].current.map(|entry| entry.id)
+        })?;
         let (member, number) = (&self.names().address, self.replica.sent + 1);
         match agree(copies, |it| it.settle(black_box(&ran), member, number))? {
             Sequel::Nothing => {}

@@ -4,14 +4,15 @@
 //! are due, and hash the state. Whatever this file builds from a frame, it builds twice, and then checks that frame's CRC again.
 
 mod batch;
+mod budget;
 mod room;
+mod timers;
 
 pub use room::Allowance;
 
 use super::body::{Reader, Writer};
 use super::calls::Outcome;
 use super::check::fingerprint_of;
-use super::schedule::Schedule;
 use crate::compact::{Origin, RESIDUE};
 use crate::control::{Control, Event, HOST};
 use crate::guard::{Damaged, Guarded};
@@ -19,6 +20,7 @@ use crate::machine::{End, Machine, verified};
 use crate::revision::Revision;
 use crate::timers::Timers;
 use crate::version::{Version, unlimited};
+use budget::Work;
 use pasc_vm::Program;
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::frame::{self, Frame, Header};
@@ -27,14 +29,13 @@ use pasc_vm::process::{Batch, Input, Outputs};
 use pasc_vm::record::needs_sync;
 use pasc_vm::timer::{Setting, start_input};
 use std::hint::black_box;
+use timers::{Agenda, keeps_timers};
 
 /// The module's address for this file.
 const OWN: &str = "#replica";
 /// Its address for the member's gateway, and how the real one ends.
 const OWN_GATEWAY: &str = "#gateway";
 const GATEWAY: &str = "-gateway";
-/// How many timers fire before one entry of the log. The others wait for the next one.
-const MOST_TIMERS: usize = 1_000;
 /// Further outcomes for `PascRan`: a read would change the state, or must wait for a timer.
 const NEEDS_LOG: u64 = 100;
 
@@ -69,6 +70,9 @@ struct Names {
     measure: u64,
     measured: u64,
     start: u64,
+    shift: u64,
+    drain: u64,
+    failures: u64,
     /// What the node may send.
     from_node: [u64; 2],
 }
@@ -82,7 +86,7 @@ pub struct Replica {
     /// The id and bytes of the version that this member was started with.
     candidate: (u64, Vec<u8>),
     control: Control,
-    schedule: Schedule,
+    agenda: Agenda,
     /// The number of the last output.
     sent: u64,
     step: Batch,
@@ -97,7 +101,7 @@ pub struct Step {
     pub call: Option<u64>,
     /// The handler's `now`.
     pub time: u64,
-    /// A frame, a timer or the start.
+    /// A frame, a timer, the start, or the 8 bytes of a shift of the time.
     pub input: Vec<u8>,
     /// False for a read that has bypassed the log.
     pub commits: bool,
@@ -113,8 +117,9 @@ struct Ran {
     /// An [`Outcome`] or [`NEEDS_LOG`]. `Replied` stands for any handler that has completed.
     outcome: u64,
     has_changed: bool,
-    /// Its messages, or the text of its error.
+    /// Its messages, the text of its error, or the receiver that is full.
     results: Vec<u8>,
+    fuel: u64,
 }
 
 /// One input in progress.
@@ -127,8 +132,12 @@ struct Turn<'t> {
     time: Guarded<u64>,
     /// Whether a read has come after the deadline of a timer.
     is_overdue: bool,
-    /// The last attempt at a timer that failed.
+    /// Under a version of `f147907`, the last attempt at a timer that failed.
     failed: Setting,
+    /// The fuel that each kind of [`Work`] has used, as each lane has counted it.
+    spent: [[u64; 3]; 2],
+    /// The receivers that are full, unless the module has run since they were read.
+    full: Option<Guarded<Vec<String>>>,
     /// The outputs of the module that are still to be acted on, the next one last.
     todo: Vec<Vec<u8>>,
 }
@@ -160,30 +169,6 @@ pub(super) fn tell_module(
             .map_err(|stop| stop.0)?;
     }
     Ok(given.records)
-}
-
-fn schedule_of(machine: &mut Machine) -> Result<Schedule, String> {
-    let armed = machine.armed_timers().map_err(|it| it.to_string())?;
-    let schedule = Schedule::new(&armed);
-    crate::outputs::verify(&armed).map_err(|it| it.to_string())?;
-    Ok(schedule)
-}
-
-/// Whether a switch between these programs leaves all timers as they are.
-fn keeps_timers(old: &Program, new: &Program) -> bool {
-    let timers = |it: &Program| {
-        Vec::from_iter(
-            it.timers
-                .iter()
-                .map(|timer| (timer.name.clone(), it.types.fingerprint(timer.key))),
-        )
-    };
-    let done = old.upgrade_steps().last().map_or(0, |it| it.number);
-    timers(new).starts_with(&timers(old))
-        && new
-            .upgrade_steps()
-            .iter()
-            .all(|it| (1..=done).contains(&it.number))
 }
 
 impl Names {
@@ -222,7 +207,7 @@ impl Replica {
         replica.candidate = (candidate()
             .filter(|first| Some(first) == candidate().as_ref() && is_sound(&first.1)))
         .ok_or(Damaged("the program").to_string())?;
-        replica.schedule = schedule_of(machine)?;
+        replica.load_timers(machine)?;
         Ok(replica)
     }
 
@@ -243,8 +228,11 @@ impl Replica {
             self.limits[0],
         )?;
         (self.names, self.limits, self.control) = (names, limits, control);
-        if !keeps_timers(old, machine.program()) {
-            self.schedule = schedule_of(machine)?;
+        match &mut self.agenda {
+            Agenda::Current(schedule) if keeps_timers(old, machine.program()) => {
+                schedule.forget_failures()
+            }
+            _ => self.load_timers(machine)?,
         }
         Ok(())
     }
@@ -296,6 +284,9 @@ impl Replica {
             measure: find("PascMeasure"),
             measured: find("PascMeasured"),
             start: find("PascStart"),
+            shift: find("PascShift"),
+            drain: find("PascDrain"),
+            failures: find("PascFailures"),
             from_node: [find("CopyWanted"), observe.unwrap_or(0)],
         };
         Replica {
@@ -304,7 +295,7 @@ impl Replica {
             unlimited: unlimited(),
             candidate: (0, Vec::new()),
             control,
-            schedule: Schedule::new(&[]),
+            agenda: Agenda::Current(Default::default()),
             sent,
             step: Batch::default(),
             steps: None,
@@ -401,6 +392,8 @@ impl Replica {
             commits,
             is_overdue: false,
             failed: Setting::NONE,
+            spent: [[0; 3]; 2],
+            full: None,
             todo: Vec::new(),
         }
     }
@@ -434,6 +427,7 @@ impl Turn<'_> {
 
     /// Runs a handler of the module, and queues its outputs. Returns whether it could run without the log.
     fn run_module(&mut self, input: &[u8]) -> Result<bool, Stop> {
+        self.full = None;
         match self.step(input)? {
             // Both lanes agree on these, so a frame was damaged, or the state has reached the greatest size.
             Some(End::Refused(refusal)) if self.commits => return Err(refusal.into()),
@@ -460,13 +454,19 @@ impl Turn<'_> {
             self.run_calls(output)
         } else if frame.fingerprint == names.advance {
             self.advance(output)
+        } else if frame.fingerprint == names.shift {
+            self.shift(output)
+        } else if frame.fingerprint == names.drain && self.is_spent(Work::OwnMessages)? {
+            Ok(())
         } else if frame.fingerprint == names.measure {
             self.measure(output)
         } else if frame.fingerprint == names.start {
             let starts = pasc_traces::jsonl::starts(self.machine.program());
             match starts && !self.machine.has_started() {
                 true => self
-                    .run_program(&start_input(), Setting::NONE, || Some(Vec::new()))
+                    .run_program(Work::OwnMessages, &start_input(), Setting::NONE, || {
+                        Some(Vec::new())
+                    })
                     .map(drop),
                 false => Ok(()),
             }
@@ -501,6 +501,18 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// A message from this file to the member's gateway, for [`Turn::emit`].
+    fn for_gateway(fingerprint: u64, body: &Writer) -> Option<Vec<u8>> {
+        let header = Header {
+            fingerprint,
+            incarnation: 0,
+            number: 0,
+            sender: OWN.as_bytes(),
+            destination: OWN_GATEWAY.as_bytes(),
+        };
+        frame::build(&header, &body.0).ok()
+    }
+
     /// Acts on `PascRun`.
     fn call(&mut self, request: &[u8]) -> Result<(), Stop> {
         let input = derive(request, |request| {
@@ -509,33 +521,64 @@ impl Turn<'_> {
             self.names().frame(body.int()?, sender, body.bytes()?)
         })?;
         let ticket = || Some(Reader(Frame::parse(request).ok()?.body).bytes()?.to_vec());
-        self.run_program(&input, Setting::NONE, ticket).map(drop)
+        let is_call = derive(request, |it| Some(!Reader(it.body).bytes()?.is_empty()))?;
+        if is_call && self.is_spent(Work::Calls)? {
+            return self.defer_ticket(request);
+        }
+        self.run_program(
+            if is_call {
+                Work::Calls
+            } else {
+                Work::OwnMessages
+            },
+            &input,
+            Setting::NONE,
+            ticket,
+        )
+        .map(drop)
     }
 
-    /// Runs a handler of the program, and tells the module what has happened. Returns whether the handler has completed.
+    /// Runs a handler of the program, and tells the module what has happened.
     fn run_program(
         &mut self,
+        work: Work,
         input: &[u8],
         attempt: Setting,
         ticket: impl Fn() -> Option<Vec<u8>>,
-    ) -> Result<bool, Stop> {
-        let ran = self.execute(input, || call_of(&ticket()?))?;
+    ) -> Result<Ran, Stop> {
+        let ran = self.execute(work, input, || call_of(&ticket()?))?;
         self.report(&ran, attempt, |_| ticket())?;
-        Ok(ran.outcome == Outcome::Replied as u64)
+        Ok(ran)
     }
 
     /// Runs a handler of the program under its limits. `call` gives the id of the call, if it is one.
-    fn execute(&mut self, input: &[u8], call: impl Fn() -> Option<u64>) -> Result<Ran, Stop> {
+    fn execute(
+        &mut self,
+        work: Work,
+        input: &[u8],
+        call: impl Fn() -> Option<u64>,
+    ) -> Result<Ran, Stop> {
         let [limits, same] = self.replica.limits;
         if limits != same {
             return Err(Damaged("a limit").into());
         }
+        self.read_full_receivers()?;
         self.machine.set_limits(&limits);
-        let end = if self.is_overdue {
-            None
-        } else {
-            self.step_with_room(input)?
-        };
+        if let Some(receiver) = self.full_receiver(input)? {
+            let fuel = self.spend(work, &None)?;
+            self.machine.set_limits(&self.replica.unlimited);
+            return Ok(Ran {
+                outcome: Outcome::Full as u64,
+                has_changed: false,
+                results: receiver.into_bytes(),
+                fuel,
+            });
+        }
+        let (mut end, mut fuel) = (None, 0);
+        if !self.is_overdue {
+            end = self.step_with_room(input)?;
+            fuel = self.spend(work, &end)?;
+        }
         self.machine.set_limits(&self.replica.unlimited);
         if let Some(steps) = &mut self.replica.steps {
             steps.push(Step {
@@ -564,6 +607,7 @@ impl Turn<'_> {
             outcome,
             has_changed,
             results,
+            fuel,
         })
     }
 
@@ -605,7 +649,7 @@ impl Turn<'_> {
             if crc32fast::hash(output) != RESIDUE {
                 return Err(DAMAGED.into());
             } else if Timers::is_order(output) {
-                self.replica.schedule.take(output);
+                self.replica.agenda.take(output);
             } else if let Some((event, _)) = self.replica.control.event(output) {
                 if let Event::Notice | Event::Alarm = event {
                     self.emit(output)?;
@@ -622,38 +666,6 @@ impl Turn<'_> {
         }
     }
 
-    fn read_failed(&mut self, body: &mut Reader) -> Option<()> {
-        (self.failed.deadline, self.failed.generation) = (body.int()?, body.int()?);
-        Some(())
-    }
-
-    /// Acts on `PascAdvance`: moves the time on, and fires the timers that are due.
-    fn advance(&mut self, request: &[u8]) -> Result<(), Stop> {
-        let (time, rest) = derive(request, |request| {
-            let mut body = Reader(request.body);
-            Some((body.int()?, body.0.to_vec()))
-        })?;
-        self.time.update(|own| *own = time.max(*own))?;
-        self.read_failed(&mut Reader(&rest)).ok_or(DAMAGED)?;
-        for _ in 0..MOST_TIMERS {
-            let next = self.replica.schedule.next(self.failed)?;
-            let Some((attempt, order)) = next.filter(|(attempt, _)| attempt.deadline <= time)
-            else {
-                break;
-            };
-            if !self.commits {
-                self.is_overdue = true;
-                break;
-            }
-            let order = order.to_vec();
-            match self.run_program(&order, attempt, || Some(Vec::new()))? {
-                true => self.replica.schedule.complete(&order),
-                false => self.failed = attempt,
-            }
-        }
-        Ok(())
-    }
-
     /// Acts on `PascMeasure`: tells the module what only the host knows. The answer commits nothing.
     fn measure(&mut self, request: &[u8]) -> Result<(), Stop> {
         let request = derive(request, |request| Some(request.body.to_vec()))?;
@@ -665,8 +677,9 @@ impl Turn<'_> {
         } else {
             0
         };
-        let next = self.replica.schedule.next(self.failed)?;
-        let due = next.map_or(i64::MAX as u64, |(attempt, _)| attempt.deadline);
+        let due = self
+            .next_attempt()?
+            .map_or(i64::MAX as u64, |(attempt, _)| attempt.deadline);
         let body = Writer::default().bytes(gateway).int(digest).int(due);
         let body = body.int(self.replica.candidate.0).int(self.machine.epoch());
         let input = self

@@ -1,17 +1,17 @@
 //! Finds room for a service's data. All members reclaim free memory at the same points of the log. A member that is short of
 //! memory or disk tries calls out before its gateway proposes them, because a decided call must run.
 
-use super::{DAMAGED, OWN_GATEWAY, Stop, Turn, is_local};
+use super::budget::Work;
+use super::{DAMAGED, Stop, Turn, is_local};
 use crate::machine::End;
 use crate::replica::body::{Reader, Writer, fingerprint};
 use crate::replica::entry::Entry;
 use crate::revision::Revision;
 use pasc_vm::error::ErrorCode;
-use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::frame::Frame;
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
-use pasc_vm::process::Input;
-use pasc_vm::types::Type::{Bool, Bytes, Int};
+use pasc_vm::types::Type::{Bool, Bytes, Int, Text};
 use std::sync::LazyLock;
 
 // `examples/paxos/service/batches.pasc` declares these.
@@ -25,6 +25,18 @@ static SCREENED: LazyLock<u64> = LazyLock::new(|| {
             ("is_limited", Bool),
             ("state_bytes", Int),
             ("fits", Bytes),
+        ],
+    )
+});
+
+static LOAD: LazyLock<u64> = LazyLock::new(|| {
+    fingerprint(
+        "PascLoad",
+        &[
+            ("limit_bytes", Int),
+            ("due_timers", Int),
+            ("failed_timers", Int),
+            ("timer_problems", Text),
         ],
     )
 });
@@ -45,7 +57,7 @@ pub struct Allowance {
     pub growth: u64,
 }
 
-fn is_full(end: &Option<End>) -> bool {
+pub(super) fn is_full(end: &Option<End>) -> bool {
     matches!(end, Some(End::Failed(error)) if error.code == ErrorCode::StateFull)
 }
 
@@ -81,7 +93,12 @@ impl Turn<'_> {
         let mut body = Reader(request.body);
         let (number, entries) = body.int().zip(body.bytes()).ok_or(DAMAGED)?;
         let (mut entries, mut fits, mut added) = (Reader(entries), Vec::new(), 0);
-        while let Some(entry) = Entry::read(&mut entries) {
+        if number == 0 {
+            self.report_load()?;
+        }
+        while !self.is_spent(Work::Calls)?
+            && let Some(entry) = Entry::read(&mut entries)
+        {
             let growth = self.replica.allowance.map_or(Ok(Some(0)), |allowance| {
                 self.try_call(&entry, allowance, added)
             })?;
@@ -92,14 +109,19 @@ impl Turn<'_> {
             .int(number)
             .flag(self.replica.allowance.is_some());
         let answer = answer.int(8 * self.machine.usage().used).bytes(fits);
-        let header = Header {
-            fingerprint: *SCREENED,
-            incarnation: 0,
-            number: 0,
-            sender: request.destination.as_bytes(),
-            destination: OWN_GATEWAY.as_bytes(),
-        };
-        self.emit(&frame::build(&header, &answer.0)?)
+        self.emit(&Turn::for_gateway(*SCREENED, &answer).ok_or(DAMAGED)?)
+    }
+
+    fn report_load(&mut self) -> Result<(), Stop> {
+        let (backlog, body) = (
+            self.backlog(),
+            Writer::default().int(8 * self.replica.limits[0].state_words),
+        );
+        let body = body
+            .int(backlog.due as u64)
+            .int(backlog.failed as u64)
+            .bytes(backlog.problems.join("; "));
+        self.emit(&Turn::for_gateway(*LOAD, &body).ok_or(DAMAGED)?)
     }
 
     /// The words that a call would add, if they fit after those that earlier calls have `added`.
@@ -113,7 +135,7 @@ impl Turn<'_> {
             .names()
             .frame(entry.fingerprint, entry.caller, entry.body)
             .ok_or(DAMAGED)?;
-        let input = Input::new(self.machine.last_input().0 + 1, *self.time.get()?, &input);
+
         let (before, limits) = (self.machine.usage(), self.replica.limits[0]);
         let most_top = allowance.top.max(before.top);
         let state_words = limits
@@ -123,11 +145,12 @@ impl Turn<'_> {
             state_words,
             ..limits
         });
-        let end = self.machine.query(input, &mut self.replica.step);
+        let end = self.try_out(&input)?;
+        self.spend(Work::Calls, &end)?;
         self.machine.set_limits(&self.replica.unlimited);
         let after = match &end {
             None => self.machine.usage_after_query(),
-            Some(End::Stopped(why)) => return Err(why.into()),
+
             Some(End::Failed(error))
                 if is_local(error) || is_full(&end) && state_words < limits.state_words =>
             {
@@ -136,7 +159,13 @@ impl Turn<'_> {
             Some(_) => before,
         };
         let keeps_key = !entry.key.is_empty() && after.used >= before.used;
-        let growth = after.used.saturating_sub(before.used) + if keeps_key { KEY_WORDS } else { 0 };
+        let sent: u64 = self
+            .kept_outputs(&input, &end, 0)
+            .iter()
+            .map(|it| it.len() as u64 / 8)
+            .sum();
+        let growth =
+            (after.used + sent).saturating_sub(before.used) + if keeps_key { KEY_WORDS } else { 0 };
         let fits = added + growth
             <= allowance
                 .growth

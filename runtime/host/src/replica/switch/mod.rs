@@ -235,10 +235,7 @@ impl Activation {
                         .into_iter()
                         .chain(stored::earlier_versions(machine)?),
                 );
-                messages.push((
-                    "PascInherit",
-                    stored::inheritance(machine, &before, &next.program)?,
-                ));
+                messages.push(("PascInherit", stored::inheritance(machine, &before, &next)?));
             }
             Ok(Activation {
                 logged: logged.to_vec(),

@@ -7,6 +7,7 @@ use crate::machine::Machine;
 use crate::replica::body::Writer;
 use crate::replica::check::{fingerprint_of, is_reserved};
 use crate::version::Version;
+use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerKind, MessageId};
 use pasc_vm::upgrade::forces_rollback;
 use pasc_vm::versions::{converter, only_messages};
@@ -21,6 +22,26 @@ fn list(machine: &mut Machine, name: &str) -> Result<Vec<Value>, String> {
         Some(Value::List(items)) => Ok(items),
         _ => Err(format!("`{name}` cannot be read")),
     }
+}
+
+/// The messages to `self` that wait for room.
+fn waiting(machine: &mut Machine) -> Result<Vec<Value>, String> {
+    let Some(Value::Map(queues)) = machine
+        .variable("pasc_waiting")
+        .map_err(|it| it.to_string())?
+    else {
+        return Ok(Vec::new());
+    };
+    Ok(queues
+        .into_iter()
+        .flat_map(|(_, queue)| {
+            if let Value::List(frames) = queue {
+                frames
+            } else {
+                Vec::new()
+            }
+        })
+        .collect())
 }
 
 /// The versions before the active one, the latest first.
@@ -68,8 +89,9 @@ fn fingerprints(program: &Program) -> impl Iterator<Item = u64> {
 pub(super) fn inheritance(
     machine: &mut Machine,
     before: &[Version],
-    next: &Program,
+    version: &Version,
 ) -> Result<Vec<u8>, String> {
+    let next = &version.program;
     let mut known = fingerprints(next).collect();
     let retired = before
         .iter()
@@ -87,11 +109,18 @@ pub(super) fn inheritance(
         Some(active) => convert_inbox(machine, &active.program, next)?,
         None => Vec::new(),
     };
-    Ok(inbox
+    let body = inbox
         .iter()
         .fold(body.length(inbox.len()), |out, (to, fingerprint, body)| {
             out.bytes(to).int(*fingerprint).bytes(body)
-        })
+        });
+    let reliable = Marks::of(next).mailboxes;
+    let body = body
+        .int(8 * version.limits.state_words)
+        .length(reliable.len());
+    Ok(reliable
+        .iter()
+        .fold(body, |out, (owner, most)| out.bytes(owner).int(*most))
         .0)
 }
 
@@ -122,7 +151,7 @@ fn convert_inbox(
     let frames = if changed.is_empty() {
         Vec::new()
     } else {
-        list(machine, "pasc_inbox")?
+        [waiting(machine)?, list(machine, "pasc_inbox")?].concat()
     };
     let mut inbox = Vec::from_iter(frames.iter().filter_map(|frame| match frame {
         Value::Record(fields)

@@ -118,6 +118,14 @@ impl World<'_> {
     fn judge_answer(&mut self, served: &mut Served, node: usize, answer: Answer) -> Verdict {
         let member = &mut served.members[node];
         member.waits_for.take_if(|(id, _)| *id == answer.id);
+        // A full mailbox is the program's own refusal, so the member has done its job.
+        if answer.outcome == Outcome::Full && !answer.body.is_empty() {
+            member.answered = self.time;
+            self.count("full_mailboxes");
+        }
+        if let Some(owner) = served.workers.owner(answer.id).cloned() {
+            return self.judge_letters(served, node, owner, &answer);
+        }
         if matches!(
             answer.outcome,
             Outcome::Busy | Outcome::Full | Outcome::Outdated

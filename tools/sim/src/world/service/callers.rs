@@ -77,9 +77,9 @@ impl World<'_> {
             return Vec::new();
         }
         let count = if self.chance.chance(0.05) { BURST } else { 1 };
-        (0..count)
-            .filter_map(|_| self.next_call(served, node))
-            .collect()
+        let mut calls = self.worker_calls(served, node);
+        calls.extend((0..count).filter_map(|_| self.next_call(served, node)));
+        calls
     }
 
     fn next_call(&mut self, served: &mut Served, node: usize) -> Option<Call> {

@@ -4,6 +4,7 @@ mod answers;
 mod callers;
 mod operator;
 mod recovery;
+mod workers;
 
 use super::World;
 use super::backup::{Attempt, Backup};
@@ -64,6 +65,8 @@ pub(super) struct Member {
     waits_for: Option<(u64, u64)>,
     /// When the latest write was sent that it has answered in this run.
     served: Option<u64>,
+    /// The mailboxes that its worker has read, and up to which cursor.
+    unacknowledged: Vec<(String, u64)>,
     /// When it last answered any call.
     answered: u64,
     ready_since: Option<u64>,
@@ -84,6 +87,7 @@ pub(super) struct Served<'c> {
     backup: Option<Backup>,
     /// The id of a call is derived from its index.
     calls: Vec<callers::Request>,
+    workers: workers::Workers,
     history: History,
     ledger: Ledger,
     model: Model,
@@ -114,6 +118,7 @@ impl<'c> Served<'c> {
             attempt: None,
             backup: None,
             calls: Vec::new(),
+            workers: Default::default(),
             history: History::new(),
             ledger: Ledger::default(),
             model: Model::default(),
@@ -175,6 +180,7 @@ impl<'c> Served<'c> {
         ) = (None, None, None, None);
         (member.has_hidden_damage, member.list) = (false, listed);
         member.answers.clear();
+        member.unacknowledged.clear();
     }
 
     pub(super) fn note_damage(&mut self, node: usize) {

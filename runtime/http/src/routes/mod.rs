@@ -1,24 +1,28 @@
 //! The way of a request: who calls, which route, the call itself, and the response.
 
+mod mailbox;
+
 use crate::access::{self, Access, Name};
 use crate::catalog::{Catalog, Request};
 use crate::digest::{self, Algorithm};
-use crate::gateway::{CALL_TIME, Catalogs, Gateway, Received, built_in};
+use crate::failures::Failures;
+use crate::gateway::{CALL_TIME, Catalogs, Gateway, Received};
+use crate::health::Health;
 use crate::metrics::Metrics;
 use crate::problem::{Page, Problem};
 use crate::{openapi, render};
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
+use http_body_util::{BodyExt, Collected, Full, LengthLimitError, Limited};
 use hyper::body::{Body, Bytes, Incoming};
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::Damaged;
-use pasc_host::replica::calls::{Answer, MAILBOX, Outcome};
-use pasc_traces::brief;
+use pasc_host::replica::calls::{Answer, Outcome};
 use std::hint::black_box;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 
 pub(crate) const MOST_KEY_BYTES: usize = 255;
 pub(crate) const MOST_WAIT_SECONDS: u64 = 60;
@@ -28,8 +32,6 @@ pub(crate) const MOST_BUFFERED_BYTES: usize = 64 << 20;
 const SMALL_BODY_BYTES: u64 = 16 << 10;
 const MOST_BODY_BYTES: u64 = 1 << 20;
 const BODY_TIME: Duration = Duration::from_secs(30);
-/// How often the mailbox is read for a caller that waits.
-const MAILBOX_POLL: Duration = Duration::from_millis(100);
 
 /// What all connections share.
 pub(crate) struct Front {
@@ -37,6 +39,8 @@ pub(crate) struct Front {
     pub(crate) access: Access,
     pub(crate) gateway: Gateway,
     pub(crate) metrics: Metrics,
+    pub(crate) health: Arc<Health>,
+    pub(crate) failures: Failures,
     /// A permit for each byte of [`MOST_BUFFERED_BYTES`].
     pub(crate) room: Semaphore,
 }
@@ -50,29 +54,34 @@ fn seal(page: Page, algorithm: Option<Algorithm>) -> Sealed {
 }
 
 impl Front {
-    /// `certified` is the name in the client's certificate.
+    /// `certified` is the name in the client's certificate, and `is_waiting` says whether the client is still there.
     pub(crate) async fn respond(
         &self,
         request: hyper::Request<Incoming>,
         certified: Result<Option<Name>, Problem>,
+        is_waiting: &dyn Fn() -> bool,
     ) -> Response<Full<Bytes>> {
         let (head, body) = request.into_parts();
-        let routed = self.route(&head, body, certified).await;
+        let routed = self.route(&head, body, certified, is_waiting).await;
         let (page, digest) =
             routed.unwrap_or_else(|it| seal(it.into(), digest::wanted(&head.headers)));
         self.metrics.count(page.status);
         let content_type = match page.status {
             StatusCode::NO_CONTENT => None,
-            StatusCode::OK => Some((CONTENT_TYPE, "application/json")),
+            _ if !page.is_problem => Some((CONTENT_TYPE, "application/json")),
             _ => Some((CONTENT_TYPE, "application/problem+json")),
         };
         let caching = (head.method != Method::POST).then_some((CACHE_CONTROL, "no-store"));
+        let grants = self.access.sites.grants(&head);
         let mut response = Response::new(Full::from(page.body));
         *response.status_mut() = page.status;
         // hyper parses the next request into this map, so one allocation serves the whole connection.
         let headers = response.headers_mut();
         *headers = head.headers;
         headers.clear();
+        if !grants.is_empty() {
+            headers.extend(grants);
+        }
         for (name, value) in [content_type, caching, page.header].into_iter().flatten() {
             headers.insert(name, HeaderValue::from_static(value));
         }
@@ -87,7 +96,13 @@ impl Front {
         head: &Parts,
         body: Incoming,
         certified: Result<Option<Name>, Problem>,
+        is_waiting: &dyn Fn() -> bool,
     ) -> Result<Sealed, Problem> {
+        self.access.sites.check(head, self.access.checks_host)?;
+        if self.access.sites.is_preflight(head) {
+            return Ok((Page::new(StatusCode::NO_CONTENT, String::new()), None));
+        }
+        let quotes_integers = quotes_integers(&head.headers)?;
         let caller = self.access.admit(&head.headers, certified?)?;
         let path = head.uri.path();
         let route = path.strip_prefix('/').unwrap_or(path);
@@ -97,41 +112,66 @@ impl Front {
             head.method == Method::POST && head.headers.contains_key("idempotency-key");
         let is_get = matches!(head.method, Method::GET | Method::HEAD);
         match (route, catalogs[0].route(route)) {
-            ("openapi.json", _) if is_get => {
-                self.twice(head, |copy| Ok(self.describe(&catalogs[copy])))
+            ("openapi.json", _) if is_get => self.twice(head, |copy| {
+                Ok(self.describe(&catalogs[copy], quotes_integers))
+            }),
+            ("mailbox", _) if is_get => Box::pin(self.read_mailbox(head, caller, is_waiting)).await,
+            ("mailbox", _) if head.method == Method::DELETE => {
+                Box::pin(self.acknowledge(head, caller)).await
             }
-            ("mailbox", _) if is_get => Box::pin(self.read_mailbox(head, caller)).await,
-            ("openapi.json" | "mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
+            ("mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD, DELETE")),
+            ("openapi.json", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
             (_, Err(problem)) if catalogs[1].route(route).is_err() && !may_be_repeated => {
                 Err(problem)
             }
             _ if head.method != Method::POST => Err(Problem::wrong_method("POST")),
-            _ => {
-                access::check_is_json(&head.headers)?;
-                let key = idempotency_key(&head.headers)?;
-                let (body, _room) = self.read_body(body).await?;
-                let name = caller.unwrap_or_else(access::anonymous);
-                let (caller, body) = (name.unchecked(), &body);
-                self.call(
-                    head,
-                    Request {
+            (_, found) => {
+                let began = Instant::now();
+                let posted = self.post(head, route, body, caller, catalogs).await;
+                let sealed =
+                    posted.unwrap_or_else(|it| seal(it.into(), digest::wanted(&head.headers)));
+                if found.is_ok() {
+                    self.metrics.count_call(
                         route,
-                        caller,
-                        key,
-                        body,
-                    },
-                    &name,
-                    catalogs,
-                )
-                .await
+                        sealed.0.is_problem.then_some(sealed.0.status),
+                        began.elapsed(),
+                    );
+                }
+                Ok(sealed)
             }
         }
+    }
+
+    async fn post(
+        &self,
+        head: &Parts,
+        route: &str,
+        body: Incoming,
+        caller: Option<Name>,
+        catalogs: Catalogs,
+    ) -> Result<Sealed, Problem> {
+        access::check_is_json(&head.headers)?;
+        access::check_codings(&head.headers)?;
+        let key = idempotency_key(&head.headers)?;
+        let (whole, _room) = self.read_body(body).await?;
+        let (trailers, name) = (
+            whole.trailers().cloned(),
+            caller.unwrap_or_else(access::anonymous),
+        );
+        let request = Request {
+            route,
+            caller: name.unchecked(),
+            key,
+            body: &whole.to_bytes(),
+        };
+        self.call(head, trailers.as_ref(), request, &name, catalogs)
+            .await
     }
 
     async fn read_body(
         &self,
         body: Incoming,
-    ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Problem> {
+    ) -> Result<(Collected<Bytes>, Option<SemaphorePermit<'_>>), Problem> {
         let too_large =
             || Problem::too_large(format!("body: it has more than {MOST_BODY_BYTES} bytes"));
         let room = match body.size_hint().exact().unwrap_or(MOST_BODY_BYTES) {
@@ -148,7 +188,7 @@ impl Front {
         )
         .await
         {
-            Ok(Ok(whole)) => Ok((whole.to_bytes(), room)),
+            Ok(Ok(whole)) => Ok((whole, room)),
             Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
             Ok(Err(error)) => Err(Problem::invalid(format!("body: {error}"))),
             Err(_) => {
@@ -165,6 +205,7 @@ impl Front {
     async fn call(
         &self,
         head: &Parts,
+        trailers: Option<&HeaderMap>,
         request: Request<'_>,
         caller: &Name,
         mut catalogs: Catalogs,
@@ -177,6 +218,7 @@ impl Front {
                 .frame(|copy| catalogs[copy].parse(black_box(request)));
             // These checks come after the frame has its CRC, so that no flip fits in between.
             digest::check(&head.headers, request.body)?;
+            digest::check_trailers(&head.headers, trailers, request.body)?;
             self.intact(caller.get())?;
             let (id, frame) = match framed {
                 Ok(framed) => framed,
@@ -197,6 +239,10 @@ impl Front {
                 .await?;
             may_have_run |= received.was_resent;
             let (answer, parsed_for) = (self.intact(received.answer())?, catalogs[0].active.id);
+            if answer.outcome == Outcome::Failed {
+                self.failures
+                    .log(request.route, &String::from_utf8_lossy(answer.body));
+            }
             let newer = match answer.outcome {
                 Outcome::Outdated => {
                     self.gateway
@@ -204,6 +250,8 @@ impl Front {
                         .await
                 }
                 Outcome::Busy => None,
+                // Another attempt is on its way, and may find room in the mailbox.
+                Outcome::Full if may_have_run && !answer.body.is_empty() => None,
                 _ => return self.render(head, &received, &answer, render::reply).await,
             };
             catalogs = newer.ok_or_else(if may_have_run {
@@ -242,48 +290,22 @@ impl Front {
         }
     }
 
-    async fn read_mailbox(&self, head: &Parts, caller: Option<Name>) -> Result<Sealed, Problem> {
-        let query = || mailbox_query(black_box(head.uri.query().unwrap_or_default()));
-        let until = Instant::now() + Duration::from_secs(query()?.1);
-        let caller = caller.ok_or_else(|| {
-            access::unauthorized("only a caller with a token or a certificate has a mailbox")
-        })?;
-        loop {
-            let (id, frame) = self.gateway.frame(|_| {
-                let cursor = query()?.0.to_le_bytes();
-                Ok(built_in(MAILBOX, caller.unchecked(), cursor.into()))
-            })?;
-            self.intact(caller.get())?;
-            let received = self
-                .gateway
-                .call(id, &frame, true, Instant::now() + CALL_TIME)
-                .await;
-            let received = received.map_err(|_| Problem::busy())?;
-            let answer = self.intact(received.answer())?;
-            let is_empty = render::is_empty_mailbox(&answer);
-            if !is_empty || timeout_at(until, sleep(MAILBOX_POLL)).await.is_err() {
-                let page = |catalog: &Catalog, answer: &Answer| match query() {
-                    Ok((after, _)) => render::mailbox(catalog, answer, after),
-                    Err(problem) => problem.into(),
-                };
-                return self.render(head, &received, &answer, page).await;
-            }
-        }
-    }
-
     /// Renders an answer with the types of the version that gave it.
     async fn render(
         &self,
         head: &Parts,
         received: &Received,
         answer: &Answer<'_>,
-        page: impl Fn(&Catalog, &Answer) -> Page,
+        page: impl Fn(&Catalog, &Answer, bool) -> Page,
     ) -> Result<Sealed, Problem> {
         let fits =
             |catalog: &Catalog| answer.outcome != Outcome::Replied || catalog.knows(answer.version);
         let catalogs = self.gateway.catalogs(CALL_TIME, fits).await;
         let catalogs = catalogs.ok_or_else(Problem::unanswered)?;
-        self.twice(head, |copy| Ok(page(&catalogs[copy], &received.answer()?)))
+        let quotes_integers = quotes_integers(&head.headers)?;
+        self.twice(head, |copy| {
+            Ok(page(&catalogs[copy], &received.answer()?, quotes_integers))
+        })
     }
 
     /// The digest is that of the second page, so the client notices whatever happens to the first after the comparison.
@@ -306,8 +328,8 @@ impl Front {
         checked.map_err(|damaged| self.gateway.corrupted(damaged))
     }
 
-    fn describe(&self, catalog: &Catalog) -> Page {
-        let document = openapi::document(catalog, self.access.tokens.is_some());
+    fn describe(&self, catalog: &Catalog, quotes_integers: bool) -> Page {
+        let document = openapi::document(catalog, self.access.tokens.is_some(), quotes_integers);
         Page::new(StatusCode::OK, format!("{document:#}\n"))
     }
 }
@@ -331,31 +353,14 @@ fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
     Ok(key)
 }
 
-/// The values of `after` and `wait`.
-fn mailbox_query(query: &str) -> Result<(u64, u64), Problem> {
-    let (mut after, mut wait) = (None, None);
-    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-        let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
-        let (value, most) = match name {
-            "after" => (&mut after, i64::MAX as u64),
-            "wait" => (&mut wait, MOST_WAIT_SECONDS),
-            _ => {
-                let name = brief(name);
-                return Err(Problem::invalid(format!(
-                    "{name}: the mailbox takes only `after` and `wait`"
-                )));
-            }
-        };
-        let number = text
-            .parse()
-            .ok()
-            .filter(|number| *number <= most && value.is_none());
-        let wrong = || {
-            Problem::invalid(format!(
-                "{name}: expected one whole number from 0 to {most}"
-            ))
-        };
-        *value = Some(number.ok_or_else(wrong)?);
+/// Whether the client wants integers as strings.
+fn quotes_integers(headers: &HeaderMap) -> Result<bool, Problem> {
+    static HEADER: HeaderName = HeaderName::from_static("pasc-integers");
+    match headers.get(&HEADER).map(HeaderValue::as_bytes) {
+        None | Some(b"number") => Ok(false),
+        Some(b"string") => Ok(true),
+        Some(_) => Err(Problem::invalid(
+            "Pasc-Integers: expected `string` or `number`",
+        )),
     }
-    Ok((after.unwrap_or(0), wait.unwrap_or(0)))
 }

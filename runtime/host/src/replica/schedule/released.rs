@@ -1,5 +1,4 @@
-//! Decides which timer of a replicated service fires next. The answer depends only on the state, so a member that has restarted
-//! agrees with one that has not.
+//! The order of timers while a version of `f147907` is active.
 //!
 //! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
 //! only the last attempt that failed: whatever is still set and was due before that has failed too.
@@ -9,20 +8,20 @@ use crate::timers::{RETRY_MICROS, Timers};
 use pasc_vm::timer::{Order, Setting};
 
 /// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
-pub(super) struct Schedule([Timers; 2]);
+pub(crate) struct Schedule([Timers; 2]);
 
 impl Schedule {
-    pub(super) fn new(armed: &[u8]) -> Schedule {
+    pub(crate) fn new(armed: &[u8]) -> Schedule {
         Schedule([Timers::new(armed), Timers::new(armed)])
     }
 
     /// Takes an order from a handler.
-    pub(super) fn take(&mut self, order: &[u8]) {
+    pub(crate) fn take(&mut self, order: &[u8]) {
         self.0.iter_mut().for_each(|timers| _ = timers.take(order));
     }
 
     /// Forgets an order whose handler has completed.
-    pub(super) fn complete(&mut self, order: &[u8]) {
+    pub(crate) fn complete(&mut self, order: &[u8]) {
         for timers in &mut self.0 {
             timers.fired(order);
             timers.succeeded(order);
@@ -30,7 +29,7 @@ impl Schedule {
     }
 
     /// The next attempt after the one that failed last, and its order.
-    pub(super) fn next(&mut self, failed: Setting) -> Result<Option<(Setting, &[u8])>, Damaged> {
+    pub(crate) fn next(&mut self, failed: Setting) -> Result<Option<(Setting, &[u8])>, Damaged> {
         for timers in &mut self.0 {
             while let Some((attempt, order)) = timers.first()
                 && attempt <= failed

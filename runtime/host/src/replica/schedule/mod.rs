@@ -1,0 +1,334 @@
+//! Decides which timer of a replicated service fires next. The answer depends only on the state, so a member that has restarted
+//! agrees with one that has not.
+//!
+//! The timers of one declaration fire in order, so the state keeps only the last one that failed: any that is still set and comes
+//! before it has failed too. Those are tried again in rounds, with a growing pause in between. All times are in microseconds.
+
+pub(super) mod released;
+
+use crate::guard::Damaged;
+use crate::timers::RETRY_MICROS;
+use pasc_vm::Program;
+use pasc_vm::process::Outputs;
+use pasc_vm::timer::{Order, Setting};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::hint::black_box;
+use std::ops::Bound::{Excluded, Unbounded};
+
+/// After a failure, the next retry waits for a microsecond for this much wasted fuel, and for `RETRY_COST`.
+const FUEL_PER_MICRO: u64 = 50;
+const RETRY_COST: u64 = 100;
+/// Cheap retries may catch up by this much, so that several share an entry of the log.
+const RETRY_BURST: u64 = 20_000;
+/// Once two failures have wasted this much fuel each, first attempts of the same declaration wait too.
+const COSTLY_FUEL: u64 = 1_000_000;
+/// The longest pause for timers that wait for room in a mailbox.
+const LONGEST_WAIT: u64 = 1_000_000;
+/// Counting stops here, because it takes time.
+const MOST_COUNTED: usize = 10_000;
+
+/// A deadline and a generation.
+type Key = (u64, u64);
+
+fn key_of(setting: Setting) -> Key {
+    (setting.deadline, setting.generation)
+}
+
+/// Why a timer's handler has not completed.
+pub(super) struct Setback {
+    /// A phrase without stored values.
+    pub(super) reason: String,
+    pub(super) fuel: u64,
+    pub(super) lacks_room: bool,
+}
+
+/// The failed timers of one declaration.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct Failures {
+    last: Key,
+    /// How far the present round has come.
+    retried: Key,
+    pause: u64,
+    next_retry: u64,
+    next_first_attempt: u64,
+    was_costly: bool,
+    lacks_room: bool,
+    reason: String,
+}
+
+#[derive(Default)]
+struct Table {
+    /// Both by the number of the declaration.
+    orders: BTreeMap<u32, BTreeMap<Key, Box<[u8]>>>,
+    failures: BTreeMap<u32, Failures>,
+}
+
+impl Table {
+    fn take(&mut self, bytes: &[u8]) {
+        let Ok((order, _)) = Order::parse(bytes) else {
+            return;
+        };
+        let orders = self.orders.entry(order.timer.0).or_default();
+        orders.remove(&key_of(order.before));
+        if !order.cancels() {
+            orders.insert(key_of(order.now), bytes.into());
+        }
+    }
+
+    fn next(&self) -> Option<(u64, &[u8])> {
+        let attempts = self.orders.iter().flat_map(|(timer, orders)| {
+            let after = |key: Key| orders.range((Excluded(key), Unbounded)).next();
+            let Some(failures) = self.failures.get(timer) else {
+                return [orders.first_key_value().map(|it| (it.0.0, it)), None];
+            };
+            let retry = [after(failures.retried), orders.first_key_value()]
+                .into_iter()
+                .flatten()
+                .find(|it| *it.0 <= failures.last);
+            [
+                after(failures.last).map(|it| (it.0.0.max(failures.next_first_attempt), it)),
+                retry.map(|it| (failures.next_retry, it)),
+            ]
+        });
+        attempts
+            .flatten()
+            .min_by_key(|(time, (key, _))| (*time, **key))
+            .map(|(time, (_, order))| (time, &**order))
+    }
+
+    /// Returns whether the failures have changed.
+    fn finish(&mut self, order: Order, time: u64, setback: Option<&Setback>) -> bool {
+        let (timer, key) = (order.timer.0, key_of(order.now));
+        let orders = self.orders.entry(timer).or_default();
+        if setback.is_none() {
+            orders.remove(&key);
+        }
+        let before = self.failures.remove(&timer);
+        let remaining = before
+            .clone()
+            .filter(|it| orders.range(..=it.last).next().is_some());
+        let first = setback.map(|_| Failures {
+            last: key,
+            ..Failures::default()
+        });
+        if let Some(mut failures) = remaining.or(first) {
+            let is_in_round = key <= failures.last;
+            if let Some(setback) = setback {
+                failures.note(key, time, setback);
+            }
+            if is_in_round {
+                failures.retried = key;
+                if orders
+                    .range((Excluded(key), Unbounded))
+                    .next()
+                    .is_none_or(|it| *it.0 > failures.last)
+                {
+                    failures.end_round(time);
+                }
+            }
+            self.failures.insert(timer, failures);
+        }
+        before.as_ref() != self.failures.get(&timer)
+    }
+}
+
+impl Failures {
+    fn note(&mut self, key: Key, time: u64, setback: &Setback) {
+        let (wasted, is_costly) = (setback.fuel / FUEL_PER_MICRO, setback.fuel >= COSTLY_FUEL);
+        if key <= self.last {
+            self.next_retry =
+                self.next_retry.max(time.saturating_sub(RETRY_BURST)) + wasted + RETRY_COST;
+        } else if is_costly && self.was_costly {
+            self.next_first_attempt = time + wasted;
+        }
+        (self.last, self.was_costly, self.lacks_room) =
+            (self.last.max(key), is_costly, setback.lacks_room);
+        self.reason.clone_from(&setback.reason);
+    }
+
+    fn end_round(&mut self, time: u64) {
+        self.pause = (2 * self.pause).clamp(
+            RETRY_MICROS[0],
+            if self.lacks_room {
+                LONGEST_WAIT
+            } else {
+                RETRY_MICROS[1]
+            },
+        );
+        (self.retried, self.next_retry) = ((0, 0), self.next_retry.max(time) + self.pause);
+    }
+}
+
+/// What an operator should know about the timers.
+#[derive(Default)]
+pub(super) struct Backlog {
+    pub(super) due: usize,
+    pub(super) failed: usize,
+    pub(super) problems: Vec<String>,
+}
+
+/// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
+#[derive(Default)]
+pub(super) struct Schedule([Table; 2]);
+
+fn same<T: PartialEq>([first, second]: [T; 2]) -> Result<T, Damaged> {
+    (first == second)
+        .then_some(first)
+        .ok_or(Damaged("the deadline of a timer"))
+}
+
+impl Schedule {
+    /// `failures` is what [`Schedule::finish`] last returned, read twice.
+    pub(super) fn new(armed: &[u8], failures: [&[u8]; 2]) -> Schedule {
+        let mut schedule = Schedule(failures.map(|it| Table {
+            failures: postcard::from_bytes(it).unwrap_or_default(),
+            ..Table::default()
+        }));
+        Outputs::new(armed).for_each(|order| schedule.take(order));
+        schedule
+    }
+
+    /// Takes an order from a handler.
+    pub(super) fn take(&mut self, order: &[u8]) {
+        self.0
+            .iter_mut()
+            .for_each(|table| table.take(black_box(order)));
+    }
+
+    /// The time of the next attempt, and its order.
+    pub(super) fn next(&self) -> Result<Option<(u64, &[u8])>, Damaged> {
+        same(self.0.each_ref().map(Table::next))
+    }
+
+    /// Notes how an attempt has ended. If the state must keep something new, returns that twice.
+    pub(super) fn finish(
+        &mut self,
+        order: &[u8],
+        time: u64,
+        setback: Option<&Setback>,
+    ) -> Result<Option<[Vec<u8>; 2]>, Damaged> {
+        let finish = |table: &mut Table| {
+            Some(table.finish(Order::parse(black_box(order)).ok()?.0, time, setback))
+        };
+        let has_changed = same(self.0.each_mut().map(finish))?.ok_or(Damaged("a timer"))?;
+        Ok(has_changed.then(|| {
+            self.0
+                .each_ref()
+                .map(|it| postcard::to_stdvec(&it.failures).unwrap_or_default())
+        }))
+    }
+
+    /// Gives all failed timers a first attempt again.
+    pub(super) fn forget_failures(&mut self) {
+        self.0.iter_mut().for_each(|table| table.failures.clear());
+    }
+
+    pub(super) fn backlog(&self, program: &Program, time: u64) -> Backlog {
+        let (Table { orders, failures }, mut backlog) = (&self.0[0], Backlog::default());
+        for (timer, orders) in orders {
+            let (last, reason) = failures
+                .get(timer)
+                .map_or(((0, 0), ""), |it| (it.last, &it.reason));
+            backlog.due += orders
+                .range((Excluded(last), Unbounded))
+                .take(MOST_COUNTED)
+                .take_while(|it| it.0.0 <= time)
+                .count();
+            let failed = orders.range(..=last).take(MOST_COUNTED).count();
+            backlog.failed += failed;
+            if let (1.., Some(declared)) = (failed, program.timers.get(*timer as usize)) {
+                let count = if failed > 1 {
+                    format!(" ({failed} keys)")
+                } else {
+                    String::new()
+                };
+                backlog
+                    .problems
+                    .push(format!("the timer `{}`{count} {reason}", declared.name));
+            }
+        }
+        backlog
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use pasc_vm::program::TimerId;
+
+    fn order(timer: u32, deadline: u64, generation: u64) -> Vec<u8> {
+        Order {
+            timer: TimerId(timer),
+            now: Setting {
+                deadline,
+                generation,
+            },
+            before: Setting::NONE,
+        }
+        .to_bytes(&[])
+    }
+
+    /// Lets the first `count` attempts fail, none before `start`. A restart before each must change nothing.
+    fn attempts(armed: &[u8], fuel: u64, start: u64, count: usize) -> Vec<(u64, u64)> {
+        let (mut running, mut saved, mut now) =
+            (Schedule::new(armed, [&[], &[]]), Vec::new(), start);
+        let setback = Setback {
+            reason: String::new(),
+            fuel,
+            lacks_room: false,
+        };
+        let attempt = |_| {
+            assert_eq!(
+                Schedule::new(armed, [&saved, &saved]).next(),
+                running.next()
+            );
+            let (time, order) = running
+                .next()
+                .unwrap()
+                .map(|it| (it.0, it.1.to_vec()))
+                .unwrap();
+            now = now.max(time);
+            [saved, _] = running
+                .finish(&order, now, Some(&setback))
+                .unwrap()
+                .unwrap();
+            (
+                now / 100_000,
+                Order::parse(&order).unwrap().0.now.generation,
+            )
+        };
+        (0..count).map(attempt).collect()
+    }
+
+    #[test]
+    fn retries_back_off_and_missed_ones_are_not_replayed() {
+        let times = attempts(&order(0, 5, 1), 0, 1_000_000_000, 10)
+            .into_iter()
+            .map(|it| it.0 - 10_000);
+        assert_eq!(
+            Vec::from_iter(times),
+            [0, 1, 3, 7, 15, 31, 63, 127, 227, 327]
+        );
+    }
+
+    #[test]
+    fn endless_timers_let_those_of_another_declaration_pass() {
+        let endless = (1..=1000).flat_map(|generation| order(0, 5, generation));
+        let armed = Vec::from_iter(endless.chain(order(1, 6, 2000)));
+        assert_eq!(
+            attempts(&armed, 50_000_000, 0, 3),
+            [(0, 1), (0, 2), (0, 2000)]
+        );
+    }
+
+    #[test]
+    fn each_round_tries_every_failed_timer() {
+        let armed = [order(0, 5, 1), order(0, 5, 2)].concat();
+        assert_eq!(
+            attempts(&armed, 0, 0, 6),
+            [(0, 1), (0, 2), (1, 1), (1, 2), (3, 1), (3, 2)]
+        );
+    }
+}

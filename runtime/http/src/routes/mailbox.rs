@@ -1,0 +1,128 @@
+//! Reading the caller's mailbox, and acknowledging its letters.
+
+use super::{Front, MOST_WAIT_SECONDS, Sealed};
+use crate::access::{Name, unauthorized};
+use crate::catalog::Catalog;
+use crate::gateway::{CALL_TIME, Received, built_in};
+use crate::problem::Problem;
+use crate::render;
+use hyper::http::request::Parts;
+use pasc_host::replica::calls::{ACKNOWLEDGE, Answer, MAILBOX};
+use pasc_traces::brief;
+use std::hint::black_box;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout_at};
+
+/// How often the mailbox is read for a caller that waits.
+const POLL: Duration = Duration::from_millis(100);
+const MOST_CURSOR: u64 = i64::MAX as u64;
+
+impl Front {
+    pub(super) async fn read_mailbox(
+        &self,
+        head: &Parts,
+        caller: Option<Name>,
+        is_waiting: &dyn Fn() -> bool,
+    ) -> Result<Sealed, Problem> {
+        let query = || {
+            numbers(head, [("after", MOST_CURSOR), ("wait", MOST_WAIT_SECONDS)])
+                .map(|all| all.map(|it| it.unwrap_or(0)))
+        };
+        let until = Instant::now() + Duration::from_secs(query()?[1]);
+        loop {
+            let received = self
+                .call_mailbox(MAILBOX, caller.as_ref(), || Ok(query()?[0]))
+                .await?;
+            let answer = self.intact(received.answer())?;
+            let waits = render::is_empty_mailbox(&answer)
+                && is_waiting()
+                && !*self.health.is_stopping.borrow();
+            if !waits || timeout_at(until, sleep(POLL)).await.is_err() {
+                let page = |catalog: &Catalog, answer: &Answer, quotes_integers| match query() {
+                    Ok([after, _]) => render::mailbox(catalog, answer, after, quotes_integers),
+                    Err(problem) => problem.into(),
+                };
+                return self.render(head, &received, &answer, page).await;
+            }
+        }
+    }
+
+    pub(super) async fn acknowledge(
+        &self,
+        head: &Parts,
+        caller: Option<Name>,
+    ) -> Result<Sealed, Problem> {
+        let missing = || {
+            Problem::invalid(
+                "through: name the cursor of the last letter to remove, as in `/mailbox?through=7`",
+            )
+        };
+        let cursor = || numbers(head, [("through", MOST_CURSOR)])?[0].ok_or_else(missing);
+        let received = self
+            .call_mailbox(ACKNOWLEDGE, caller.as_ref(), cursor)
+            .await?;
+        self.twice(head, |_| Ok(render::acknowledgement(&received.answer()?)))
+    }
+
+    async fn call_mailbox(
+        &self,
+        fingerprint: u64,
+        caller: Option<&Name>,
+        cursor: impl Fn() -> Result<u64, Problem>,
+    ) -> Result<Received, Problem> {
+        let caller = caller.ok_or_else(|| {
+            unauthorized("only a caller with a token or a certificate has a mailbox")
+        })?;
+        let (id, frame) = self.gateway.frame(|_| {
+            Ok(built_in(
+                fingerprint,
+                caller.unchecked(),
+                cursor()?.to_le_bytes().into(),
+            ))
+        })?;
+        self.intact(caller.get())?;
+        let received = self
+            .gateway
+            .call(id, &frame, true, Instant::now() + CALL_TIME)
+            .await;
+        received.map_err(|problem| {
+            if fingerprint == MAILBOX {
+                Problem::busy()
+            } else {
+                problem
+            }
+        })
+    }
+}
+
+/// Reads a query of numbers, given the name and the greatest value of each.
+fn numbers<const N: usize>(
+    head: &Parts,
+    known: [(&str, u64); N],
+) -> Result<[Option<u64>; N], Problem> {
+    let mut values = [None; N];
+    for pair in black_box(head.uri.query().unwrap_or_default())
+        .split('&')
+        .filter(|pair| !pair.is_empty())
+    {
+        let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
+        let Some(index) = known.iter().position(|it| it.0 == name) else {
+            let names = known.map(|it| format!("`{}`", it.0)).join(" and ");
+            return Err(Problem::invalid(format!(
+                "{}: the mailbox takes only {names}",
+                brief(name)
+            )));
+        };
+        let most = known[index].1;
+        let number = text
+            .parse()
+            .ok()
+            .filter(|number| *number <= most && values[index].is_none());
+        values[index] = Some(number.ok_or_else(|| {
+            Problem::invalid(format!(
+                "{name}: expected one whole number from 0 to {most}"
+            ))
+        })?);
+    }
+    Ok(values)
+}
