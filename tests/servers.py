@@ -41,6 +41,8 @@ SHORT = {
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services.py counter growth removal"],
+    "deploys": ["tests/deploys.py aborts rollbacks stored rehearsals dumps"],
+    "life": ["tests/service_life.py clocks mailboxes starvation proxies stops", "tests/payouts.py --seconds 1"],
     "metrics": ["tests/metrics.py"],
     "library": ["tests/library/compare.py --cases 20000"],
     "http": ["tests/http_service.py"],
@@ -54,6 +56,8 @@ LONG = {
     "replicated": [
         "tests/services.py --rounds 3 --entries 500000",
         "tests/service_upgrade.py --released f147907",
+        "tests/deploys.py stuck dumps --entries 1000000",
+        "tests/payouts.py",
         "tests/service_flips.py",
         "tests/service_flips.py --unprotected --flips 300",
     ],
@@ -105,6 +109,7 @@ LONG = {
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
         "benches/figures.py cost",
         "benches/storage.py 20",
+        "benches/deploys.py --entries 100000",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",
         f"benches/versions.py {shlex.quote(PASC)} --rounds 1",
@@ -116,6 +121,8 @@ STEPS = SHORT | LONG
 # Scripts that something else starts, and what does.
 RUN_ELSEWHERE = {
     "tests/servers.py": ".ci/servers",
+    "examples/ledger/payments.py": "tests/payouts.py",
+    "examples/ledger/worker.py": "tests/payouts.py",
     "benches/scaling.py": "benches/plots.py",
     "examples/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
     "tests/node/bank/client.py": "the Rust tests of `std.service`",

@@ -99,3 +99,53 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A certificate in {{ $labels.file }} on {{ $labels.instance }} expires within 30 days."
+  - name: pasc-services
+    rules:
+      - alert: PascCallsFail
+        expr: sum by (job, route) (rate(pasc_http_call_errors_total{code=~"422|5.."}[5m])) > 0.05 * sum by (job, route) (rate(pasc_http_calls_total[5m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5 % of the calls of {{ $labels.route }} fail."
+      - alert: PascCallsSlow
+        expr: histogram_quantile(0.99, sum by (job, route, le) (rate(pasc_http_call_seconds_bucket[5m]))) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Calls of {{ $labels.route }} take more than a second."
+      - alert: PascStateNearLimit
+        expr: pasc_program_service_state_bytes > 0.8 * pasc_program_service_state_limit_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The state of {{ $labels.job }} has 80 % of `state_words`. Raise that limit, or delete data."
+      - alert: PascTimersFail
+        expr: pasc_program_service_backlog{key="failed_timers"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Timers of {{ $labels.job }} keep failing. `pasc status` names them."
+      - alert: PascBacklog
+        expr: pasc_program_service_backlog{key=~"calls|due_timers|own_messages"} > 1000 or pasc_program_service_unacknowledged > 500
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} is behind with {{ $labels.key }}."
+      - alert: PascMailboxFull
+        expr: pasc_program_service_full_queues > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} refuses calls, because a mailbox is full. Check its worker."
+      - alert: PascClockSkew
+        expr: abs(pasc_program_service_clock_skew_seconds) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the service's time."
+      - alert: PascDeployPending
+        expr: pasc_program_waits_for_upgrade == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a version that is not active. `pasc status` says if it was aborted."

@@ -47,3 +47,16 @@ tests:
         exp_alerts:
           - exp_labels: { job: pasc, instance: zk1, cause: memory, severity: critical }
             exp_annotations: { summary: "zk1 has run out of memory. Raise its limit, or store less." }
+  # A tenth of one route's calls fail. Invalid requests to the other are the callers' fault.
+  - input_series:
+      - { series: 'pasc_http_calls_total{job="shop", route="Buy"}', values: 0+100x20 }
+      - { series: 'pasc_http_calls_total{job="shop", route="Show"}', values: 0+100x20 }
+      - { series: 'pasc_http_call_errors_total{job="shop", route="Buy", code="422"}', values: 0+10x20 }
+      - { series: 'pasc_http_call_errors_total{job="shop", route="Show", code="400"}', values: 0+10x20 }
+    interval: 1m
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: PascCallsFail
+        exp_alerts:
+          - exp_labels: { job: shop, route: Buy, severity: warning }
+            exp_annotations: { summary: "More than 5 % of the calls of Buy fail." }

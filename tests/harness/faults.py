@@ -83,7 +83,7 @@ def unplugged(node: Node, *links: int) -> Iterator[None]:
     ip(*(f"link set {namespace(node)}-{link} up" for link in links))
 
 
-def intercept(nodes: Sequence[Node]) -> None:
+def intercept(nodes: Sequence[Server]) -> None:
     """Enables `set_clock` and `delay_syncs`. Needs a C compiler."""
     library = new_directory("machine") / "machine.so"
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("machine.c"), "-ldl"], check=True)
@@ -92,12 +92,12 @@ def intercept(nodes: Sequence[Node]) -> None:
         set_clock(node, 0)
 
 
-def set_clock(node: Node, offset_seconds: int) -> None:
+def set_clock(node: Server, offset_seconds: int) -> None:
     """Takes effect when the node next starts."""
     node.environment["CLOCK_OFFSET_SECONDS"] = str(offset_seconds)
 
 
-def delay_syncs(node: Node, delay_ms: int) -> None:
+def delay_syncs(node: Server, delay_ms: int) -> None:
     with open(node.environment["SYNC_DELAY_FILE"], "a") as file:
         file.truncate(delay_ms)
 

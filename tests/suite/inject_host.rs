@@ -153,7 +153,7 @@ fn options_of_other_levels_are_refused() {
         (&["counter.pasc"][..], "runs its own program"),
         (&["--html", "report.html"], "`--html` has no effect"),
         (&["--only", "memory"], "registers, hot-stack"),
-        (&["--campaign", "full"], "`single` or `member`"),
+        (&["--campaign", "full"], "`single`, `member` or `service`"),
         (&["--mode", "plain", "--mode", "hardened"], "one mode"),
         (&["--replay", "1:2:rax:6"], "is not a fault of the host"),
     ] {

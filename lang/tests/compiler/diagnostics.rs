@@ -110,6 +110,9 @@ fn cases() -> Vec<(&'static str, String)> {
             on("let old = votes; votes.remove(m.n); total = old.len()"),
         ),
         ("W0007", on("var vote = votes[m.n]\n    vote.ballot += 1")),
+        ("E0320", "migration 0 first {}\n".to_string()),
+        ("E0321", "message Done status 204 {}\n".to_string()),
+        ("W0020", "state { n: int = 0 }\non upgrade { n *= 100 }\n".to_string()),
         ("W0009", on("match m.n { _ => m.n + 1 }")),
 ("W0010", "const one: int = 1\nfn f(n: option<int>) -> int { if let some(one) = n { one } else { 0 } }\n".to_string()),
 ("W0011", "fn f(var xs: list<(int, int)>) { if let (var n, _) = xs[0] { n = xs.remove(1).0 } }\n".to_string()), (

@@ -202,7 +202,10 @@ fn a_copy_of_an_older_program_is_upgraded_and_still_reads_its_messages() {
     assert_eq!(receiver.ask("show"), "p2 has 7 blocks and 1 clients");
     source.ask("tell p2 after");
     receiver.running.wait_for("heard after");
-    assert_has(&source.fail_to_copy("p2", "-"), "`pages` is gone");
+    assert_has(
+        &source.fail_to_copy("p2", "-"),
+        "from before an `on upgrade`",
+    );
 }
 
 #[test]

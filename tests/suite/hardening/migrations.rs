@@ -224,7 +224,7 @@ fn timers_keep_their_deadlines_when_their_keys_change() {
     .send("Hold", &[])
     .deploy(&with("Seat", "record Seat { hall: int = 2, row: int }"))
     .deploy(&with("text", migration))
-    .has("{\"2/4\": timer { deadline: 9s");
+    .has("{\"2/4\": timer { deadline: 9000000us");
 }
 
 #[test]

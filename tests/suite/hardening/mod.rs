@@ -5,6 +5,7 @@ mod bench;
 mod chains;
 mod code_bits;
 mod errors;
+mod fuel;
 mod migrations;
 mod recovery;
 mod state_bits;

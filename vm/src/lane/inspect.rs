@@ -108,6 +108,8 @@ pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) 
 pub(crate) fn unowned_words(lane: &mut Lane, copy: &StateCopy) -> Result<i64, Stop> {
     let (program, memory) = reader::<Single>(lane, [copy, copy]);
     let (types, state) = (&program.types, program.state_record);
+    // Freeing costs more than reading.
+    memory.work.refuel(64 * reading_fuel(types, copy));
     values::release(memory, types, state, u64::from(ROOT))?;
     let fixed = u64::from(ROOT + types.width(state));
     Ok(heap::used_words(memory)?.wrapping_sub(fixed) as i64)

@@ -58,7 +58,9 @@ impl Replica {
                 Agenda::Current(Schedule::new(&armed, [&failures()?, &failures()?]))
             }
         };
-        crate::outputs::verify(&armed).map_err(|it| it.to_string())
+        crate::outputs::verify(&armed)
+            .map(drop)
+            .map_err(|it| it.to_string())
     }
 }
 
