@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Deploys good and bad versions of a service, takes them back, rehearses them, and dumps and loads the data."""
 
-import filecmp
 import json
 
 from harness import PASC, argument_parser, isolate, serving, verdict, wait_for
@@ -126,6 +125,11 @@ def rehearsals(_options):
         assert member.pasc("dump", "data") == before
 
 
+def data_of(dump):
+    """Leaves out the list of earlier versions, which each load extends."""
+    return [line for line in dump.read_text().split("\n") if '"pasc_earlier"' not in line]
+
+
 def dumps(options):
     with serving(service(ALL_TYPES, 1)) as (member,):
         for start in range(0, options.entries, 5000):
@@ -141,7 +145,7 @@ def dumps(options):
         assert not member.files.exists()
         member.restore("first.jsonl")
         member.pasc("dump", "data", "second.jsonl")
-        assert filecmp.cmp(member.directory / "first.jsonl", member.directory / "second.jsonl", shallow=False)
+        assert data_of(member.directory / "first.jsonl") == data_of(member.directory / "second.jsonl")
         member.start().wait()
         assert member.send("Fill", "fill0", **{"from": 0, "count": 5000})["rows"] == 5000
         assert member.send("Show") == {"rows": options.entries, "fired": 0}

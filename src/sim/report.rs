@@ -52,6 +52,8 @@ const COUNTS: &[(&str, &str)] = &[
     ("member_changes", "- members added or removed"),
     ("stale_disks", "stale disks"),
     ("restores", "restores from a backup"),
+    ("letters", "letters read from reliable mailboxes"),
+    ("full_mailboxes", "calls refused for a full mailbox"),
     ("clock_steps", "clock steps"),
     ("split", "splits of client bytes"),
     ("corrupt", "corrupted words of state"),

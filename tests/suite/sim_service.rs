@@ -229,3 +229,11 @@ fn a_cluster_file_can_ask_for_faults_below_the_core() {
         "{report}"
     );
 }
+
+#[test]
+fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
+    let command = "sim tests/sim/service/refunds.pasc --trace tests/sim/service/refunds.jsonl --seed 1 --seeds";
+    let ran = pasc(&Vec::from_iter(command.split(' ').chain([if is_full() { "500" } else { "8" }])));
+    expect(&ran, 0, "letters read from reliable mailboxes");
+    expect(&ran, 0, "calls refused for a full mailbox");
+}

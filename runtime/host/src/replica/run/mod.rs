@@ -71,6 +71,7 @@ struct Names {
     measured: u64,
     start: u64,
     shift: u64,
+    wake: u64,
     drain: u64,
     failures: u64,
     /// What the node may send.
@@ -285,6 +286,7 @@ impl Replica {
             measured: find("PascMeasured"),
             start: find("PascStart"),
             shift: find("PascShift"),
+            wake: find("PascWake"),
             drain: find("PascDrain"),
             failures: find("PascFailures"),
             from_node: [find("CopyWanted"), observe.unwrap_or(0)],
@@ -456,6 +458,8 @@ impl Turn<'_> {
             self.advance(output)
         } else if frame.fingerprint == names.shift {
             self.shift(output)
+        } else if frame.fingerprint == names.wake {
+            self.wake()
         } else if frame.fingerprint == names.drain && self.is_spent(Work::OwnMessages)? {
             Ok(())
         } else if frame.fingerprint == names.measure {

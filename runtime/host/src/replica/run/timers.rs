@@ -124,6 +124,36 @@ impl Turn<'_> {
             deadline,
             generation,
         };
+        self.fire_until(time)
+    }
+
+    /// Acts on `PascWake`: a mailbox has room again.
+    pub(super) fn wake(&mut self) -> Result<(), Stop> {
+        if let Agenda::Current(schedule) = &mut self.replica.agenda {
+            let failures = schedule.wake();
+            self.keep_failures(failures)?;
+        }
+        self.fire_until(*self.time.get()?)
+    }
+
+    fn keep_failures(&mut self, failures: [Vec<u8>; 2]) -> Result<(), Stop> {
+        let names = self.names();
+        let [first, second] = failures.map(|it| {
+            names.frame(
+                names.failures,
+                OWN.as_bytes(),
+                &Writer::default().bytes(it).0,
+            )
+        });
+        self.run_module(
+            &first
+                .filter(|it| Some(it) == second.as_ref())
+                .ok_or(DAMAGED)?,
+        )
+        .map(drop)
+    }
+
+    fn fire_until(&mut self, time: u64) -> Result<(), Stop> {
         for _ in 0..MOST_TIMERS {
             let next = self
                 .next_attempt()?
@@ -151,19 +181,7 @@ impl Turn<'_> {
                 if let Some(failures) =
                     schedule.finish(order, *self.time.get()?, setback.as_ref())?
                 {
-                    let names = self.names();
-                    let [first, second] = failures.map(|it| {
-                        names.frame(
-                            names.failures,
-                            OWN.as_bytes(),
-                            &Writer::default().bytes(it).0,
-                        )
-                    });
-                    self.run_module(
-                        &first
-                            .filter(|it| Some(it) == second.as_ref())
-                            .ok_or(DAMAGED)?,
-                    )?;
+                    self.keep_failures(failures)?;
                 }
             }
         }
@@ -191,12 +209,7 @@ impl Turn<'_> {
                 commits: true,
             });
         }
-        let cleared = self.names().frame(
-            self.names().failures,
-            OWN.as_bytes(),
-            &Writer::default().length(0).0,
-        );
-        self.run_module(&cleared.ok_or(DAMAGED)?)?;
+        self.keep_failures(Default::default())?;
         Ok(self.replica.load_timers(self.machine)?)
     }
 }

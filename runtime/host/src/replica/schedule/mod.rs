@@ -23,8 +23,6 @@ const RETRY_COST: u64 = 100;
 const RETRY_BURST: u64 = 20_000;
 /// Once two failures have wasted this much fuel each, first attempts of the same declaration wait too.
 const COSTLY_FUEL: u64 = 1_000_000;
-/// The longest pause for timers that wait for room in a mailbox.
-const LONGEST_WAIT: u64 = 1_000_000;
 /// Counting stops here, because it takes time.
 const MOST_COUNTED: usize = 10_000;
 
@@ -53,7 +51,8 @@ struct Failures {
     next_retry: u64,
     next_first_attempt: u64,
     was_costly: bool,
-    lacks_room: bool,
+    /// Whether one has lacked room in a mailbox, in this round and in the one before.
+    lacks_room: [bool; 2],
     reason: String,
 }
 
@@ -142,20 +141,14 @@ impl Failures {
         } else if is_costly && self.was_costly {
             self.next_first_attempt = time + wasted;
         }
-        (self.last, self.was_costly, self.lacks_room) =
-            (self.last.max(key), is_costly, setback.lacks_room);
+        (self.last, self.was_costly) = (self.last.max(key), is_costly);
+        self.lacks_room[0] |= setback.lacks_room;
         self.reason.clone_from(&setback.reason);
     }
 
     fn end_round(&mut self, time: u64) {
-        self.pause = (2 * self.pause).clamp(
-            RETRY_MICROS[0],
-            if self.lacks_room {
-                LONGEST_WAIT
-            } else {
-                RETRY_MICROS[1]
-            },
-        );
+        self.pause = (2 * self.pause).clamp(RETRY_MICROS[0], RETRY_MICROS[1]);
+        self.lacks_room = [false, self.lacks_room[0]];
         (self.retried, self.next_retry) = ((0, 0), self.next_retry.max(time) + self.pause);
     }
 }
@@ -212,11 +205,25 @@ impl Schedule {
             Some(table.finish(Order::parse(black_box(order)).ok()?.0, time, setback))
         };
         let has_changed = same(self.0.each_mut().map(finish))?.ok_or(Damaged("a timer"))?;
-        Ok(has_changed.then(|| {
-            self.0
-                .each_ref()
-                .map(|it| postcard::to_stdvec(&it.failures).unwrap_or_default())
-        }))
+        Ok(has_changed.then(|| self.failures()))
+    }
+
+    fn failures(&self) -> [Vec<u8>; 2] {
+        self.0
+            .each_ref()
+            .map(|it| postcard::to_stdvec(&it.failures).unwrap_or_default())
+    }
+
+    /// Begins a round at once for the timers that wait for room. Returns what the state must keep.
+    pub(super) fn wake(&mut self) -> [Vec<u8>; 2] {
+        let all = self
+            .0
+            .iter_mut()
+            .flat_map(|table| table.failures.values_mut());
+        for failures in all.filter(|it| it.lacks_room.contains(&true)) {
+            (failures.retried, failures.next_retry) = ((0, 0), 0);
+        }
+        self.failures()
     }
 
     /// Gives all failed timers a first attempt again.
