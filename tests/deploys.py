@@ -97,6 +97,9 @@ def stored(_options):
     with serving(service(EUROS + relay, 1)) as (member,):
         first = member.send("Price", "first", item=1, amount=7)
         member.send("Start")
+        roll([member], EUROS + relay.replace('mailbox "worker"', 'mailbox "wroker"'))
+        member.await_status("would no longer be reliable")
+        assert "no token has that name" in member.log()
         for count in range(1, 6):
             fields = "".join(f"extra{number}: int = {number}, " for number in range(count))
             deploy([member], (EUROS + relay).replace("{ amount: int }", f"{{ {fields}amount: int }}").replace("Price", "Cost"))
@@ -123,6 +126,13 @@ def rehearsals(_options):
             assert "all is cheap" in member.pasc("check", "--upgrade", source, "cheap.pasc", code=1)
             assert '"amount": 700' in member.pasc("run", "cents.pasc", "--from", source, "--trace", "show.jsonl")
         assert member.pasc("dump", "data") == before
+        (member.directory / "edited.pasc").write_text(CENTS.replace("100", "1000"))
+        assert "has changed since it ran" in member.pasc("check", "--upgrade", "cents.pasc", "edited.pasc")
+        deploy([member], CENTS)
+        member.stop()
+        member.pasc("dump", "data", "cents.jsonl")
+        member.program = EUROS
+        assert "would misread" in member.restore("cents.jsonl", code=5)
 
 
 def data_of(dump):

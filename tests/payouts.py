@@ -59,7 +59,9 @@ def main():
         account = f"account{next(numbers)}"
 
         def attempt():
-            status, reply = exchange(port, "POST", "/Remit", {"account": account, "amount": 1}, Host="ledger.example", Idempotency_Key=account)
+            status, reply = exchange(
+                port, "POST", "/Remit", {"account": account, "amount": 1}, Host="ledger.example", Idempotency_Key=account
+            )
             statuses[status] += 1
             assert status in (502, 503, 507) or reply["type"] == "Balance", (status, reply)
             return status == 200

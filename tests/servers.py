@@ -42,7 +42,7 @@ SHORT = {
     ],
     "services": ["tests/services.py counter growth removal"],
     "deploys": ["tests/deploys.py aborts rollbacks stored rehearsals dumps"],
-    "life": ["tests/service_life.py clocks mailboxes starvation proxies stops", "tests/payouts.py --seconds 1"],
+    "life": ["tests/service_life.py clocks mailboxes starvation own_messages proxies stops", "tests/payouts.py --seconds 1"],
     "metrics": ["tests/metrics.py"],
     "library": ["tests/library/compare.py --cases 20000"],
     "http": ["tests/http_service.py"],

@@ -166,6 +166,31 @@ def starvation():
         assert not any("diverged" in it.log() or "corruption" in it.log() for it in members)
 
 
+def own_messages():
+    program = """use std.date
+        message Ask { bytes: int, count: int }
+        message Note internal { bytes: int }
+        message Spin internal {}
+        message Clear {}
+        message Fail {}
+        message Count { notes: int = 0 }
+        state { notes: list<text>, noted: int = 0 }
+        on Fail { let _ = date.add_months(Date { year: 2000, month: 1, day: 1 }, 1_000_000 + noted) }
+        on Ask(m) { for _ in 0..m.count { if m.bytes > 0 { send self, Note { bytes: m.bytes } } else { send self, Spin } } }
+        on Note(m) { notes.push("x".repeat(m.bytes)); noted += 1 }
+        on Spin { while noted >= 0 {} }
+        on Clear { notes = [] }
+        on Count { reply Count { notes: noted } }
+    """
+    with serving(service(program, 1, "--limit=state_words=1000000")) as (member,):
+        assert member.post("Fail")[1]["line"] == 9
+        member.send("Ask", bytes=0, count=5000)
+        member.send("Ask", bytes=500_000, count=18)
+        member.await_status("wait for room in the state")
+        member.send("Clear")
+        wait_for("the messages that had no room", lambda: member.send("Count")["notes"] == 18)
+
+
 def raw(member, *lines, body="", start="POST /Show HTTP/1.1"):
     with member.connect() as connection:
         connection.sendall("\r\n".join([start, f"Authorization: Bearer {token('ann')}", *lines, "", body]).encode())
@@ -234,7 +259,7 @@ def stops():
 
 
 def main():
-    scenarios = {scenario.__name__: scenario for scenario in (clocks, mailboxes, starvation, proxies, stops)}
+    scenarios = {scenario.__name__: scenario for scenario in (clocks, mailboxes, starvation, own_messages, proxies, stops)}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
     options = parser.parse_args()

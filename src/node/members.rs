@@ -24,6 +24,8 @@ Examples:
     pasc members counter-data/cluster.toml remove 2";
 
 const PATIENCE: Duration = Duration::from_secs(2);
+/// Members know of a clock that has just been corrected only after this time; see `clock.pasc`.
+const READING_LIFETIME: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(100);
 /// A gateway that has not answered is skipped for this many times as long as it took.
 /// The others report a refusal only briefly, so they must be asked often.
@@ -78,8 +80,10 @@ pub(crate) struct ResetTimeArgs {
 }
 
 pub(crate) fn reset_time(args: &ResetTimeArgs) -> Result<Code, Failed> {
+    let plan = cluster::plan(&args.cluster, &[])?;
+    std::thread::sleep(READING_LIFETIME);
     order(
-        &cluster::plan(&args.cluster, &[])?,
+        &plan,
         None,
         r#"{"type": "ResetTime", "body": {}}"#,
         args.wait,
@@ -134,7 +138,12 @@ fn order(plan: &Plan, except: Option<u32>, message: &str, wait: Span) -> Result<
         }));
     }
     let until = Instant::now() + Duration::from_micros(wait.0);
-    let mut last = "no member answers".to_owned();
+    let mut last = if except.is_some() {
+        "no member answers"
+    } else {
+        "no member answers, or all run an earlier release"
+    }
+    .to_owned();
     let mut skipped_until = vec![Instant::now(); gateways.len()];
     for turn in (0..gateways.len())
         .cycle()

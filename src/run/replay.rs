@@ -52,6 +52,9 @@ pub(crate) struct RunArgs {
     /// With `--from`: the address of the saved process, if there are several
     #[arg(long, value_name = "ADDRESS", requires = "from")]
     of: Option<String>,
+    /// With `--from`: run an earlier version even if that discards data or passes a migration
+    #[arg(long, requires = "from")]
+    force_rollback: bool,
     /// Whether to detect corruption; repeat the option to run the trace in each mode
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: Vec<ModeName>,
@@ -219,6 +222,9 @@ fn saved_state(path: &Path, args: &RunArgs, subject: &mut Subject) -> Result<Con
         subject.options.own_address = address;
     }
     subject.options = subject.options.clone().sealed();
+    if args.force_rollback {
+        pasc_vm::upgrade::force_rollback(&mut subject.program);
+    }
     data::without_service(&mut subject.program, &state.schema);
     Ok(state)
 }

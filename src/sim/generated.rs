@@ -41,5 +41,8 @@ pub(super) fn calls(
         ));
     }
     let frames = Walk::new(explorer, 0).take(INPUTS).map(|it| it.frame);
-    Ok(frames.filter(|it| Frame::parse(it).is_ok()).collect())
+    // A service delivers its timers and its messages to `self` by itself.
+    Ok(frames
+        .filter(|it| Frame::parse(it).is_ok_and(|it| it.sender != own))
+        .collect())
 }

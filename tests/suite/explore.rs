@@ -123,3 +123,22 @@ invariant "it is \"fine\"" { is_fine }
         ran.err
     );
 }
+
+#[test]
+fn internal_messages_come_only_from_the_program_itself() {
+    let folder = folder("explore_internal");
+    let program = |step: u32, test: &str| {
+        let source = format!(
+            "message Pay\nmessage Settle internal\nstate {{ paid: int = 0, settled: int = 0 }}\non Pay {{ paid += 1; send self, Settle }}
+            on Settle {{ settled += if sender == self {{ {step} }} else {{ 9 }} }}\ninvariant \"paid first\" {{ settled <= paid }}\n{test}"
+        );
+        file(&folder, "pay.pasc", &source)
+    };
+    assert_eq!(pasc(&["explore", &program(1, "")]).code, 0);
+    let test = pasc(&["explore", &program(2, "")]).out;
+    assert_eq!(
+        [1, 2].map(|step| pasc(&["test", &program(step, &test)]).code),
+        [0, 1],
+        "{test}"
+    );
+}

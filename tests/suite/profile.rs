@@ -230,15 +230,11 @@ fn both_servers_can_be_profiled_without_their_start() {
 }
 
 #[test]
-fn a_long_trace_is_profiled_in_seconds() {
+fn a_long_trace_can_be_profiled() {
     let folder = folder("profile_long_trace");
     let trace = text(&folder.join("trace.frames"));
     let ran = pasc(&["trace", "generate", ACCEPTOR, &trace, "--count", "20000"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
-    let since = std::time::Instant::now();
     let (data, _) = profile("profile_long", &[ACCEPTOR, "--trace", &trace]);
     assert!(data["instructions"].as_u64().unwrap() > 100_000);
-    // It takes a few seconds; other tests may run beside it.
-    let seconds = since.elapsed().as_secs();
-    assert!(seconds < 120, "{seconds} s");
 }

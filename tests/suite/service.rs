@@ -62,7 +62,10 @@ fn members_stay_equal_through_crashes_and_lost_disks() {
         "examples/lease/replicated.toml",
         "examples/ledger/replicated.toml",
     ] {
-        let faults = simulate(cluster, "8", &[]);
+        // A wrong clock raises an alarm, and nothing else may.
+        let faults = simulate(cluster, "4", &["faults.clock_steps=2"]);
+        assert!(faults["diverged"].is_null(), "{faults}");
+        let faults = simulate(cluster, "8", &["faults.clock_steps=0"]);
         assert!(faults["copies"].as_u64() > Some(0), "{faults}");
         assert_eq!(
             (&faults["diverged"], &faults["alarms"]),

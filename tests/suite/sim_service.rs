@@ -120,7 +120,7 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
         (
             converting("on upgrade { total /= more }"),
             0,
-            "old.pasc: `on upgrade` fails",
+            "`on upgrade` fails at new.pasc:10",
         ),
         (
             COUNTER.replace("Add", "Plus"),
@@ -233,7 +233,11 @@ fn a_cluster_file_can_ask_for_faults_below_the_core() {
 #[test]
 fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
     let command = "sim tests/sim/service/refunds.pasc --trace tests/sim/service/refunds.jsonl --seed 1 --seeds";
-    let ran = pasc(&Vec::from_iter(command.split(' ').chain([if is_full() { "500" } else { "8" }])));
+    let ran = pasc(&Vec::from_iter(command.split(' ').chain([if is_full() {
+        "500"
+    } else {
+        "8"
+    }])));
     expect(&ran, 0, "letters read from reliable mailboxes");
     expect(&ran, 0, "calls refused for a full mailbox");
 }

@@ -61,6 +61,9 @@ pub struct Settings {
     pub expose: Option<Vec<String>>,
     #[doc(hidden)]
     pub sites: Sites,
+    /// The callers that must have a token, because they own a reliable mailbox.
+    #[doc(hidden)]
+    pub workers: Vec<String>,
     /// How many connections it serves at once.
     pub most_connections: usize,
     /// Is told about corrupted memory, and should restart the node. If it returns, the request fails.
@@ -78,6 +81,7 @@ impl Settings {
             tokens: None,
             expose: None,
             sites: Sites::default(),
+            workers: Vec::new(),
             most_connections: 4096,
             on_corruption: |what| log::error!("corruption detected: {what}"),
         }
@@ -109,6 +113,16 @@ impl Server {
                 && settings.tokens.is_none()
                 && settings.listen.ip().to_canonical().is_loopback(),
         };
+        for worker in settings
+            .workers
+            .iter()
+            .filter(|name| access.tokens.as_ref().is_none_or(|it| !it.has_name(name)))
+        {
+            log::warn!(
+                "nobody can read the reliable mailbox of `{}`, because no token has that name",
+                worker.escape_debug()
+            );
+        }
         let listener = listen(settings.listen)
             .map_err(|error| format!("cannot listen on {}: {error}", settings.listen))?;
         Ok(Server {

@@ -1,7 +1,6 @@
 //! The OpenAPI 3.1 document of a program.
 
 use crate::catalog::Catalog;
-use crate::routes::{MOST_KEY_BYTES, MOST_WAIT_SECONDS};
 use crate::schemas::{Schemas, integer, object, reference};
 use pasc_host::replica::{Version, is_reserved, sent_messages};
 use pasc_vm::Program;
@@ -9,6 +8,8 @@ use pasc_vm::program::marks::Marks;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) const MOST_KEY_BYTES: usize = 255;
+pub(crate) const MOST_WAIT_SECONDS: u64 = 60;
 const INTEGERS: &str = "Write integers without a point or an exponent, or as strings. With the header `Pasc-Integers: string`, messages and this document have them as strings.";
 
 pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: bool) -> Json {

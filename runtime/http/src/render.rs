@@ -121,6 +121,12 @@ pub(crate) fn acknowledgement(answer: &Answer) -> Page {
             let detail = "through: this cursor is unknown, or from before a restore, so nothing was removed; read the mailbox again";
             Problem::new(StatusCode::CONFLICT, "stale-cursor", detail).into()
         }
+        Outcome::Refused => Problem::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "busy",
+            "letters can be acknowledged once all members run this release of pasc",
+        )
+        .into(),
         _ => Problem::busy().into(),
     }
 }

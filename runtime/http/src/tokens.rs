@@ -43,6 +43,14 @@ impl Tokens {
         names.get(&hash(token)).cloned()
     }
 
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.names
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values()
+            .any(|it| it.unchecked() == name)
+    }
+
     fn read(&self) -> Result<String, String> {
         let text = bounded::read_text(&self.path, MOST_BYTES, "a file of tokens");
         text.map_err(|error| format!("{}: {}", self.path.display(), pasc_traces::reason(&error)))

@@ -88,7 +88,16 @@ impl Findings {
             (false, 0) => format!("{name}: does not run\n"),
             (false, _) => format!("{name}: already done, so it does not run\n"),
         };
-        let (before, after) = (old.map(handler_statements), handler_statements(new));
+        let (before, after) = (old.map(|it| statements(it, step)), statements(new, step));
+        if step.number > 0
+            && !runs
+            && !after.is_empty()
+            && before
+                .as_ref()
+                .is_some_and(|it| !it.is_empty() && *it != after)
+        {
+            self.warnings.push(format!("`{name}` has changed since it ran, and will not run again; put the change into a new migration"));
+        }
         let is_repeated = before
             .as_ref()
             .map_or(state.has_upgrade_handler(), |before| {
@@ -160,9 +169,13 @@ fn describe(name: &str, fate: Fate, plan: &Plan, new: &Program) -> String {
     }
 }
 
-/// The statements of a program's `on upgrade` handlers, without spaces.
-fn handler_statements(program: &Program) -> BTreeSet<String> {
+/// The statements of a program's `on upgrade` handlers or of one migration, without spaces.
+fn statements(program: &Program, step: &Step) -> BTreeSet<String> {
     let source = SourceFile::new("", program.debug.source_text.clone());
+    let is_wanted = |guard: Option<&ast::ExprKind>| match guard {
+        Some(ast::ExprKind::Text(name)) => *name == step.name,
+        _ => step.number == 0,
+    };
     let bodies = pasc_lang::parse(&source)
         .program
         .items
@@ -170,10 +183,10 @@ fn handler_statements(program: &Program) -> BTreeSet<String> {
         .filter_map(|item| match item.kind {
             ast::ItemKind::Handler(ast::Handler {
                 event: ast::Event::Upgrade(..),
-                guard: None,
+                guard,
                 body,
                 ..
-            }) => Some(body.statements),
+            }) if is_wanted(guard.as_ref().map(|it| &it.kind)) => Some(body.statements),
             _ => None,
         });
     bodies

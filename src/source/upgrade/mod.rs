@@ -52,6 +52,12 @@ pub(super) fn check(old: &Path, new: &[PathBuf], args: &UpgradeArgs) -> Result<C
     if data::is_source(old) {
         return rehearse(&Source::open(old, args.of.as_deref())?, path, args);
     }
+    if data::is_dump(old) {
+        return Err(Failed::in_file(
+            old,
+            "a dump has no types; rehearse on a backup, or on the directory of a stopped node",
+        ));
+    }
     let ((schema, program), mut new) = (read(old)?, args.prepare(load::program(path)?));
     data::without_service(&mut new, &schema);
     let mut findings = Findings::new(&schema, program.as_ref(), &new, false);

@@ -270,3 +270,11 @@ fn a_switch_costs_what_it_changes() {
     shop.send("Fill", &[50_000]).send("Fill", &[100_000]);
     assert_eq!(shop.0.variable("fee"), Ok(Some(Value::Int(50_000))));
 }
+
+#[test]
+fn a_refused_rollback_names_what_forcing_it_would_discard() {
+    let renamed = "state { cents: int = 0 }\nrecord Old { price: int }\ndrop price\nmigration 1 cents(old: Old) { cents = old.price * 100 }";
+    Deployed::new(EUROS)
+        .deploy(renamed)
+        .refuses(EUROS, "discard all of `cents`");
+}

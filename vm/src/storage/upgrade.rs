@@ -148,12 +148,13 @@ impl Plan {
         if forces_rollback(program) {
             return planner.plan(Unknown::Discarded, false);
         }
+        let losses = planner.losses();
         match lineage.migrations.get(&current.level) {
             Some(name) if passes_migration => Err(vec![format!(
-                "this version is from before `{name}`, and would misread what that has converted; {WAYS_BACK}. If it is a new version, keep the line `{name}` in it"
+                "this version is from before `{name}`, and would misread what that has converted{losses}; {WAYS_BACK}. If it is a new version, keep the line `{name}` in it"
             )]),
             _ if own.upgrades < current.upgrades && forward.is_err() => Err(vec![format!(
-                "this version is from before an `on upgrade`, and would misread what that has converted; {WAYS_BACK}"
+                "this version is from before an `on upgrade`, and would misread what that has converted{losses}; {WAYS_BACK}"
             )]),
             _ => planner.plan(Unknown::Unused(&lineage.defaults), false),
         }
@@ -215,6 +216,23 @@ impl<'p> Planner<'p> {
             &self.program.lifetime.defaults,
             unknown,
         )
+    }
+
+    /// What going back at any cost would discard, as the end of a sentence.
+    fn losses(&self) -> String {
+        let variables = self
+            .plan(Unknown::Discarded, false)
+            .map_or(Vec::new(), |it| it.variables);
+        let lost = Vec::from_iter(variables.iter().filter_map(|(name, fate)| match fate {
+            Fate::Dropped => Some(format!("all of `{name}`")),
+            Fate::Converted => Some(format!("the newer parts of `{name}`")),
+            _ => None,
+        }));
+        if lost.is_empty() {
+            String::new()
+        } else {
+            format!(". Going back would also discard {}", lost.join(", and "))
+        }
     }
 
     fn new_variables(&self) -> &'p [Field] {

@@ -13,7 +13,7 @@ use serde_json::json;
 use std::path::Path;
 
 /// The variables of a service that belong to its cluster or its version, and not to its data.
-pub(super) const CLUSTER_VARIABLES: [&str; 23] = [
+pub(super) const CLUSTER_VARIABLES: [&str; 24] = [
     "pasc_position",
     "pasc_requests",
     "pasc_peers",
@@ -27,6 +27,7 @@ pub(super) const CLUSTER_VARIABLES: [&str; 23] = [
     "pasc_failed",
     "pasc_failures",
     "pasc_running",
+    "pasc_resting",
     "pasc_is_restored",
     "pasc_limit_bytes",
     "pasc_reliable",

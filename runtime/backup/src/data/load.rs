@@ -143,6 +143,14 @@ fn find(parts: &[Part], name: &str) -> Option<usize> {
     position(name).or_else(|| position(name.strip_prefix("data.")?))
 }
 
+fn refusal(problem: impl std::fmt::Display) -> String {
+    let problem = problem.to_string();
+    format!(
+        "{problem}{} Nothing was written",
+        if problem.ends_with('?') { "" } else { "." }
+    )
+}
+
 fn each_object(
     path: &Path,
     noun: &'static str,
@@ -156,10 +164,7 @@ fn each_object(
     let (mut objects, mut progress) = (Objects::new(&name), Progress::of(noun));
     while let Some(object) = objects.read(&mut input)? {
         visit(object).map_err(|problem| {
-            Failed::file(
-                format!("{name}:{}", objects.line()),
-                format!("{problem}. Nothing was written"),
-            )
+            Failed::file(format!("{name}:{}", objects.line()), refusal(problem))
         })?;
         progress.step();
     }
@@ -237,25 +242,22 @@ impl<'d> Dump<'d> {
     }
 
     fn error(&self, problem: impl std::fmt::Display) -> Failed {
-        Failed::file(
-            self.path.display(),
-            format!("{problem}. Nothing was written"),
-        )
+        Failed::file(self.path.display(), refusal(problem))
     }
 
     /// Loading converts nothing, so the data must have had the program's migrations.
     fn check_migrations(&self, program: &Program) -> Result<(), Failed> {
-        let (Some(had), Some((_, wanted))) = (
-            &self.migrations,
-            Schema::of(program).migrations().pop_last(),
-        ) else {
+        let Some(had) = self.migrations.as_ref().map(|it| it.values().next_back()) else {
             return Ok(());
         };
-        match had.values().next_back() {
-            Some(last) if *last == wanted => Ok(()),
-            last => Err(self.error(format!(
-                "the program expects data after `{wanted}`, but the dump's last migration is {}; load it with the version that it came from, and then deploy this one",
-                last.map_or("none".to_owned(), |it| format!("`{}`", brief(it)))
+        let last = had.map_or("none".to_owned(), |it| format!("`{}`", brief(it)));
+        match Schema::of(program).migrations().pop_last().map(|it| it.1) {
+            wanted if wanted.as_ref() == had => Ok(()),
+            Some(wanted) => Err(self.error(format!(
+                "the program expects data after `{wanted}`, but the dump's last migration is {last}; load it with the version that it came from, and then deploy this one"
+            ))),
+            None => Err(self.error(format!(
+                "the dump has had {last}, so a version from before that would misread it. If the program is a later one, add the line {last} to it"
             ))),
         }
     }

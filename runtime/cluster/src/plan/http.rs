@@ -11,6 +11,7 @@ use pasc_http::{Settings, Sites};
 use pasc_node::PortTls;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
+use pasc_vm::program::marks::Marks;
 use std::net::SocketAddr;
 
 /// What a node needs to serve HTTP.
@@ -43,6 +44,12 @@ impl Plan {
         settings.expose = http.expose.clone();
         settings.sites = Sites::new(&http.allowed_hosts, &http.allowed_origins)
             .map_err(|why| self.error(why))?;
+        if http.client_certificates == ClientCertificates::None {
+            settings.workers = Marks::of(&self.programs[served])
+                .mailboxes
+                .into_keys()
+                .collect();
+        }
         warn_of_open_routes(&self.programs[served], http.expose.as_deref());
         // The node raises its limit to the hard one, and needs descriptors for its log and its links.
         if let Ok((_, files)) = getrlimit(Resource::RLIMIT_NOFILE) {

@@ -9,6 +9,7 @@ use crate::failures::Failures;
 use crate::gateway::{CALL_TIME, Catalogs, Gateway, Received};
 use crate::health::Health;
 use crate::metrics::Metrics;
+use crate::openapi::{MOST_KEY_BYTES, MOST_WAIT_SECONDS};
 use crate::problem::{Page, Problem};
 use crate::{openapi, render};
 use http_body_util::{BodyExt, Collected, Full, LengthLimitError, Limited};
@@ -24,8 +25,6 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout};
 
-pub(crate) const MOST_KEY_BYTES: usize = 255;
-pub(crate) const MOST_WAIT_SECONDS: u64 = 60;
 /// The large bodies of all requests together. Further ones wait.
 pub(crate) const MOST_BUFFERED_BYTES: usize = 64 << 20;
 /// Bodies up to this size never wait.

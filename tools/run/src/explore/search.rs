@@ -10,6 +10,7 @@ use crate::trace::generate;
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::jsonl;
 use pasc_vm::error::RuntimeError;
+use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerId, MessageId};
 use pasc_vm::{Program, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +38,7 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// Checks the names that the user gave. Without any, all messages that have a handler are generated.
+    /// Checks the names that the user gave. Without any, all messages that have a handler and are not internal are generated.
     pub fn new(
         program: &Program,
         messages: &[String],
@@ -45,8 +46,21 @@ impl Scope {
         seed: u64,
     ) -> Result<Scope, Failed> {
         generate::senders(senders)?;
+        let (all, internal) = (
+            generate::messages(program, messages)?,
+            Marks::of(program).internal,
+        );
+        let open = Vec::from_iter(
+            all.iter()
+                .copied()
+                .filter(|it| !internal.contains(&program.message_name(*it))),
+        );
         Ok(Scope {
-            messages: generate::messages(program, messages)?,
+            messages: if messages.is_empty() && !open.is_empty() {
+                open
+            } else {
+                all
+            },
             senders: senders.to_vec(),
             pauses: true,
             seed,
@@ -58,6 +72,8 @@ impl Scope {
 pub struct Violation {
     pub invariant: String,
     pub(super) inputs: Vec<Input>,
+    /// The same, with the messages to `self` written out.
+    steps: Vec<Input>,
 }
 
 #[derive(Clone)]
@@ -188,6 +204,7 @@ impl<'p> Explorer<'p> {
                 sequence.steps.iter().rev().take(reach),
             );
             let input = match earlier.map(|it| &*it.0).filter(|it| **it != Input::Start) {
+                _ if !self.trial.pending.is_empty() && self.inputs.chance(50) => Input::Own,
                 Some(earlier) if self.inputs.chance(repeats) => earlier.clone(),
                 _ if self.pauses && self.inputs.chance(8) => {
                     Input::Advance(self.inputs.pause(&self.trial))
@@ -281,11 +298,24 @@ impl<'p> Explorer<'p> {
     }
 
     fn found(&mut self, invariant: HandlerId, inputs: Vec<Input>) {
+        let inputs = shrink(&mut self.trial, &self.initial, invariant, inputs);
+        self.trial.restore(&self.initial);
+        let steps = Vec::from_iter(inputs.iter().map(|input| {
+            let own = self
+                .trial
+                .pending
+                .front()
+                .filter(|_| *input == Input::Own)
+                .cloned();
+            self.trial.apply(input);
+            own.map_or(input.clone(), Input::Send)
+        }));
         self.violation = Some(Violation {
             invariant: self.trial.subject.program.handlers[invariant.0 as usize]
                 .name
                 .clone(),
-            inputs: shrink(&mut self.trial, &self.initial, invariant, inputs),
+            inputs,
+            steps,
         });
     }
 }
@@ -311,7 +341,8 @@ impl Violation {
         let own = names_self.then(|| format!("self = {}", literal::text(&options.own_address)));
         let settings = Vec::from_iter(settings.chain(own)).join(", ");
         let with = if settings.is_empty() { "" } else { " with " };
-        let steps = self.inputs.iter().map(|input| match input {
+        let steps = self.steps.iter().map(|input| match input {
+            Input::Own => String::new(),
             Input::Start => "    start\n".to_owned(),
             Input::Send(it) => format!(
                 "    send {} from {}\n",

@@ -7,6 +7,7 @@ use pasc_host::timers::Timers;
 use pasc_vm::Value;
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::extension::observer;
+use pasc_vm::frame::Frame;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{self, Batch, Failure, Handled, Plain, Process, trial};
 use pasc_vm::program::abi::ROOT;
@@ -14,12 +15,14 @@ use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::seeded::mix;
 use pasc_vm::timer::start_input;
 use pasc_vm::types::TypeId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The most instructions for one generated input. A huge number in a field can make a loop very long.
 const MAX_INSTRUCTIONS: u64 = 1_000_000;
 /// The most timers that one `advance` fires.
 const MAX_FIRINGS: usize = 50;
+/// Further messages to `self` stay undelivered.
+const MAX_PENDING: usize = 200;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Message {
@@ -32,6 +35,8 @@ pub(super) struct Message {
 pub(super) enum Input {
     Start,
     Send(Message),
+    /// The oldest message that the process has sent to itself.
+    Own,
     /// In microseconds.
     Advance(u64),
 }
@@ -70,6 +75,7 @@ pub(super) struct Effect {
 pub(super) struct Saved {
     pub(super) words: Vec<u64>,
     timers: Timers,
+    pending: VecDeque<Message>,
     time: u64,
 }
 
@@ -77,6 +83,8 @@ pub(super) struct Trial<'p> {
     pub(super) subject: &'p Subject,
     process: Process<Plain>,
     pub(super) timers: Timers,
+    /// The messages to `self` that are on their way.
+    pub(super) pending: VecDeque<Message>,
     pub(super) time: u64,
     ordinal: u64,
     /// What all inputs have cost so far, roughly in instructions.
@@ -91,6 +99,7 @@ impl<'p> Trial<'p> {
             subject,
             process,
             timers: Timers::default(),
+            pending: VecDeque::new(),
             time: 0,
             ordinal: 0,
             work: 0,
@@ -101,12 +110,14 @@ impl<'p> Trial<'p> {
         Saved {
             words: self.process.copies()[0].to_vec(),
             timers: self.timers.clone(),
+            pending: self.pending.clone(),
             time: self.time,
         }
     }
 
     pub(super) fn restore(&mut self, saved: &Saved) {
         trial::load(&mut self.process, &saved.words);
+        self.pending.clone_from(&saved.pending);
         (self.timers, self.time) = (saved.timers.clone(), saved.time);
     }
 
@@ -114,6 +125,7 @@ impl<'p> Trial<'p> {
         let words = self.process.copies()[0];
         self.work += words.len() as u64 / 4;
         self.time != saved.time
+            || self.pending != saved.pending
             || words[ROOT as usize..] != saved.words[ROOT as usize..]
             || trial::generator(words) != trial::generator(&saved.words)
     }
@@ -138,6 +150,10 @@ impl<'p> Trial<'p> {
                 Input::Send(message) => {
                     effect.path = mix(message.ty.0.into());
                     trial.frame(message, 1)?
+                }
+                Input::Own => {
+                    let message = trial.pending.pop_front().ok_or(Stop::Unusable)?;
+                    trial.frame(&message, 1)?
                 }
                 Input::Advance(micros) => return trial.advance(*micros, effect),
             };
@@ -247,6 +263,17 @@ impl<'p> Trial<'p> {
             Ok(Handled::Done { handler, outputs }) => {
                 effect.path = handler.0.into();
                 for output in outputs {
+                    let own = self.subject.whose().own;
+                    if self.pending.len() < MAX_PENDING
+                        && Frame::parse(output).is_ok_and(|it| it.destination == own)
+                    {
+                        self.pending
+                            .extend(message::decode(program, output).map(|(ty, value)| Message {
+                                ty,
+                                value,
+                                from: own.to_owned(),
+                            }));
+                    }
                     match Timers::is_order(output) {
                         true => _ = self.timers.take(output),
                         false => effect.outputs.extend(message::decode(program, output)),

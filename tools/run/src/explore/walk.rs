@@ -98,6 +98,9 @@ impl<'p> Walk<'p> {
     }
 
     fn plan(&mut self) -> Option<Input> {
+        if !self.explorer.trial.pending.is_empty() && self.explorer.inputs.chance(60) {
+            return Some(Input::Own);
+        }
         let message = self.best_message()?;
         let Explorer {
             inputs,
@@ -174,6 +177,15 @@ impl Iterator for Walk<'_> {
                 let number = self.numbers.entry(message.from.clone()).or_default();
                 *number += 1;
                 self.explorer.trial.frame(message, *number).ok()?
+            }
+            Input::Own => {
+                self.explorer
+                    .trial
+                    .pending
+                    .pop_front()
+                    .into_iter()
+                    .for_each(|it| self.planned.push_front(Input::Send(it)));
+                return self.next();
             }
             Input::Advance(micros) => {
                 self.pause = (self.explorer.trial.time + micros, u32::MAX);

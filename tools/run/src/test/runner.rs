@@ -270,7 +270,14 @@ fn start<'p>(
     };
     let state = state_before(whose.program, options, *first as u32, values)
         .map_err(|why| (Code::Found, why))?;
-    process::resume(mode, whose, options, state).map_err(|error| (Code::Found, error.to_string()))
+    process::resume(mode, whose, options, state).map_err(|error| {
+        let hint = if error.to_string().contains("first deploy") {
+            ". No state can get here in one deploy, so start the test from a later migration"
+        } else {
+            ""
+        };
+        (Code::Found, format!("{error}{hint}"))
+    })
 }
 
 /// A handler or probe that did not come to its end. A runtime error fails the test; a trap is more.

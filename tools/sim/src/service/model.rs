@@ -49,6 +49,8 @@ pub(crate) struct Model {
     pub(crate) timers: BTreeMap<u64, (u64, Vec<u8>)>,
     /// What has been sent to each reliable mailbox.
     pub(crate) letters: HashMap<String, Vec<Letter>>,
+    /// Whether timers may fire at any time.
+    ignores_time: bool,
     outputs: Batch,
 }
 
@@ -57,6 +59,13 @@ fn impossible(why: impl ToString) -> Flaw {
 }
 
 impl Model {
+    pub(crate) fn new(ignores_time: bool) -> Model {
+        Model {
+            ignores_time,
+            ..Model::default()
+        }
+    }
+
     /// Goes to a point, from the start if that is not ahead.
     pub(crate) fn follow(
         &mut self,
@@ -67,7 +76,7 @@ impl Model {
         if !history.includes(target, self.point) {
             *self = Model {
                 point: ROOT,
-                ..Model::default()
+                ..Model::new(self.ignores_time)
             };
         }
         let path = Vec::from_iter(history.ancestry(target).take_while(|it| *it != self.point));
@@ -158,7 +167,7 @@ impl Model {
                 continue;
             };
             self.timers.remove(&order.before.generation);
-            if !order.cancels() {
+            if !order.cancels() && !self.ignores_time {
                 let due = at.saturating_add(order.now.deadline.saturating_sub(step.time));
                 self.timers
                     .insert(order.now.generation, (due, output.to_vec()));

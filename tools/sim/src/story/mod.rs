@@ -10,6 +10,7 @@ pub use crate::service::Topic;
 use crate::cluster::Cluster;
 use pasc_host::Span;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -97,6 +98,32 @@ pub enum Command {
 }
 
 impl Story {
+    /// Whether no majority of right clocks may be left to tell how long the machines were off, or how old a backup is.
+    pub(crate) fn may_lose_time(&self) -> bool {
+        let steps = |is_wanted: fn(&Act) -> bool| {
+            self.steps.iter().filter(move |step| is_wanted(&step.act))
+        };
+        let wrong = BTreeSet::from_iter(
+            steps(|it| matches!(it, Act::WrongClock { .. })).map(|step| step.node),
+        )
+        .len();
+        let removals = steps(|it| matches!(it, Act::Operator(Command::Remove))).count();
+        let mut gaps = steps(|it| {
+            matches!(
+                it,
+                Act::PowerCut { .. }
+                    | Act::Interrupt {
+                        loses_power: true,
+                        ..
+                    }
+                    | Act::Wipe
+                    | Act::Damage { .. }
+                    | Act::Operator(Command::Restore | Command::Rejoin)
+            )
+        });
+        wrong > 0 && 2 * wrong + removals >= self.members && gaps.next().is_some()
+    }
+
     /// Whether a member can ever be, or believe that it is, the only one.
     pub(crate) fn may_leave_one_member(&self) -> bool {
         let acts = || self.steps.iter().map(|step| &step.act);

@@ -44,6 +44,16 @@ fn waiting(machine: &mut Machine) -> Result<Vec<Value>, String> {
         .collect())
 }
 
+fn has_letters(machine: &mut Machine, owner: &str) -> Result<bool, String> {
+    let (sizes, owner) = (
+        machine
+            .variable("pasc_mailbox_bytes")
+            .map_err(|it| it.to_string())?,
+        Value::Text(owner.to_owned()),
+    );
+    Ok(matches!(sizes, Some(Value::Map(sizes)) if sizes.iter().any(|it| it.0 == owner)))
+}
+
 /// The versions before the active one, the latest first.
 pub(super) fn earlier_versions(machine: &mut Machine) -> Result<Vec<Version>, String> {
     let all = list(machine, "pasc_earlier")?.into_iter();
@@ -115,6 +125,18 @@ pub(super) fn inheritance(
             out.bytes(to).int(*fingerprint).bytes(body)
         });
     let reliable = Marks::of(next).mailboxes;
+    for owner in before
+        .iter()
+        .take(1)
+        .flat_map(|it| Marks::of(&it.program).mailboxes.into_keys())
+    {
+        if !reliable.contains_key(&owner) && !forces_rollback(next) && has_letters(machine, &owner)?
+        {
+            return Err(format!(
+                "the mailbox of `{owner}` has letters, but would no longer be reliable; acknowledge them first with a token of that name, or accept that with `--force-rollback`"
+            ));
+        }
+    }
     let body = body
         .int(8 * version.limits.state_words)
         .length(reliable.len());

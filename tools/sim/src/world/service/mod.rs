@@ -121,8 +121,8 @@ impl<'c> Served<'c> {
             workers: Default::default(),
             history: History::new(),
             ledger: Ledger::default(),
-            model: Model::default(),
-            reader: Model::default(),
+            model: Model::new(story.may_lose_time()),
+            reader: Model::new(story.may_lose_time()),
             most_words: 0,
             stage: recovery::Stage::Faults,
         }
