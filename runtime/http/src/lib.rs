@@ -178,6 +178,7 @@ impl Server {
         let (metrics, answers) = (Metrics::register().map_err(io::Error::other)?, answers.1);
         let started = watchdog::spawn("http", move || {
             let most_connections = settings.most_connections;
+            let is_attended = Arc::strong_count(&health) > 1;
             let front = Rc::new(Front {
                 access,
                 metrics,
@@ -191,7 +192,7 @@ impl Server {
                 tokio::select! {
                     () = front.gateway.run(send, answers) => {}
                     () = connections::accept(listener, tls, most_connections, front.clone()) => {}
-                    () = front.gateway.probe(&front.health) => {}
+                    () = front.gateway.probe(&front.health), if is_attended => {}
                     () = keep_beating() => {}
                 }
             });

@@ -189,10 +189,11 @@ fn the_generator_uses_every_construct_and_method() {
 #[test]
 fn most_generated_programs_have_prebuilt_constants() {
     let programs =
-        (0..10).flat_map(|seed| pasc_lang::compile_once(&generate(seed, false).source(), false));
+        (0..40).flat_map(|seed| pasc_lang::compile_once(&generate(seed, false).source(), false));
     let with_constants =
         programs.filter(|it| it.types.fields(it.params_record).len() > it.params.len());
-    assert!(with_constants.count() > 5);
+    let count = with_constants.count();
+    assert!(count > 20, "{count}");
 }
 
 #[test]

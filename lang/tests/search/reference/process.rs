@@ -111,6 +111,12 @@ impl<'p> Evaluator<'p> {
 
     /// Gives the parameters and the state their first values. `settings` is what follows `with` in a test.
     pub(super) fn initialise(&mut self, settings: &'p [(Name, Expr)]) -> Result<()> {
+        if settings
+            .iter()
+            .any(|it| it.0.text == pasc_lang::FROM_MIGRATION)
+        {
+            return Err(Stop::Unspecified("the state of an older version"));
+        }
         let setting = |name: &str| {
             let is_it = |it: &&(Name, Expr)| it.0.text.rsplit('.').next() == Some(name);
             settings.iter().find(is_it).map(|it| &it.1)

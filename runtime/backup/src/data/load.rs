@@ -212,7 +212,9 @@ impl<'d> Dump<'d> {
 
     fn read_header(&mut self, header: &Json) -> Result<(), String> {
         if header[HEADER] != FORMAT {
-            return Err("this dump needs a later release of pasc".to_owned());
+            return Err(format!(
+                "{HEADER}: expected the number {FORMAT}; a higher one needs a later release of pasc"
+            ));
         }
         let time = header.get("time").map(|it| {
             it.as_u64()

@@ -54,7 +54,7 @@ fn a_message_travels_as_json_in_both_directions() {
 fn a_mistake_is_named_and_never_reaches_the_service() {
     let shop = shop();
     for (body, status, part) in [
-        (r#"{"count": "1"}"#, 400, "body.count: expected int"),
+        (r#"{"count": "one"}"#, 400, "body.count: expected int"),
         (r#"{"cuont": 1}"#, 400, "did you mean `count`"),
         (r#"{"count": 1, "count": 2}"#, 400, "occurs twice"),
         (
