@@ -241,3 +241,10 @@ fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
     expect(&ran, 0, "letters read from reliable mailboxes");
     expect(&ran, 0, "calls refused for a full mailbox");
 }
+
+#[test]
+fn a_member_can_die_while_its_rebuilt_state_waits_for_the_decision() {
+    let command =
+        "sim tests/sim/service/refunds.pasc --trace tests/sim/service/refunds.jsonl --seed 650788";
+    expect(&pasc(&Vec::from_iter(command.split(' '))), 0, "PASS");
+}

@@ -44,11 +44,34 @@ struct Slot {
     messages: CopyMessages,
     /// Present if the process can ask for copies, and keeps its state.
     origin: Option<Arc<Origin>>,
+    /// Guards that. Damage to it would otherwise make every attempt fail, as if the source were at fault.
+    second_origin: Option<Origin>,
     attempt: Option<Attempt>,
     /// How many attempts in a row have failed.
     failures: u32,
     /// A process remembers these outside its state, and peers send them only when they connect.
     introductions: VecDeque<Vec<u8>>,
+}
+
+impl Slot {
+    fn check_origin(&self) -> Result<(), Damaged> {
+        let settings = |it: &Origin| {
+            (
+                it.mode,
+                it.options.digest,
+                it.options.clone().sealed().digest,
+            )
+        };
+        // The types of the second are looked up in the first, which checks its index too.
+        match self.origin.as_deref().zip(self.second_origin.as_ref()) {
+            Some((first, second))
+                if second.program != first.program || settings(first) != settings(second) =>
+            {
+                Err(Damaged("the program that loads copies"))
+            }
+            _ => Ok(()),
+        }
+    }
 }
 
 /// An attempt that has ended.
@@ -79,6 +102,7 @@ impl Copies {
             Slot {
                 messages,
                 origin: receives.then(|| Arc::new(resident.origin.clone())),
+                second_origin: receives.then(|| resident.origin.clone()),
                 attempt: None,
                 failures: 0,
                 introductions: VecDeque::new(),
@@ -146,10 +170,11 @@ impl Copies {
 
     pub(crate) fn take_finished(&mut self, process: usize) -> Option<Finished> {
         let slot = &mut self.slots[process];
-        let outcome = match slot.attempt.as_ref()?.outcome.poll() {
-            Ok(outcome) => outcome?,
-            Err(damaged) => Outcome::Undecided(damaged.into()),
-        };
+        let ended = slot.attempt.as_ref()?.outcome.poll().transpose()?;
+        let outcome = slot
+            .check_origin()
+            .and(ended)
+            .unwrap_or_else(|damaged| Outcome::Undecided(damaged.into()));
         slot.failures = match outcome {
             Outcome::Failed(_) => slot.failures.saturating_add(1),
             _ => 0,

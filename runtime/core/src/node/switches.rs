@@ -140,6 +140,11 @@ impl Core {
         })
     }
 
+    /// Discards the states that have been prepared, which ends their jobs.
+    pub fn abandon_switches(&mut self) {
+        self.switches.clear();
+    }
+
     /// Returns the stage before.
     fn set_stage(&mut self, process: usize, stage: Stage) -> Option<Stage> {
         Some(std::mem::replace(

@@ -38,6 +38,13 @@ pub(super) struct Running {
     pub(super) ports: Ports,
 }
 
+impl Drop for Running {
+    /// The jobs end before the core is dropped, so none may wait for its decision.
+    fn drop(&mut self) {
+        self.core.abandon_switches();
+    }
+}
+
 pub(super) struct Node {
     pub(super) computer: Arc<Mutex<Computer>>,
     /// Its processes, by their indices in the core.

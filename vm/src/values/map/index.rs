@@ -2,14 +2,20 @@
 
 use super::entry::{MapType, link_last};
 use super::hashed::{SEGMENT, bucket_of, key_hash};
+use crate::base::barrier::black_box;
 use crate::base::error::Stop;
 use crate::memory::{LANE, Memory, Role, at, heap};
 use crate::values::halves::pair;
+
+/// So many entries go into their buckets together, which lets the misses of the cache overlap.
+const BATCH: usize = 256;
 
 pub(crate) struct Index {
     map: u64,
     /// As many as the map will have entries; none if it grows in the usual way.
     buckets: Vec<u32>,
+    /// The entries that are in no bucket yet, with their hashes.
+    pending: Vec<(u64, u64)>,
     directory: u64,
     written_segments: usize,
 }
@@ -27,6 +33,7 @@ impl Index {
         let mut index = Index {
             map,
             buckets: Vec::new(),
+            pending: Vec::new(),
             directory: 0,
             written_segments: 0,
         };
@@ -50,14 +57,31 @@ impl Index {
             return super::add(memory, ty, self.map, entry);
         }
         let hash = key_hash(memory, ty, ty.key_at(memory, entry)?)?;
-        let bucket = bucket_of(hash, self.buckets.len() as u64) as usize;
-        let chain = std::mem::replace(&mut self.buckets[bucket], entry as u32);
-        memory.write(entry, pair(chain.into(), hash))?;
+        self.pending.push((entry, hash));
+        if self.pending.len() == BATCH {
+            self.chain_pending(memory)?;
+        }
         link_last(memory, self.map, entry)
+    }
+
+    fn chain_pending(&mut self, memory: &mut Memory<impl Role>) -> Result<(), Stop> {
+        let count = self.buckets.len() as u64;
+        // This short loop only fills the cache.
+        black_box(self.pending.iter().fold(0, |sum, (_, hash)| {
+            sum ^ self.buckets[bucket_of(*hash, count) as usize]
+        }));
+        self.pending.drain(..).try_for_each(|(entry, hash)| {
+            let chain = std::mem::replace(
+                &mut self.buckets[bucket_of(hash, count) as usize],
+                entry as u32,
+            );
+            memory.write(entry, pair(chain.into(), hash))
+        })
     }
 
     /// After the last entry, call this until it returns false.
     pub(crate) fn write_segment(&mut self, memory: &mut Memory<impl Role>) -> Result<bool, Stop> {
+        self.chain_pending(memory)?;
         let Some(buckets) = self
             .buckets
             .chunks(2 * SEGMENT as usize)

@@ -20,7 +20,7 @@ use std::time::Duration;
 const SOURCE: &str = include_str!("store.pasc");
 const PROGRAM: &str = "store.pascb";
 /// No flipped bit turns one name into another, so a node cannot reach the directory of its neighbour by accident.
-const NAMES: [&str; 3] = ["n11", "n22", "n33"];
+pub(super) const NAMES: [&str; 3] = ["n11", "n22", "n33"];
 /// The ports of the first node, for clients and for peers. Those of the others follow.
 pub(super) const CLIENT_PORT: u16 = 7001;
 pub(super) const NODE_PORT: u16 = 7400;

@@ -21,8 +21,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// How many words the processor can watch at once.
 pub(super) const WATCHPOINTS: usize = 4;
-/// A thread is followed through at most this many calls, because each stop is slow.
-const MOST_CALLS: u32 = 400;
 /// Tells the tracer that the clients are done. A node ignores it.
 const WAKE: Signal = Signal::SIGWINCH;
 const MAIN: &str = "main";
@@ -212,6 +210,7 @@ pub(super) fn follow(
     process: &mut Process,
     wanted: Option<&str>,
     mut is_starting: bool,
+    most_calls: u32,
     clients: impl FnOnce() + Send,
     mut visit: impl FnMut(Moment, Pid, Registers) -> ControlFlow<()>,
 ) -> Result<(), Errno> {
@@ -239,7 +238,7 @@ pub(super) fn follow(
                 calls.clear();
             } else if wanted.is_some_and(|wanted| wanted != moment.thread) {
                 continue;
-            } else if wanted.is_none() && calls.values().sum::<u32>() > MOST_CALLS {
+            } else if wanted.is_none() && calls.values().sum::<u32>() > most_calls {
                 tracer.release(id);
             } else {
                 if wanted.is_some() {

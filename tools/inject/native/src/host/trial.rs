@@ -4,7 +4,7 @@
 
 use super::activity::{self, pause, wait_until};
 use super::client::{Client, Interrupted};
-use super::cluster::{Cluster, Scrubbing, Server};
+use super::cluster::{Cluster, NAMES, Scrubbing, Server};
 use super::fault::{Activity, Ending, Fault, Flip, Moment, Place, Schedule};
 use super::memory::{Area, Layout};
 use super::report::{Outcome, Run, Target};
@@ -26,6 +26,9 @@ use std::time::{Duration, Instant};
 const LATER_WRITES: u32 = 4;
 /// How many writes the search for a hot word may take.
 const MOST_SEARCH_WRITES: u32 = 40;
+
+/// A thread is followed through at most this many calls, because each stop is slow. A service needs the second number to reach its copy.
+const MOST_CALLS: [u32; 2] = [400, 10_000];
 
 /// Which bit to flip.
 pub(super) enum Choice {
@@ -114,6 +117,9 @@ pub(super) fn inject(
     trial.is_hit = true;
     let ran = trial.finish(schedule.ending);
     trial.conclude(ran)?;
+    if trial.is_service {
+        trial.note_restarts();
+    }
     Ok(Some(Run {
         fault: Fault { schedule, flip },
         word,
@@ -142,6 +148,24 @@ impl<'r> Trial<'r> {
             started_since: BTreeSet::new(),
             is_stopping: false,
         })
+    }
+
+    /// The other members of a service hide a short outage from the client, so only the logs show it.
+    fn note_restarts(&mut self) {
+        for line in self
+            .cluster
+            .messages()
+            .into_iter()
+            .filter(|it| it.contains("restarting after") || it.contains("diverged"))
+        {
+            match line.starts_with(NAMES[0]) {
+                true => self.client.note(Outcome::Recovered, line),
+                false => self.client.note(
+                    Outcome::CannotStart,
+                    format!("another member was harmed: {line}"),
+                ),
+            }
+        }
     }
 
     /// Fails if the system did, or if the nodes did without a fault.
@@ -253,7 +277,14 @@ impl<'r> Trial<'r> {
                 client.note(Outcome::Recovered, "");
             }
         };
-        let followed = follow(process, thread, is_starting, clients, visit);
+        let followed = follow(
+            process,
+            thread,
+            is_starting,
+            MOST_CALLS[usize::from(self.is_service)],
+            clients,
+            visit,
+        );
         Ok(followed.map_err(|error| NativeError::Forbidden(error.desc().to_owned()))?)
     }
 
