@@ -74,6 +74,13 @@ fn a_member_keeps_what_it_acknowledged() {
 }
 
 #[test]
+fn a_service_loses_nothing_during_deploys_copies_and_healing() {
+    if let Some(report) = sample("service", if is_full() { 400 } else { 4 }) {
+        assert_eq!(report["failures"], 0);
+    }
+}
+
+#[test]
 fn a_replay_flips_the_bit_that_it_names() {
     assert_reports(inject(&["--replay", HARMLESS]), 0, ": no effect");
     let wild_stack = "4:write:main:epoll_wait:1:after:rsp:50:kill";
