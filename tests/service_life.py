@@ -147,14 +147,14 @@ def mailboxes():
 
 
 def starvation():
-    with serving(service(SHOP, 3, "--limit=instructions=10000000", "--limit=state_words=400000")) as members:
+    with serving(service(SHOP, 3, "--limit=instructions=2000000", "--limit=state_words=400000")) as members:
         member = members[0]
         # One after the other, these would take far longer than the test waits.
         member.send("Storm", count=10_000)
         member.await_status("the timer `storm`")
         member.send("Fork")
         member.await_status("no room for more messages to `self`")
-        assert member.post("Fork")[0] == 507
+        assert member.ask("POST", "/Fork")[0] == 507
         check_timers(member)
         before, calls = member.send("Show")["calls"], [("Spin", {}), ("Write", {"to": "bank", "count": 0})] * 15
         with ThreadPoolExecutor(len(calls)) as pool:

@@ -1,6 +1,7 @@
 //! Writes and reads the bodies of the few messages that hosts exchange with a replicated service.
 
 use pasc_vm::types::{Field, Type, TypeTable};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// A body under construction.
 #[derive(Default)]
@@ -86,4 +87,45 @@ pub(super) fn fingerprint(name: &str, fields: &[(&str, Type)]) -> u64 {
     let (name, fields) = (name.to_owned(), fields.collect());
     let record = types.intern(Type::Record { name, fields });
     record.map_or(0, |record| types.fingerprint(record))
+}
+
+/// One that is computed at its first use. It is kept twice, because a flipped bit would silence its message for good.
+pub(super) struct Fingerprint {
+    compute: fn() -> u64,
+    copies: [AtomicU64; 2],
+}
+
+impl Fingerprint {
+    pub(super) const fn new(compute: fn() -> u64) -> Fingerprint {
+        Fingerprint {
+            compute,
+            copies: [AtomicU64::new(0), AtomicU64::new(u64::MAX)],
+        }
+    }
+
+    pub(super) fn get(&self) -> u64 {
+        loop {
+            match self.copies.each_ref().map(|it| it.load(Relaxed)) {
+                [first, second] if first == second => return first,
+                _ => self
+                    .copies
+                    .iter()
+                    .for_each(|it| it.store((self.compute)(), Relaxed)),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fingerprint_survives_damage_to_either_copy() {
+        let fingerprint = Fingerprint::new(|| 7);
+        for copy in fingerprint.copies.iter().cycle().take(3) {
+            copy.fetch_xor(1, Relaxed);
+            assert_eq!(fingerprint.get(), 7);
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! Packs the calls that a front has ready into a few `PascCalls`, so that the gateway runs one handler for each of these.
 
-use super::body::{Reader, Writer, fingerprint};
+use super::body::{Fingerprint, Reader, Writer, fingerprint};
 use super::calls::CALL;
 use super::entry::Entry;
 use crate::guard::Damaged;
@@ -9,13 +9,12 @@ use pasc_vm::process::Outputs;
 use pasc_vm::types::Type::{Bool, Bytes, Int};
 use std::hint::black_box;
 use std::mem::take;
-use std::sync::LazyLock;
 
 /// The gateway takes or refuses a bundle as a whole, so one must be small beside its limits.
 const MOST_CALLS: u64 = 256;
 const MOST_BYTES: usize = 64 << 10;
 
-static CALLS: LazyLock<u64> = LazyLock::new(|| {
+static CALLS: Fingerprint = Fingerprint::new(|| {
     let fields = [
         ("fingerprint", Int),
         ("has_keys", Bool),
@@ -81,7 +80,7 @@ fn bundle_once(frames: &[u8]) -> Option<Vec<u8>> {
 
 /// Reads a `PascCall`, unless it is large or the gateway has to refuse it.
 fn entry_of<'f>(frame: &Frame<'f>) -> Option<Entry<'f>> {
-    let mut body = Reader((frame.fingerprint == *CALL).then_some(frame.body)?);
+    let mut body = Reader((frame.fingerprint == CALL.get()).then_some(frame.body)?);
     let entry = Entry {
         front: frame.sender.as_bytes(),
         id: body.int()?,
@@ -101,7 +100,7 @@ fn entry_of<'f>(frame: &Frame<'f>) -> Option<Entry<'f>> {
 impl Bundle<'_> {
     fn to_frame(&self) -> Option<Vec<u8>> {
         let header = Header {
-            fingerprint: *CALLS,
+            fingerprint: CALLS.get(),
             incarnation: 0,
             number: 0,
             sender: self.kind.front.as_bytes(),

@@ -1,13 +1,12 @@
 //! The messages between a replicated service and a front, such as its HTTP server. `examples/paxos/service/pasc_calls.pasc`
 //! declares them.
 
-use super::body::{Reader, Writer, fingerprint};
+use super::body::{Fingerprint, Reader, Writer, fingerprint};
 use crate::version::Version;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type::{Address, Bytes, Int};
-use std::sync::LazyLock;
 
-pub(super) static CALL: LazyLock<u64> = LazyLock::new(|| {
+pub(super) static CALL: Fingerprint = Fingerprint::new(|| {
     let who = [
         ("id", Int),
         ("version", Int),
@@ -18,7 +17,7 @@ pub(super) static CALL: LazyLock<u64> = LazyLock::new(|| {
     fingerprint("PascCall", &[&who[..], &what].concat())
 });
 
-pub(super) static ANSWER: LazyLock<u64> = LazyLock::new(|| {
+pub(super) static ANSWER: Fingerprint = Fingerprint::new(|| {
     let how = [("id", Int), ("version", Int), ("outcome", Int)];
     let what = [("fingerprint", Int), ("body", Bytes)];
     fingerprint("PascAnswer", &[&how[..], &what].concat())
@@ -57,7 +56,7 @@ impl Call {
         let body = Writer::with_room(&self.body).int(self.id).int(self.version);
         let body = body.bytes(&self.caller).bytes(&self.key).int(self.checksum);
         let header = Header {
-            fingerprint: *CALL,
+            fingerprint: CALL.get(),
             incarnation: 0,
             number: 0,
             sender: from.as_bytes(),
@@ -117,7 +116,7 @@ impl Answer<'_> {
         const ALL: [Outcome; 9] = [
             Replied, Silent, Unhandled, Failed, Refused, KeyReused, Outdated, Busy, Full,
         ];
-        let mut body = Reader((frame.fingerprint == *ANSWER).then_some(frame.body)?);
+        let mut body = Reader((frame.fingerprint == ANSWER.get()).then_some(frame.body)?);
         Some(Answer {
             id: body.int()?,
             version: body.int()?,

@@ -89,7 +89,7 @@ impl<'b> Progress<'b> {
             return Some(Sequel::Nothing);
         }
         let header = Header {
-            fingerprint: *ANSWER,
+            fingerprint: ANSWER.get(),
             incarnation: 0,
             number,
             sender: member.as_bytes(),

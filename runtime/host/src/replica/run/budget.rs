@@ -5,7 +5,7 @@
 use super::{DAMAGED, Stop, Turn, derive, is_local};
 use crate::guard::{Damaged, Guarded};
 use crate::machine::End;
-use crate::replica::body::{Reader, Writer, fingerprint};
+use crate::replica::body::{Fingerprint, Reader, Writer, fingerprint};
 use crate::replica::entry::Entry;
 use crate::revision::Revision;
 use crate::timers::Timers;
@@ -15,13 +15,12 @@ use pasc_vm::frame::{Frame, HEADER_BYTES};
 use pasc_vm::process::{Input, Outputs};
 use pasc_vm::types::Type::{Bool, Bytes, Int};
 use std::hint::black_box;
-use std::sync::LazyLock;
 
 /// The fuel for each kind of work in one entry of the log. Another value needs a new revision.
 const BUDGET: u64 = 10_000_000;
 
 // `examples/paxos/service/batches.pasc` declares it.
-static DEFERRED: LazyLock<u64> = LazyLock::new(|| {
+static DEFERRED: Fingerprint = Fingerprint::new(|| {
     fingerprint(
         "PascDeferred",
         &[("is_write", Bool), ("costly", Int), ("entries", Bytes)],
@@ -76,7 +75,7 @@ impl Turn<'_> {
     /// Gives calls back to the gateway. `costly` is the fingerprint of the one that has used the fuel up.
     pub(super) fn deferral(&self, costly: u64, entries: &[u8]) -> Option<Vec<u8>> {
         Turn::for_gateway(
-            *DEFERRED,
+            DEFERRED.get(),
             &Writer::default()
                 .flag(self.commits)
                 .int(costly)

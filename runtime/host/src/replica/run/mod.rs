@@ -330,7 +330,7 @@ impl Replica {
         if !is_from_gateway && !is_from_node || frame.destination != names.address {
             return Ok(false);
         }
-        if frame.fingerprint == *room::SCREEN {
+        if frame.fingerprint == room::SCREEN.get() {
             return self
                 .turn(machine, false, given)
                 .screen(&frame)

@@ -4,7 +4,7 @@
 use super::budget::Work;
 use super::{DAMAGED, Stop, Turn, is_local};
 use crate::machine::End;
-use crate::replica::body::{Reader, Writer, fingerprint};
+use crate::replica::body::{Fingerprint, Reader, Writer, fingerprint};
 use crate::replica::entry::Entry;
 use crate::revision::Revision;
 use pasc_vm::error::ErrorCode;
@@ -12,12 +12,11 @@ use pasc_vm::frame::Frame;
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
 use pasc_vm::types::Type::{Bool, Bytes, Int, Text};
-use std::sync::LazyLock;
 
 // `examples/paxos/service/batches.pasc` declares these.
-pub(super) static SCREEN: LazyLock<u64> =
-    LazyLock::new(|| fingerprint("PascScreen", &[("number", Int), ("entries", Bytes)]));
-static SCREENED: LazyLock<u64> = LazyLock::new(|| {
+pub(super) static SCREEN: Fingerprint =
+    Fingerprint::new(|| fingerprint("PascScreen", &[("number", Int), ("entries", Bytes)]));
+static SCREENED: Fingerprint = Fingerprint::new(|| {
     fingerprint(
         "PascScreened",
         &[
@@ -29,7 +28,7 @@ static SCREENED: LazyLock<u64> = LazyLock::new(|| {
     )
 });
 
-static LOAD: LazyLock<u64> = LazyLock::new(|| {
+static LOAD: Fingerprint = Fingerprint::new(|| {
     fingerprint(
         "PascLoad",
         &[
@@ -109,7 +108,7 @@ impl Turn<'_> {
             .int(number)
             .flag(self.replica.allowance.is_some());
         let answer = answer.int(8 * self.machine.usage().used).bytes(fits);
-        self.emit(&Turn::for_gateway(*SCREENED, &answer).ok_or(DAMAGED)?)
+        self.emit(&Turn::for_gateway(SCREENED.get(), &answer).ok_or(DAMAGED)?)
     }
 
     fn report_load(&mut self) -> Result<(), Stop> {
@@ -121,7 +120,7 @@ impl Turn<'_> {
             .int(backlog.due as u64)
             .int(backlog.failed as u64)
             .bytes(backlog.problems.join("; "));
-        self.emit(&Turn::for_gateway(*LOAD, &body).ok_or(DAMAGED)?)
+        self.emit(&Turn::for_gateway(LOAD.get(), &body).ok_or(DAMAGED)?)
     }
 
     /// The words that a call would add, if they fit after those that earlier calls have `added`.

@@ -17,7 +17,7 @@ use std::hint::black_box;
 use std::ops::Bound::{Excluded, Unbounded};
 
 /// After a failure, the next retry waits for a microsecond for this much wasted fuel, and for `RETRY_COST`.
-const FUEL_PER_MICRO: u64 = 50;
+const FUEL_PER_MICRO: u64 = 20;
 const RETRY_COST: u64 = 100;
 /// Cheap retries may catch up by this much, so that several share an entry of the log.
 const RETRY_BURST: u64 = 20_000;

@@ -2,12 +2,11 @@
 
 use super::Rule;
 use crate::control::HOST;
-use crate::replica::body::{Reader, Writer, fingerprint};
+use crate::replica::body::{Fingerprint, Reader, Writer, fingerprint};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type::{Int, Text};
-use std::sync::LazyLock;
 
-static ORDER: LazyLock<u64> = LazyLock::new(|| {
+static ORDER: Fingerprint = Fingerprint::new(|| {
     fingerprint(
         "PascSwitchOrder",
         &[
@@ -18,7 +17,7 @@ static ORDER: LazyLock<u64> = LazyLock::new(|| {
         ],
     )
 });
-static REPORT: LazyLock<u64> = LazyLock::new(|| {
+static REPORT: Fingerprint = Fingerprint::new(|| {
     fingerprint(
         "PascSwitchReport",
         &[
@@ -55,7 +54,7 @@ impl Order<'_> {
     pub fn parse(frame: &[u8]) -> Option<Order<'_>> {
         let frame = Frame::parse(frame)
             .ok()
-            .filter(|it| it.fingerprint == *ORDER)?;
+            .filter(|it| it.fingerprint == ORDER.get())?;
         let mut body = Reader(frame.body);
         let (slot, action, digest, problem) = (
             body.int()?,
@@ -100,7 +99,7 @@ impl Subject {
             .int(self.rule as u64)
             .int(*result.as_ref().unwrap_or(&0));
         let header = Header {
-            fingerprint: *REPORT,
+            fingerprint: REPORT.get(),
             incarnation: 0,
             number: 0,
             sender: HOST.as_bytes(),
