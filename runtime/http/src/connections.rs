@@ -8,7 +8,9 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
+use pasc_host::guard::Damaged;
 use pasc_node::{ClientChain, ServerTls};
+use socket2::SockRef;
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::os::fd::{AsRawFd, RawFd};
@@ -28,6 +30,7 @@ const IDLE_TIME: Duration = Duration::from_secs(75);
 /// How long the rest of a refused request is read, so that closing does not reset the connection and lose the response.
 const LINGER_TIME: Duration = Duration::from_secs(2);
 const MOST_HEADER_BYTES: usize = 32 << 10;
+const PORT_CHECK: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_millis(100);
 
 /// Closes the port once the node is stopping, so that a proxy turns to another member.
@@ -38,14 +41,25 @@ pub(crate) async fn accept(
     front: Rc<Front>,
 ) {
     tokio::select! {
-        () = keep_accepting(listener, tls, most_connections, front.clone()) => {}
-        () = front.health.stopping() => std::future::pending().await,
+        () = keep_accepting(&listener, tls, most_connections, front.clone()) => {}
+        () = lost(&listener) => drop(front.gateway.corrupted(Damaged("the descriptor of the HTTP port"))),
+        () = front.health.stopping() => {}
+    }
+    drop(listener);
+    std::future::pending().await
+}
+
+/// Returns once the descriptor is no longer that of the port. A fault in any thread's `close` can do that, and no event would follow.
+async fn lost(listener: &TcpListener) {
+    let address = listener.local_addr().ok();
+    while listener.local_addr().ok() == address && SockRef::from(listener).peer_addr().is_err() {
+        sleep(PORT_CHECK).await;
     }
 }
 
 /// Connections over the limit wait in the system's queue.
 async fn keep_accepting(
-    listener: TcpListener,
+    listener: &TcpListener,
     tls: Option<ServerTls>,
     most_connections: usize,
     front: Rc<Front>,
