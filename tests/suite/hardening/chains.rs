@@ -6,7 +6,7 @@ use super::bench::compile;
 use super::migrations::Deployed;
 use pasc_vm::Value;
 use pasc_vm::seeded::SplitMix64;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 #[derive(Clone, Default, PartialEq, Debug)]
 struct Table {
@@ -276,7 +276,7 @@ fn each_deploy_gives_the_data_of_the_model_or_changes_nothing() {
         let (mut shop, mut data, mut known) = (
             Deployed::new(&chain.sources[current]),
             chain.shapes[current].clone(),
-            BTreeSet::from([current]),
+            vec![current],
         );
         for _ in 0..8 {
             write(&mut shop, &mut data, random);
@@ -312,15 +312,20 @@ fn each_deploy_gives_the_data_of_the_model_or_changes_nothing() {
                 "step"
             };
             *seen.entry((kind, result.is_ok())).or_insert(0) += 1;
+            // A version counts as earlier only if it first ran before the present one.
+            let is_earlier = known
+                .iter()
+                .take_while(|it| **it != current)
+                .any(|it| *it == next);
             match (result, kind) {
                 (Ok(()), _) => (data, current) = (expected.expect(&story), next),
                 (Err(why), "skip") => assert!(why.contains("first deploy"), "{story}"),
                 (Err(_), _) => assert!(
-                    kind == "back" && (expected.is_none() || !known.contains(&next)),
+                    kind == "back" && (expected.is_none() || !is_earlier),
                     "{story}"
                 ),
             }
-            known.insert(current);
+            known.push(current);
             assert!(holds(&mut shop, &data), "{story}");
         }
     }
