@@ -1,4 +1,4 @@
-//! What the server's thread shares with the node: whether calls get through, and how far a stop has come.
+//! What the server's thread shares with the node: whether calls get through, and the progress of a shutdown.
 
 use pasc_node::Attendant;
 use std::sync::Arc;

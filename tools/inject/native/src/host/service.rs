@@ -45,7 +45,7 @@ pub(super) fn read_files(root: &Path, folder: &str) -> io::Result<Files> {
     Ok(files)
 }
 
-/// Changes the files of the stopped cluster so that its start leads to an activity.
+/// Prepares the files of the stopped cluster so that starting it triggers the activity.
 pub(super) fn files_for(activity: Activity, mut files: Files) -> Files {
     files.retain(|(name, _)| activity != Activity::Copy || !name.starts_with(DATA));
     for (name, bytes) in &mut files {
