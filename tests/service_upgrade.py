@@ -15,9 +15,10 @@ PROGRAM = """
 message Add   {}
 message Read  {}
 message Total { total: int, upgrades: int }
-state { total: int = 0, upgrades: int = 0 }
+state { total: int = 0, upgrades: int = 0, short_lists: list<list<int>> = [[0]] }
 on Add {
     total += 1
+    short_lists.push([total])
     reply Total { total, upgrades }
 }
 on Read { reply Total { total, upgrades } }

@@ -154,6 +154,16 @@ def test_a_runaway_script_changes_nothing(node, title):
     assert node.eval("return redis.call('get', 'k')", 0) == b"before"
 
 
+@pytest.mark.parametrize("command", ["'get', 'page'", "'incr', 'n'", "'set', 'page', ARGV[1]", "'hincrby', 'h', i % 9, 1"])
+def test_a_script_needs_no_more_memory_for_more_calls(command):
+    with serving([simplekv.SimpleKv(["limits.temporary_words=600000"])]) as (server,):
+        client = redis.Redis(port=server.port, protocol=2, socket_timeout=PATIENCE_SECONDS)
+        client.set("page", "x" * 500)
+        before = server.memory_bytes("VmHWM")
+        assert client.eval(f"for i = 1, 100000 do redis.call({command}) end return 7", 0, "y" * 500) == 7
+        assert server.memory_bytes("VmHWM") - before < 30_000_000
+
+
 def test_scripts_share_a_limit_in_a_transaction_but_not_in_a_pipeline(node):
     for is_transaction in (True, False):
         pipeline = node.pipeline(transaction=is_transaction).eval("while true do end", 0).eval("return 1", 0)

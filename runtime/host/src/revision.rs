@@ -13,7 +13,8 @@ pub(crate) enum Revision {
     /// The service's module has each call run by itself.
     SingleCalls = 1,
     /// The host runs a batch of calls, and answers them. The log decides on a switch. The budgets of fuel, the order of
-    /// timers, how free memory is reclaimed and how a state is converted belong to the revision too.
+    /// timers, how free memory is reclaimed and how a state is converted belong to the revision too. So does the layout
+    /// of short lists, which the machine infers from the program.
     Batches = 2,
 }
 

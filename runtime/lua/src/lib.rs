@@ -8,6 +8,7 @@
 //! | `C` compile | steps allowed, source |
 //! | `S` start | steps allowed, source, name, the client's protocol, random seed, keys, arguments |
 //! | `R` resume | the reply to a command |
+//! | `A` again | none; the result is the command that the script waits for |
 //!
 //! A result starts with a one-letter tag and the number of steps so far (eight bytes, big-endian). The rest depends on the tag:
 //!
@@ -59,14 +60,14 @@ impl Extension for Scripts {
     fn call(&mut self, input: &[u8], fuel: &mut u64) -> Result<Vec<u8>, Error> {
         let (request, mut values) = match input {
             [request @ (b'C' | b'S'), rest @ ..] => (*request, Reader(rest)),
-            [b'R', rest @ ..] if self.is_paused => (b'R', Reader(rest)),
+            [request @ (b'R' | b'A'), rest @ ..] if self.is_paused => (*request, Reader(rest)),
             _ => return Err(Error::BadArgument),
         };
         let interpreter = match &mut self.interpreter {
             Some(interpreter) => interpreter,
             empty => empty.insert(Interpreter::new().ok_or(Error::OutOfMemory)?),
         };
-        if request != b'R' {
+        if matches!(request, b'C' | b'S') {
             // The program needs some fuel to finish the message.
             self.start_fuel = *fuel;
             self.end_fuel = *fuel - values.integer().min(*fuel / 2);
@@ -76,6 +77,7 @@ impl Extension for Scripts {
             .saturating_mul(BLOCKS_PER_STEP);
         let mut blocks = allowed;
         let progress = match request {
+            b'A' => Ok(Progress::Paused),
             b'R' => interpreter.sandbox.resume(values.0, &mut blocks),
             _ => interpreter.start(
                 values.bulk(),

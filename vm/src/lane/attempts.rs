@@ -12,6 +12,7 @@ use super::Lane;
 use super::outbox::Outbox;
 use crate::base::error::{ErrorCode, ErrorPlace, Stop};
 use crate::base::trap::Trap;
+use crate::memory::LANE;
 use crate::memory::call_stack::NO_CALL;
 use crate::memory::work::Work;
 use crate::program::instructions::REGISTERS;
@@ -54,8 +55,36 @@ impl Work {
         if calls.end as u64 != end || !calls.forget() {
             return Err(Trap::ControlFlow.into());
         }
-        self.end_notes(state_words);
+        match self.attempts.last_chunk::<PARTS>() {
+            Some(&[_, _, noted, ..]) => self.delta.shorten_notes(noted as usize),
+            None => self.delta.end_notes(state_words),
+        }
         Ok(())
+    }
+
+    /// Where the last attempt goes on if it fails, provided that it tracks the arena and has changed none of the older words.
+    pub(crate) fn self_contained_attempt(&self) -> Option<u32> {
+        touch(self.attempts.as_slice());
+        touch(self.local.notes.as_slice());
+        let (&[end, .., outer_start, noted, _], start) = (
+            self.attempts.last_chunk::<PARTS>()?,
+            self.local.untracked as u64,
+        );
+        let mut changed = self.local.notes.get(noted as usize..)?.iter().step_by(2);
+        let mark = self.local.calls.words.get((end as usize).checked_sub(1)?)?;
+        (start > outer_start && changed.all(|index| *index >= start)).then_some(*mark as u32)
+    }
+
+    /// Gives back what a self-contained attempt has allocated.
+    pub(crate) fn free_attempt_memory(&mut self) {
+        if let Some(&[.., noted, _]) = self.attempts.last_chunk::<PARTS>() {
+            self.local.notes.truncate(noted as usize);
+            self.local.recent.clear();
+            self.local
+                .held
+                .forget_from(LANE | self.local.untracked as u64);
+            self.local.drop_from(self.local.untracked);
+        }
     }
 
     /// Without open attempts nothing has to be noted.
@@ -179,6 +208,22 @@ mod tests {
         assert!(work.local.calls.is_empty());
         let none = work.undo(&mut registers, &mut outbox, STATE_WORDS);
         assert_eq!(none, Err(Trap::ControlFlow.into()));
+    }
+
+    #[test]
+    fn notes_do_not_grow_with_repeated_writes() {
+        let (mut work, mut outbox, mut registers) = (work(), Outbox::new(), [7; REGISTERS]);
+        write(&mut work, 200, 1);
+        let before = work.delta.clone();
+        begin(&mut work, &mut registers, 50, &outbox);
+        for round in 0..100_000 {
+            begin(&mut work, &mut registers, 60, &outbox);
+            write(&mut work, 200 + round % 7 * 30, round);
+            assert_eq!(work.keep(STATE_WORDS), Ok(()));
+            assert!(work.delta.notes.len() < 20_000);
+        }
+        assert_eq!(work.undo(&mut registers, &mut outbox, STATE_WORDS), Ok(50));
+        assert!(work.delta.agrees_with(&before));
     }
 
     #[test]

@@ -89,6 +89,20 @@ impl HeldList {
         found.map(|entry| self.words[ENTRY * entry] = 0).is_some()
     }
 
+    /// Gives up what the innermost attempt holds from this address of the arena on.
+    pub(crate) fn forget_from(&mut self, start: u64) {
+        touch(self.words.as_slice());
+        let addresses = self
+            .words
+            .iter_mut()
+            .step_by(ENTRY)
+            .skip(self.before_attempt);
+        addresses
+            .filter(|address| **address >= start)
+            .for_each(|address| *address = 0);
+        self.trim();
+    }
+
     /// Drops the latest entries that were taken over.
     pub(crate) fn trim(&mut self) {
         while let Some(last) = self.len().checked_sub(1)

@@ -125,7 +125,7 @@ impl LocalMemory {
 
     /// Says that the bounds of the arena are looked at.
     #[inline]
-    pub(super) fn touch_bounds(&self) {
+    pub(crate) fn touch_bounds(&self) {
         touch(&self.arena);
         touch(&self.untracked);
         touch(&self.top);

@@ -9,6 +9,7 @@
 pub(crate) mod call_stack;
 pub(crate) mod checksum;
 pub(crate) mod delta;
+mod delta_notes;
 pub(crate) mod fuel;
 pub(crate) mod heap;
 pub(crate) mod held;

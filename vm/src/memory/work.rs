@@ -42,6 +42,8 @@ pub(crate) struct Work {
     pub(crate) attempts: Vec<u64>,
     /// Where the handler met an error, if it did.
     pub(crate) error_place: ErrorPlace,
+    /// Whether memory must be used exactly as in `f147907`; see `Program::is_released_service`.
+    pub(crate) keeps_released_layout: bool,
     pub(crate) instances: Instances,
 }
 
@@ -62,6 +64,7 @@ impl Work {
             borders: 0,
             attempts: Vec::new(),
             error_place: ErrorPlace::default(),
+            keeps_released_layout: false,
             instances: Instances::default(),
         }
     }

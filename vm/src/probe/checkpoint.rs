@@ -57,6 +57,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
 fn copy_work(this: &mut Work, that: &Work) {
     let Work {
         view: _,
+        keeps_released_layout: _,
         local,
         delta,
         fuel,

@@ -101,7 +101,8 @@ impl Visit for Work {
             borders,
             attempts,
             error_place,
-            // Only faults at the processor level reach the inside of an extension.
+            // Only faults at the processor level reach this constant, and the inside of an extension.
+            keeps_released_layout: _,
             instances: _,
         } = self;
         local.visit(v);

@@ -11,6 +11,7 @@ use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC, is_intact};
 use crate::lane::{Lane, inspect};
 use crate::memory::reclaim::{Edits, Heap, Reclaim, Step, Usage};
 use crate::memory::state::{ORDINAL, StateCopy, TIME};
+use crate::storage::defragment::defragmented;
 use crate::storage::redo::each_run;
 use crate::storage::schema::types_of;
 use crate::storage::stream::{Head, Image, Tail};
@@ -46,6 +47,32 @@ impl<M: Mode> Process<M> {
                 .transpose()
         });
         applied.map_err(|stop| self.fail(stop))
+    }
+
+    /// Moves all values together, if that frees at least this many words, and returns whether it has. Each lane rebuilds its own copy
+    /// beside the old one. No record describes this, so a snapshot must come before the next record.
+    pub fn defragment(&mut self, least_words: u64) -> Result<bool, Failure> {
+        self.scrub(0..self.pages())?;
+        let (before, (lanes, copies)) = (self.usage().top, self.gate.parts_mut());
+        let rebuilt: Result<Vec<_>, _> = lanes
+            .iter_mut()
+            .zip(&*copies)
+            .map(|(lane, old)| defragmented(lane, old))
+            .collect();
+        self.gate.abandon();
+        match rebuilt {
+            Ok(mut new)
+                if Heap(new[0].words()).usage().top.saturating_add(least_words) <= before =>
+            {
+                self.gate.parts_mut().1.swap_with_slice(&mut new);
+                self.gate
+                    .compare_copies()
+                    .map(|()| true)
+                    .map_err(|stop| self.fail(stop))
+            }
+            Err(stop) if !stop.is_error() => Err(self.fail(stop)),
+            _ => Ok(false),
+        }
     }
 
     /// Moves the time of the last input and the deadlines of all timers, and returns the redo record.

@@ -361,6 +361,18 @@ impl Program {
         self.calls(natives::Native::MergeFreeMemory)
     }
 
+    /// Whether `f147907` built it for a replicated service. Members of that release may run it too, and all must stay equal word for
+    /// word. The program itself tells, because its memory is laid out before a host could say so.
+    pub(crate) fn is_released_service(&self) -> bool {
+        let has = |name| {
+            self.types
+                .fields(self.state_record)
+                .iter()
+                .any(|it| it.name == name)
+        };
+        has("pasc_version") && !has("pasc_shift")
+    }
+
     /// The name of the extension that a number stands for.
     pub(crate) fn extension_name(&self, which: NativeId) -> Option<String> {
         let offset = which.0.checked_sub(natives::FIRST_EXTENSION)?;

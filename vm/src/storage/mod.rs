@@ -5,6 +5,7 @@
 #[doc(hidden)]
 pub mod contents;
 pub(crate) mod convert;
+pub(crate) mod defragment;
 pub mod legacy;
 mod lineage;
 pub(crate) mod merge;

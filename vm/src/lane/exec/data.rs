@@ -105,12 +105,6 @@ impl<R: Role> Step<'_, '_, R> {
         self.set(word.a(), address)
     }
 
-    pub(crate) fn keep(self, _: Word) -> Result<(), Stop> {
-        let memory = &mut self.context.memory;
-        let state_words = memory.limits().state_words;
-        memory.work.keep(state_words)
-    }
-
     pub(crate) fn assign(self, word: Word) -> Result<(), Stop> {
         let (place, value) = (self.get(word.a()), self.get(word.b()));
         let types = self.types();

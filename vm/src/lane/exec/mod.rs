@@ -6,6 +6,7 @@
 mod arithmetic;
 mod control;
 mod data;
+mod keep;
 mod lists;
 mod maps;
 mod moves;

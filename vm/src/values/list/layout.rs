@@ -228,7 +228,9 @@ impl Header {
         }
         let first = self.slot(memory, 0)?;
         if is_crowded {
-            let slots = (length + wanted.max(length)).clamp(4, SEGMENT);
+            // Spare slots save time in the arena, but most stored lists would never use them.
+            let is_tight = space(self.address) == 0 && !memory.work.keeps_released_layout;
+            let slots = (length + wanted.max(length)).clamp(if is_tight { 1 } else { 4 }, SEGMENT);
             let (larger, size) = heap::alloc(memory, self.address, slots * self.stride)?;
             self.set_block(memory, larger, size)?;
         }
