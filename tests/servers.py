@@ -22,6 +22,7 @@ SHORT = {
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
     "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
+    "slips": [f"{ZOOKEEPER}/slips.py", f"{ZOOKEEPER}/crowded.py"],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": ["tests/disks.py --rounds 5", "tests/storage.py disk ensemble reuse snapshots"],
     "kazoo": [
@@ -73,6 +74,7 @@ LONG = {
         f"{ZOOKEEPER}/versus.py shells",
         f"{ZOOKEEPER}/operations.py",
         f"{ZOOKEEPER}/full.py",
+        f"{ZOOKEEPER}/crowded.py --words 10000000",
         f"{ZOOKEEPER}/conversions.py",
         f"{ZOOKEEPER}/conversions.py --released --flips 100",
         f"{ZOOKEEPER}/large.py --versus",

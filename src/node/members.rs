@@ -137,13 +137,24 @@ fn order(plan: &Plan, except: Option<u32>, message: &str, wait: Span) -> Result<
             "it has no replicated service"
         }));
     }
-    let until = Instant::now() + Duration::from_micros(wait.0);
-    let mut last = if except.is_some() {
+    let silence = if except.is_some() {
         "no member answers"
     } else {
         "no member answers, or all run an earlier release"
-    }
-    .to_owned();
+    };
+    repeat(plan, &gateways, [PROBE, message], wait, silence)
+}
+
+/// Sends the probe and the message to the processes in turn, until one answers `ok`. `silence` describes the lack of any answer.
+pub(super) fn repeat(
+    plan: &Plan,
+    gateways: &[&Member],
+    messages: [&str; 2],
+    wait: Span,
+    silence: &str,
+) -> Result<(), Failed> {
+    let until = Instant::now() + Duration::from_micros(wait.0);
+    let mut last = silence.to_owned();
     let mut skipped_until = vec![Instant::now(); gateways.len()];
     for turn in (0..gateways.len())
         .cycle()
@@ -153,7 +164,7 @@ fn order(plan: &Plan, except: Option<u32>, message: &str, wait: Span) -> Result<
         if asked < skipped_until[turn] && skipped_until.iter().any(|&time| time <= asked) {
             continue;
         }
-        match ask(plan, gateways[turn], message)? {
+        match ask(plan, gateways[turn], messages)? {
             Some(result) if result == "ok" => return Ok(()),
             Some(result) if !result.starts_with(PENDING) => return Err(Failed::usage(result)),
             Some(result) => last = result,
@@ -170,10 +181,14 @@ fn order(plan: &Plan, except: Option<u32>, message: &str, wait: Span) -> Result<
 }
 
 /// The answer of a gateway, unless it cannot be reached.
-fn ask(plan: &Plan, gateway: &Member, message: &str) -> Result<Option<String>, Failed> {
+fn ask(
+    plan: &Plan,
+    gateway: &Member,
+    [probe, message]: [&str; 2],
+) -> Result<Option<String>, Failed> {
     let program = &plan.programs[gateway.kind];
     let encode = |message| from_json(program, ["pasc-members", &gateway.address], message);
-    let (probe, frame) = (encode(PROBE)?, encode(message)?);
+    let (probe, frame) = (encode(probe)?, encode(message)?);
     let answer = plan.endpoint(gateway.node).ok().and_then(|endpoint| {
         let mut session = Session::open(&endpoint, PATIENCE).ok()?;
         // A node that hangs would act on the request when it resumes, even after a refusal.

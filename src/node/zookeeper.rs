@@ -1,4 +1,5 @@
-//! `pasc zookeeper`: checks whether pasc can take over from a ZooKeeper server, and exports the data for the way back.
+//! `pasc zookeeper`: checks whether pasc can take over from a ZooKeeper server, exports the data for the way back, and
+//! completes a change of members.
 
 use super::serve::{FILE, Replacement, ServeArgs, is_in_use, warn};
 use crate::load::cluster;
@@ -6,6 +7,7 @@ use clap::{Args, Command, FromArgMatches, Subcommand};
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
+use pasc_host::Span;
 use pasc_host::log::MARK;
 use pasc_zookeeper::{Directories, Handover, Source, export_to};
 use std::ffi::OsString;
@@ -35,6 +37,24 @@ enum Action {
     Check(CheckArgs),
     /// Write the data of `pasc serve zookeeper` as a snapshot that ZooKeeper loads
     Export(ExportArgs),
+    /// Make the participants in one member's file those of the ensemble, although no majority has that file
+    Confirm(ConfirmArgs),
+}
+
+#[derive(Args)]
+struct ConfirmArgs {
+    /// The data directory of a running participant that stays; its log shows the whole command
+    #[arg(long, value_name = "DIRECTORY")]
+    data: PathBuf,
+    /// The ids of the participants in its file
+    #[arg(value_name = "ID,…", value_delimiter = ',', required = true)]
+    ids: Vec<u32>,
+    /// How long to keep trying
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = Span::parse)]
+    wait: Span,
+    /// Override a setting of the cluster file, such as `tls.admin_key=admin.key`
+    #[arg(long, value_name = "KEY=VALUE")]
+    set: Vec<String>,
 }
 
 #[derive(Args)]
@@ -76,6 +96,7 @@ pub(crate) fn zookeeper(args: &ZookeeperArgs) -> Result<Code, Failed> {
     match &args.action {
         Action::Check(args) => check(args),
         Action::Export(args) => export(args),
+        Action::Confirm(args) => confirm(args),
     }
     .map(|()| Code::Done)
 }
@@ -95,6 +116,34 @@ fn check(args: &CheckArgs) -> Result<(), Failed> {
         ServeArgs::from_arg_matches(&matches).map_err(|it| Failed::usage(it.to_string()))?;
     let has_certificates = args.tls.is_some() || matches.contains_id("tls");
     Replacement::new(&serve, &args.config, has_certificates)?.check(args.tls == Some(None))
+}
+
+fn confirm(args: &ConfirmArgs) -> Result<(), Failed> {
+    let plan = cluster::plan(&args.data.join(FILE), &args.set)?;
+    let node = own_node(&plan, None)?;
+    let mut own = plan.members.all.iter().filter(|it| it.node == node);
+    let server = own
+        .find(|it| {
+            plan.programs[it.kind]
+                .find_message("ConfirmVoters")
+                .is_some()
+        })
+        .ok_or_else(|| plan.error("it has no ZooKeeper server"))?;
+    // Without this, a missing certificate would look like a server that is down.
+    plan.endpoint(node)?;
+    let [probe, message] = [&[][..], &args.ids]
+        .map(|ids| serde_json::json!({"type": "ConfirmVoters", "body": {"ids": ids}}).to_string());
+    super::members::repeat(
+        &plan,
+        &[server],
+        [&probe, &message],
+        args.wait,
+        "the server does not answer",
+    )?;
+    pasc_console::report::say(
+        "the ensemble has these participants now; the other servers can be stopped",
+    );
+    Ok(())
 }
 
 fn export(args: &ExportArgs) -> Result<(), Failed> {

@@ -105,9 +105,6 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         return Err(Failed::usage("name a program or a cluster file"));
     };
     let cluster = load(args, path, &args.set, &args.service)?;
-    if cluster.service.is_some() {
-        args.service.note_omissions();
-    }
     if !cluster.has_clients() && args.until.is_none() {
         let why = "a cluster without [clients] runs on for ever; say how long with `--for 10s`";
         return Err(Failed::usage(why));

@@ -41,6 +41,7 @@ const COUNTS: &[(&str, &str)] = &[
     ("damaged_disks", "damaged disks"),
     ("restarts", "nodes stopped or killed"),
     ("interruptions", "crashes aimed between calls of a disk"),
+    ("stale_files", "starts with a stale cluster file"),
     ("disk_errors", "disks with errors"),
     ("failed_calls", "- calls that failed"),
     ("full_disks", "full disks"),

@@ -18,9 +18,6 @@ use pasc_vm::frame::Frame;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
-/// With these, pasc itself still fails some runs, whatever the program. docs/simulator.md lists the causes.
-const UNSOUND: [Topic; 1] = [Topic::WrongLists];
-
 /// What the operator deploys if the user names no version: a name, and what is added to the program. `NEXT` is the number of its next
 /// migration.
 const VARIANTS: [(&str, &str); 4] = [
@@ -60,7 +57,7 @@ pub(crate) struct ServiceArgs {
     /// The calls that clients make once such a version is active [default: those of `--trace`]
     #[arg(long, value_name = "FILE", requires = "upgrade")]
     upgrade_trace: Option<PathBuf>,
-    /// What may go wrong [default: everything that pasc itself survives]
+    /// What may go wrong [default: all]
     #[arg(long, value_name = "KIND,…", value_delimiter = ',')]
     #[arg(value_parser = PossibleValuesParser::new(["all", "none"].into_iter().chain(Topic::ALL.map(|it| it.0))))]
     #[serde(skip)]
@@ -128,31 +125,14 @@ impl ServiceArgs {
     }
 
     fn topics(&self) -> Vec<Topic> {
-        let is_wanted = |(name, topic): &(&str, Topic)| match self.faults.is_empty() {
-            true => !UNSOUND.contains(topic),
-            false => self.faults.iter().any(|it| it == name || it == "all"),
+        let is_wanted = |(name, _): &(&str, Topic)| {
+            self.faults.is_empty() || self.faults.iter().any(|it| it == name || it == "all")
         };
         Topic::ALL
             .into_iter()
             .filter(is_wanted)
             .map(|(_, topic)| topic)
             .collect()
-    }
-
-    /// Says what the default leaves out.
-    pub(super) fn note_omissions(&self) {
-        let names = Vec::from_iter(
-            Topic::ALL
-                .iter()
-                .filter(|it| UNSOUND.contains(&it.1))
-                .map(|it| it.0),
-        );
-        if self.faults.is_empty() {
-            say(format!(
-                "note: pasc itself does not yet survive every case of {}; `--faults all` tries these too",
-                names.join(", ")
-            ));
-        }
     }
 
     pub(super) fn load(

@@ -21,7 +21,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "zookeeper/sim-external",
         "zookeeper/tests/sim-reconfig",
         "zookeeper/tests/sim-one",
-        "zookeeper/tests/sim-copies",
+        "zookeeper/tests/sim-copies","zookeeper/tests/sim-files",
         "simplekv/sim",
         "simplekv/sim-ring",
         "simplekv/sim-two",

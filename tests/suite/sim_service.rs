@@ -49,18 +49,6 @@ fn a_service_survives_the_default_faults_and_all_of_them_happen() {
     }
 }
 
-/// Once such a fault is fixed, its story moves to `regressions`.
-#[test]
-fn the_known_faults_still_show() {
-    for entry in std::fs::read_dir(root().join("tests/sim/known")).unwrap() {
-        expect(
-            &pasc(&["sim", "--replay", &text(&entry.unwrap().path())]),
-            0,
-            "as expected (`",
-        );
-    }
-}
-
 #[test]
 fn a_seed_gives_the_same_events_on_any_number_of_threads() {
     let run = |threads| {

@@ -5,6 +5,7 @@ At each size, every report must show the members, a bare majority must serve, on
 
 import contextlib
 import logging
+import subprocess
 import threading
 import time
 
@@ -13,7 +14,7 @@ from kazoo.exceptions import KazooException
 
 from client import Connection, buffer, long, text
 from configured import Configured
-from harness import PATIENCE_SECONDS, argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import PASC, PATIENCE_SECONDS, argument_parser, free_ports, isolate, serving, verdict, wait_for
 
 # The participants and the observers. The last member is not the first one.
 STEPS = [([1, 2, 3], []), ([1, 2, 3], [4]), ([1, 2, 3, 4, 5], []), ([3, 4, 5], [2]), ([4], [])]
@@ -69,6 +70,8 @@ def edit_files(old, members, lines):
     for server in members:
         if server not in old:
             restart(server, lines)
+    if len(members) == 1:
+        subprocess.run([PASC, "zookeeper", "confirm", "--data", old[0].data.with_name("pasc"), str(old[0].id), "--wait=3m"], check=True)
 
 
 def reconfigure(old, members, lines):
@@ -122,18 +125,6 @@ def resize(change, keys):
         assert not any("runtime error" in server.log() or "diverged" in server.log() for server in servers.values())
 
 
-def shrink_at_once():
-    """The member that stays may not have heard from the leader yet who votes."""
-    ports = free_ports()
-    servers = [Configured(ports, id) for id in (1, 2, 3)]
-    for server in servers:
-        server.list([other.line() for other in servers])
-    with serving(servers):
-        last = next(server for server in servers if b"Mode: leader" not in server.word(b"srvr"))
-        restart(last, [last.line()])
-        wait_for("a single member", lambda: shows(last, [last.line()]))
-
-
 def main():
     ways = {
         "files": (edit_files, {}),
@@ -145,8 +136,6 @@ def main():
     isolate()
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     resize(*ways[options.way])
-    if options.way == "files":
-        shrink_at_once()
     verdict(True, "each size tolerates as many failures as it should")
 
 

@@ -5,6 +5,7 @@
 //! cluster exactly if they share a token. This needs no coordinator, and nodes can start or upgrade in any order.
 //!
 //! Nodes that are restored from a backup found a new identity in the same way, so the nodes of the old cluster refuse them.
+//! `rivals.rs` decides what happens if two clusters meet.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,20 @@ pub struct Identity {
     /// Whether this node got its state from that backup, and not from a peer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_restored: bool,
+    /// Whether the node has stopped because another cluster claims it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_disputed: bool,
+    /// Shown, but never saved. Earlier releases have none, and nor do nodes whose programs do not vote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) standing: Option<Box<Standing>>,
+}
+
+/// Whom a node's cluster consists of, by the names of the nodes.
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(crate) struct Standing {
+    /// Empty while the node has neither votes nor data.
+    pub(crate) voters: BTreeSet<String>,
+    pub(crate) observers: BTreeSet<String>,
 }
 
 /// What a node has when it gets its identity.
@@ -53,6 +68,8 @@ impl Identity {
             met: BTreeMap::new(),
             backup: None,
             is_restored: false,
+            is_disputed: false,
+            standing: None,
         }
     }
 
@@ -103,11 +120,20 @@ impl Identity {
         self.met.contains_key(node)
     }
 
+    /// Whether nothing but its own empty directory stands behind it.
+    pub(crate) fn is_fresh(&self) -> bool {
+        !self.inherited && self.backup.is_none()
+    }
+
+    pub(crate) fn shares_founder(&self, other: &Identity) -> bool {
+        !self.founders.is_disjoint(&other.founders)
+    }
+
     /// Checks that another node may belong to the same cluster. The error gives the cause and advice.
     pub fn check(&self, other: &Identity) -> Result<(), String> {
         self.check_backup(other).and(other.check_backup(self))?;
         let is_same = match self.settled && other.settled {
-            true => !self.founders.is_disjoint(&other.founders),
+            true => self.shares_founder(other),
             // An embedder need not name its cluster.
             false => {
                 self.cluster == other.cluster || self.cluster.is_empty() || other.cluster.is_empty()

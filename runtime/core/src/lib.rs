@@ -26,6 +26,7 @@ pub mod membership;
 pub mod node;
 pub mod processes;
 pub mod recovery;
+mod rivals;
 pub mod routes;
 pub mod settings;
 pub mod storage;

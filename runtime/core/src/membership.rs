@@ -1,12 +1,19 @@
 //! This node's place in its cluster: the identity that it shows, and when that identity is settled.
+//!
+//! A node whose processes have neither votes nor data is *empty*. Its identity is provisional: it first listens for a cluster that
+//! counts it as a member, settles only together with all listed nodes, and starts over at each start.
 
-use crate::identity::Identity;
+use crate::identity::{Holdings, Identity, Standing};
 use crate::logbook::Logbook;
+use crate::rivals::{Rivals, claims, is_established};
+use crate::settings::Settings;
 use crate::storage::notes::{IDENTITY, Notes};
 use crate::system::Level;
 use crate::system::System;
 use pasc_host::guard::{Damaged, Guarded};
+use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +21,15 @@ use std::time::Duration;
 const FOUNDING: Duration = Duration::from_secs(2);
 /// The same if that majority will then serve without the others.
 const BOOTSTRAP: Duration = Duration::from_secs(5);
+/// How long an empty node waits to be called. Links try again each second.
+const LISTENING: Duration = Duration::from_secs(2);
+
+/// What the voting process of a node has last said, by the names of the nodes.
+pub(crate) struct Survey {
+    pub(crate) is_empty: bool,
+    pub(crate) voters: BTreeSet<String>,
+    pub(crate) listed: BTreeSet<String>,
+}
 
 pub struct Membership {
     identity: Guarded<Identity>,
@@ -28,6 +44,15 @@ pub struct Membership {
     /// Since when a majority of the voters are founders.
     majority_since: Option<u64>,
     refusals: u64,
+    survey: Option<Survey>,
+    /// The uptime at the start, if the node listens before it founds a cluster.
+    listens_since: Option<u64>,
+    /// A node that is missing from the settings, but whose cluster counts this empty node as a member.
+    claimant: Option<String>,
+    rivals: Rivals,
+    /// The nodes to which this one must give way.
+    superior: Option<BTreeSet<String>>,
+    directory: PathBuf,
     notes: Option<Arc<Notes>>,
     system: Arc<dyn System>,
     log: Logbook,
@@ -43,17 +68,30 @@ impl Hash for Membership {
 impl Membership {
     pub fn new(
         identity: Identity,
-        voters: Vec<String>,
-        bootstraps: bool,
+        settings: &Settings,
         notes: Option<Arc<Notes>>,
         system: &Arc<dyn System>,
         log: &Logbook,
     ) -> Membership {
+        let peers = settings
+            .peers
+            .iter()
+            .filter(|peer| peer.has_disk)
+            .map(|peer| &peer.name);
         Membership {
             identity: Guarded::new("the identity of the cluster", identity),
-            voters,
-            bootstraps,
+            voters: peers
+                .chain(notes.as_ref().map(|_| &settings.node))
+                .cloned()
+                .collect(),
+            bootstraps: settings.bootstrap,
             is_announced: false,
+            survey: None,
+            listens_since: settings.has_addresses.then(|| system.uptime()),
+            claimant: None,
+            rivals: Rivals::default(),
+            superior: None,
+            directory: settings.directory.clone(),
             run: system.random(),
             system: system.clone(),
             majority_since: None,
@@ -65,6 +103,153 @@ impl Membership {
 
     pub fn identity(&self) -> Result<&Identity, Damaged> {
         self.identity.get()
+    }
+
+    /// The identity as other nodes get to see it.
+    pub fn introduction(&self) -> Result<Identity, Damaged> {
+        let mut identity = self.identity.get()?.clone();
+        identity.standing = self
+            .survey
+            .as_ref()
+            .map(|survey| match survey.is_empty {
+                true => Standing::default(),
+                false => Standing {
+                    voters: survey.voters.clone(),
+                    observers: self
+                        .voters
+                        .iter()
+                        .filter(|it| !survey.listed.contains(*it))
+                        .cloned()
+                        .collect(),
+                },
+            })
+            .map(Box::new);
+        Ok(identity)
+    }
+
+    /// Checks a node that has connected in order to reach the node `wanted`. The inner error says why it is refused.
+    pub fn check_caller(
+        &mut self,
+        other: &Identity,
+        wanted: &str,
+    ) -> Result<Result<(), String>, Damaged> {
+        let own = self.identity.get()?;
+        let checked = own.check_caller(other, wanted);
+        // With that identity and its own short list, this node could form a second majority that nothing tells from the first.
+        if checked.is_ok()
+            && self.is_provisional()?
+            && other.id().is_some()
+            && !self.voters.contains(&other.node)
+        {
+            if claims(other, wanted) {
+                self.claimant = Some(other.node.clone());
+            }
+            return Ok(Err(self
+                .problem()
+                .unwrap_or("this empty node does not list it".to_owned())));
+        }
+        if own.node == wanted {
+            self.note_rival(other)?;
+        }
+        Ok(checked)
+    }
+
+    /// The same for the node that has answered on a link to the node `wanted`.
+    pub fn check_callee(
+        &mut self,
+        other: &Identity,
+        wanted: &str,
+    ) -> Result<Result<(), String>, Damaged> {
+        if other.node == wanted {
+            self.note_rival(other)?;
+        }
+        Ok(self.identity.get()?.check_callee(other, wanted))
+    }
+
+    fn note_rival(&mut self, other: &Identity) -> Result<(), Damaged> {
+        let own = self.identity.get()?;
+        if let Some(survey) = self.survey.as_ref().filter(|it| !it.is_empty)
+            && own.id().is_some()
+            && own.cluster == other.cluster
+            && !own.shares_founder(other)
+            && is_established(other, &own.node)
+        {
+            self.rivals.note(other, self.system.uptime());
+            self.superior = self
+                .rivals
+                .superior(&own.node, &survey.voters, &survey.listed);
+        }
+        Ok(())
+    }
+
+    /// Why the node must stop, if it has turned out to be a second cluster.
+    pub(crate) fn take_dispute(&mut self) -> Result<Option<String>, Damaged> {
+        let Some(nodes) = self.superior.take() else {
+            return Ok(None);
+        };
+        self.change(|identity| identity.is_disputed = true)?;
+        Ok(Some(format!(
+            "this member has formed a second cluster beside that of {}, so it stops. Nothing was deleted. \
+             To join them, list all members in its settings, rename {1} to {1}.old on this member only, and start it again. \
+             What clients have written to the second cluster stays in that directory",
+            Vec::from_iter(nodes).join(", "),
+            self.directory.display()
+        )))
+    }
+
+    /// Why the node will not found a cluster.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let claimant = self
+            .claimant
+            .as_ref()
+            .filter(|_| self.is_provisional().is_ok_and(|it| it))?;
+        Some(format!(
+            "{claimant} counts this empty node as a member of its cluster, but is not listed here, so this node founds no second one. \
+             List all members in its settings, and restart it"
+        ))
+    }
+
+    fn is_provisional(&self) -> Result<bool, Damaged> {
+        let identity = self.identity.get()?;
+        Ok(identity.id().is_none()
+            && identity.is_fresh()
+            && self.notes.is_some()
+            && self.survey.as_ref().is_some_and(|it| it.is_empty))
+    }
+
+    fn is_listening(&self) -> bool {
+        self.listens_since
+            .is_some_and(|since| self.system.elapsed(since) < LISTENING)
+    }
+
+    /// Whether the processes must not yet vote on their own authority.
+    pub(crate) fn must_wait(&self) -> Result<bool, Damaged> {
+        Ok(match self.is_provisional()? {
+            true => self.is_listening() || self.claimant.is_some(),
+            false => self.is_listening() && self.identity.get()?.is_disputed,
+        })
+    }
+
+    /// The first one comes before any link is open. A founder with `--bootstrap` keeps its identity, because its majority needs it.
+    pub(crate) fn note_survey(&mut self, survey: Survey) -> Result<(), Damaged> {
+        let own = self.identity.get()?;
+        let is_needed = self.bootstraps && own.is_founder();
+        if self.survey.is_none()
+            && survey.is_empty
+            && own.id().is_some()
+            && own.is_fresh()
+            && !is_needed
+        {
+            let fresh = Identity::new(
+                &own.cluster,
+                &own.node,
+                Holdings::EmptyDirectory,
+                self.system.random(),
+            );
+            self.change(|identity| *identity = fresh)?;
+        }
+        self.survey = Some(survey);
+        Ok(())
     }
 
     /// Whether the processes may start the cluster with a majority. True at most once, when the identity is settled.
@@ -100,20 +285,28 @@ impl Membership {
     /// Learns from another node, and settles the identity when it is time. Saves any change, and returns whether there
     /// was one.
     pub fn update(&mut self, other: Option<&Identity>) -> Result<bool, Damaged> {
+        let mut identity = self.identity.get()?.clone();
+        if let Some(other) = other {
+            identity.meet(other);
+        }
+        let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
+        if 2 * founders > voters {
+            let since = *self.majority_since.get_or_insert(self.system.uptime());
+            let has_waited = match self.bootstraps {
+                true => self.system.elapsed(since) >= BOOTSTRAP,
+                false => self.system.elapsed(since) >= FOUNDING && !self.is_provisional()?,
+            };
+            if (founders == voters || has_waited) && !self.must_wait()? {
+                identity.settle();
+            }
+        }
+        identity.is_disputed &= self.is_listening();
+        self.change(|own| *own = identity)
+    }
+
+    fn change(&mut self, edit: impl FnOnce(&mut Identity)) -> Result<bool, Damaged> {
         let before = self.identity.get()?.clone();
-        self.identity.update(|identity| {
-            if let Some(other) = other {
-                identity.meet(other);
-            }
-            let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
-            if 2 * founders > voters {
-                let since = self.majority_since.get_or_insert(self.system.uptime());
-                let patience = if self.bootstraps { BOOTSTRAP } else { FOUNDING };
-                if founders == voters || self.system.elapsed(*since) >= patience {
-                    identity.settle();
-                }
-            }
-        })?;
+        self.identity.update(edit)?;
         let identity = self.identity.get()?;
         if *identity == before {
             return Ok(false);

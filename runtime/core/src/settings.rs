@@ -25,6 +25,8 @@ pub struct Settings {
     pub heals: bool,
     /// Whether a new cluster may start with a majority of its nodes.
     pub bootstrap: bool,
+    /// Whether the operator has given the nodes addresses, at which an existing cluster may be looking for them.
+    pub has_addresses: bool,
     /// Whether processes repair damaged state.
     pub repairs: bool,
     /// The time between two checks of the files; zero turns them off.
@@ -100,6 +102,7 @@ impl Settings {
             deferring: on(node).enumerate().filter_map(defers).collect(),
             heals: on(node).any(is_replica),
             bootstrap: config.nodes.bootstrap,
+            has_addresses: !config.nodes.listen.is_empty(),
             repairs: config.nodes.repair,
             scrub_files: Duration::from_micros(config.nodes.scrub_files.0),
             log_bytes: LOG_BYTES,

@@ -48,6 +48,16 @@ impl Verdict {
     }
 }
 
+/// What a process that votes says about its cluster. The lists have the addresses of such processes.
+#[doc(hidden)]
+pub struct Roster<'r> {
+    /// Whether it has neither votes nor data.
+    pub is_new: bool,
+    pub voters: Vec<&'r str>,
+    /// The voters according to its settings.
+    pub listed: Vec<&'r str>,
+}
+
 /// The fingerprints of the control messages that a program declares.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Control {
@@ -66,6 +76,8 @@ pub struct Control {
     stopping: Option<u64>,
     can_stop: Option<u64>,
     on_disk: Option<u64>,
+    survey: Option<u64>,
+    roster: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -101,6 +113,11 @@ impl Control {
             stopping: find("Stopping", &[]),
             can_stop: find("CanStop", &[]),
             on_disk: find("OnDisk", &[("number", Some(&Type::Int))]),
+            survey: find("PascSurvey", &[("must_wait", Some(&Type::Bool))]),
+            roster: find(
+                "PascRoster",
+                &[("is_new", Some(&Type::Bool)), ("lists", Some(&Type::Text))],
+            ),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -164,6 +181,29 @@ impl Control {
     /// The input that allows a process to start a new cluster with a majority of its members.
     pub fn founding(&self, to: &str) -> Option<Vec<u8>> {
         input(self.founding, to, &[])
+    }
+
+    /// The input that asks for a [`Roster`]. With `must_wait`, the process must not begin to vote on its own authority.
+    #[doc(hidden)]
+    pub fn survey(&self, to: &str, must_wait: bool) -> Option<Vec<u8>> {
+        input(self.roster.and(self.survey), to, &[must_wait.into()])
+    }
+
+    /// Finds the reply to [`Control::survey`] among the outputs.
+    #[doc(hidden)]
+    pub fn roster<'o>(&self, outputs: &'o [u8]) -> Option<Roster<'o>> {
+        let frame = Outputs::new(outputs)
+            .flat_map(Frame::parse)
+            .find(|frame| Some(frame.fingerprint) == self.roster)?;
+        let (voters, listed) = str::from_utf8(frame.body.get(5..)?)
+            .ok()?
+            .split_once('\n')?;
+        let [voters, listed] = [voters, listed].map(|list| list.split_terminator(", ").collect());
+        Some(Roster {
+            is_new: frame.body[0] != 0,
+            voters,
+            listed,
+        })
     }
 
     /// The input that tells a process that it has lost changes that it had saved, or may have.

@@ -284,6 +284,11 @@ impl Machine {
         each!(Machine, self, process => process.reclaim(reclaim))
     }
 
+    #[doc(hidden)]
+    pub fn defragment(&mut self, least_words: u64) -> Result<bool, Failure> {
+        each!(Machine, self, process => process.defragment(least_words))
+    }
+
     pub(crate) fn shrink_buffers(&mut self, most_bytes: usize) {
         each!(Machine, self, process => process.shrink_buffers(most_bytes));
     }

@@ -52,6 +52,8 @@ pub struct Extras {
     pub scrubbing: Scrubbing,
     /// Lets a new cluster start once a majority of its nodes is running.
     pub bootstrap: bool,
+    #[doc(hidden)]
+    pub has_addresses: bool,
     /// The residents, by index, whose volatile changes wait in memory for their next other change.
     pub deferring: Vec<usize>,
     /// Whether other nodes have its data, so that it replaces damaged files at its start instead of refusing them.
@@ -224,6 +226,7 @@ impl Setup {
             deferring: extras.deferring.clone(),
             heals: extras.heals,
             bootstrap: extras.bootstrap,
+            has_addresses: extras.has_addresses,
             repairs: extras.scrubbing.repairs,
             scrub_files: extras.scrubbing.files,
             log_bytes: LOG_BYTES,

@@ -62,6 +62,7 @@ impl Layout {
             });
         }
         if args.reconfig && addresses.len() > 1 {
+            layout.name_directory(data)?;
             layout.add(toml! {
                 process = [
                     { name = "server", params = { follows_servers = true } },
@@ -72,7 +73,11 @@ impl Layout {
         layout.add_security(args, server.process())
     }
 
-    pub(super) fn from_zoo_cfg(args: &ServeArgs, zoo_cfg: &ZooCfg) -> Result<Layout, Failed> {
+    pub(super) fn from_zoo_cfg(
+        args: &ServeArgs,
+        zoo_cfg: &ZooCfg,
+        data: &Path,
+    ) -> Result<Layout, Failed> {
         let server = Builtin::Zookeeper;
         let mut layout = match zoo_cfg.id() {
             Some(_) if args.node_port.is_some() => {
@@ -83,6 +88,9 @@ impl Layout {
             None => Layout::single(server, node_port(args, zoo_cfg.client_port())?),
         };
         layout.add(zoo_cfg.tables());
+        if zoo_cfg.id().is_some() {
+            layout.name_directory(data)?;
+        }
         layout.add_security(args, server.process())
     }
 
@@ -114,6 +122,13 @@ impl Layout {
                 nodes = { directory = "." }
             },
         }
+    }
+
+    /// Lets a member of an ensemble name the command that completes a change of its files.
+    fn name_directory(&mut self, data: &Path) -> Result<(), Failed> {
+        let quoted = pasc_console::report::quoted(absolute(data)?.as_str().unwrap_or_default());
+        self.add(toml! { process = [{ name = "server", params = { quoted_directory = quoted } }] });
+        Ok(())
     }
 
     pub(super) fn add(&mut self, tables: Table) {

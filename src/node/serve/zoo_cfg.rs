@@ -35,7 +35,7 @@ impl<'a> Replacement<'a> {
     ) -> Result<Self, Failed> {
         let data = args.data.clone().unwrap_or(Directories::read(path)?.own());
         let with = |zoo_cfg| {
-            let (layout, data) = (Layout::from_zoo_cfg(args, &zoo_cfg)?, data.clone());
+            let (layout, data) = (Layout::from_zoo_cfg(args, &zoo_cfg, &data)?, data.clone());
             Ok(Replacement {
                 args,
                 zoo_cfg,

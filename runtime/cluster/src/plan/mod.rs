@@ -226,6 +226,7 @@ impl Plan {
         extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
         extras.tls = self.node_tls(node)?;
         extras.bootstrap = settings.bootstrap;
+        extras.has_addresses = settings.has_addresses;
         extras.deferring = settings.deferring;
         extras.heals = settings.heals;
         let mut peers = Vec::new();

@@ -94,6 +94,8 @@ pub struct Journal {
     deferring: BTreeSet<usize>,
     /// Whether to keep a copy of the files before the batch is written.
     sets_aside: bool,
+    /// Whether a state has changed without a record, so that snapshots must come with the batch.
+    needs_snapshots: bool,
     /// How many records of the batch outputs must wait for. It confirms what `group` decides.
     awaited: usize,
     /// The checksum of the batch that is being synced. Its outputs leave only on a receipt for that very batch.
@@ -128,6 +130,7 @@ impl Journal {
             may_defer: may_defer.to_vec(),
             deferring: BTreeSet::new(),
             sets_aside: false,
+            needs_snapshots: false,
             awaited: 0,
             syncing: 0,
             cuts: Vec::new(),
@@ -238,9 +241,7 @@ impl Journal {
             return self.commit_without_disk();
         };
         let volume = disk.writer.volume();
-        let snapshots = match disk
-            .writer
-            .is_damaged()
+        let snapshots = match (self.needs_snapshots || disk.writer.is_damaged())
             .then(|| take_snapshots(volume))
             .transpose()
         {
@@ -253,7 +254,8 @@ impl Journal {
         };
         if snapshots.is_some() {
             self.save_deferred();
-            (self.repairs, self.next_repair) = (self.repairs + 1, None);
+            self.repairs += u64::from(!take(&mut self.needs_snapshots));
+            self.next_repair = None;
         } else if !self.is_due(now) {
             return Ok(take(&mut self.group.outputs));
         }
@@ -297,6 +299,21 @@ impl Journal {
         self.group.start_sync();
         (self.awaited, self.sync_started, self.state_bytes) = (0, now, state_bytes);
         Ok(())
+    }
+
+    /// Whether a commit would write snapshots of this size right away, and nobody has been promised the present files.
+    pub(crate) fn can_take_snapshots(&self, bytes: u64) -> bool {
+        !self.is_busy()
+            && self.cuts.is_empty()
+            && self
+                .disk
+                .as_ref()
+                .is_none_or(|disk| disk.writer.volume().room.check(bytes).is_ok())
+    }
+
+    /// Has the next commit replace the files with snapshots from memory.
+    pub(crate) fn require_snapshots(&mut self) {
+        self.needs_snapshots = true;
     }
 
     /// Whether the batch is so large that the states may have grown by much.

@@ -40,7 +40,7 @@ pub(super) struct Order {
     pub(super) state_bytes: u64,
     /// Whether to keep a copy of the files as they are before this batch.
     pub(super) sets_aside: bool,
-    /// If the files are damaged: the state after this batch.
+    /// If the files must be replaced: the state after this batch.
     pub(super) snapshots: Option<Snapshots>,
     /// The backups that want the files as they are after this batch.
     pub(super) cuts: Vec<CutReceiver>,
@@ -357,11 +357,12 @@ impl Worker {
         snapshots.change.drop_log_before(first, false);
         snapshots.change.commit()?;
         self.compactor.restart_at(first);
-        self.shared.is_damaged.store(false, Ordering::SeqCst);
-        self.shared.needs.logbook.write(
-            Level::Info,
-            "replaced the damaged files with snapshots from memory",
-        );
+        if self.shared.is_damaged.swap(false, Ordering::SeqCst) {
+            self.shared.needs.logbook.write(
+                Level::Info,
+                "replaced the damaged files with snapshots from memory",
+            );
+        }
         Ok(())
     }
 }

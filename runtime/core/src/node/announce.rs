@@ -2,6 +2,8 @@
 
 use super::{Core, Driver, TICK};
 use crate::error::Halt;
+use crate::membership::Survey;
+use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::control::Control;
 
@@ -55,8 +57,51 @@ impl Core {
         self.announce(driver, |control, to| control.wall_clock(to, offset))
     }
 
+    /// Asks the processes that vote who their members are. The first one with data speaks for the node.
+    fn survey(
+        &mut self,
+        driver: &mut impl Driver,
+        must_wait: bool,
+    ) -> Result<Option<Survey>, Halt> {
+        let mut found: Option<Survey> = None;
+        for index in 0..self.processes.count() {
+            let control = *self.processes[index].control();
+            if let Some(input) = control.survey(self.processes[index].address(), must_wait)
+                && self.deliver(driver, index, &input)?
+                && let Some(roster) = control.roster(&self.results.frames)
+                && found.as_ref().is_none_or(|it| it.is_empty)
+            {
+                let mut node_of = |address: &str| match driver.routes().get(address.as_bytes()) {
+                    Some(Route::Process(_)) => self.name.clone(),
+                    Some(Route::Link(link)) => self.links[link].clone(),
+                    _ => address.to_owned(),
+                };
+                let [voters, listed] = [roster.voters, roster.listed]
+                    .map(|list| list.into_iter().map(&mut node_of).collect());
+                found = Some(Survey {
+                    is_empty: roster.is_new,
+                    voters,
+                    listed,
+                });
+            }
+        }
+        Ok(found)
+    }
+
+    pub(super) fn follow_roster(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        let must_wait = self.membership.must_wait()?;
+        if let Some(survey) = self.survey(driver, must_wait)? {
+            self.membership.note_survey(survey)?;
+            if self.membership.must_wait()? != must_wait {
+                self.survey(driver, !must_wait)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Settles the identity when it is time. Sends `Founding` once in each run, as soon as the identity allows it.
     pub(super) fn follow_identity(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        self.follow_roster(driver)?;
         if self.membership.update(None)? {
             driver.announce_identity(&self.membership)?;
         }

@@ -10,7 +10,7 @@ use crate::settings::Peer;
 use pasc_host::control::Event;
 use pasc_host::copy::CopyFailure;
 use pasc_host::guard::Damaged;
-use pasc_host::machine::End;
+use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_vm::process::Batch;
 
@@ -46,6 +46,16 @@ pub trait Driver {
         now: u64,
         results: &mut Batch,
     ) -> Result<End, Halt>;
+
+    /// Runs other long work of a machine under the same supervision.
+    fn supervise<T>(
+        &mut self,
+        _process: usize,
+        machine: &mut Machine,
+        work: impl FnOnce(&mut Machine) -> T,
+    ) -> T {
+        work(machine)
+    }
 
     /// Begins as [`Settings::routes`](crate::settings::Settings::routes). The driver adds its clients and guests.
     fn routes(&mut self) -> &mut Routes;

@@ -3,7 +3,7 @@
 //! Under a container's limit, each process gets a lower `state_words`, so its program refuses data in its usual way. The members
 //! of a replicated service must all have the same limits, so each of them gets an allowance for the calls that it proposes instead.
 
-use super::{Core, Driver};
+use super::{Core, Driver, TICK};
 use crate::error::Halt;
 use crate::settings::{Resident, Settings};
 use crate::system::{Level, System};
@@ -28,6 +28,9 @@ const SPARE_BYTES: u64 = 16 << 20;
 const KEPT_BYTES: usize = 2 << 20;
 /// The time between two looks at the states, in microseconds.
 const PERIOD: u64 = 100_000;
+
+/// The pause after a state has been defragmented is at least a [`TICK`], and this many times what that took.
+const DEFRAGMENTING_RATIO: u64 = 10;
 
 /// What the node keeps about the memory of one process.
 #[derive(Clone, Copy)]
@@ -55,6 +58,9 @@ pub(super) struct Memory {
     pub(super) state_bytes: u64,
     /// The time of the next look.
     due: u64,
+    /// A process that has found its state full although it merges its free memory.
+    crowded: Option<usize>,
+    next_defragmenting: u64,
 }
 
 /// How many words of state fit under a limit.
@@ -95,6 +101,8 @@ impl Memory {
             least_reclaimed_words: settings.log_bytes / 512,
             state_bytes: 0,
             due: 0,
+            crowded: None,
+            next_defragmenting: 0,
         }
     }
 }
@@ -212,13 +220,60 @@ impl Core {
         driver: &mut impl Driver,
         process: usize,
     ) -> Result<bool, Halt> {
+        if self.memory.shares.get()?[process].merges_itself {
+            // The members of a service have the same gaps, and refuse the same calls.
+            if !self.processes[process].hosted().is_replica()
+                && self.clock.now() >= self.memory.next_defragmenting
+            {
+                self.memory.crowded = Some(process);
+            }
+            return Ok(false);
+        }
         let mut has_changed = false;
-        while !self.memory.shares.get()?[process].merges_itself
-            && self.reclaim(driver, process, 0)?
-        {
+        while self.reclaim(driver, process, 0)? {
             has_changed = true;
         }
         Ok(has_changed)
+    }
+
+    /// Gaps differ between replicas, so they must not keep one from executing what all have decided. Call this right before a commit.
+    pub(super) fn defragment_if_crowded(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        let Some(process) = self.memory.crowded.take_if(|it| {
+            !self.copies.is_fetching(*it)
+                && self.journal.can_take_snapshots(self.memory.state_bytes)
+        }) else {
+            return Ok(());
+        };
+        let (began, address) = (
+            self.clock.now(),
+            self.processes[process].address().to_owned(),
+        );
+        let machine = self.processes.machine(process);
+        let before = machine.usage();
+        // Two old copies and two new ones exist at once.
+        let fits = self
+            .system
+            .memory_limit()
+            .is_none_or(|limit| 16 * (before.top + before.used) < limit);
+        if !driver.may_reclaim(process)
+            || !fits
+            || !self.system.has_memory(18 * before.used as usize)
+        {
+            return Ok(());
+        }
+        let defragmented = driver.supervise(process, machine, |it| it.defragment(before.top / 64));
+        let took = self.clock.now() - began;
+        self.memory.next_defragmenting = self.clock.now() + (DEFRAGMENTING_RATIO * took).max(TICK);
+        if defragmented.map_err(|why| Halt::Corrupted(format!("{address}: {why}")))? {
+            self.journal.require_snapshots();
+            self.system.note_reclaimed(machine);
+            let (megabytes, seconds) = (
+                (before.top - machine.usage().top) as f64 * 8e-6,
+                took as f64 / 1e6,
+            );
+            self.log.write(Level::Warning, &format!("{address}: the state was full; moving its values together freed {megabytes:.1} MB in {seconds:.1} s"));
+        }
+        Ok(())
     }
 
     /// Takes a step if at least this much has been freed, and returns whether it has.

@@ -25,7 +25,7 @@ pub use stop::{Phase, STOP_PAUSE};
 
 use crate::clock::Clock;
 use crate::copy::Copies;
-use crate::error::Halt;
+use crate::error::{Failed, Halt};
 use crate::journal::{FileChecker, Journal};
 use crate::logbook::Logbook;
 use crate::membership::Membership;
@@ -81,6 +81,9 @@ impl Core {
     /// Follows the clock and the disk. Returns whether a [`TICK`] has passed, so that the driver can do its own housekeeping.
     pub fn begin_turn(&mut self, driver: &mut impl Driver) -> Result<bool, Halt> {
         self.finish_start(driver)?;
+        if let Some(why) = self.membership.take_dispute()? {
+            return Err(Failed::Setup(why).into());
+        }
         self.follow_wall_clock(driver)?;
         let has_ticked = self.tick(driver)?;
         self.release_synced(driver)?;
@@ -126,11 +129,14 @@ impl Core {
     }
 
     /// The inputs of the start come before all others.
-    fn finish_start(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+    pub fn finish_start(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         if self.phase == Phase::Starting {
             self.phase = Phase::Serving;
             self.limit_states()?;
             self.record_versions(driver)?;
+            // The processes must know whether to wait before they hear from each other.
+            self.deliver_queued(driver, 0)?;
+            self.follow_roster(driver)?;
             self.deliver_queued(driver, u64::MAX)?;
         }
         Ok(())
@@ -157,7 +163,7 @@ impl Core {
                 break;
             };
             self.deliver_input(driver, &input)?;
-            if delivered >= waiting && self.clock.now() > until {
+            if delivered >= waiting && self.clock.now() >= until {
                 break;
             }
         }
@@ -171,6 +177,7 @@ impl Core {
     }
 
     fn commit(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        self.defragment_if_crowded(driver)?;
         // Snapshots of large states take a while, which a watchdog must not mistake for a hang.
         if self.journal.has_large_batch() {
             self.measure_states();

@@ -43,26 +43,10 @@ impl Core {
             processes.machine(process).enable_repair();
         }
         let journal = Journal::new(opened.disk, &opened.connections, &settings.deferring);
-        let voters = settings
-            .peers
-            .iter()
-            .filter(|peer| peer.has_disk)
-            .map(|peer| &peer.name);
-        let voters = voters
-            .chain(journal.notes().map(|_| &settings.node))
-            .cloned()
-            .collect();
         let mut core = Core {
             name: settings.node.clone(),
             processes,
-            membership: Membership::new(
-                opened.identity,
-                voters,
-                settings.bootstrap,
-                journal.notes(),
-                &system,
-                &log,
-            ),
+            membership: Membership::new(opened.identity, settings, journal.notes(), &system, &log),
             links: settings
                 .peers
                 .iter()

@@ -6,6 +6,7 @@
 use super::limits::MOST_FAULTS;
 use super::{Config, Http, Range};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The keys of a cluster file that are newer than [`Config`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -44,6 +45,12 @@ pub struct DiskFaults {
     /// A node is killed or loses power between two calls of its disk, often during a start.
     #[doc(hidden)]
     pub interruptions: Range<u32>,
+    /// A server runs for a while with a cluster file that lists no other server, sometimes on an empty disk.
+    #[doc(hidden)]
+    pub stale_files: Range<u32>,
+    /// What else that file has: parameters by the name of their process.
+    #[doc(hidden)]
+    pub stale_params: BTreeMap<String, BTreeMap<String, toml::Value>>,
 }
 
 impl Default for DiskFaults {
@@ -57,6 +64,8 @@ impl Default for DiskFaults {
             full_disks: Range::One(0),
             memory_shortages: Range::One(0),
             interruptions: Range::One(0),
+            stale_files: Range::One(0),
+            stale_params: BTreeMap::new(),
         }
     }
 }
@@ -67,7 +76,7 @@ impl DiskFaults {
         self.counts().iter().any(|(_, count)| count.ends()[1] > 0)
     }
 
-    fn counts(&self) -> [(&'static str, Range<u32>); 7] {
+    fn counts(&self) -> [(&'static str, Range<u32>); 8] {
         [
             ("power_cuts", self.power_cuts),
             ("damaged_disks", self.damaged_disks),
@@ -76,6 +85,7 @@ impl DiskFaults {
             ("full_disks", self.full_disks),
             ("memory_shortages", self.memory_shortages),
             ("interruptions", self.interruptions),
+            ("stale_files", self.stale_files),
         ]
     }
 }
@@ -89,6 +99,16 @@ impl Additions {
                     "`faults.{name}` is a number up to {MOST_FAULTS}, or a list of two with the smaller one first"
                 ));
             }
+        }
+        if let Some(name) = self
+            .faults
+            .stale_params
+            .keys()
+            .find(|name| config.process.iter().all(|it| it.name != **name))
+        {
+            return Err(format!(
+                "`faults.stale_params`: there is no process `{name}`"
+            ));
         }
         match &self.http {
             Some(http) => http.check(config).map_err(|why| format!("[http]: {why}")),

@@ -19,7 +19,7 @@ use pasc_core::processes::{Input, Processes};
 use pasc_core::settings::Peer;
 use pasc_host::copy::CopyFailure;
 use pasc_host::guard::{Damaged, checksum};
-use pasc_host::machine::End;
+use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_vm::process::Batch;
 use pasc_vm::trap::Trap;
@@ -213,6 +213,20 @@ impl Driver for Sockets {
 
     fn note(&mut self, _process: usize, occurrence: Occurrence) {
         self.monitor.count(occurrence);
+    }
+
+    fn supervise<T>(
+        &mut self,
+        process: usize,
+        machine: &mut Machine,
+        work: impl FnOnce(&mut Machine) -> T,
+    ) -> T {
+        /// No message or timer has this kind, so a crash blames no handler.
+        const UPKEEP: u64 = u64::MAX - 1;
+        watchdog::enter_handler(process, Some(UPKEEP), 0, machine);
+        let result = work(machine);
+        watchdog::leave_handler();
+        result
     }
 
     fn beat(&self) {

@@ -359,7 +359,7 @@ impl Link {
         };
         if is_new && let State::Up(connection) = &mut self.state {
             let hello = Signal::Hello(Hello {
-                identity: membership.identity()?.clone(),
+                identity: membership.introduction()?,
                 to: self.peer.name.clone(),
                 run: membership.run(),
                 attempt: self.attempt,
@@ -386,10 +386,7 @@ impl Link {
                 return Ok(None);
             }
         };
-        self.refusal = membership
-            .identity()?
-            .check_callee(&other, self.node())
-            .err();
+        self.refusal = membership.check_callee(&other, self.node())?.err();
         if let Some(why) = &self.refusal {
             membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
         } else if let Some(progress) = welcome {

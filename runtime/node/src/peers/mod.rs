@@ -313,8 +313,8 @@ impl Peers {
         if !self.may_link(guest, &hello.identity.node, network) {
             return Ok(());
         }
-        let (identity, other) = (membership.identity()?.clone(), &hello.identity);
-        if let Err(why) = identity.check_caller(other, &hello.to) {
+        let (identity, other) = (membership.introduction()?, &hello.identity);
+        if let Err(why) = membership.check_caller(other, &hello.to)? {
             self.refuse(membership, guest, &other.node, &why);
             let refused = Signal::Refused { identity }.to_frame();
             self.guests.send(guest, &refused, &mut network.poller);

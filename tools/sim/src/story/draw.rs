@@ -66,6 +66,11 @@ impl Author<'_> {
             self.topics
                 .extend((0..count.draw(&mut self.random)).map(|_| topic));
         }
+        // Drawing a number would change the runs of files without this fault.
+        if faults.stale_files.ends()[1] > 0 {
+            self.topics
+                .extend((0..faults.stale_files.draw(&mut self.random)).map(|_| Topic::WrongLists));
+        }
         // The first tenth of the run is left for the cluster to form.
         let within = cluster.config.faults.within.0 / 1000;
         if !self.nodes.is_empty() {
@@ -224,6 +229,9 @@ impl Author<'_> {
                     version: self.random.below(versions as u64) as usize,
                 })
             }
+            Topic::WrongLists if self.cluster.service.is_none() => Act::StaleFile {
+                is_empty: self.random.chance(0.4),
+            },
             Topic::WrongLists => {
                 let any = self
                     .random

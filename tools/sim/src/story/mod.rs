@@ -75,6 +75,10 @@ pub enum Act {
         draw: u32,
     },
     Wipe,
+    /// Needs a cluster file.
+    StaleFile {
+        is_empty: bool,
+    },
     /// Needs a service.
     Operator(Command),
 }
@@ -143,6 +147,7 @@ impl Story {
                     }
                     Act::Operator(Command::WrongList { members }) if members > nodes => false,
                     Act::Operator(_) => service.is_some(),
+                    Act::StaleFile { .. } => service.is_none(),
                     Act::WrongClock { seconds } => seconds.unsigned_abs() < 1 << 32,
                     _ => true,
                 }
@@ -219,6 +224,14 @@ impl Step {
             }
             Act::Flip { .. } => format!("a bit flips in the memory of {node}"),
             Act::Wipe => format!("{node} loses its disk, and stays down for {lasts}"),
+            Act::StaleFile { is_empty } => format!(
+                "{node} lists only itself for {lasts}{}",
+                if *is_empty {
+                    ", and has an empty disk"
+                } else {
+                    ""
+                }
+            ),
             Act::Operator(command) => format!(
                 "the operator {}",
                 match command {
@@ -259,6 +272,7 @@ impl Act {
             Act::WrongClock { .. } => "clock_steps",
             Act::Flip { .. } => "flips",
             Act::Wipe => "lost_disks",
+            Act::StaleFile { .. } => "stale_files",
             Act::Operator(_) => "commands",
         }
     }

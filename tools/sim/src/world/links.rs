@@ -3,7 +3,9 @@
 use super::World;
 use crate::cluster::Cluster;
 use pasc_core::identity::Identity;
+use pasc_core::membership::Membership;
 use pasc_core::node::Reach;
+use pasc_host::guard::Damaged;
 use std::collections::BTreeMap;
 
 /// How many silent links a node tries each second. One that carries a message is tried at once.
@@ -58,9 +60,10 @@ impl World<'_> {
             .running
             .iter()
             .flat_map(|it| it.ports.links.iter().flatten());
-        let due = links
-            .copied()
-            .filter(|peer| self.can_talk(node, *peer) && self.needs_greeting([node, *peer]));
+        let due = links.copied().filter(|peer| {
+            self.can_talk(node, *peer)
+                && (self.needs_greeting([node, *peer]) || self.reach(node, *peer) == Reach::Refused)
+        });
         for peer in Vec::from_iter(due.take(GREETINGS_PER_TICK)) {
             self.greet(node, peer);
         }
@@ -112,17 +115,21 @@ impl World<'_> {
             .as_ref()?
             .core
             .membership
-            .identity()
+            .introduction()
             .ok()
-            .cloned()
     }
 
     /// `Hello`, and then `Welcome` or `Refused`.
     fn greet(&mut self, from: usize, to: usize) -> Option<()> {
         let name = &self.cluster.nodes[to];
-        let is_welcome = self.meet(to, from, |own, other| own.check_caller(other, name))?;
-        let is_accepted =
-            self.meet(from, to, |own, other| own.check_callee(other, name))? && is_welcome;
+        // A real node accepts connections only after its first turn has begun.
+        for node in [from, to] {
+            self.drive(node, |core, wires| core.finish_start(wires))?;
+        }
+        let is_welcome = self.meet(to, from, true, |own, other| own.check_caller(other, name))?;
+        let is_accepted = self.meet(from, to, is_welcome, |own, other| {
+            own.check_callee(other, name)
+        })? && is_welcome;
         let (lives, changes) = (
             [from, to].map(|it| self.nodes[it].life()),
             [from, to].map(|it| self.links.changes[it]),
@@ -146,14 +153,16 @@ impl World<'_> {
         &mut self,
         node: usize,
         peer: usize,
-        check: impl Fn(&Identity, &Identity) -> Result<(), String>,
+        learns: bool,
+        check: impl Fn(&mut Membership, &Identity) -> Result<Result<(), String>, Damaged>,
     ) -> Option<bool> {
         let other = self.identity_of(peer)?;
         self.drive(node, |core, wires| {
-            let checked = check(core.membership.identity()?, &other);
+            let checked = check(&mut core.membership, &other)?;
             if let Err(why) = &checked {
                 core.membership.note_refusal(&other.node, why);
-            } else if core.membership.update(Some(&other))? {
+                wires.world.nudge(node);
+            } else if learns && core.membership.update(Some(&other))? {
                 wires.world.links.note_change(node);
                 wires.world.nudge(node);
             }

@@ -70,6 +70,8 @@ pub(super) struct Node {
     phase: Phase,
     /// Whether its supervisor starts it again.
     pub(super) is_wanted: bool,
+    /// Whether its cluster file lists no other server.
+    pub(super) has_stale_file: bool,
     pub(super) failed_starts: u32,
     /// Since when its starts have waited for the peers.
     pub(super) unreadable_since: Option<u64>,
@@ -107,6 +109,7 @@ impl Node {
             reboot: None,
             phase: Phase::Serving,
             is_wanted: node < story.members,
+            has_stale_file: false,
             failed_starts: 0,
             unreadable_since: None,
             complaint: String::new(),

@@ -44,31 +44,35 @@ impl World<'_> {
         }));
         let members = match launch {
             Some(_) => Members::new(&config.process, &programs)?,
+            None if self.nodes[node].has_stale_file => {
+                Members::new(&self.stale_kinds(node), &programs)?
+            }
             None => Members {
                 all: cluster.members.clone(),
                 nodes: cluster.nodes[..cluster.served].to_vec(),
             },
         };
+        let index_of = |nodes: &[String], name: &String| nodes.iter().position(|it| it == name);
+        let own = index_of(&members.nodes, &cluster.nodes[node]).unwrap_or(node);
         let mut settings = Settings {
             directory: DIRECTORY.into(),
             log_bytes: self.story.log_bytes,
             scrub_files: Duration::from_micros(self.story.scrub_files.0),
-            ..Settings::of(config, &members, &programs, node)
+            ..Settings::of(config, &members, &programs, own)
         };
         // The probed machine keeps no checksums, so a repair could not tell which copy is right.
         settings.repairs &= launch.is_some();
         settings.bootstrap |=
             self.story.bootstrap && self.service.as_ref().is_some_and(|it| !it.needs_restore);
-        for (other, peer) in (0..)
-            .filter(|other| *other != node)
-            .zip(&mut settings.peers)
-        {
-            peer.has_disk &= self.links.is_server(other);
+        settings.has_addresses |= self.nodes[node].has_stale_file;
+        for peer in &mut settings.peers {
+            peer.has_disk &= index_of(&cluster.nodes, &peer.name)
+                .is_some_and(|other| self.links.is_server(other));
         }
         let residents = members
             .all
             .into_iter()
-            .filter(|it| it.node == node)
+            .filter(|it| it.node == own)
             .map(|member| {
                 let options = Options {
                     hash_key: [self.chance.word(), self.chance.word()],
@@ -87,6 +91,32 @@ impl World<'_> {
                 }
             });
         Ok((settings, residents.collect()))
+    }
+
+    /// The processes of the cluster file, without the other servers.
+    fn stale_kinds(&self, node: usize) -> Vec<pasc_host::config::Kind> {
+        let mut kinds = self.cluster.config.process.clone();
+        for (index, kind) in kinds.iter_mut().enumerate() {
+            let own = self
+                .cluster
+                .members
+                .iter()
+                .filter(|it| (it.kind, it.node) == (index, node));
+            let numbers = Vec::from_iter(own.map(|it| it.number));
+            if !numbers.is_empty() {
+                kind.numbers = numbers;
+                kind.params.extend(
+                    self.cluster
+                        .additions
+                        .faults
+                        .stale_params
+                        .get(&kind.name)
+                        .cloned()
+                        .unwrap_or_default(),
+                );
+            }
+        }
+        kinds
     }
 
     /// A new process on the computer of a node.

@@ -121,6 +121,15 @@ impl World<'_> {
                 self.service.iter_mut().for_each(|it| it.note_damage(node));
             }
             Act::Wipe => self.wipe(node, lasts.0),
+            Act::StaleFile { is_empty } => {
+                self.nodes[node].has_stale_file = true;
+                let down = self.cluster.config.faults.restart.ends()[0].0;
+                if is_empty {
+                    self.wipe(node, down)
+                } else {
+                    self.stop(node, down)
+                }
+            }
             Act::Flip { draw } => {
                 let members = &self.nodes[node].members;
                 self.flip(members[draw as usize % members.len()], draw.into(), false);
@@ -175,12 +184,19 @@ impl World<'_> {
         let &Step { node, ref act, .. } = &self.story.steps[index];
         match act {
             Act::Pause => self.resume(node)?,
+            Act::StaleFile { .. } => {
+                self.nodes[node].has_stale_file = false;
+                self.stop(node, self.cluster.config.faults.down.ends()[1].0);
+            }
             Act::Operator(command) => self.end_command(*command, node),
             _ => self.switch_fault(node, act, false),
         }
         // A node needs time to get its data back before the cluster can spare another.
-        let heals =
-            self.service.is_none() && matches!(act, Act::Damage { .. } | Act::DiskErrors(_));
+        let heals = self.service.is_none()
+            && matches!(
+                act,
+                Act::Damage { .. } | Act::DiskErrors(_) | Act::StaleFile { .. }
+            );
         let time = self.cluster.config.faults.lasts.ends()[1].0 * u64::from(heals);
         self.queue
             .push(self.time + time, Event::Healed { node: node as u16 });

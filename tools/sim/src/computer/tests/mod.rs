@@ -106,6 +106,7 @@ impl Launch {
             deferring: Vec::new(),
             heals: false,
             bootstrap: false,
+            has_addresses: false,
             repairs: true,
             scrub_files: Duration::ZERO,
             log_bytes: LOG_BYTES,

@@ -57,6 +57,8 @@ pub(super) struct Member {
     stray: Option<u64>,
     /// Whether its latest greeting ended in a refusal.
     is_refused: bool,
+    /// While it is stray: when each member with the right data last refused it.
+    refused_at: [Option<u64>; MOST_MEMBERS],
     /// Its place in the history, once that is known.
     pub(super) point: Option<usize>,
     /// The answers that it has made, until they leave: where, and for a read, how.
@@ -208,11 +210,12 @@ impl<'c> Served<'c> {
 
     /// Two nodes have shown each other their identities.
     pub(super) fn note_contact(&mut self, [one, other]: [usize; 2], is_accepted: bool, time: u64) {
-        /// How long a stray member may take to stop once it has heard from the others.
+        /// How long a stray member may take to stop once a majority of the members has refused it.
         const GRACE: u64 = 15_000_000;
+        const RECENT: u64 = 2_000_000;
         for [own, peer] in [[one, other], [other, one]] {
             self.members[own].is_refused = !is_accepted;
-            let (stray, peer) = (self.members[own].stray, &mut self.members[peer]);
+            let (stray, index, peer) = (self.members[own].stray, peer, &mut self.members[peer]);
             if stray.is_none() || peer.stray.is_some() {
                 continue;
             }
@@ -222,10 +225,20 @@ impl<'c> Served<'c> {
                 && (peer.is_destroyed || peer.standing == Standing::Joining)
             {
                 peer.stray = stray;
-            } else {
-                self.members[own].stray = stray
-                    .map(|it| it.min(time + GRACE))
-                    .filter(|_| !is_accepted);
+            } else if is_accepted {
+                self.members[own].stray = None;
+            } else if !peer.is_blank && !peer.is_destroyed && peer.standing == Standing::Member {
+                let member = &mut self.members[own];
+                member.refused_at[index] = Some(time);
+                let witnesses = member
+                    .refused_at
+                    .iter()
+                    .flatten()
+                    .filter(|then| time < *then + RECENT)
+                    .count();
+                if 2 * witnesses > self.listed && member.standing == Standing::Member {
+                    member.stray = stray.map(|it| it.min(time + GRACE));
+                }
             }
         }
     }
