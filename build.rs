@@ -1,4 +1,4 @@
-//! Embeds the pages that `pasc explain` shows, and the programs and cluster files of the servers.
+//! Embeds the pages that `pasc explain` shows, the programs and cluster files of the servers, and the commit.
 
 use std::error::Error;
 use std::fmt::Write;
@@ -9,6 +9,7 @@ const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?);
+    name_build(&root);
     let errors = root.join("docs/errors");
     println!("cargo::rerun-if-changed={}", errors.display());
     let pages = files(&errors, &["md"])?.into_iter();
@@ -25,6 +26,48 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
     }
     write_table("SOURCES", sources.into_iter())
+}
+
+/// `PASC_COMMIT` names the commit where git cannot, as in a build from an archive.
+fn name_build(root: &Path) {
+    println!("cargo::rerun-if-env-changed=PASC_COMMIT");
+    let commit = std::env::var("PASC_COMMIT")
+        .ok()
+        .filter(|it| !it.is_empty())
+        .or_else(|| checked_out(root));
+    let suffix = commit
+        .as_ref()
+        .map_or(String::new(), |it| format!(" ({it})"));
+    println!(
+        "cargo::rustc-env=PASC_VERSION={}{suffix}",
+        env!("CARGO_PKG_VERSION")
+    );
+    if let Some(commit) = commit {
+        println!("cargo::rustc-env=PASC_BUILT_FROM={commit}");
+    }
+}
+
+/// Sources that merely lie inside another repository have no commit.
+fn checked_out(root: &Path) -> Option<String> {
+    let ask = |arguments: &[&str]| {
+        let output = std::process::Command::new("git")
+            .args(["--git-dir=.git", "rev-parse"])
+            .args(arguments)
+            .current_dir(root)
+            .output()
+            .ok()?;
+        output
+            .status
+            .success()
+            .then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    };
+    for name in ["HEAD", "logs/HEAD"] {
+        let path = root.join(ask(&["--git-path", name])?);
+        if path.exists() {
+            println!("cargo::rerun-if-changed={}", path.display());
+        }
+    }
+    ask(&["--short=7", "HEAD"])
 }
 
 /// The relative and full paths of the source files in a folder and below, without tests and hidden folders.

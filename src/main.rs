@@ -16,7 +16,7 @@ mod source;
 
 use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};
-use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::{output, report};
 use pasc_testing::listing::Extension;
@@ -34,7 +34,7 @@ const OPTIONAL: [(&str, &str); 6] = [
 
 /// Write servers that stop instead of silently corrupting data
 #[derive(Parser)]
-#[command(name = "pasc", version, styles = Styles::plain(), after_help = cli::EXIT_CODES)]
+#[command(name = "pasc", version = env!("PASC_VERSION"), styles = Styles::plain(), after_help = cli::EXIT_CODES)]
 #[command(arg_required_else_help = true, subcommand_required = true)]
 struct Cli {
     #[command(subcommand)]
@@ -56,84 +56,84 @@ enum Colour {
     Never,
 }
 
-/// In the order in which a newcomer needs them.
+/// In the order of the groups in `cli/help.rs`.
 #[derive(Subcommand)]
 enum Command {
-    /// Show in your terminal what a flipped bit does to servers with and without protection
-    #[cfg(feature = "demo")]
-    Demo(demo::DemoArgs),
-    /// Serve a program over HTTP, or run a built-in server for ZooKeeper or Redis clients
-    Serve(node::serve::ServeArgs),
     /// Create a project with a program, tests and a trace
     New(source::new::NewArgs),
     /// Check programs for errors
     Check(source::check::CheckArgs),
-    /// Run the tests in your programs
-    Test(run::test::TestArgs),
-    /// Generate inputs until an invariant breaks, and print them as a test
-    Explore(run::explore::ExploreArgs),
     /// Run a program on recorded messages, and print the messages that it sends
     Run(run::replay::RunArgs),
     /// Explain an error or warning code, such as E0102
     Explain(source::explain::ExplainArgs),
     /// Format source files
     Fmt(source::fmt::FmtArgs),
+    /// Compile a program into a file that `pasc` can run without the source code
+    Build(source::build::BuildArgs),
+    /// List the compiled instructions of a program
+    Disasm(source::disasm::DisasmArgs),
     /// Run the language server for an editor, on stdin and stdout
     #[cfg(feature = "lsp")]
     Lsp(source::lsp::LspArgs),
-    /// Compile a program into a file that `pasc` can run without the source code
-    Build(source::build::BuildArgs),
-    /// Inject faults, such as bit flips, while a program runs, and count their effects
-    #[cfg(feature = "inject")]
-    Inject(Box<cli::inject::InjectArgs>),
+    /// Run the tests in your programs
+    Test(run::test::TestArgs),
+    /// Generate inputs until an invariant breaks, and print them as a test
+    Explore(run::explore::ExploreArgs),
+    /// Generate, convert, check, compare and shrink traces
+    #[command(subcommand)]
+    Trace(run::trace::TraceCommand),
     /// Simulate a cluster with crashes, partitions, lost messages and bit flips, and report what breaks
     #[cfg(feature = "sim")]
     Sim(sim::SimArgs),
     /// Test a small cluster with every order in which messages can arrive
     #[cfg(feature = "sim")]
     Model(sim::model::ModelArgs),
-    /// Run one node of a cluster as a real server, with sockets and a log on disk
-    Node(node::NodeArgs),
+    /// Inject faults, such as bit flips, while a program runs, and count their effects
+    #[cfg(feature = "inject")]
+    Inject(Box<cli::inject::InjectArgs>),
+    /// Show which handlers and source lines take the most time
+    #[cfg(feature = "inject")]
+    Profile(run::profile::ProfileArgs),
+    /// Report programs whose compiled code no longer matches their saved listing
+    Listing(source::listing::ListingArgs),
+    /// The earlier name of `pasc listing`; it names new listings NAME.pasc.snap
+    #[command(hide = true)]
+    Snapshot(source::listing::ListingArgs),
+    /// Serve a program over HTTP, or run a built-in server for ZooKeeper or Redis clients
+    Serve(node::serve::ServeArgs),
+    /// Show in your terminal what a flipped bit does to servers with and without protection
+    #[cfg(feature = "demo")]
+    Demo(demo::DemoArgs),
     /// Run all nodes of a cluster on this machine
     Up(node::up::UpArgs),
+    /// Run one node of a cluster as a real server, with sockets and a log on disk
+    Node(node::NodeArgs),
+    /// Create an authority, and certificates for nodes and administrators
+    Cert(node::cert::CertArgs),
+    /// Show the current status of a running cluster and exit
+    Status(node::status::StatusArgs),
+    /// Show the status of a running cluster, updated every second
+    Watch(node::status::WatchArgs),
     /// Send a message to a running process and print the answer
     Send(node::send::SendArgs),
     /// Add a member to a replicated service, or remove one
     Members(node::members::MembersArgs),
     /// Set a replicated service's time to its members' clocks; timers and keys keep their remaining time
     ResetTime(node::members::ResetTimeArgs),
-    /// Show the current status of a running cluster and exit
-    Status(node::status::StatusArgs),
     /// Measure how fast a running cluster answers, and check that the answers are correct
     Bench(node::bench::BenchArgs),
-    /// Show the status of a running cluster, updated every second
-    Watch(node::status::WatchArgs),
-    /// Create an authority, and certificates for nodes and administrators
-    Cert(node::cert::CertArgs),
     /// Back up a running node, or check a backup
     Backup(node::backup::BackupArgs),
-    /// Write the data of a backup or a stopped node as JSON Lines
-    Dump(node::backup::DumpArgs),
     /// Restore the data directory of a node from a backup or a dump
     Restore(node::backup::RestoreArgs),
+    /// Write the data of a backup or a stopped node as JSON Lines
+    Dump(node::backup::DumpArgs),
+    /// Check the files of Apache ZooKeeper, export data for it, or confirm fewer members
+    Zookeeper(node::zookeeper::ZookeeperArgs),
     /// Copy all data from Redis to SimpleKV, or back
     #[cfg(feature = "redis")]
     Simplekv(node::simplekv::SimplekvArgs),
-    /// Check the files of Apache ZooKeeper, or export data for it
-    Zookeeper(node::zookeeper::ZookeeperArgs),
-    /// Show which handlers and source lines take the most time
-    #[cfg(feature = "inject")]
-    Profile(run::profile::ProfileArgs),
-    /// Generate, convert, check, compare and shrink traces
-    #[command(subcommand)]
-    Trace(run::trace::TraceCommand),
-    /// Report programs whose compiled code no longer matches their saved listing
-    Listing(source::listing::ListingArgs),
-    /// The earlier name of `pasc listing`; it names new listings NAME.pasc.snap
-    #[command(hide = true)]
-    Snapshot(source::listing::ListingArgs),
-    /// List the compiled instructions of a program
-    Disasm(source::disasm::DisasmArgs),
     /// Print a completion script for your shell
     Completions(manual::CompletionsArgs),
     /// Print the manual page of `pasc`, or write the manual pages of all commands to a directory
@@ -147,7 +147,8 @@ fn main() -> ExitCode {
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject_native::PROCESS.as_ref()) {
         return pasc_inject_native::serve();
     }
-    let ended = match Cli::try_parse() {
+    let matches = cli::help::with_groups(Cli::command()).try_get_matches();
+    let ended = match matches.and_then(|mut it| Cli::from_arg_matches_mut(&mut it)) {
         Ok(Cli { command, color }) => {
             report::choose_colours((color != Colour::Auto).then_some(color == Colour::Always));
             dispatch(&command)

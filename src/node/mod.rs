@@ -117,6 +117,7 @@ fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
     }
     setup.record = args.record.clone();
     extras.restarts = restarts;
+    extras.commit = option_env!("PASC_BUILT_FROM");
     supervise_with(setup, extras, http)
 }
 

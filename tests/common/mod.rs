@@ -79,6 +79,15 @@ pub(crate) fn is_full() -> bool {
     std::env::var_os("PASC_FULL").is_some_and(|value| value == "1")
 }
 
+/// Fails a test that this system cannot run, unless `PASC_MAY_SKIP` allows that.
+#[track_caller]
+pub(crate) fn skip(why: &str) {
+    assert!(
+        std::env::var_os("PASC_MAY_SKIP").is_some(),
+        "{why}. To skip the tests that this system cannot run, set PASC_MAY_SKIP=1"
+    );
+}
+
 /// An empty folder for a test. The name must be unique within the caller's file.
 #[track_caller]
 pub(crate) fn folder(name: &str) -> PathBuf {

@@ -1,10 +1,10 @@
 //! `pasc inject --level host`: a sample of faults in real nodes, and controls with servers that are broken on purpose.
 //!
-//! Where the system has no namespaces to confine the nodes, these tests only ask for the error that says so.
+//! Where the system has no namespaces to confine the nodes, these tests fail unless they may be skipped.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::common::{Ran, content, file, folder, is_full, pasc, text};
+use crate::common::{Ran, content, file, folder, is_full, pasc, skip, text};
 use serde_json::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -23,6 +23,7 @@ fn inject(options: &[&str]) -> Option<Ran> {
     let unshare = ["--map-root-user", "--mount", "--net", "true"];
     let unshared = Command::new("unshare").args(unshare).output();
     assert!(!unshared.is_ok_and(|it| it.status.success()), "{}", ran.err);
+    skip("this test needs user namespaces");
     None
 }
 

@@ -69,6 +69,9 @@ fn allowed(ran: Ran) -> Option<Ran> {
         return Some(ran);
     };
     refused(&ran, REFUSED, says);
+    if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        crate::common::skip(says);
+    }
     None
 }
 

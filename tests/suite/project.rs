@@ -100,6 +100,7 @@ fn subcommands() -> Vec<String> {
         .unwrap();
     let names = commands
         .lines()
+        .filter(|line| line.starts_with("  "))
         .map(|line| line.split_whitespace().next().unwrap().to_owned());
     names.filter(|name| name != "help").collect()
 }
@@ -137,6 +138,7 @@ fn there_is_a_manual_page_for_every_subcommand() {
     let deeper = std::fs::read_to_string(folder.join("man/pasc-trace-convert.1")).unwrap();
     assert_page(&deeper, "pasc-trace-convert");
     let written = std::fs::read_dir(folder.join("man")).unwrap().count();
+    assert!(subcommands().len() > 30);
     assert_eq!(
         ran.err,
         format!("wrote {written} manual pages to {pages}\n")

@@ -165,7 +165,7 @@ fn every_subcommand_stands_in_the_guide_to_the_command() {
         .split("\n\n")
         .next()
         .unwrap();
-    for line in commands.lines() {
+    for line in commands.lines().filter(|line| line.starts_with("  ")) {
         let command = line.split_whitespace().next().unwrap();
         let shown = command == "help" || guide.contains(&format!("| `pasc {command} "));
         assert!(shown, "`pasc {command}` is missing from the table");

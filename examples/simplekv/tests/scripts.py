@@ -164,6 +164,15 @@ def test_a_script_needs_no_more_memory_for_more_calls(command):
         assert server.memory_bytes("VmHWM") - before < 30_000_000
 
 
+def test_a_backlog_gets_more_time_than_a_loop_that_waits(node):
+    node.flushall()
+    node.rpush("jobs", *range(20_000))
+    with pytest.raises(redis.ResponseError, match="took too long"):
+        node.eval("for i = 1, 40000 do redis.call('lindex', 'jobs', 0) end", 0)
+    node.eval("for i = 1, 20000 do redis.call('lindex', 'jobs', 0) redis.call('lpop', 'jobs') end", 0)
+    assert node.llen("jobs") == 0
+
+
 def test_scripts_share_a_limit_in_a_transaction_but_not_in_a_pipeline(node):
     for is_transaction in (True, False):
         pipeline = node.pipeline(transaction=is_transaction).eval("while true do end", 0).eval("return 1", 0)

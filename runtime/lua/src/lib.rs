@@ -8,7 +8,7 @@
 //! | `C` compile | steps allowed, source |
 //! | `S` start | steps allowed, source, name, the client's protocol, random seed, keys, arguments |
 //! | `R` resume | the reply to a command |
-//! | `A` again | none; the result is the command that the script waits for |
+//! | `A` again | further steps allowed; the result is the command that the script waits for |
 //!
 //! A result starts with a one-letter tag and the number of steps so far (eight bytes, big-endian). The rest depends on the tag:
 //!
@@ -71,6 +71,11 @@ impl Extension for Scripts {
             // The program needs some fuel to finish the message.
             self.start_fuel = *fuel;
             self.end_fuel = *fuel - values.integer().min(*fuel / 2);
+        } else if request == b'A' {
+            self.end_fuel = self
+                .end_fuel
+                .saturating_sub(values.integer())
+                .max(self.start_fuel / 2);
         }
         let allowed = fuel
             .saturating_sub(self.end_fuel)

@@ -54,6 +54,9 @@ pub struct Extras {
     pub bootstrap: bool,
     #[doc(hidden)]
     pub has_addresses: bool,
+    /// The commit that the executable was built from.
+    #[doc(hidden)]
+    pub commit: Option<&'static str>,
     /// The residents, by index, whose volatile changes wait in memory for their next other change.
     pub deferring: Vec<usize>,
     /// Whether other nodes have its data, so that it replaces damaged files at its start instead of refusing them.

@@ -46,10 +46,6 @@ pub(crate) struct ServeArgs {
     /// A `.pasc` program to replicate and serve over HTTP, `zookeeper` for ZooKeeper clients, or `simplekv` for Redis clients
     #[arg(value_parser = Server::parse)]
     pub(super) server: Server,
-    /// ZooKeeper's zoo.cfg; at the first start, the server imports ZooKeeper's data
-    #[arg(long, value_name = "FILE")]
-    #[arg(conflicts_with_all = ["port", "bind", "nodes", "members", "id", "client_tls"])]
-    pub(super) config: Option<PathBuf>,
     /// Port for clients; further local nodes use the next ones [default: 8080 for a program, 2181 for zookeeper, 6379 for simplekv]
     #[arg(long, value_parser = value_parser!(u16).range(1..))]
     pub(super) port: Option<u16>,
@@ -59,9 +55,69 @@ pub(crate) struct ServeArgs {
     /// Directory for the saved state [default: SERVER-data, or with `--config`, `pasc` in `dataLogDir`]
     #[arg(long, value_name = "DIRECTORY")]
     pub(super) data: Option<PathBuf>,
+    /// Also serve /metrics, /ready, /health and /status at this address, which accepts no messages
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(super) metrics: Option<String>,
+    /// Format of the log on stderr
+    #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
+    pub(super) log: LogForm,
+    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    #[arg(long, conflicts_with = "nodes")]
+    pub(super) two_cores: bool,
+    #[command(flatten)]
+    pub(super) optimise: OptimiseArgs,
+    /// Override a setting of the cluster file, such as `process.server.params.tick=3000000`
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(super) set: Vec<String>,
+    /// Set a parameter of the program
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    #[arg(help_heading = "For a program")]
+    pub(super) param: Vec<(String, String)>,
+    /// Set a limit of the program's virtual machine, such as `outputs=100`
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    #[arg(help_heading = "For a program")]
+    pub(super) limit: Vec<(String, String)>,
+    /// File with a line `NAME TOKEN` for each caller of the program
+    #[arg(long, value_name = "FILE")]
+    #[arg(help_heading = "For a program")]
+    pub(super) token_file: Option<PathBuf>,
+    /// Let callers send only these messages to the program [default: all that have a handler]
+    #[arg(long, value_name = "MESSAGE,…", value_delimiter = ',')]
+    #[arg(help_heading = "For a program")]
+    pub(super) expose: Vec<String>,
+    /// Serve the program only under these host names, as a proxy passes them on, and on `localhost`
+    #[arg(long, value_name = "HOST,…", value_delimiter = ',')]
+    #[arg(help_heading = "For a program")]
+    pub(super) allow_host: Vec<String>,
+    /// Let web pages of these origins call the program, as in `https://shop.example`
+    #[arg(long, value_name = "ORIGIN,…", value_delimiter = ',')]
+    #[arg(help_heading = "For a program")]
+    pub(super) allow_origin: Vec<String>,
+    /// Go back to an earlier version of the program even if that discards data or passes a migration
+    #[arg(long)]
+    #[arg(help_heading = "For a program")]
+    pub(super) force_rollback: bool,
+    /// ZooKeeper's zoo.cfg; at the first start, the server imports ZooKeeper's data
+    #[arg(long, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["port", "bind", "nodes", "members", "id", "client_tls"])]
+    #[arg(help_heading = "For zookeeper")]
+    pub(super) config: Option<PathBuf>,
+    /// Let ZooKeeper clients change the members with `reconfig`, and let `--members` change between starts
+    #[arg(long, conflicts_with = "config")]
+    #[arg(help_heading = "For zookeeper")]
+    pub(super) reconfig: bool,
+    /// File with the digest of ZooKeeper's super user, as in `super:HASH`
+    #[arg(long, value_name = "FILE")]
+    #[arg(help_heading = "For zookeeper")]
+    pub(super) super_digest_file: Option<PathBuf>,
+    /// File with the password for Redis clients
+    #[arg(long, value_name = "FILE")]
+    #[arg(help_heading = "For simplekv")]
+    pub(super) password_file: Option<PathBuf>,
     /// Run a cluster of this many nodes on this machine
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=MOST_NODES.into()))]
     #[arg(conflicts_with_all = ["members", "metrics", "log"])]
+    #[arg(help_heading = "Clusters")]
     pub(super) nodes: Option<u16>,
     /// The members of a cluster on several machines, in the same order on each
     #[arg(
@@ -70,90 +126,60 @@ pub(crate) struct ServeArgs {
         value_delimiter = ',',
         requires = "id"
     )]
+    #[arg(help_heading = "Clusters")]
     pub(super) members: Vec<String>,
     /// Position of this machine in `--members`, starting at 1
     #[arg(long, value_name = "NUMBER", requires = "members")]
+    #[arg(help_heading = "Clusters")]
     pub(super) id: Option<u16>,
     /// Port for other nodes and for `pasc status` [default: the client port plus 10000]
     #[arg(long, value_name = "PORT", value_parser = value_parser!(u16).range(1..))]
+    #[arg(help_heading = "Clusters")]
     pub(super) node_port: Option<u16>,
     /// Let a new cluster start with a majority of its members; use it for the first start only
     #[arg(long)]
+    #[arg(help_heading = "Clusters")]
     pub(super) bootstrap: bool,
-    /// Let ZooKeeper clients change the members with `reconfig`, and let `--members` change between starts
-    #[arg(long, conflicts_with = "config")]
-    pub(super) reconfig: bool,
     /// Use TLS between nodes, with the certificates that `pasc cert` has put into this directory
     #[arg(long, value_name = "DIRECTORY")]
+    #[arg(help_heading = "Security")]
     pub(super) tls: Option<PathBuf>,
     /// Also accept nodes without TLS, while a running cluster switches to it
     #[arg(long, requires = "tls")]
+    #[arg(help_heading = "Security")]
     pub(super) tls_optional: bool,
     /// Use TLS on the port for clients too
     #[arg(long, requires = "tls")]
+    #[arg(help_heading = "Security")]
     pub(super) client_tls: bool,
     /// Accept only clients with a trusted certificate
     #[arg(long, requires = "client_tls")]
+    #[arg(help_heading = "Security")]
     pub(super) client_certificates: bool,
     /// File with the trusted authorities and self-signed certificates of clients [default: the nodes' authority]
     #[arg(long, value_name = "FILE", requires = "client_certificates")]
+    #[arg(help_heading = "Security")]
     pub(super) client_authority: Option<PathBuf>,
-    /// Set a parameter of the program
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
-    pub(super) param: Vec<(String, String)>,
-    /// Set a limit of the program's virtual machine, such as `outputs=100`
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
-    pub(super) limit: Vec<(String, String)>,
-    /// Go back to an earlier version of the program even if that discards data or passes a migration
+    /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
-    pub(super) force_rollback: bool,
-    /// File with a line `NAME TOKEN` for each caller of the program
-    #[arg(long, value_name = "FILE")]
-    pub(super) token_file: Option<PathBuf>,
-    /// Let callers send only these messages to the program [default: all that have a handler]
-    #[arg(long, value_name = "MESSAGE,…", value_delimiter = ',')]
-    pub(super) expose: Vec<String>,
-    /// Serve the program only under these host names, as a proxy passes them on, and on `localhost`
-    #[arg(long, value_name = "HOST,…", value_delimiter = ',')]
-    pub(super) allow_host: Vec<String>,
-    /// Let web pages of these origins call the program, as in `https://shop.example`
-    #[arg(long, value_name = "ORIGIN,…", value_delimiter = ',')]
-    pub(super) allow_origin: Vec<String>,
-    /// File with the password for Redis clients
-    #[arg(long, value_name = "FILE")]
-    pub(super) password_file: Option<PathBuf>,
-    /// File with the digest of ZooKeeper's super user, as in `super:HASH`
-    #[arg(long, value_name = "FILE")]
-    pub(super) super_digest_file: Option<PathBuf>,
+    #[arg(help_heading = "Security")]
+    pub(super) insecure: bool,
     /// Restore this backup or dump into the data directory, and exit
     #[arg(long, value_name = "FILE")]
+    #[arg(help_heading = "Restoring")]
     pub(super) restore: Option<PathBuf>,
     /// With `--restore`: the other members are still running, and this one rejoins them
     #[arg(long, requires = "restore")]
+    #[arg(help_heading = "Restoring")]
     pub(super) rejoin: bool,
     /// With `--restore`: keep everything before the damage in a directory or backup
     #[arg(long, requires = "restore")]
+    #[arg(help_heading = "Restoring")]
     pub(super) salvage: bool,
     /// With `--restore`: replace the state that the directory already has
     #[arg(long, requires = "restore")]
+    #[arg(help_heading = "Restoring")]
     pub(super) replace: bool,
-    /// Allow unencrypted and unauthenticated connections from other machines
-    #[arg(long)]
-    pub(super) insecure: bool,
-    /// Also serve /metrics, /ready, /health and /status at this address, which accepts no messages
-    #[arg(long, value_name = "HOST:PORT")]
-    pub(super) metrics: Option<String>,
-    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
-    #[arg(long, conflicts_with = "nodes")]
-    pub(super) two_cores: bool,
-    #[command(flatten)]
-    pub(super) optimise: OptimiseArgs,
-    /// Format of the log on stderr
-    #[arg(long, value_enum, default_value_t = LogForm::Text, value_name = "FORMAT")]
-    pub(super) log: LogForm,
-    /// Override a setting of the cluster file, such as `process.server.params.tick=3000000`
-    #[arg(long, value_name = "KEY=VALUE")]
-    pub(super) set: Vec<String>,
 }
 
 impl Server {

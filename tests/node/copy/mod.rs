@@ -254,11 +254,20 @@ fn a_crash_at_any_moment_leaves_the_old_state_or_the_whole_copy() {
     let began = Instant::now();
     receiver.copy("-");
     let (takes, mut old) = (began.elapsed(), 500);
+    let mut outcomes = std::collections::BTreeSet::new();
     for eighths in 1..=10 {
         source.ask("add 1");
+        // The first crash is sure to come too early for the copy, and the last one after it.
+        if eighths == 1 {
+            source.running.signal("STOP");
+        }
         receiver.ask("copy p1 -");
         std::thread::sleep(takes * eighths / 8);
+        if eighths == 10 {
+            receiver.running.wait_for("resumed");
+        }
         drop(receiver);
+        source.running.signal("CONT");
         receiver = cluster.start(2, KEEPER, "");
         let shown = receiver.ask("show");
         let is_shown = |count: &u32| shown == format!("p2 has {count} blocks and 1 clients");
@@ -266,11 +275,13 @@ fn a_crash_at_any_moment_leaves_the_old_state_or_the_whole_copy() {
             .into_iter()
             .find(is_shown)
             .expect(&shown);
+        outcomes.insert(old == 500 + eighths);
         receiver.await_link();
         let names = fs::read_dir(cluster.data("n2")).unwrap();
         let names = Vec::from_iter(names.map(|it| it.unwrap().file_name()));
-        assert!(!format!("{names:?}").contains("%copy"), "{names:?}");
+        assert!(!format!("{names:?}").contains("next-"), "{names:?}");
     }
+    assert_eq!(outcomes.len(), 2);
 }
 
 /// Asks for the state of `p1` in the name of `n2`, and returns the answer.

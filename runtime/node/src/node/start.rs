@@ -51,7 +51,7 @@ impl Node {
         let requires_tls = trust.as_ref().is_some_and(Trust::is_required);
         let mut monitor = Monitor::new(
             &setup.name,
-            extras.restarts,
+            &extras,
             capacity.http,
             requires_tls,
             poller.waker(),

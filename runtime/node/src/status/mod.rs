@@ -13,7 +13,7 @@ use crate::copy::CopyDesk;
 use crate::hardware::Hardware;
 use crate::net::Wire;
 use crate::peers::{LinkStatus, Peers};
-use crate::setup::Restarts;
+use crate::setup::Extras;
 use crate::tls::Credentials;
 use mio::Waker;
 use pasc_core::logbook::Logbook;
@@ -40,7 +40,7 @@ pub(crate) struct Monitor {
 impl Monitor {
     pub(crate) fn new(
         node: &str,
-        restarts: Restarts,
+        extras: &Extras,
         most_connections: usize,
         requires_tls: bool,
         waker: Arc<Waker>,
@@ -48,7 +48,9 @@ impl Monitor {
     ) -> Monitor {
         let own = Status {
             node: node.to_owned(),
-            restarts,
+            version: env!("CARGO_PKG_VERSION"),
+            commit: extras.commit,
+            restarts: extras.restarts,
             ..Status::default()
         };
         Monitor {

@@ -11,6 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Default, Serialize)]
 pub(super) struct Status {
     pub(super) node: String,
+    pub(super) version: &'static str,
+    pub(super) commit: Option<&'static str>,
     pub(super) identity: Option<String>,
     pub(super) ready: bool,
     /// Why the node is not ready.
