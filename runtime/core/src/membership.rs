@@ -35,6 +35,8 @@ pub struct Membership {
     identity: Guarded<Identity>,
     /// The nodes with a data directory.
     voters: Vec<String>,
+    /// All other nodes in the settings.
+    peers: Vec<String>,
     /// Whether a new cluster may start with a majority.
     bootstraps: bool,
     /// Whether [`Membership::take_founding`] has seen the identity settled.
@@ -61,7 +63,14 @@ pub struct Membership {
 /// Covers the settings, which never change.
 impl Hash for Membership {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (&self.voters, self.bootstraps, self.run).hash(hasher);
+        (
+            &self.voters,
+            &self.peers,
+            self.listens_since,
+            self.bootstraps,
+            self.run,
+        )
+            .hash(hasher);
     }
 }
 
@@ -83,6 +92,11 @@ impl Membership {
             voters: peers
                 .chain(notes.as_ref().map(|_| &settings.node))
                 .cloned()
+                .collect(),
+            peers: settings
+                .peers
+                .iter()
+                .map(|peer| peer.name.clone())
                 .collect(),
             bootstraps: settings.bootstrap,
             is_announced: false,
@@ -139,7 +153,7 @@ impl Membership {
         if checked.is_ok()
             && self.is_provisional()?
             && other.id().is_some()
-            && !self.voters.contains(&other.node)
+            && !self.peers.contains(&other.node)
         {
             if claims(other, wanted) {
                 self.claimant = Some(other.node.clone());
