@@ -87,7 +87,7 @@ def zookeeper(figure: Figure, series: Series) -> None:
     for metric, unit in {"per_second": "requests per second", "latency_ms": "median latency, ms"}.items():
         measured = series["three servers"][metric]
         top = 1.08 * max(max(rounds) for values in measured.values() for rounds in values.values())
-        for design, title in {"external": "External tree, as in the paper", "internal": "Internal tree, the default"}.items():
+        for design, title in {"external": "External tree", "internal": "Internal tree, the default"}.items():
             table = {"hardened": measured[design], "plain": measured[f"{design}, plain"], apache: measured[DEBIAN]}
             lines(axes := next(grid), table)
             axes.set(title=title, xlabel="writes, %", ylabel=unit, ylim=(0, top))

@@ -14,8 +14,6 @@ from harness.node import built
 from harness.simplekv import SimpleKv, cluster, wait_until_serving
 
 MODES = ["hardened", "plain"]
-# Larger clusters take the time per message of this one.
-MOST_REAL_NODES = 8
 CLIENTS_PER_NODE = 24
 KEYS_PER_CLIENT = 10
 # Real nodes share the processor, so their routine comparison of keys would weigh too much at its usual pace.
@@ -58,8 +56,7 @@ def simulate(size: int, message_us: float, seed: int) -> float:
 
 def main() -> None:
     parser = argument_parser(__doc__)
-    # The messages with which 32 nodes find each other can exceed the simulator's limit per millisecond.
-    parser.add_argument("--nodes", type=int, default=16, help="double the cluster up to this size [default: 16]")
+    parser.add_argument("--nodes", type=int, default=8, help="double the cluster up to this size [default: 8]")
     parser.add_argument("--seconds", type=int, default=2, help="how long to measure a real cluster [default: 2]")
     parser.add_argument("--rounds", type=int, default=3, help="how often to measure [default: 3]")
     parser.add_argument("--json", type=Path, required=True, help="write the samples to this file")
@@ -68,11 +65,10 @@ def main() -> None:
     samples: list[dict[str, object]] = []
     for size in (2**power for power in range(options.nodes.bit_length())):
         print(f"cluster of {size}", file=sys.stderr)
-        if size <= MOST_REAL_NODES:
-            clusters = {mode: cluster([*SETTINGS, f"mode={mode}"], size) for mode in MODES}
-            with serving([node for nodes in clusters.values() for node in nodes]):
-                real = [(seed, mode, measure(clusters[mode], options.seconds)) for seed in range(options.rounds) for mode in MODES]
-            samples += [{"group": "real", "system": mode, "x": size, **metrics} for _, mode, metrics in real]
+        clusters = {mode: cluster([*SETTINGS, f"mode={mode}"], size) for mode in MODES}
+        with serving([node for nodes in clusters.values() for node in nodes]):
+            real = [(seed, mode, measure(clusters[mode], options.seconds)) for seed in range(options.rounds) for mode in MODES]
+        samples += [{"group": "real", "system": mode, "x": size, **metrics} for _, mode, metrics in real]
         for seed, mode, metrics in real:
             samples.append({"group": "simulated", "system": mode, "x": size, "per_second": simulate(size, metrics["message_us"], seed)})
     options.json.write_text(json.dumps(samples, indent=1) + "\n")

@@ -47,6 +47,7 @@ SHORT = {
     "metrics": ["tests/metrics.py"],
     "library": ["tests/library/compare.py --cases 20000"],
     "http": ["tests/http_service.py"],
+    "readme": ["tests/first_service.py"],
 }
 SIDE_BY_SIDE = 4
 
@@ -123,6 +124,8 @@ STEPS = SHORT | LONG
 # Scripts that something else starts, and what does.
 RUN_ELSEWHERE = {
     "tests/servers.py": ".ci/servers",
+    "docs/site/links.py": ".ci/run",
+    "docs/site/stage.py": "docs/site/build",
     "examples/ledger/payments.py": "tests/payouts.py",
     "examples/ledger/worker.py": "tests/payouts.py",
     "benches/scaling.py": "benches/plots.py",

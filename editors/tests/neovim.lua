@@ -1,4 +1,4 @@
--- Uses each feature of `pasc lsp` on the ZooKeeper sources, by pressing the keys that docs/editors.md sets up.
+-- Uses each feature of `pasc lsp` on the ZooKeeper sources, by pressing the keys that docs/learning/editors.md sets up.
 -- It searches the sources for suitable places, and saves nothing. `.ci/editors` runs this.
 
 local PATIENCE_MS = 60000

@@ -1,5 +1,5 @@
 # Three members that serve your own program at shop-client:8080. Needs Kubernetes 1.32 or later, the config map `shop-program`, and
-# the secrets `shop-tls` and `shop-tokens`; see docs/services.md.
+# the secrets `shop-tls` and `shop-tokens`; see docs/operating/production.md#other-servers.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
 # Three members for ZooKeeper clients, who connect to zookeeper-client:2181. Needs Kubernetes 1.32 or later, and the secret
-# `zookeeper-tls`; see docs/operations.md.
+# `zookeeper-tls`; see docs/operating/production.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -4,7 +4,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 
 /// Hovers describe the built-in functions and methods with the rows of this page.
-const MANUAL: &str = include_str!("../../docs/language.md");
+const MANUAL: &str = include_str!("../../docs/reference/language.md");
 
 #[derive(Args)]
 pub(crate) struct LspArgs {

@@ -132,7 +132,7 @@ pub(crate) fn content(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// A record of a binary trace, as `docs/wire-format.md` describes it.
+/// A record of a binary trace, as `docs/reference/wire-format.md` describes it.
 #[derive(Clone, Debug)]
 pub(crate) struct Record {
     pub(crate) ordinal: u64,

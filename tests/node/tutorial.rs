@@ -1,4 +1,4 @@
-//! Follows `docs/tutorial.md` in a shell, as its readers do, and compares the output with the page.
+//! Follows `docs/learning/tutorial.md` in a shell, as its readers do, and compares the output with the page.
 
 use super::{PATIENCE, free_ports};
 use crate::common::{content, folder, text};
@@ -137,7 +137,7 @@ fn apply(diff: &str, path: &Path) {
 
 #[test]
 fn the_tutorial_does_what_it_shows() {
-    let page = content("docs/tutorial.md");
+    let page = content("docs/learning/tutorial.md");
     let mut shell = Shell::start(folder("node_tutorial"));
     let port = free_ports(3);
     let parts: Vec<&str> = page.split("```").collect();

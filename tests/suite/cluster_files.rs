@@ -38,7 +38,7 @@ fn schema_keys() -> BTreeMap<String, String> {
 fn documented_keys() -> BTreeSet<String> {
     let mut keys = BTreeSet::new();
     let (mut prefix, mut lists_keys) = (String::new(), false);
-    for line in content("docs/cluster-files.md").lines() {
+    for line in content("docs/reference/cluster-files.md").lines() {
         if line.starts_with('#')
             && let Some(header) = quoted(line).next()
         {

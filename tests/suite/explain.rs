@@ -227,7 +227,7 @@ fn colours_are_for_terminals_and_those_who_ask() {
 
 #[test]
 fn the_finding_in_the_guide_is_one_that_check_gives() {
-    let guide = content("docs/command.md");
+    let guide = content("docs/reference/command.md");
     let shown = guide
         .split("```json\n")
         .nth(1)

@@ -17,7 +17,7 @@ fn a_new_project_is_in_order_and_does_what_it_says() {
     let (code, said) = pasc_in(&folder, &["new", "bank-2"]);
     assert_eq!(code, Some(0), "{said}");
     // What the project's own page promises.
-    let page = std::fs::read_to_string(folder.join("bank-2/README.md")).unwrap();
+    let page = std::fs::read_to_string(folder.join("bank-2").join("README.md")).unwrap();
     let mut tried = 0;
     for line in page
         .lines()

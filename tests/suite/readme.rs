@@ -25,6 +25,8 @@ fn blocks(document: &str, language: &str) -> Vec<String> {
 fn documents() -> Vec<(String, String)> {
     let mut documents = Vec::new();
     let mut folders = vec![root(), root().join("docs"), root().join("tests/language")];
+    let parts = ["learning", "operating", "reference", "how-it-works"];
+    folders.extend(parts.map(|part| root().join("docs").join(part)));
     let examples = std::fs::read_dir(root().join("examples")).unwrap();
     folders.extend(examples.map(|entry| entry.unwrap().path()));
     for folder in folders {
@@ -64,7 +66,7 @@ fn programs_in_documents_compile_and_pass_their_tests() {
             tried += 1;
         }
     }
-    assert!(tried >= 1, "the README shows a program");
+    assert!(tried >= 20, "only {tried} programs");
 }
 
 #[test]
@@ -118,7 +120,7 @@ fn the_readme_shows_its_first_program_and_what_it_prints() {
 
 #[test]
 fn the_sessions_in_the_guide_to_the_command_print_what_they_show() {
-    let sessions = blocks(&content("docs/command.md"), "console");
+    let sessions = blocks(&content("docs/reference/command.md"), "console");
     assert!(sessions.len() >= 3, "{sessions:?}");
     for session in sessions {
         assert_session(&session, &root());
@@ -156,7 +158,7 @@ fn assert_session(session: &str, folder: &std::path::Path) {
 
 #[test]
 fn every_subcommand_stands_in_the_guide_to_the_command() {
-    let guide = content("docs/command.md");
+    let guide = content("docs/reference/command.md");
     let help = pasc(&["--help"]).out;
     let commands = help
         .split("Commands:\n")
@@ -174,7 +176,7 @@ fn every_subcommand_stands_in_the_guide_to_the_command() {
 
 #[test]
 fn the_frame_in_the_wire_format_is_the_one_that_is_sent() {
-    let document = content("docs/wire-format.md");
+    let document = content("docs/reference/wire-format.md");
     let shown: String = blocks(&document, "text")[0].split_whitespace().collect();
     let trace = "examples/acceptor/trace.jsonl";
     let args = [
@@ -195,7 +197,7 @@ fn the_frame_in_the_wire_format_is_the_one_that_is_sent() {
 
 #[test]
 fn the_line_in_the_wire_format_is_one_of_the_example() {
-    let document = content("docs/wire-format.md");
+    let document = content("docs/reference/wire-format.md");
     let line = &blocks(&document, "json")[0];
     assert!(
         content("examples/acceptor/trace.jsonl").contains(line.as_str()),
@@ -205,7 +207,7 @@ fn the_line_in_the_wire_format_is_one_of_the_example() {
 
 #[test]
 fn timers_and_the_start_in_the_wire_format_are_what_traces_hold() {
-    let document = content("docs/wire-format.md");
+    let document = content("docs/reference/wire-format.md");
     let lines = &blocks(&document, "json")[1];
     let example = content("examples/lease/trace.jsonl");
     for line in lines.lines().take(2) {

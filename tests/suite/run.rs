@@ -305,7 +305,7 @@ fn a_flipped_bit_is_found_by_two_copies_and_spreads_from_one() {
 
 #[test]
 fn the_guide_shows_what_a_fault_does() {
-    let guide = content("docs/command.md");
+    let guide = content("docs/reference/command.md");
     let mut commands = guide.lines().filter_map(|line| {
         line.strip_prefix("$ pasc ")
             .filter(|l| l.contains("--flip"))

@@ -196,7 +196,7 @@ fn numbers_that_no_memory_holds_are_refused() {
 #[test]
 fn the_guide_works_step_by_step() {
     let folder = folder("sim_small_guide");
-    let guide = content("docs/simulator.md");
+    let guide = content("docs/learning/simulator.md");
     let mut seen = String::new();
     let (mut commands, mut shown) = (0, 0);
     for block in guide.split("\n```").skip(1).step_by(2) {

@@ -4,7 +4,7 @@
 use crate::common::{pasc, root, text};
 use std::fmt::Write;
 
-const PAGE: &str = "docs/stdlib.md";
+const PAGE: &str = "docs/reference/stdlib.md";
 const REGENERATE: &str = "PASC_ACCEPT=1 cargo test --release --test suite stdlib";
 
 /// The name and text of every module, sorted by name.
@@ -85,10 +85,9 @@ fn reference(modules: &[(String, String)]) -> String {
             .map(|line| line.strip_prefix(' ').unwrap_or(line))
             .collect();
         let about = unlinked(&lines.join("\n"));
-        let summary = about.split("\n\n").next().unwrap_or("").replace('\n', " ");
         let rows = rows(source).join("\n");
         // Writing to a String cannot fail.
-        let _ = writeln!(index, "| [`{name}`](#std{name}) | {summary} |");
+        let _ = writeln!(index, "- [`{name}`](#std{name})");
         let _ = write!(
             sections,
             "## std.{name}\n\n{about}\n\n| declaration | description |\n| --- | --- |\n{rows}\n\n"
@@ -100,14 +99,11 @@ fn reference(modules: &[(String, String)]) -> String {
 
 Import a module with `use std.quorum`, then write its name before its functions and constants, as in `quorum.majority(5)`.
 Records, enums and messages need no prefix. A function can modify a parameter that is marked `var`, so pass a variable for it.
-The built-in functions and methods are described in [the language](language.md).
 
-| module | purpose |
-| --- | --- |
 {index}
 {sections}## Changing this page
 
-This page is generated from the `//!` and `///` comments in [`stdlib/`](../stdlib). It leaves out declarations that have no
+This page is generated from the `//!` and `///` comments in [`stdlib/`](../../stdlib). It leaves out declarations that have no
 comment or whose name starts with `_`. After you change a module, run `{REGENERATE}`.
 "
     )

@@ -1,6 +1,6 @@
 //! Checks of the dispatchers: that both mean the same, and that the threaded one jumps.
 //!
-//! `cargo test --release -p pasc-vm --test dispatch`; see docs/testing.md.
+//! `cargo test --release -p pasc-vm --test dispatch`; see docs/how-it-works/testing-pasc.md.
 
 #![allow(
     clippy::disallowed_methods,

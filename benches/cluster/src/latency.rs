@@ -1,4 +1,4 @@
-//! Latency over throughput for the smallest request and reply, as in figure 1 of the paper on hardening. Applications
+//! Latency over throughput for the smallest request and reply, for Figure 1 of the performance page. Applications
 //! are never hardened. Users of PBFT ask the primary and compare the replies of all servers themselves, because they cannot
 //! trust a gateway.
 

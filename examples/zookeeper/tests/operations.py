@@ -1,4 +1,4 @@
-"""Follows docs/operations.md on three hosts, each with a network and a file system of its own.
+"""Follows docs/operating/production.md on three hosts, each with a network and a file system of its own.
 
 It runs the page's own commands: it installs the ensemble with TLS, replaces a member, upgrades and takes a backup while clients write.
 Then it deletes all disks and restores the backup. Every write that was acknowledged before the backup must be there, and the clients
@@ -44,7 +44,7 @@ def set_up(work: Path, hosts: dict[str, str]) -> None:
 
 def follow(section: str) -> None:
     """Runs the commands of a section. Its variables and functions stay for the next one, as in one shell."""
-    text = (ROOT / "docs/operations.md").read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
+    text = (ROOT / "docs/operating/production.md").read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
     blocks = re.findall(r"```bash\n(.*?)```", text, re.DOTALL)
     assert blocks, section
     print(f"\n## {section}", flush=True)

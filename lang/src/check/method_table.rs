@@ -1,6 +1,6 @@
 //! The methods of each type, and how each of them is implemented.
 //!
-//! A test checks that `docs/language.md` mentions every row.
+//! A test checks that `docs/reference/language.md` mentions every row.
 
 use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId, TypeTable};

@@ -6,7 +6,7 @@ use pasc_lang::SourceFile;
 use crate::runner::run;
 use crate::support::compiled;
 
-const PAGE: &str = include_str!("../../../docs/language.md");
+const PAGE: &str = include_str!("../../../docs/reference/language.md");
 
 /// The blocks of code of the reference: what follows the word `pasc`, and the code.
 fn blocks() -> Vec<(String, SourceFile)> {
@@ -27,7 +27,7 @@ fn blocks() -> Vec<(String, SourceFile)> {
         // A test file has its name in its first line, and tests the first program of the page.
         let name = match code[0].strip_prefix("// ") {
             Some(path) if path.ends_with(SourceFile::TEST_ENDING) => path.to_owned(),
-            _ => format!("language.md:{}", number + 1),
+            _ => format!("docs/reference/language.md:{}", number + 1),
         };
         let first = |_: &str| Some(blocks.first()?.1.text.clone());
         let source = SourceFile::new(name, code.join("\n") + "\n").with_used_files(first);

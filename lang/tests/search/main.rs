@@ -1,6 +1,6 @@
 //! The search for miscompiles: compiled programs must do exactly what the reference evaluator does.
 //!
-//! `docs/testing.md` describes how to run a long search, and how to replay a finding.
+//! `docs/how-it-works/testing-pasc.md` describes how to run a long search, and how to replay a finding.
 
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 #![allow(

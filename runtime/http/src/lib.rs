@@ -2,7 +2,7 @@
 //!
 //! The server runs on one thread beside the node, and exchanges frames with the service's gateway. It is outside the two
 //! lanes, so it does each conversion between JSON and a frame twice, with two copies of the program's types, and compares.
-//! `docs/http.md` describes what clients see.
+//! `docs/reference/http.md` describes what clients see.
 
 mod access;
 mod catalog;

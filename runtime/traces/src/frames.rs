@@ -1,4 +1,4 @@
-//! Binary traces: the same inputs as JSON Lines, faster to read. `docs/wire-format.md` shows the bytes.
+//! Binary traces: the same inputs as JSON Lines, faster to read. `docs/reference/wire-format.md` shows the bytes.
 //!
 //! A damaged record is handed on as it is, and the machine refuses it. Where a length is damaged the reader
 //! looks for the next record, and says what it skipped.

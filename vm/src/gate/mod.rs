@@ -1,6 +1,6 @@
 //! The gate: runs a message on both lanes, compares what they did, applies it and emits the outputs.
 //!
-//! The steps have the numbers of `docs/hardening.md`: 0 enter, 1 receive, 2 decode, 3 guard and body, 4 compare, 5 apply,
+//! The steps have the numbers of `docs/how-it-works/hardening.md`: 0 enter, 1 receive, 2 decode, 3 guard and body, 4 compare, 5 apply,
 //! 6 emit. `hardened` is the gate with two lanes. `plain` has one lane and no checks, and is the baseline
 //! for every cost. A dispatcher (`portable`, `threaded` or `stepped`) takes the lanes through a handler's instructions.
 

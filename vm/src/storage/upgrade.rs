@@ -1,7 +1,7 @@
 //! Plans the way from the state of one version of a program to that of another.
 //!
 //! A [`Plan`] follows from the types and the lineage of the state, and from the new program. It says what becomes of each
-//! variable and which migrations run, or why the program cannot take the state over. `docs/upgrades.md` has the rules.
+//! variable and which migrations run, or why the program cannot take the state over. `docs/operating/deploying-programs.md` has the rules.
 
 #[doc(hidden)]
 pub use super::lineage::is_own_variable;

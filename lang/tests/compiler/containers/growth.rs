@@ -45,7 +45,7 @@ proc keep<T>(value: T, depth: int) { if depth > 0 { keep(value, depth - 1) } els
 
 /// The rows of the table whose header begins with `title`: the operations, and the cells after them.
 fn table(title: &str) -> Vec<(Vec<&'static str>, Vec<&'static str>)> {
-    include_str!("../../../../docs/language.md")
+    include_str!("../../../../docs/reference/language.md")
         .lines()
         .skip_while(|line| !line.starts_with(title))
         .skip(2)

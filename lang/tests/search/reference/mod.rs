@@ -1,4 +1,4 @@
-//! The reference evaluator: `docs/language.md` as a program that is slow and obviously right.
+//! The reference evaluator: `docs/reference/language.md` as a program that is slow and obviously right.
 //!
 //! It walks the syntax tree, looks up names by their text, and works on immutable values. It shares nothing with the
 //! checker's lowering, code generation or the machine. From the compiler, it takes only [`pasc_lang::Trees`]: the parsed

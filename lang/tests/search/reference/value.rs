@@ -223,7 +223,7 @@ impl Value {
         }
     }
 
-    /// The value in the format of `docs/wire-format.md`.
+    /// The value in the format of `docs/reference/wire-format.md`.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
         self.encode_into(&mut out);

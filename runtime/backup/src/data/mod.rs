@@ -1,5 +1,5 @@
 //! The data in a backup or in a stopped node's directory: dumping it as JSON Lines, loading such a dump, and rehearsing an upgrade on
-//! it. Reading needs neither a cluster file nor the program. `docs/backup.md` has the format.
+//! it. Reading needs neither a cluster file nor the program. `docs/operating/backups.md` has the format.
 
 mod dump;
 mod line;

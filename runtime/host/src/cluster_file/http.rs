@@ -1,4 +1,4 @@
-//! The table `[http]`. `docs/cluster-files.md` explains each key.
+//! The table `[http]`. `docs/reference/cluster-files.md` explains each key.
 
 use super::Config;
 use crate::config::{ClientCertificates, Port, check_socket};

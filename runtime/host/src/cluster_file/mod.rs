@@ -1,4 +1,4 @@
-//! A whole cluster file as it is written. `docs/cluster-files.md` explains each key.
+//! A whole cluster file as it is written. `docs/reference/cluster-files.md` explains each key.
 //!
 //! Real nodes use only some tables, but they parse all of them, so that one file serves every command.
 

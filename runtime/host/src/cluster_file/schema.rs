@@ -1,7 +1,7 @@
 //! Every key of a cluster file, and its conversion to the released types.
 //!
 //! A table uses its released type while that has all its keys, and becomes [`Joined`] when it gains one. A test compares
-//! the keys with `docs/cluster-files.md`.
+//! the keys with `docs/reference/cluster-files.md`.
 
 use super::joined::Joined;
 use super::{

@@ -1,4 +1,4 @@
-//! The table `[tls]`, and the rules for the TLS keys of a `[[port]]`. `docs/cluster-files.md` explains each key.
+//! The table `[tls]`, and the rules for the TLS keys of a `[[port]]`. `docs/reference/cluster-files.md` explains each key.
 
 use super::Config;
 use crate::config::{ClientCertificates, Port};

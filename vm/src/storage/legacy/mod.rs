@@ -1,4 +1,4 @@
-//! Readers of the formats that earlier releases wrote. `docs/upgrades.md` lists the formats of each release.
+//! Readers of the formats that earlier releases wrote. `docs/operating/upgrading-pasc.md` lists the formats of each release.
 //!
 //! Each reader turns old bytes into today's when they are loaded, so the rest of the machine knows one format only.
 //! Nothing writes an old format.
