@@ -137,7 +137,10 @@ fn parameters_and_traces_take_durations_and_dates() {
 
 #[test]
 fn the_guide_shows_what_its_commands_print() {
-    let (page, folder) = (content("docs/learning/testing-programs.md"), folder("debugging_guide"));
+    let (page, folder) = (
+        content("docs/learning/testing-programs.md"),
+        folder("debugging_guide"),
+    );
     let blocks = |kind| {
         page.split(kind)
             .skip(1)

@@ -14,7 +14,9 @@
 //! - a call gives a function what it asks for, and nothing that it may change is given twice or seen
 //!   otherwise (`calls.rs`);
 //! - a reference gets into the state only as a copy or by a move (`moves.rs`), and what a write may
-//!   have freed is not used after it (`roots.rs`).
+//!   have freed is not used after it (`roots.rs`);
+//! - memory from `New` has one type, and is no larger than some value needs;
+//! - references are not compared, except an optional address with 0, and no code belongs to two handlers.
 //!
 //! **Nothing runs forever.** Within a block control only goes forward, and a block has finitely many
 //! words; every other way leads over an instruction of kind `end`, where the machine takes at least
