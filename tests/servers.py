@@ -86,6 +86,8 @@ LONG = {
         f"{SIMPLEKV}/chaos.py --seconds 40",
         f"{SIMPLEKV}/chaos.py --seconds 30 --majority",
         f"{SIMPLEKV}/resize.py",
+        f"{SIMPLEKV}/flush.py",
+        f"{SIMPLEKV}/cache.py",
         f"{SIMPLEKV}/moving.py",
         f"{SIMPLEKV}/order.py",
         f"{SIMPLEKV}/sizes.py",

@@ -64,7 +64,7 @@ DEL hash stream; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 # These have to exceed the limit, or it would prove nothing. Unlike in Redis, SETRANGE copies a string unless it only appends.
 EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE", "SETRANGE string 5 x"]
 
-# FLUSHALL takes turns, EVALSHA is EVAL with a lookup, and QUIT would end the line.
+# FLUSHALL visits every table, EVALSHA is EVAL with a lookup, and QUIT would end the line.
 UNCHECKED = {"FLUSHALL", "EVALSHA", "EVALSHA_RO", "QUIT"}
 
 
