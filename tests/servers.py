@@ -88,6 +88,7 @@ LONG = {
         f"{SIMPLEKV}/resize.py",
         f"{SIMPLEKV}/flush.py",
         f"{SIMPLEKV}/cache.py",
+        f"{SIMPLEKV}/full.py",
         f"{SIMPLEKV}/moving.py",
         f"{SIMPLEKV}/order.py",
         f"{SIMPLEKV}/sizes.py",
