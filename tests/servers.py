@@ -104,6 +104,7 @@ LONG = {
         f"{SIMPLEKV}/versus.py speed --rounds 1 --requests 1000",
         f"{SIMPLEKV}/versus.py scripts --rounds 1",
         f"{SIMPLEKV}/versus.py memory --keys 20000",
+        f"{SIMPLEKV}/versus.py types --keys 2000",
         f"{SIMPLEKV}/versus.py faults --faults 3",
         "benches/endurance.py idle --seconds 4",
         "benches/endurance.py steady --seconds 1",

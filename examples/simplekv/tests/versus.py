@@ -4,6 +4,7 @@
     versus.py speed     redis-benchmark, both in memory only; also three nodes, through the first
     versus.py scripts   a rate limiter without pipelining, and the time of a script by its number of calls
     versus.py memory    10,000,000 keys of 16 bytes with values of 64 bytes
+    versus.py types     the memory of 100,000 small values of each type
     versus.py faults    1,000 flipped bits, while both sync every write to disk
 """
 
@@ -113,6 +114,37 @@ def fill(name, server, keys):
     return peak
 
 
+SMALL_VALUES = {
+    "string of 8 bytes": ["SET {} abcdefgh"],
+    "hash of 3 fields": ["HSET {} name ann age 31 city rome"],
+    "the same with a TTL": ["HSET {} name ann age 31 city rome", "EXPIRE {} 9999"],
+    "hash of 20 fields": ["HSET {} " + " ".join(f"field{n} value{n}" for n in range(20))],
+    "set of 3": ["SADD {} red green blue"],
+    "sorted set of 3": ["ZADD {} 1 red 2 green 3 blue"],
+    "list of 3": ["RPUSH {} red green blue"],
+    "stream of 3": ["XADD {} * colour red"] * 3,
+}
+
+
+def types(options):
+    keys = options.keys or 100_000
+    heading("value", "SimpleKV, bytes per key", "Redis")
+    for title, commands in SMALL_VALUES.items():
+        lines = "".join(command.format(f"key:{n:012}") + "\r\n" for n in range(keys) for command in commands)
+        # `used_memory` counts one copy of the state, and a hardened node has two.
+        row(title, 2 * growth(SimpleKv(["durability=none", "mode=plain"]), lines) // keys, growth(Redis(), lines) // keys)
+
+
+def growth(server, lines):
+    def used():
+        return int(server.client().info("memory").split("used_memory:")[1].split()[0])
+
+    with serving([server]):
+        before = used()
+        subprocess.run(["redis-cli", "-p", str(server.port), "--pipe"], input=lines.encode(), stdout=subprocess.DEVNULL, check=True)
+        return used() - before
+
+
 def faults(options):
     durable = ["--appendonly", "yes", "--appendfsync", "always", "--appenddirname", "data", "--auto-aof-rewrite-min-size", "4mb"]
     servers = {"SimpleKV": SimpleKv(), "SimpleKV, plain": SimpleKv(["mode=plain"]), "Redis": Redis(*durable)}
@@ -124,7 +156,7 @@ def faults(options):
 
 
 if __name__ == "__main__":
-    tests = {"speed": speed, "scripts": scripts, "memory": memory, "faults": faults}
+    tests = {"speed": speed, "scripts": scripts, "memory": memory, "types": types, "faults": faults}
     parser = argument_parser(__doc__)
     parser.add_argument("test", choices=tests)
     parser.add_argument("--keys", type=int, help="how many keys to use [default: one for speed, like redis-benchmark]")
