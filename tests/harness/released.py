@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from .sandbox import ROOT
 
-LAST_RELEASE = "f4d0b75"
+LAST_RELEASE = "f147907"
 PROFILE, PROFILE_FOLDER = "release", "release"
 
 
