@@ -1,104 +1,212 @@
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
+const fs = require("node:fs");
 const { test } = require("node:test");
 const esbuild = require("esbuild");
 const { PASC, newPage, screenshot } = require("./chromium.js");
 
+const WIDE = { width: 1440, height: 850 };
+const NARROW = { width: 390, height: 800 };
+const README_PROGRAM = fs.readFileSync("README.md", "utf8").match(/```pasc\n(.*?)```/s)[1];
+
+const line = (type, body) => `${JSON.stringify({ from: "ann", type, body })}\n`;
+const program = (body) => `message Note { note: text }\nstate { last: text = "" }\non Note(m) { ${body} }`;
+
 test("the playground", async (t) => {
   const server = await esbuild.context({});
   t.after(() => server.dispose());
-  const { port } = await server.serve({ host: "127.0.0.1", port: 0, servedir: "target/playground/site" });
-  const origin = `http://127.0.0.1:${port}/`;
-  const page = await newPage(t, { width: 1440, height: 850 });
+  // The page is below the server's root, as in the manual, so an absolute URL would fail.
+  const { port } = await server.serve({ host: "127.0.0.1", port: 0, servedir: "target" });
+  const base = `http://127.0.0.1:${port}/playground/site/`;
+  const page = await newPage(t, WIDE);
   const complaints = [];
   page.on("pageerror", (error) => complaints.push(error.message));
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
-  page.on("request", (request) => request.url().startsWith(origin) || complaints.push(request.url()));
+  page.on("request", (request) => request.url().startsWith(base) || complaints.push(request.url()));
 
   const idle = () => page.waitForSelector("body[aria-busy=false]");
   const texts = (selector) => idle().then(() => page.locator(selector).allTextContents());
   const text = async (selector) => (await texts(selector)).join("\n");
-  const write = async (file, content) => {
-    await page.selectOption("#file", `counter/${file}`);
-    await page.locator(".cm-content").press("ControlOrMeta+a");
-    await page.keyboard.insertText(content);
+  const json = (selector) => idle().then(() => page.locator(selector).evaluateAll((all) => all.map((it) => it.title).join("\n")));
+  const click = (selector) => idle().then(() => page.click(selector));
+  const flip = (copy, bit) => click(`[title^="copy ${copy}"][title$=" bit ${bit}"]`);
+  const read = (pane) => text(`#${pane} .cm-line`);
+  const write = async (pane, content) => {
+    await page.locator(`#${pane} .cm-content`).press("ControlOrMeta+a");
+    await page.evaluate((content) => {
+      const clipboardData = new DataTransfer();
+      clipboardData.setData("text/plain", content);
+      document.activeElement.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
+    }, content);
   };
-  const line = (note) => `${JSON.stringify({ from: "ann", type: "Note", body: { note } })}\n`;
-  const program = (body) => `message Note { note: text }\nstate { last: text = "" }\non Note(m) { ${body} }`;
-  await page.goto(origin);
+  const change = async (pane, from, to) => write(pane, (await read(pane)).replace(from, to));
+  const navigate = async (action) => {
+    await page.evaluate(() => void (window.opened = new Promise((resolve) => addEventListener("hashchange", () => resolve()))));
+    await action();
+    await page.evaluate(() => window.opened);
+  };
+  const openExample = (name) => navigate(() => page.selectOption("#example", name));
+  const screenshots = async (name) => {
+    await idle();
+    for (const [label, size] of Object.entries({ narrow: NARROW, wide: WIDE })) {
+      await page.setViewportSize(size);
+      await screenshot(page, `playground-${name}-${label}`);
+      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), size.width);
+    }
+  };
+  await page.goto(base);
 
-  const names = await texts("#example option");
-  assert.ok(names.length >= 13);
-  for (const name of names) {
-    await t.test(`${name} sends what \`pasc run\` sends`, async () => {
-      await page.selectOption("#example", name);
-      const args = ["run", `examples/${name}/${name}.pasc`, "--trace", `examples/${name}/trace.jsonl`];
-      const expected = execFileSync(PASC, args, { encoding: "utf8", stdio: "pipe" }).trimEnd();
-      assert.equal(await text("#problems"), "");
-      assert.equal(await text("#plain li"), expected);
-      assert.equal(await text("#hardened li"), expected);
+  await t.test("it opens on the README's counter, with the inputs beside it", async () => {
+    assert.equal(await read("program"), README_PROGRAM);
+    assert.deepEqual(await texts("#rows th"), ["1Increment { by: 2 } from ann", "2Increment { by: 3 } from ann"]);
+    const [left, right] = await Promise.all(["#program", "#inputs"].map((it) => page.locator(it).boundingBox()));
+    assert.ok(left.y === right.y && left.x + left.width <= right.x);
+    await screenshots("opening");
+  });
+
+  // For each lesson: what its task asks for, the hardened run's result for each input, and the plain run's wrong fields.
+  const lessons = {
+    start: {
+      act: () => click(".suggested"),
+      results: [/^Count { total: 2 } to ann$/, /^repaired copy A.*total: 5 /],
+      wrong: ["total: 1029"],
+    },
+    handlers: {
+      act: () => change("program", '"Hello', '"Welcome'),
+      results: [/"Welcome, Ann"/, /"Welcome, Bob"/],
+    },
+    state: {
+      act: () => change("inputs", /$/, line("Increment", { by: 5 })),
+      results: [/total: 2 /, /total: 5 /, /total: 10 /],
+    },
+    conditions: {
+      act: () => change("program", "on Withdraw(m) {", 'on Withdraw(m) when m.amount > balance { reply Refused { reason: "no" } }\n$&'),
+      results: [/left: 70 /, /^Refused/, /^Refused/, /left: 50 /],
+    },
+    errors: {
+      act: () => change("program", "-= m.amount", "$&\nassert balance >= 0"),
+      results: [/left: 70 /, /^Refused/, /^runtime error/, /left: 50 /],
+    },
+    flip: {
+      act: () => click(".suggested"),
+      results: [/cost: 5 /, /^trap/, /^stopped$/],
+      wrong: ["cost: 138", "cost: 207"],
+    },
+    repair: {
+      act: () => click(".suggested").then(() => click("#repairs")),
+      results: [/cost: 5 /, /^repaired copy B.*cost: 10 /, /cost: 15 /],
+      wrong: ["cost: 138", "cost: 207"],
+    },
+  };
+  assert.equal((await texts("#lessons a")).length, Object.keys(lessons).length);
+  for (const [id, { act, results, wrong = [] }] of Object.entries(lessons)) {
+    await t.test(`the lesson "${id}" is solved by following its task, and by "Show me"`, async () => {
+      if (id !== "start") {
+        assert.equal((await texts(`#conclusion a[href="#${id}"]`)).length, 1);
+        await navigate(() => click("#conclusion a"));
+      }
+      const assertSolvedBy = async (action) => {
+        assert.equal(await text("#conclusion"), "");
+        await action();
+        const cells = await texts("td.hardened");
+        assert.equal(cells.length, results.length);
+        results.forEach((pattern, index) => assert.match(cells[index], pattern));
+        assert.deepEqual(await texts("td.plain mark"), wrong);
+        assert.equal(await text("#problems, td.hardened mark"), "");
+        assert.notEqual(await text("#conclusion"), "");
+      };
+      await assertSolvedBy(act);
+      await click("#reset");
+      await assertSolvedBy(() => click("#solve"));
+      await screenshots(id);
     });
   }
 
-  await t.test("a flip in either copy misleads only the plain run", async () => {
-    await page.selectOption("#example", "counter");
-    const correct = await texts("#hardened .output");
-    for (const copy of "AB") {
-      await page.getByTitle(new RegExp(`copy ${copy}.* bit 4$`)).click();
-      assert.match((await texts("#plain li.wrong"))[0], /"total": 23/);
-      assert.match(await text("#hardened li.repair"), new RegExp(`repaired copy ${copy}`));
-      assert.deepEqual(await texts("#hardened .output"), correct);
-    }
-    await screenshot(page, "playground-wide");
-    await page.setViewportSize({ width: 390, height: 800 });
-    await page.uncheck("#repairs");
-    assert.match(await text("#hardened p"), /Trapped at input 3/);
-    assert.deepEqual(await texts("#hardened .output"), correct.slice(0, 2));
-    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
-    await screenshot(page, "playground-narrow");
-    await page.setViewportSize({ width: 1440, height: 850 });
+  await t.test("a pasted program gets advice, and inputs that fit it", async () => {
+    await write("program", README_PROGRAM);
+    assert.match(await text("#input-problem"), /^Line 1: .*no message `Order`.*Generate inputs/);
+    assert.match(await text("#inputs .cm-lintRange-error"), /Order/);
+    await screenshots("pasted");
+    await click("#generate");
+    assert.deepEqual(await texts("td.plain"), ["Count { total: 2 } to ann", "Count { total: 5 } to ann"]);
+    assert.equal(await text("#input-problem"), "");
+    await write("program", "message Alone {}");
+    assert.match(await text("#input-problem"), /handles no messages/);
   });
 
+  await t.test("the lowest bit of a large number is marked, and so are missing and unexpected messages", async () => {
+    await write("program", README_PROGRAM.replace("= 0", "= 9000000000000000000"));
+    await flip("A", 0);
+    await click("#run");
+    assert.deepEqual(await texts("mark"), ["total: 9000000000000000006"]);
+    await write("program", README_PROGRAM.replace("(m)", "(m) when total != 3"));
+    await flip("A", 0);
+    assert.deepEqual(await texts(".plain :is(.unhandled, .missing)"), ["no handler matches", "not sent: Count { total: 5 } to ann"]);
+    await change("program", "!= 3", "!= 2");
+    await flip("A", 0);
+    assert.equal(await text(".plain .wrong"), "unexpected: Count { total: 6 } to ann");
+  });
+
+  const names = await texts("#example option:enabled");
+  assert.ok(names.length >= 13);
+  for (const name of names) {
+    await t.test(`${name} sends what \`pasc run\` sends, and accepts generated inputs`, async () => {
+      await openExample(name);
+      const args = ["run", `examples/${name}/${name}.pasc`, "--trace", `examples/${name}/trace.jsonl`];
+      const expected = execFileSync(PASC, args, { encoding: "utf8", stdio: "pipe" }).trimEnd();
+      assert.equal(await text("#problems"), "");
+      assert.equal(await json(".plain p:not(.unhandled)"), expected);
+      assert.equal(await json(".hardened p:not(.unhandled)"), expected);
+      await click("#generate");
+      assert.match(await text("#hardened-verdict"), /^Sent/);
+      assert.doesNotMatch(await text("td .error"), /^refused/m);
+    });
+  }
+
   await t.test("every word of a map is repaired, whatever it does to the plain run", async () => {
-    await page.check("#repairs");
-    await page.locator("summary", { hasText: "accounts" }).click();
+    await openExample("counter");
+    await click("#reset");
+    await click("summary:has-text('accounts')");
     const bits = page.getByTitle(/copy A.* bit 20$/);
     await bits.nth(5).waitFor();
     for (const bit of await bits.all()) {
       await bit.click();
-      assert.match(await text("#hardened p"), /^Repaired/);
+      assert.match(await text("#hardened-verdict"), /^Repaired/);
     }
     await page.check("#shows-bytecode");
     assert.match(await page.innerText("#bytecode"), /Increment/);
     await page.emulateMedia({ colorScheme: "dark" });
-    await screenshot(page, "playground-bytecode");
+    await screenshots("bytecode");
   });
 
   await t.test("mistakes are shown where they are", async () => {
-    await write("counter.pasc", `// 😀\n${program("last = nonsense")}`);
+    await write("program", `// 😀\n${program("last = nonsense")}`);
     assert.equal(await text(".cm-lintRange-error"), "nonsense");
     assert.match(await text("#problems"), /counter\.pasc:4:/);
-    await write("counter.pasc", program(`last = ${"(".repeat(5000)}`));
+    await write("program", program(`last = ${"(".repeat(5000)}`));
     assert.match(await text("#problems"), /^error\[/);
-    await write("counter.pasc", program("last = m.note; reply m"));
-    assert.match(await text("#problems"), /trace\.jsonl:1: .*Increment/);
+    await write("program", program("last = m.note; reply m"));
+    await write("inputs", `${line("Note", { note: "" })}\nnonsense`);
+    assert.match(await text("#input-problem"), /^Line 3: /);
   });
 
   await t.test("text stays text, also in a long trace", async () => {
-    const markup = "<img src=x onerror=alert(1)></li>";
-    await write("trace.jsonl", line(markup).repeat(1000));
-    assert.equal((await texts("#plain li")).filter((it) => it.includes(markup)).length, 1000);
+    const markup = "<img src=x onerror=alert(1)></td>";
+    await write("inputs", line("<img src=x>", {}));
+    assert.match(await text("#input-problem"), /<img src=x>/);
+    await write("inputs", line("Note", { note: markup }).repeat(1000));
+    assert.equal((await texts("#rows :is(th, td)")).filter((it) => it.includes(markup)).length, 3000);
     assert.ok((await text("summary")).includes(markup));
     assert.equal(await page.locator("img[src=x]").count(), 0);
   });
 
   await t.test("an endless handler can be stopped, and ends by itself", async () => {
-    await write("counter.pasc", program("while m.note != last {}"));
-    await page.getByText("Running…").waitFor();
+    await write("program", program("while m.note != last {}"));
+    await page.locator("#status", { hasText: "Running…" }).waitFor();
     await page.click("#stop");
-    assert.equal(await text("#status"), "Stopped.");
-    await write("trace.jsonl", line("once"));
-    assert.match(await text("#hardened li.error, #problems"), /runtime error.*instructions|Stopped after/);
+    assert.equal(await text("#rows"), "Stopped.");
+    await write("inputs", line("Note", { note: "once" }));
+    assert.match(await text("#rows"), /runtime error.*instructions|Stopped after/);
   });
 
   assert.deepEqual(complaints, []);

@@ -1,5 +1,6 @@
 //! Compiles the files of the page, and describes the result for its editor.
 
+use crate::sample;
 use pasc_lang::{Diagnostic, SourceFile};
 use pasc_vm::Program;
 use pasc_vm::program::disassemble::disassemble;
@@ -18,6 +19,8 @@ pub(crate) struct Build {
     #[serde(skip)]
     pub(crate) program: Option<Program>,
     bytecode: Option<String>,
+    /// Inputs that fit the program.
+    sample: Option<String>,
     /// The paths of the files that the program uses.
     modules: BTreeSet<String>,
     diagnostics: Vec<Marker>,
@@ -53,6 +56,7 @@ impl Sources {
         let modules = source.modules.iter();
         Build {
             bytecode: program.as_ref().map(disassemble),
+            sample: program.as_ref().map(sample::trace),
             program,
             modules: modules.map(|file| main.path_of(&file.name)).collect(),
             diagnostics: diagnostics.iter().map(|it| marker(it, &source)).collect(),

@@ -7,6 +7,7 @@ mod compile;
 #[cfg(target_family = "wasm")]
 mod exports;
 mod run;
+mod sample;
 mod state;
 
 use compile::{Build, Sources};

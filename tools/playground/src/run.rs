@@ -56,6 +56,7 @@ struct Line {
 #[serde(rename_all = "lowercase")]
 enum Kind {
     Output,
+    Unhandled,
     Error,
     Repair,
     Trap,
@@ -146,7 +147,7 @@ impl Report {
                     self.add(input, Kind::Output, line.trim_end().to_owned());
                 }
             }
-            Outcome::Unhandled => {}
+            Outcome::Unhandled => self.add(input, Kind::Unhandled, "no handler matches".to_owned()),
             Outcome::Refused(why) => self.add(input, Kind::Error, format!("refused: {why}")),
             Outcome::Failed(error) => self.add(input, Kind::Error, error.to_string()),
         }

@@ -1,7 +1,7 @@
 // CodeMirror, with colours for pasc and an undo history for each file.
 
 import { StreamLanguage, syntaxHighlighting } from "@codemirror/language";
-import { lintGutter, setDiagnostics } from "@codemirror/lint";
+import { setDiagnostics } from "@codemirror/lint";
 import { EditorState } from "@codemirror/state";
 import { classHighlighter } from "@lezer/highlight";
 import { EditorView, basicSetup } from "codemirror";
@@ -28,14 +28,14 @@ export class Editor {
   #extensions;
   path = null;
 
-  constructor(parent, onChange) {
+  constructor(parent, label, onChange) {
     this.#view = new EditorView({ parent });
     this.#extensions = [
       basicSetup,
       language,
       syntaxHighlighting(classHighlighter),
-      lintGutter(),
-      EditorView.contentAttributes.of({ "aria-label": "Source code" }),
+      EditorView.lineWrapping,
+      EditorView.contentAttributes.of({ "aria-label": label }),
       EditorView.updateListener.of((update) => update.docChanged && onChange(this.path, update.state.doc.toString())),
     ];
   }
@@ -48,6 +48,11 @@ export class Editor {
 
   replace(text) {
     this.#view.dispatch({ changes: { from: 0, to: this.#view.state.doc.length, insert: text } });
+  }
+
+  markLine(number, message) {
+    const { from, to } = this.#view.state.doc.line(number);
+    this.mark([{ file: this.path, from, to, severity: "error", message }]);
   }
 
   mark(diagnostics) {

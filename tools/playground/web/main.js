@@ -1,117 +1,169 @@
-// Connects the controls. Every change compiles the program and runs the trace again.
+// Connects the controls. Every change compiles the program and runs its inputs again.
 
-import { byId } from "./dom.js";
+import { byId, element } from "./dom.js";
 import { Editor } from "./editor.js";
+import { showConclusion, showMenu, showTask } from "./guide.js";
+import { judge } from "./judge.js";
 import { ask, cancel } from "./machine.js";
-import { clearOutcome, showOutcome } from "./outcome.js";
+import { findProject, originals } from "./projects.js";
+import { clearResults, showResults } from "./results.js";
 import { showState } from "./state.js";
 
 const TYPING_PAUSE_MS = 400;
 
-const examples = await (await fetch("examples.json")).json();
-const files = { ...examples.files };
-const editor = new Editor(byId("editor"), edit);
-let diagnostics = [];
+const files = { ...originals };
+const programEditor = new Editor(byId("program-editor"), "Program", edit);
+const inputEditor = new Editor(byId("input-editor"), "Inputs", edit);
+let project = null;
+let build = {};
 /** The hardened run without a flip. */
 let reference = null;
 let flip = null;
 let typing = null;
 
-const mainPath = () => `${byId("example").value}/${byId("example").value}.pasc`;
-const tracePath = () => `${byId("example").value}/trace.jsonl`;
-const sources = () => ({ main: mainPath(), files });
+const sources = () => ({ main: project.mainPath, files });
+const after = () => Math.min(Math.max(Math.trunc(byId("after").value), 0), 2 ** 31);
+const run = (mode) => ask({ sources: sources(), run: { trace: files[project.tracePath], mode, after: after(), flip } });
 
 function setStatus(text, isBusy = false) {
   byId("status").textContent = text;
   byId("stop").disabled = !isBusy;
+  byId("generate").disabled = !build.sample;
+  byId("state").inert = !reference;
   document.body.ariaBusy = isBusy;
 }
 
-function stop() {
+/** Abandons the current run. What it has shown stays until the next one replaces it, so that the page does not jump. */
+function invalidate() {
   clearTimeout(typing);
   cancel();
-  setStatus("Stopped.");
+  flip = reference = null;
+}
+
+function stop(reason) {
+  invalidate();
+  byId("state").replaceChildren();
+  clearResults(reason);
+  showConclusion(project, null);
+  setStatus("");
 }
 
 function edit(path, text) {
   files[path] = text;
-  stop();
-  [diagnostics, reference] = [[], null];
+  build = {};
+  invalidate();
   setStatus("Compiling…", true);
   typing = setTimeout(compileAndRun, TYPING_PAUSE_MS);
 }
 
 function openFile(path) {
-  editor.open(path, files[path]);
-  editor.mark(diagnostics);
+  programEditor.open(path, files[path]);
+  programEditor.mark(build.diagnostics ?? []);
 }
 
-function openExample() {
-  openFile(mainPath());
-  listFiles([]);
+function openProject() {
+  project = findProject(location.hash.slice(1));
+  build = {};
+  stop("Running…");
+  showTask(project);
+  openFile(project.mainPath);
+  inputEditor.open(project.tracePath, files[project.tracePath]);
+  showBuild();
+  setControls(project);
+  scrollTo(0, 0);
   compileAndRun();
 }
 
-function listFiles(modules) {
-  const paths = [...new Set([mainPath(), tracePath(), ...modules, editor.path])];
-  byId("file").replaceChildren(...paths.map((path) => new Option(path, path, false, path === editor.path)));
+function setControls({ after, repairs }) {
+  byId("after").value = after;
+  byId("repairs").checked = repairs;
 }
 
-function run(mode) {
-  const after = Math.min(Math.max(Math.trunc(byId("after").value), 0), 2 ** 31);
-  return ask({ sources: sources(), run: { trace: files[tracePath()], mode, after, flip } });
+function showBuild() {
+  const { diagnostics = [], modules = [], bytecode = "", error } = build;
+  const paths = [...new Set([project.mainPath, ...modules, programEditor.path])];
+  byId("file").replaceChildren(...paths.map((path) => new Option(path, path, false, path === programEditor.path)));
+  byId("file").hidden = paths.length === 1;
+  programEditor.mark(diagnostics);
+  byId("problems").textContent = error ?? diagnostics.map(({ rendered }) => rendered).join("\n");
+  byId("bytecode").textContent = bytecode;
+  inputEditor.mark([]);
+  byId("input-problem").replaceChildren();
 }
 
-function clearOutcomes() {
-  for (const id of ["plain", "hardened"]) clearOutcome(byId(id));
+function showFailure(error) {
+  const [, line, reason] = error.match(/^trace\.jsonl:(\d+): (.*)/s) ?? [];
+  if (!line) return stop(error);
+  inputEditor.markLine(Number(line), reason);
+  const advice = build.sample
+    ? "Edit that line, or click “Generate inputs” to replace all lines with messages that this program handles."
+    : "This program handles no messages. Add a handler, or delete that line.";
+  byId("input-problem").replaceChildren(element("p", { class: "wrong" }, `Line ${line}: ${reason}`), element("p", {}, advice));
+  stop("Nothing ran, because the inputs do not fit the program.");
 }
 
 async function compileAndRun() {
-  stop();
-  flip = reference = null;
-  byId("state").replaceChildren();
-  clearOutcomes();
+  invalidate();
   setStatus("Compiling…", true);
-  const build = await ask({ sources: sources() });
-  diagnostics = build.diagnostics ?? [];
-  editor.mark(diagnostics);
-  listFiles(build.modules ?? []);
-  byId("problems").textContent = build.error ?? diagnostics.map(({ rendered }) => rendered).join("\n");
-  byId("bytecode").textContent = build.bytecode;
-  if (!build.bytecode) return setStatus("The program does not compile.");
+  build = await ask({ sources: sources() });
+  showBuild();
+  if (!build.bytecode) return stop(build.error ?? "Nothing ran, because the program does not compile.");
 
   setStatus("Running…", true);
   const result = await run("repair");
-  if (result.error) {
-    byId("problems").prepend(`${result.error}\n`);
-    return setStatus("The run failed.");
-  }
+  if (result.error) return showFailure(result.error);
   reference = result;
   byId("after").max = reference.inputs;
-  showState(byId("state"), reference.state, compare);
+  showState(byId("state"), reference.state, project.solution?.flip, compare);
   await compare(null);
 }
 
 async function compare(newFlip) {
   if (!reference) return;
   flip = newFlip;
-  clearOutcomes();
   setStatus("Running…", true);
   const hardened = flip ? await run(byId("repairs").checked ? "repair" : "trap") : reference;
-  showOutcome(byId("hardened"), hardened, reference, flip !== null);
-  showOutcome(byId("plain"), await run("plain"), reference, flip !== null);
+  const plain = await run("plain");
+  const runs = { plain: judge(plain, reference, flip !== null), hardened: judge(hardened, reference, flip !== null) };
+  showResults(runs, files[project.tracePath], flip, after());
+  showConclusion(project, runs);
   setStatus("");
 }
 
-byId("example").append(...examples.names.map((name) => new Option(name, name, false, name === "counter")));
-byId("example").onchange = openExample;
+/** Restores the open file, the inputs and the controls, except for `changes`. The editors can undo this. */
+function reset(changes = {}) {
+  programEditor.replace(changes.program ?? originals[programEditor.path]);
+  inputEditor.replace(changes.trace ?? originals[project.tracePath]);
+  setControls({ ...project, ...changes });
+  return compileAndRun();
+}
+
+async function solve() {
+  openFile(project.mainPath);
+  await reset(project.solution);
+  const bit = byId("state").querySelector(".suggested");
+  bit?.click();
+  if (bit) byId("results").scrollIntoView({ block: "nearest" });
+}
+
+function generateInputs() {
+  // The sample has each message twice, and the bit should flip in between.
+  byId("after").value = build.sample.trimEnd().split("\n").length / 2;
+  inputEditor.replace(build.sample);
+}
+
 byId("file").onchange = ({ target }) => openFile(target.value);
-byId("revert").onclick = () => editor.replace(examples.files[editor.path]);
-byId("run").onclick = byId("after").oninput = compileAndRun;
-byId("stop").onclick = stop;
+byId("reset").onclick = () => reset();
+byId("solve").onclick = solve;
+byId("generate").onclick = generateInputs;
+byId("run").onclick = () => (reference ? compare(flip) : compileAndRun());
+byId("after").oninput = compileAndRun;
+byId("stop").onclick = () => stop("Stopped.");
 byId("repairs").onchange = () => compare(flip);
+onhashchange = openProject;
 // Edits exist only in this page, so the browser should ask before it discards them.
 onbeforeunload = (event) => {
-  if (Object.keys(files).some((path) => files[path] !== examples.files[path])) event.preventDefault();
+  if (Object.keys(files).some((path) => files[path] !== originals[path])) event.preventDefault();
 };
-openExample();
+showMenu();
+openProject();

@@ -2,8 +2,12 @@
 
 import { element } from "./dom.js";
 
-/** `onFlip` gets `{ copy, word, bit }`, or null when the same bit is clicked again. */
-export function showState(parent, variables, onFlip) {
+/**
+ * `suggestion` is the `{ copy, bit }` to outline in the first word, if any. `onFlip` gets `{ variable, copy, word, bit }`,
+ * or null when the same bit is clicked again.
+ */
+export function showState(parent, variables, suggestion, onFlip) {
+  if (!variables.length) return parent.replaceChildren(element("small", {}, "This program has no state."));
   let flipped = null;
   const onClick = (button, flip) => {
     if (flipped) invert(flipped);
@@ -13,7 +17,7 @@ export function showState(parent, variables, onFlip) {
   };
   const show = ({ name, value, words }, index) => {
     const details = element("details", {}, element("summary", {}, element("b", {}, name), ` = ${value}`));
-    const word = ({ address, copies }) => element("div", { class: "word" }, ...copies.map((bits, copy) => row(address, copy, bits, onClick)));
+    const word = ({ address, copies }) => element("div", { class: "word" }, ...copies.map((bits, copy) => row(name, address, copy, bits, onClick)));
     // A large state has too many bits to create them all at once.
     details.ontoggle = () => details.children.length === 1 && details.append(...words.map(word));
     details.open = index === 0;
@@ -21,19 +25,22 @@ export function showState(parent, variables, onFlip) {
     return details;
   };
   parent.replaceChildren(...variables.map(show));
+  const suggested = suggestion && parent.querySelectorAll(".bits")[suggestion.copy]?.querySelector(`:nth-last-child(${suggestion.bit + 1})`);
+  suggested?.classList.add("suggested");
+  suggested?.setAttribute("tabindex", 0);
 }
 
-function row(word, copy, digits, onClick) {
+function row(variable, word, copy, digits, onClick) {
   const buttons = [...digits].map((digit, index) => {
     const bit = digits.length - 1 - index;
     const title = `copy ${"AB"[copy]}, word ${word}, bit ${bit}`;
     const attributes = { title, "aria-label": title, "aria-pressed": false, tabindex: bit === 0 ? 0 : -1, class: digit === "1" ? "one" : "" };
     const button = element("button", attributes, digit);
-    button.onclick = () => onClick(button, { copy, word, bit });
+    button.onclick = () => onClick(button, { variable, copy, word, bit });
     button.onkeydown = ({ key }) => ({ ArrowLeft: button.previousSibling, ArrowRight: button.nextSibling })[key]?.focus();
     return button;
   });
-  return element("div", { class: "copy" }, element("span", {}, `${"AB"[copy]} word ${word}`), element("div", { class: "bits" }, ...buttons));
+  return element("div", { class: "copy" }, element("span", { title: `word ${word}` }, `copy ${"AB"[copy]}`), element("div", { class: "bits" }, ...buttons));
 }
 
 function invert(button) {
