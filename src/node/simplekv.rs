@@ -60,7 +60,7 @@ pub(crate) fn simplekv(args: &SimplekvArgs) -> Result<Code, Failed> {
     let problem = if outcome.differing > 0 {
         let keys = count(outcome.differing, "key");
         format!(
-            "the servers differ in {keys}; stop all writers, check that the target evicts nothing, and copy again with `--replace`"
+            "the servers differ in {keys}; stop all writers, check that the target evicts nothing, and copy again with `--replace`, which deletes all keys of the target"
         )
     } else if outcome.lost > 0 {
         "not everything could be carried; see the warnings".to_owned()

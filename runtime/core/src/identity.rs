@@ -184,7 +184,8 @@ impl Identity {
             (Some(ours), Some(theirs)) if ours == theirs => Ok(()),
             (Some(ours), Some(theirs)) => Err(format!(
                 "{restored} continues from the backup {ours}, but {node} from {theirs}. \
-                 Restore all nodes from the same backup"
+                 If one of them serves clients, start the other with an empty directory. \
+                 Otherwise, restore all nodes from the same backup, which discards all later writes"
             )),
             (Some(ours), None) => Err(format!(
                 "{restored} belongs to a new cluster that was restored from the backup {ours}, but {node} does not. \

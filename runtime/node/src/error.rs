@@ -57,7 +57,7 @@ Failed::Lost(directory, lost) if is_damage(lost) => write!(
             Failed::Lost(directory, Lost::Files(Unusable::Io(_, error))) if is_full(error) => write!(
                 f,
                 "{}: the disk is full, and the node's reserve is used up: {error}. Free some space or enlarge the disk, and start the node again. \
-                 If the other members are ready, an empty directory will also do",
+                 If the other members are ready and have copies of all its data, an empty directory will also do",
                 directory.display()
             ),
             Failed::Lost(directory, lost) => write!(f, "{}: {lost}", directory.display()),

@@ -120,7 +120,7 @@ impl<'h> Handover<'h> {
         // A member without files copies the tree from the others.
         let relies_on_files = self.zxid.is_some() || is_alone;
         if owner == Some(Owner::Pasc) && relies_on_files && noted.is_some() && self.zxid <= noted {
-            return Err(self.state_is_lost());
+            return Err(self.state_is_lost(is_alone));
         }
         if let (Some(zxid), Some(noted)) = (self.zxid, noted)
             && zxid < noted
@@ -134,7 +134,8 @@ impl<'h> Handover<'h> {
         if has_state && is_alone {
             let note = self.directories.data.join(NOTE);
             let text = format!(
-                "the exported data is gone. To go on from before the export, delete {note:?}"
+                "the exported data is gone. To go on from before the export, delete {note:?}. \
+                 If the server was running during the export, it is still frozen, so also export again"
             );
             return Err(Failed::file(version.display(), text));
         }
@@ -182,7 +183,8 @@ impl<'h> Handover<'h> {
         if !source.is_running() && !summary.is_frozen && !summary.is_alone {
             return Err(Failed::usage(
                 "a stopped member may lack the last writes. Start the ensemble, and export while it runs. \
-                 If it cannot run, export each member with `--to`, and copy the result with the highest zxid to all",
+                 If it cannot run, export each member with `--to`. Then, on every member, \
+                 move `version-2` out of `dataDir` and `dataLogDir`, and copy the `version-2` with the highest zxid into `dataDir`",
             ));
         }
         let Directories { data, log } = self.directories;
@@ -230,22 +232,29 @@ impl<'h> Handover<'h> {
             return Ok(());
         };
         let (version, state) = (self.version(), self.state.display());
-        let since = noted.map_or("never imported".to_owned(), |it| {
+        let since = noted.map_or("no import is on record".to_owned(), |it| {
             format!("{it:#x} at the handover")
         });
         Err(Failed::usage(format!(
             "ZooKeeper's files are at zxid {zxid:#x} ({since}), so both they and {state} may hold writes that the other lacks. \
-             Nothing was changed. On every member, move away the data that you do not want: \
-             either {state}, or `{VERSION}` in `dataDir` and `dataLogDir`, such as {}",
-            version.display()
+             Nothing was changed. To keep pasc's tree, move `{VERSION}` out of `dataDir` and `dataLogDir` on this member, such as {}. \
+             To discard pasc's tree and import ZooKeeper's, stop all members, and move {state} and any {} away; do the same on the others",
+            version.display(),
+            self.directories.data.join(NOTE).display()
         )))
     }
 
-    fn state_is_lost(&self) -> Failed {
+    fn state_is_lost(&self, is_alone: bool) -> Failed {
+        let from_peers = match is_alone {
+            true => String::new(),
+            false => format!(
+                "To copy the tree from the other members, move `{VERSION}` out of `dataDir` and `dataLogDir`. "
+            ),
+        };
         Failed::usage(format!(
             "{} has no state, and ZooKeeper's files are from before pasc took over. Nothing was changed. \
-             Check which disk is mounted there, or restore a backup. To copy the tree from the other members, \
-             move `{VERSION}` out of `dataDir` and `dataLogDir`. To import the old data again, delete {}",
+             Check which disk is mounted there, or restore a backup. \
+             {from_peers}To import the old data again, without any later write, delete {}",
             self.state.display(),
             self.directories.data.join(NOTE).display()
         ))
@@ -254,7 +263,9 @@ impl<'h> Handover<'h> {
     fn files_went_back(&self, zxid: i64, noted: i64) -> Failed {
         Failed::usage(format!(
             "ZooKeeper's files end at zxid {zxid:#x}, but they had reached {noted:#x}. Nothing was changed. \
-             Check which disks are mounted at `dataDir` and `dataLogDir`. To import the files anyway, delete {}",
+             Check which disks are mounted at `dataDir` and `dataLogDir`. \
+             To import the files anyway, without any later write, move {} away if it exists, and delete {}",
+            self.state.display(),
             self.directories.data.join(NOTE).display()
         ))
     }

@@ -406,11 +406,11 @@ impl Target<'_> {
         let key = value_at(self.memory(), ty.types, ty.key, own)?;
         match map::find_or_insert(self.memory(), ty, place, key)? {
             (entry, true) => Ok(entry),
-            _ => Err(Unfit::Value("has keys that would become equal; remove them with the present version, or restore a backup".into())),
+            _ => Err(Unfit::Value("has keys that would become equal; remove them with the present version, or restore a backup from before they were stored".into())),
         }
     }
 }
 
 fn lacks(value: &str, ty: &str) -> Unfit {
-    Unfit::Value(format!("holds {value}, which `{ty}` does not have in this version; change those values first, or restore a backup").into())
+    Unfit::Value(format!("holds {value}, which `{ty}` does not have in this version; change those values first, or restore a backup from before they were stored").into())
 }

@@ -47,6 +47,14 @@ impl Authority {
     pub fn create(directory: &Path, holders: &[Holder], days: u32) -> Result<Vec<Listed>, Failed> {
         create_directory(directory).map_err(|error| Failed::write(directory.display(), &error))?;
         let authority = Authority::open(directory)?;
+        let certificate = authority.certificate_path(AUTHORITY);
+        // The advice for other certificates would cost the authority's key.
+        if certificate.exists() {
+            let problem = "an authority exists already, so nothing was written. \
+                           Add nodes with `pasc cert node`, or replace certificates with `pasc cert renew`. \
+                           For a new authority, choose another directory with `--dir`";
+            return Err(Failed::in_file(&certificate, problem));
+        }
         authority.check_are_new(
             holders
                 .iter()
