@@ -23,6 +23,10 @@ SHORT = {
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
     "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
     "slips": [f"{ZOOKEEPER}/slips.py", f"{ZOOKEEPER}/crowded.py"],
+    "advice": [
+        "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
+        " handover:lost_state_alone handover:lost_state_of_member handover:two_histories versions:new_variable"
+    ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": ["tests/disks.py --rounds 5", "tests/storage.py disk ensemble reuse snapshots"],
     "kazoo": [
@@ -62,6 +66,7 @@ LONG = {
         "tests/service_flips.py",
         "tests/service_flips.py --unprotected --flips 300",
     ],
+    "all-advice": ["tests/advice/follow.py all"],
     "queues": [f"{SIMPLEKV}/queues.py"],
     "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
     "zookeeper": [

@@ -1,0 +1,137 @@
+"""Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
+
+from steps import CLUSTER, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
+
+
+def restore_one_or_all():
+    with notebook(3) as (members, backup):
+        first, _, last = members
+        last.stop()
+        replace = named(restore(last, backup, succeeds=False), "add `(.*?)` to move it aside")
+        message = restore(last, backup, replace, succeeds=False)
+        report = restore(last, backup, replace, named(message, "To restore one member into that cluster, add `(.*?)`"))
+        assert '"late"' in pasc(last, "dump", named(report, "the old state is now in (.*)"))
+        check([last.start(), first], "early", "late")
+
+        says(message, "To restore the whole cluster, stop all its nodes first")
+        stop(members)
+        says(restore(first, backup, replace), "restore the other nodes from the same backup, then start all")
+        for member in members[1:]:
+            restore(member, backup, replace)
+        start(members)
+        check(members, "early")
+
+
+def backup_of_another_cluster():
+    with notebook(3) as (members, backup):
+        first, _, last = members
+        restore_all(members, backup)
+        first.send("Add", note="since")
+        for remedy in (lambda: restore(last, back_up(first, "new"), "--replace", "--rejoin"), last.wipe):
+            last.stop()
+            message = restore(last, backup, "--replace", "--rejoin", succeeds=False)
+            says(message, "Take a new backup, or start the node with an empty directory")
+            remedy()
+            check([last.start(), first], "early", "since")
+
+
+def restore_unnoticed(members, backup):
+    """Restores the last member while the others cannot object. Returns why it then refuses them."""
+    *others, last = members
+    stop(members)
+    restore(last, backup, "--replace")
+    (last.directory / "log").unlink()
+    last.start()
+    start(others)
+    return logged(last, "from the backup")
+
+
+def one_member_restored():
+    with notebook(3) as (members, backup):
+        *others, last = members
+        for remedy in (lambda: restore(last, backup, "--replace", "--rejoin"), last.wipe):
+            says(restore_unnoticed(members, backup), "restore n3 with `--rejoin`, or start it with an empty directory")
+            last.stop()
+            remedy()
+            last.start()
+            check(members, "early", "late")
+        says(restore_unnoticed(members, backup), "To restore the whole cluster, restore n")
+        restore_all(others, backup)
+        check(members, "early")
+
+
+def one_member_left_out():
+    """The others were restored without it, and have accepted writes since."""
+    with notebook(3) as (members, backup):
+        *others, last = members
+        last.stop()
+        restore_all(others, backup)
+        others[0].send("Add", note="since")
+        logged(last.start(), "restore n3 from that backup too")
+        restore_all([last], backup)
+        check(members, "early", "since")
+
+
+def different_backups():
+    """The cluster was restored long ago, and has accepted writes since."""
+    with notebook(3) as (members, backup):
+        first, _, last = members
+        other = back_up(first, "other")
+        restore_all(members, backup)
+        first.send("Add", note="since")
+        message = restore_unnoticed(members, other)
+        says(message, "If one of them serves clients, start the other with an empty directory")
+        assert not last.is_up()
+        last.stop()
+        last.wipe()
+        check([last.start(), first], "early", "since")
+
+        says(restore_unnoticed(members, other), "restore all nodes from the same backup, which discards all later writes")
+        restore_all(members, other)
+        check(members, "early", "late")
+
+
+def forced_backup():
+    with notebook(3) as (members, backup):
+        first, *others = members
+        stop(others)
+        command = ["backup", CLUSTER, backup, "--wait=100ms"]
+        command.append(named(pasc(first, *command, succeeds=False), "to check it, or `(.*?)`"))
+        command.append(named(pasc(first, *command, succeeds=False), "Add `(.*?)` to save what the running nodes have"))
+        assert '"early"' in pasc(first, "dump", backup), "the refused backup has replaced the old one"
+        pasc(first, *command)
+        restore_all(members, backup)
+        check(members, "early", "late")
+
+
+def damaged_source():
+    with notebook(3) as (members, _):
+        first = members[0]
+        damage(first.files / "snapshot-entries1")
+        flag = named(pasc(first, "backup", CLUSTER, "new", "--wait=3m", succeeds=False), "ask another with `(.*?)`")
+        restore_all(members, back_up(first, "new", flag, "n2"))
+        check(members, "early", "late")
+
+
+def other_processes():
+    with notebook(1) as ((member,), backup):
+        member.stop()
+        (member.directory / "other.pasc").write_text(member.program)
+        message = pasc(member, "serve", "other.pasc", "--data=other", "--restore", backup, succeeds=False)
+        says(message, "Restore it to a cluster whose nodes run the same processes")
+        restore_all([member], backup)
+        check([member], "early")
+
+
+def dumps():
+    with notebook(3) as (members, backup):
+        first, *others = members
+        dump = first.directory / "dump.jsonl"
+        dump.write_text("an earlier dump")
+        pasc(first, "dump", backup, dump, named(pasc(first, "dump", backup, dump, succeeds=False), "the file exists; add `(.*?)`"))
+        stop(members)
+        says(restore(first, dump, "--replace"), "restore the other nodes with the same dump, program and settings, then start all")
+        for member in others:
+            restore(member, dump, "--replace")
+        start(members)
+        check(members, "early")
