@@ -110,6 +110,7 @@ LONG = {
         f"{ZOOKEEPER}/versus.py memory --nodes 5000 --only internal --only 'ZooKeeper 3.8'",
         f"{ZOOKEEPER}/versus.py faults --faults 3 --only internal",
         f"{SIMPLEKV}/versus.py speed --rounds 1 --requests 1000",
+        f"{SIMPLEKV}/durable.py --rounds 1 --requests 1000",
         f"{SIMPLEKV}/versus.py scripts --rounds 1",
         f"{SIMPLEKV}/versus.py memory --keys 20000",
         f"{SIMPLEKV}/versus.py types --keys 2000",
