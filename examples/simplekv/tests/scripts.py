@@ -166,10 +166,10 @@ def test_a_script_needs_no_more_memory_for_more_calls(command):
 
 def test_a_backlog_gets_more_time_than_a_loop_that_waits(node):
     node.flushall()
-    node.rpush("jobs", *range(20_000))
+    node.rpush("jobs", *range(50_000))
     with pytest.raises(redis.ResponseError, match="took too long"):
-        node.eval("for i = 1, 40000 do redis.call('lindex', 'jobs', 0) end", 0)
-    node.eval("for i = 1, 20000 do redis.call('lindex', 'jobs', 0) redis.call('lpop', 'jobs') end", 0)
+        node.eval("for i = 1, 100000 do redis.call('lindex', 'jobs', 0) end", 0)
+    node.eval("for i = 1, 50000 do redis.call('lindex', 'jobs', 0) redis.call('lpop', 'jobs') end", 0)
     assert node.llen("jobs") == 0
 
 

@@ -125,6 +125,10 @@ impl Identity {
         !self.inherited && self.backup.is_none()
     }
 
+    pub(crate) fn has_founder_outside(&self, nodes: &[String]) -> bool {
+        self.founders.iter().any(|(_, node)| !nodes.contains(node))
+    }
+
     pub(crate) fn shares_founder(&self, other: &Identity) -> bool {
         !self.founders.is_disjoint(&other.founders)
     }

@@ -150,12 +150,9 @@ impl Membership {
         let own = self.identity.get()?;
         let checked = own.check_caller(other, wanted);
         // With that identity and its own short list, this node could form a second majority that nothing tells from the first.
-        if checked.is_ok()
-            && self.is_provisional()?
-            && other.id().is_some()
-            && !self.peers.contains(&other.node)
-        {
-            if claims(other, wanted) {
+        if checked.is_ok() && self.is_provisional()? && !self.peers.contains(&other.node) {
+            // An empty node that has met this one may already count on its vote.
+            if claims(other, wanted) || other.has_met(wanted) && !is_established(other, wanted) {
                 self.claimant = Some(other.node.clone());
             }
             return Ok(Err(self
@@ -247,12 +244,14 @@ impl Membership {
     /// The first one comes before any link is open. A founder with `--bootstrap` keeps its identity, because its majority needs it.
     pub(crate) fn note_survey(&mut self, survey: Survey) -> Result<(), Damaged> {
         let own = self.identity.get()?;
-        let is_needed = self.bootstraps && own.is_founder();
+        let is_needed = own.id().is_none() || self.bootstraps && own.is_founder();
+        // Nodes that are no longer listed may found a cluster with this node's token.
+        let starts_over = !is_needed || own.has_founder_outside(&self.voters);
         if self.survey.is_none()
             && survey.is_empty
-            && own.id().is_some()
             && own.is_fresh()
-            && !is_needed
+            && starts_over
+            && self.notes.is_some()
         {
             let fresh = Identity::new(
                 &own.cluster,
