@@ -3,7 +3,7 @@
 use crate::diagnostics::{Diagnostic, codes, settle};
 use crate::resolve::{self, Files};
 use crate::source::{SourceFile, Span};
-use crate::syntax::ast::ItemKind;
+use crate::syntax::ast::{Event, ItemKind};
 use crate::typed::Body;
 use crate::{check, checked_files, codegen};
 
@@ -68,7 +68,10 @@ fn leave_out_accepted(files: &mut Files, scope_at: impl Fn(Span) -> Scope) {
             continue;
         }
         part.program.items.retain_mut(|item| {
-            if let ItemKind::Handler(handler) = &mut item.kind {
+            // An empty migration would seem to lose what it takes.
+            if let ItemKind::Handler(handler) = &mut item.kind
+                && !matches!(handler.event, Event::Upgrade(..))
+            {
                 handler.body.statements.clear();
             }
             !matches!(item.kind, ItemKind::Test(_) | ItemKind::Invariant(_))

@@ -207,7 +207,28 @@ fn run_in(mode: ModeName, args: &RunArgs) -> Result<Code, Failed> {
         coverage.add(program, &observed.reached);
         args.coverage.report(&coverage)?;
     }
+    drop(builds);
+    if matches!(code, Ok(Code::Found)) && may_expect_released_layout(args, &subjects) {
+        say(
+            "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
+        );
+        subjects
+            .iter_mut()
+            .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
+        return pasc_run::run::run_from(None, &subjects, &[], &args.trace, &settings);
+    }
     code
+}
+
+/// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
+fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject]) -> bool {
+    let measures =
+        |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
+    let checks_more = args.compare || args.check || args.from.is_some() || !args.flip.is_empty();
+    args.expect.as_deref().is_some_and(Path::is_file)
+        && args.trace.is_file()
+        && !checks_more
+        && subjects.iter().any(measures)
 }
 
 /// Also gives the process the address and the settings that belong to that state, unless the options name others.

@@ -134,3 +134,18 @@ fn only_files_with_tests_and_those_that_nothing_includes_are_compiled_for_tests(
         compiled.map(|file| folder.join(file))
     );
 }
+
+#[test]
+fn a_test_file_may_use_a_program_whose_migration_takes_a_variable() {
+    let folder = folder("migration");
+    let program = "record Old { total: int }\nstate { total: int = 0 }\nmigration 1 doubled(old: Old) { total = 2 * old.total }\n\
+                   message Add {}\non Add { total += 1 }\n";
+    crate::common::file(&folder, "main.pasc", program);
+    crate::common::file(
+        &folder,
+        "main_test.pasc",
+        "use \"./main.pasc\"\ntest \"adds\" { send Add from \"ann\" }\n",
+    );
+    let ran = crate::common::pasc(&["check", &crate::common::text(&folder)]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}

@@ -32,6 +32,9 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/sim-lost-disk",
         "simplekv/sim-stale-disk",
         "simplekv/sim-disks",
+        "simplekv/sim-flush",
+        "simplekv/sim-full",
+        "simplekv/sim-evict",
     ] {
         let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "6"]);
         assert_eq!(ran.code, 0, "{name}: {}", ran.err);

@@ -178,7 +178,7 @@ impl Lane {
         let words = LocalMemory::new(fixed, poison);
         let work = Work::new(words, Delta::new(poison), options.limits.instructions);
         let mut work = fixed::fill(work, &program, &params, &options.limits, &state)?;
-        work.keeps_released_layout = program.is_released_service();
+        work.keeps_released_layout = program.keeps_released_layout();
         let constants = Constants::new(&options, program, own_address);
         if !black_box(&options).is_as_sealed() || !black_box(&constants.program).is_intact() {
             return Err(damaged);

@@ -42,7 +42,7 @@ pub(crate) struct Work {
     pub(crate) attempts: Vec<u64>,
     /// Where the handler met an error, if it did.
     pub(crate) error_place: ErrorPlace,
-    /// Whether memory must be used exactly as in `f147907`; see `Program::is_released_service`.
+    /// Whether memory must be used exactly as in `f147907`; see `Program::keeps_released_layout`.
     pub(crate) keeps_released_layout: bool,
     pub(crate) instances: Instances,
 }

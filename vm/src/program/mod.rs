@@ -51,6 +51,9 @@ pub struct TimerId(pub u32);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct HandlerId(pub u32);
 
+/// A mark among the dropped variables. No variable can have this name.
+pub(crate) const RELEASED_LAYOUT: &str = "short lists";
+
 /// A checked program.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Program {
@@ -361,9 +364,9 @@ impl Program {
         self.calls(natives::Native::MergeFreeMemory)
     }
 
-    /// Whether `f147907` built it for a replicated service. Members of that release may run it too, and all must stay equal word for
-    /// word. The program itself tells, because its memory is laid out before a host could say so.
-    pub(crate) fn is_released_service(&self) -> bool {
+    /// Whether it must use memory exactly as `f147907` did. That also holds if `f147907` built it for a replicated service: members of that release may run it too, and all must stay equal
+    /// word for word. The program itself tells, because its memory is laid out before a host could say so.
+    pub(crate) fn keeps_released_layout(&self) -> bool {
         let has = |name| {
             self.types
                 .fields(self.state_record)
@@ -371,6 +374,7 @@ impl Program {
                 .any(|it| it.name == name)
         };
         has("pasc_version") && !has("pasc_shift")
+            || self.lifetime.dropped.iter().any(|it| it == RELEASED_LAYOUT)
     }
 
     /// The name of the extension that a number stands for.

@@ -85,6 +85,12 @@ pub fn force_rollback(program: &mut Program) {
     );
 }
 
+/// Makes a program use memory exactly as `f147907` did.
+#[doc(hidden)]
+pub fn keep_released_layout(program: &mut Program) {
+    drop_variables(program, [crate::program::RELEASED_LAYOUT.to_owned()]);
+}
+
 #[doc(hidden)]
 pub fn forces_rollback(program: &Program) -> bool {
     program
