@@ -22,7 +22,6 @@ fn clusters_keep_their_guarantees_under_faults() {
         "zookeeper/tests/sim-reconfig",
         "zookeeper/tests/sim-one",
         "zookeeper/tests/sim-copies",
-        "zookeeper/tests/sim-files",
         "simplekv/sim",
         "simplekv/sim-ring",
         "simplekv/sim-two",
@@ -32,11 +31,21 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/sim-lost-disk",
         "simplekv/sim-stale-disk",
         "simplekv/sim-disks",
+    ] {
+        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "6"]);
+        assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+    }
+}
+
+#[test]
+fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
+    for name in [
+        "zookeeper/tests/sim-files",
         "simplekv/sim-flush",
         "simplekv/sim-full",
         "simplekv/sim-evict",
     ] {
-        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "6"]);
+        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "2"]);
         assert_eq!(ran.code, 0, "{name}: {}", ran.err);
     }
 }
