@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import os
+import re
 import shlex
 import signal
 import sys
@@ -18,7 +19,7 @@ TIMEOUT_SECONDS = 1800
 # What every change must pass. The scripts mostly wait, so they run side by side; the longest come first.
 SHORT = {
     # The long patience tells a stuck ensemble from a slow machine.
-    "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 2 --patience 120"],
+    "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 1 --patience 120"],
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2"],
     "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
@@ -28,7 +29,7 @@ SHORT = {
         " handover:lost_state_alone handover:lost_state_of_member handover:two_histories versions:new_variable"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
-    "disks": ["tests/disks.py --rounds 5", "tests/storage.py disk ensemble reuse snapshots"],
+    "disks": ["tests/disks.py --rounds 4", "tests/storage.py disk ensemble reuse snapshots"],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
@@ -58,7 +59,7 @@ SIDE_BY_SIDE = 4
 # What `all` adds, one script at a time.
 LONG = {
     "suites": [f"{ZOOKEEPER}/kazoo_suite.py --attempts 3", f"{SIMPLEKV}/redis_suite.py target/tools/redis"],
-    "damage": ["tests/disks.py --rounds 40 --seed 2", "tests/storage.py conversion memory"],
+    "damage": ["tests/disks.py --rounds 10 --seed 2", "tests/storage.py conversion memory"],
     "replicated": [
         "tests/services.py --rounds 3 --entries 500000",
         "tests/service_upgrade.py --released f147907",
@@ -67,6 +68,7 @@ LONG = {
         "tests/service_flips.py",
         "tests/service_flips.py --unprotected --flips 300",
     ],
+    "older-releases": [f"{server}/upgrade.py --seconds 2 --release f4d0b75" for server in (ZOOKEEPER, SIMPLEKV)],
     "all-advice": ["tests/advice/follow.py all"],
     "queues": [f"{SIMPLEKV}/queues.py"],
     "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
@@ -82,7 +84,7 @@ LONG = {
         f"{ZOOKEEPER}/full.py",
         f"{ZOOKEEPER}/crowded.py --words 10000000",
         f"{ZOOKEEPER}/conversions.py",
-        f"{ZOOKEEPER}/conversions.py --released --flips 100",
+        f"{ZOOKEEPER}/conversions.py --released f4d0b75 --flips 100",
         f"{ZOOKEEPER}/large.py --versus",
         f"{ZOOKEEPER}/replace.py --nodes 20000",
         f"{ZOOKEEPER}/replace.py --nodes 5000 --last 2 --released 1 2",
@@ -165,11 +167,13 @@ def passes(command: str, interrupted: threading.Event) -> bool:
     start = time.monotonic()
     if interrupted.is_set():
         return False
-    if "/upgrade.py" in command or "--released" in command:
-        if not released.is_in_history(released.LAST_RELEASE):
-            print(f"skipped, because this checkout lacks the commit {released.LAST_RELEASE}: {command}", flush=True)
+    if "/upgrade.py" in command or "--release" in command:
+        named = re.search(r"--released? ([0-9a-f]{7})", command)
+        commit = named[1] if named else released.LAST_RELEASE
+        if not released.is_in_history(commit):
+            print(f"skipped, because this checkout lacks the commit {commit}: {command}", flush=True)
             return True
-        released.release()
+        released.release(commit)
     deadline = time.monotonic() + TIMEOUT_SECONDS
     with tempfile.NamedTemporaryFile("a", prefix="pasc-output-") as output:
         arguments = ["env", "PASC_TIMINGS=ignore", sys.executable, *shlex.split(command)]

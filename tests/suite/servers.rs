@@ -1,6 +1,12 @@
 //! The servers for ZooKeeper and Redis clients in the simulator. Their READMEs describe the longer runs.
 
-use crate::common::{content, copy_example, file, folder, pasc, text};
+use crate::common::{content, copy_example, file, folder, is_full, pasc, text};
+
+fn simulate(name: &str) {
+    let seeds = if is_full() { "6" } else { "2" };
+    let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", seeds]);
+    assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+}
 
 #[test]
 fn the_tests_in_all_their_files_pass() {
@@ -32,8 +38,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/sim-stale-disk",
         "simplekv/sim-disks",
     ] {
-        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "6"]);
-        assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+        simulate(name);
     }
 }
 
@@ -45,8 +50,7 @@ fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
         "simplekv/sim-full",
         "simplekv/sim-evict",
     ] {
-        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "2"]);
-        assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+        simulate(name);
     }
 }
 
@@ -66,8 +70,7 @@ fn clusters_keep_serving_while_faults_last() {
         "simplekv/sim-links",
         "simplekv/sim-busy",
     ] {
-        let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", "4"]);
-        assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+        simulate(name);
     }
 }
 

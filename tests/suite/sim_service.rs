@@ -1,6 +1,6 @@
 //! `pasc sim PROGRAM`: a service under faults and a careless operator.
 
-use crate::common::{Ran, content, file, folder, is_full, pasc, root, text};
+use crate::common::{Ran, content, file, folder, is_full, pasc, text};
 use serde_json::Value;
 
 const SHOP: &str = "sim tests/sim/service/shop.pasc --trace tests/sim/service/calls.jsonl";

@@ -121,15 +121,15 @@ def writes(server):
 def main():
     parser = argument_parser(__doc__)
     parser.add_argument("--flips", type=int, default=500, help="in imports, and again in exports")
-    parser.add_argument("--released", action="store_true", help="run f4d0b75 instead, which must go wrong")
+    parser.add_argument("--released", nargs="?", const="f4d0b75", metavar="COMMIT", help="run a release instead, which must go wrong")
     options = parser.parse_args()
-    version = released.release("f4d0b75") if options.released else (PASC, EXAMPLES)
+    version = released.release(options.released) if options.released else (PASC, EXAMPLES)
     isolate()
     site = Site(*version)
     wrong = [campaign(name, site, convert, options.flips) for name, convert in (("import", site.imported), ("export", site.exported))]
     if not options.released:
         check_failed_exports()
-    verdict(any(wrong) == options.released, f"{sum(wrong)} of {2 * options.flips} flips led to wrong data")
+    verdict(any(wrong) == bool(options.released), f"{sum(wrong)} of {2 * options.flips} flips led to wrong data")
 
 
 if __name__ == "__main__":

@@ -113,13 +113,33 @@ def new_members_first():
         wait_for("the observer to be ready", lambda: is_ready(last))
 
 
+def short_file_at_first_start():
+    """Nobody has data yet. A short list neither founds an ensemble nor stops the two servers that agree."""
+    with ensemble() as (servers, lines):
+        for server in servers:
+            server.kill()
+            server.wipe()
+        first, *others = servers
+        for server in others:
+            server.start()
+        for server in others:
+            logged(server, "has never voted; waiting for replica1 to")
+        restart(first, lines[:1])
+        logged(first, "founds no second one. List all members in its settings, and restart it")
+        restart(first, lines[:2])
+        assert first.process.wait(PATIENCE_SECONDS) == 2
+        restart(first, lines)
+        create(first, "/keep")
+        wait_for("all members", lambda: shows(first, lines))
+
+
 def is_ready(server):
     with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{server.host}:{server.port + 1}/ready", timeout=5):
         return True
 
 
 def main():
-    slips = {it.__name__: it for it in (stale_file, rebuilt_host, standalone_first, new_members_first)}
+    slips = {it.__name__: it for it in (stale_file, rebuilt_host, standalone_first, new_members_first, short_file_at_first_start)}
     parser = argument_parser(__doc__)
     parser.add_argument("slips", nargs="*", metavar="SLIP", help=f"from {', '.join(slips)} [default: all]")
     names = parser.parse_args().slips or slips

@@ -129,6 +129,17 @@ impl Identity {
         self.founders.iter().any(|(_, node)| !nodes.contains(node))
     }
 
+    /// How many voters have pooled their tokens with this node, apart from these nodes.
+    pub(crate) fn count_voting_founders_outside(&self, nodes: &[String]) -> usize {
+        let observes = |node: &String| {
+            self.standing
+                .as_ref()
+                .is_some_and(|it| it.observers.contains(node))
+        };
+        let founders = self.founders.iter().map(|(_, node)| node);
+        BTreeSet::from_iter(founders.filter(|node| !nodes.contains(node) && !observes(node))).len()
+    }
+
     pub(crate) fn shares_founder(&self, other: &Identity) -> bool {
         !self.founders.is_disjoint(&other.founders)
     }

@@ -125,17 +125,18 @@ impl Membership {
         identity.standing = self
             .survey
             .as_ref()
-            .map(|survey| match survey.is_empty {
-                true => Standing::default(),
-                false => Standing {
-                    voters: survey.voters.clone(),
-                    observers: self
-                        .voters
-                        .iter()
-                        .filter(|it| !survey.listed.contains(*it))
-                        .cloned()
-                        .collect(),
+            .map(|survey| Standing {
+                voters: if survey.is_empty {
+                    BTreeSet::new()
+                } else {
+                    survey.voters.clone()
                 },
+                observers: self
+                    .voters
+                    .iter()
+                    .filter(|it| !survey.listed.contains(*it))
+                    .cloned()
+                    .collect(),
             })
             .map(Box::new);
         Ok(identity)
@@ -151,8 +152,10 @@ impl Membership {
         let checked = own.check_caller(other, wanted);
         // With that identity and its own short list, this node could form a second majority that nothing tells from the first.
         if checked.is_ok() && self.is_provisional()? && !self.peers.contains(&other.node) {
-            // An empty node that has met this one may already count on its vote.
-            if claims(other, wanted) || other.has_met(wanted) && !is_established(other, wanted) {
+            // An empty node that has met this one may already count on its vote. Others may only be waiting to join, unless they are the majority.
+            let is_founding = other.has_met(wanted)
+                || other.count_voting_founders_outside(&self.voters) > self.voters.len();
+            if claims(other, wanted) || is_founding && !is_established(other, wanted) {
                 self.claimant = Some(other.node.clone());
             }
             return Ok(Err(self
@@ -181,6 +184,7 @@ impl Membership {
         let own = self.identity.get()?;
         if let Some(survey) = self.survey.as_ref().filter(|it| !it.is_empty)
             && own.id().is_some()
+            && self.superior.is_none()
             && own.cluster == other.cluster
             && !own.shares_founder(other)
             && is_established(other, &own.node)
@@ -194,11 +198,15 @@ impl Membership {
     }
 
     /// Why the node must stop, if it has turned out to be a second cluster.
-    pub(crate) fn take_dispute(&mut self) -> Result<Option<String>, Damaged> {
-        let Some(nodes) = self.superior.take() else {
+    pub(crate) fn dispute(&mut self) -> Result<Option<String>, Damaged> {
+        let Some(nodes) = self.superior.clone() else {
             return Ok(None);
         };
         self.change(|identity| identity.is_disputed = true)?;
+        // With that on its disk, the node listens before it serves again.
+        if self.notes.as_ref().is_some_and(|it| !it.is_idle()) {
+            return Ok(None);
+        }
         Ok(Some(format!(
             "this member has formed a second cluster beside that of {}, so it stops. Nothing was deleted. \
              To join them, list all members in its settings, rename {1} to {1}.old on this member only, and start it again. \
@@ -313,7 +321,7 @@ impl Membership {
                 identity.settle();
             }
         }
-        identity.is_disputed &= self.is_listening();
+        identity.is_disputed &= self.is_listening() || self.superior.is_some();
         self.change(|own| *own = identity)
     }
 

@@ -159,7 +159,9 @@ mod tests {
 
     fn begin(work: &mut Work, registers: &mut [u64; REGISTERS], to: u32, outbox: &Outbox) {
         let calls = &mut work.local.calls;
-        calls.make_room(2, 9).unwrap();
+        if calls.words.is_empty() {
+            calls.make_room(2, 9).unwrap();
+        }
         calls.call(registers, (2, 0), to).unwrap();
         work.attempt(outbox);
     }
@@ -224,6 +226,17 @@ mod tests {
         }
         assert_eq!(work.undo(&mut registers, &mut outbox, STATE_WORDS), Ok(50));
         assert!(work.delta.agrees_with(&before));
+    }
+
+    #[test]
+    fn a_damaged_note_spoils_the_log_instead_of_growing_it() {
+        let (mut work, mut outbox, mut registers) = (work(), Outbox::new(), [7; REGISTERS]);
+        write(&mut work, 200, 1);
+        begin(&mut work, &mut registers, 50, &outbox);
+        write(&mut work, 200, 2);
+        work.delta.notes[0] ^= 1 << 62;
+        assert_eq!(work.undo(&mut registers, &mut outbox, STATE_WORDS), Ok(50));
+        assert!(!work.delta.agrees_with(&work.delta.clone()));
     }
 
     #[test]

@@ -212,7 +212,7 @@ impl Delta {
 
     /// A fault has left the log without the page for a write. It can now neither agree with another log nor be applied.
     #[inline(always)]
-    fn lose_write(&mut self) {
+    pub(super) fn lose_write(&mut self) {
         std::hint::cold_path();
         touch(&self.epoch);
         self.epoch = INCOMPLETE;

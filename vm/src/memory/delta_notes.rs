@@ -84,7 +84,9 @@ impl Delta {
             };
             match place & 1 {
                 0 => self.unset(place >> 1),
-                _ => self.set(place >> 1, old),
+                // The word has its page already. A damaged note must not make the log grow.
+                _ if self.try_set(place >> 1, old) => {}
+                _ => self.lose_write(),
             }
         }
     }

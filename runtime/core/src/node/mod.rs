@@ -81,7 +81,7 @@ impl Core {
     /// Follows the clock and the disk. Returns whether a [`TICK`] has passed, so that the driver can do its own housekeeping.
     pub fn begin_turn(&mut self, driver: &mut impl Driver) -> Result<bool, Halt> {
         self.finish_start(driver)?;
-        if let Some(why) = self.membership.take_dispute()? {
+        if let Some(why) = self.membership.dispute()? {
             return Err(Failed::Setup(why).into());
         }
         self.follow_wall_clock(driver)?;

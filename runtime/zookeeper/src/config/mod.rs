@@ -90,6 +90,7 @@ impl ZooCfg {
         params.insert("standalone_enabled".to_owned(), may_stand_alone.into());
         let is_ensemble = members.len() >= fewest_members;
         let expects_to_grow = !is_ensemble && !members.is_empty() && !may_stand_alone;
+        let ignores_member = !is_ensemble && !members.is_empty() && may_stand_alone;
         let own = match is_ensemble {
             false => 0,
             true => find_own(&members, &directories.data)?,
@@ -109,9 +110,13 @@ impl ZooCfg {
             tls = security::take_quorum_tls(&mut properties, has_certificates)?;
         }
         security::refuse_unsupported(&mut properties)?;
+        let mut warnings = remaining_warnings(properties);
+        if ignores_member {
+            warnings.push("with a single `server.N` line, this server runs standalone; a member of an ensemble needs the lines of all".to_owned());
+        }
         Ok(ZooCfg {
             directories,
-            warnings: remaining_warnings(properties),
+            warnings,
             ensemble,
             ports,
             params,
