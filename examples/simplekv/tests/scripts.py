@@ -167,10 +167,20 @@ def test_a_script_needs_no_more_memory_for_more_calls(command):
 def test_a_backlog_gets_more_time_than_a_loop_that_waits(node):
     node.flushall()
     node.rpush("jobs", *range(50_000))
-    with pytest.raises(redis.ResponseError, match="took too long"):
-        node.eval("for i = 1, 100000 do redis.call('lindex', 'jobs', 0) end", 0)
-    node.eval("for i = 1, 50000 do redis.call('lindex', 'jobs', 0) redis.call('lpop', 'jobs') end", 0)
+    for waiting in ("redis.call('lindex', 'jobs', 0)", "redis.call('incr', 'attempts')"):
+        with pytest.raises(redis.ResponseError, match="took too long"):
+            node.eval(f"local n = 0 while n < 100000 do n = n + 1 {waiting} end", 0)
+    node.eval("while redis.call('lindex', 'jobs', 0) do redis.call('lpop', 'jobs') end", 0)
     assert node.llen("jobs") == 0
+
+
+@pytest.mark.parametrize(("rounds", "body"), [(100_000, "n = redis.call('incr', 'n')"), (5_000_000, "n = n + 1")])
+def test_a_for_loop_may_finish_if_its_end_is_in_sight(node, rounds, body):
+    node.flushall()
+    for loop in (f"while n < {rounds}", f"for i = 1, {100 * rounds}"):
+        with pytest.raises(redis.ResponseError, match="took too long"):
+            node.eval(f"local n = 0 {loop} do {body} end", 0)
+    assert node.eval(f"local n = 0 for i = 1, {rounds} do {body} end return n", 0) == rounds
 
 
 def test_scripts_share_a_limit_in_a_transaction_but_not_in_a_pipeline(node):

@@ -37,7 +37,7 @@ def commands(count):
         (f"SPOP set {count - 1}", count - 1),
         ("ZREMRANGEBYRANK sorted 1 -1", count - 1),
         (f"EVAL for\ti=1,{2 * count}\tdo\tredis.call('INCR','n')end\treturn(1) 0", 1),
-        (f"EVAL local\tn=0\tfor\ti=1,{count * 20}\tdo\tn=n+i\tend\treturn(1) 0", 1),
+        (f"EVAL local\tn=0\tfor\ti=1,{count * 100}\tdo\tn=n+i\tend\treturn(1) 0", 1),
     ]
 
 

@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | `C` compile | steps allowed, source |
 //! | `S` start | steps allowed, source, name, the client's protocol, random seed, keys, arguments |
+//! | `L` long start | steps allowed with overtime for a `for` loop, and the values of `S` |
 //! | `R` resume | the reply to a command |
 //! | `A` again | further steps allowed; the result is the command that the script waits for |
 //!
@@ -21,11 +22,13 @@
 //! The steps include those that the program takes for the commands.
 
 mod libraries;
+mod overtime;
 mod resp;
 mod sandbox;
 mod script;
 mod settings;
 
+use overtime::Overtime;
 use pasc_extension::{Error, Extension};
 use resp::Reader;
 use sandbox::{Image, Limit, Progress, Sandbox};
@@ -49,6 +52,7 @@ pub struct Scripts {
     /// The lane's fuel when the current script started, and the fuel at which it must stop.
     start_fuel: u64,
     end_fuel: u64,
+    overtime: Overtime,
     is_paused: bool,
 }
 
@@ -59,7 +63,7 @@ impl Extension for Scripts {
 
     fn call(&mut self, input: &[u8], fuel: &mut u64) -> Result<Vec<u8>, Error> {
         let (request, mut values) = match input {
-            [request @ (b'C' | b'S'), rest @ ..] => (*request, Reader(rest)),
+            [request @ (b'C' | b'S' | b'L'), rest @ ..] => (*request, Reader(rest)),
             [request @ (b'R' | b'A'), rest @ ..] if self.is_paused => (*request, Reader(rest)),
             _ => return Err(Error::BadArgument),
         };
@@ -67,29 +71,43 @@ impl Extension for Scripts {
             Some(interpreter) => interpreter,
             empty => empty.insert(Interpreter::new().ok_or(Error::OutOfMemory)?),
         };
-        if matches!(request, b'C' | b'S') {
+        if matches!(request, b'C' | b'S' | b'L') {
             // The program needs some fuel to finish the message.
+            let mut next_steps = || values.integer().min(*fuel / 2);
+            let most_steps = if request == b'L' { next_steps() } else { 0 };
+            let steps = next_steps();
             self.start_fuel = *fuel;
-            self.end_fuel = *fuel - values.integer().min(*fuel / 2);
+            self.end_fuel = *fuel - steps;
+            self.overtime = Overtime::new(steps, *fuel - most_steps);
         } else if request == b'A' {
             self.end_fuel = self
                 .end_fuel
                 .saturating_sub(values.integer())
                 .max(self.start_fuel / 2);
         }
-        let allowed = fuel
+        let mut allowed = fuel
             .saturating_sub(self.end_fuel)
             .saturating_mul(BLOCKS_PER_STEP);
         let mut blocks = allowed;
-        let progress = match request {
+        let mut progress = match request {
             b'A' => Ok(Progress::Paused),
             b'R' => interpreter.sandbox.resume(values.0, &mut blocks),
             _ => interpreter.start(
                 values.bulk(),
-                (request == b'S').then_some(values.0),
+                (request != b'C').then_some(values.0),
                 &mut blocks,
             ),
         };
+        while progress == Err(Limit::Time) && interpreter.has_started {
+            let left = *fuel - allowed / BLOCKS_PER_STEP;
+            let Some(steps) = self.overtime.grant(left, interpreter.sandbox.rounds_left()) else {
+                break;
+            };
+            self.end_fuel = left - steps;
+            blocks = steps * BLOCKS_PER_STEP;
+            allowed += blocks;
+            progress = interpreter.sandbox.prolong(&mut blocks);
+        }
         let (letter, bytes) = match progress {
             Ok(Progress::Paused) => (b'C', interpreter.sandbox.output()),
             Ok(Progress::Done) => (b'D', interpreter.sandbox.output()),
@@ -133,6 +151,8 @@ struct Interpreter {
     /// By source. A script pays for its compilation each time, so the cache cannot change a result.
     compiled: HashMap<Vec<u8>, Compiled>,
     cached_bytes: usize,
+    /// Whether the current script is past its compilation.
+    has_started: bool,
 }
 
 struct Compiled {
@@ -151,6 +171,7 @@ impl Interpreter {
             sandbox,
             compiled: HashMap::new(),
             cached_bytes: 0,
+            has_started: false,
         })
     }
 
@@ -162,6 +183,7 @@ impl Interpreter {
         blocks: &mut u64,
     ) -> Result<Progress, Limit> {
         self.sandbox.clear();
+        self.has_started = false;
         let compiled = match self.compiled.get(source) {
             Some(compiled) => {
                 *blocks = blocks.checked_sub(compiled.blocks).ok_or(Limit::Time)?;
@@ -181,6 +203,7 @@ impl Interpreter {
         let Some(input) = input else {
             return Ok(Progress::Done);
         };
+        self.has_started = true;
         self.sandbox.start(&compiled.image, script::run);
         self.sandbox.resume(input, blocks)
     }

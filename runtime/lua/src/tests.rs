@@ -11,7 +11,11 @@ fn request(source: &str, steps: u64) -> Vec<u8> {
 
 /// Runs a script, and answers its nth command with n. Returns the final result, including its tag, and the remaining fuel.
 fn run_with(scripts: &mut Scripts, source: &str, steps: u64) -> (String, u64) {
-    let (mut input, mut fuel, mut commands) = (request(source, steps), 1 << 40, 0);
+    drive(scripts, request(source, steps))
+}
+
+fn drive(scripts: &mut Scripts, mut input: Vec<u8>) -> (String, u64) {
+    let (mut fuel, mut commands) = (1 << 40, 0);
     scripts.reset();
     loop {
         let result = scripts.call(&input, &mut fuel).expect("a result");
@@ -168,4 +172,48 @@ fn an_abandoned_script_cannot_be_resumed_in_the_next_message() {
     let elsewhere =
         std::thread::spawn(move || run_with(&mut scripts, "return redis.call('x')", STEPS).0);
     assert_eq!(elsewhere.join().expect("no panic"), "D:1");
+}
+
+/// Allows a million steps, and 15 million with overtime. Returns the tag of the result, and the steps.
+fn run_long(source: &str) -> (char, u64) {
+    let (mut scripts, input) = (
+        Scripts::default(),
+        [b"L:15000000\r\n", &request(source, 1_000_000)[1..]].concat(),
+    );
+    let [first, cached] = [(); 2].map(|()| drive(&mut scripts, input.clone()));
+    assert_eq!(first, cached, "{source}");
+    (char::from(first.0.as_bytes()[0]), (1 << 40) - first.1)
+}
+
+#[test]
+fn a_for_loop_that_will_end_in_time_may_finish() {
+    for source in [
+        "local n = 0 for i = 1, 500000 do n = n + i end assert(n == 125000250000)",
+        "for i = 1, 500000 do end for i = 1, 500000 do end",
+        "for i = 900000, 1, -1 do end",
+        "for i = 1, 3 do for j = 1, 400000 do end end",
+        "for i = 1, 20000 do assert(redis.call('x') == i) end",
+        "local function f(i) return {tostring(i)} end local function g() return f(1) end pcall(function() for i = 1, 20000 do g() end end)",
+    ] {
+        let (tag, steps) = run_long(source);
+        assert!(tag == 'D' && steps > 2_000_000, "{source}: {tag} {steps}");
+    }
+}
+
+#[test]
+fn other_loops_get_next_to_no_overtime() {
+    for source in [
+        "while true do end",
+        "local i = 0 while true do i = i + 1 redis.call('x') end",
+        "for i = 1, 1e9 do end",
+        "for i = 1, math.huge do end",
+        "for i = 2, 1, 0 do end",
+        "for i = 1, 2 do while true do end end",
+        "while true do for i = 1, 1000 do end end",
+        "for i = 1, 9 do coroutine.wrap(function() while true do end end)() end",
+        "for i = 1, 9 do string.find(('a'):rep(5000), '.-.-.-b') end",
+    ] {
+        let (tag, steps) = run_long(source);
+        assert!(tag == 'F' && steps < 1_500_000, "{source}: {tag} {steps}");
+    }
 }

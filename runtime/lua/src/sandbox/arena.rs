@@ -22,6 +22,8 @@ const CLASSES: usize = 128;
 #[repr(C, align(16))]
 pub(super) struct Header {
     pub(super) state: *mut lua_State,
+    /// See `loops.rs`.
+    pub(super) rounds_left: Option<f64>,
     /// The offset of the first byte that was never allocated.
     top: usize,
     /// The first free block of each size. A free block begins with the address of the next.
@@ -51,6 +53,7 @@ impl Arena {
                 return None;
             }
             (*arena.0).top = size_of::<Header>();
+            (&raw mut (*arena.0).rounds_left).write(None);
             Some(arena)
         }
     }

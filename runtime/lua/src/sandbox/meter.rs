@@ -68,6 +68,20 @@ pub(super) fn stop(limit: Limit) -> ! {
     }
 }
 
+/// Leaves the task until it has been given the blocks that it owes, which may never happen. It stays on its thread meanwhile.
+#[cold]
+#[inline(never)]
+fn run_out(mut owed: u64) {
+    while owed > 0 {
+        current_exit().suspend(Some(Limit::Time));
+        METER.with(|meter| {
+            let paid = owed.min(meter.blocks.get());
+            meter.blocks.set(meter.blocks.get() - paid);
+            owed -= paid;
+        });
+    }
+}
+
 #[inline(never)]
 fn current_exit<'t>() -> &'t Exit {
     // SAFETY: Lua runs only within a task, which has called `enter`.
@@ -83,7 +97,7 @@ fn take(blocks: u64) {
         }
         match meter.blocks.get().checked_sub(blocks) {
             Some(rest) => meter.blocks.set(rest),
-            None => stop(Limit::Time),
+            None => run_out(blocks - meter.blocks.replace(0)),
         }
     });
 }

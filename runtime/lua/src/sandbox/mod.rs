@@ -9,6 +9,7 @@
 #![expect(unsafe_code, reason = "Lua is a C library")]
 
 mod arena;
+mod loops;
 mod meter;
 mod state;
 
@@ -119,6 +120,32 @@ impl Sandbox {
     pub(crate) fn resume(&mut self, input: &[u8], blocks: &mut u64) -> Result<Progress, Limit> {
         // SAFETY: the task is not running, and cannot borrow its input across a pause.
         unsafe { input.clone_into(&mut (*self.shared).input) };
+        self.run(blocks)
+    }
+
+    /// Continues a script right after it has run out of time, and looks at its loops.
+    pub(crate) fn prolong(&mut self, blocks: &mut u64) -> Result<Progress, Limit> {
+        let (header, mut unlimited) = (self.arena.header(), u64::MAX);
+        // SAFETY: Lua allows setting a hook at any moment. Without limits, the meter does not try to leave the task.
+        meter::measure(&mut unlimited, 0, || unsafe {
+            (*header).rounds_left = None;
+            mlua_sys::lua_sethook(
+                (*header).state,
+                Some(loops::hook),
+                mlua_sys::LUA_MASKCOUNT,
+                1,
+            );
+        });
+        self.run(blocks)
+    }
+
+    /// How many rounds the outermost numeric `for` loop had left at the last [`Sandbox::prolong`].
+    pub(crate) fn rounds_left(&self) -> Option<f64> {
+        // SAFETY: the task is not running.
+        unsafe { (*self.arena.header()).rounds_left }
+    }
+
+    fn run(&mut self, blocks: &mut u64) -> Result<Progress, Limit> {
         let Some(task) = self.task.as_mut().filter(|task| !task.done()) else {
             return Ok(Progress::Done);
         };
