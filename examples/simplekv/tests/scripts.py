@@ -164,13 +164,30 @@ def test_a_script_needs_no_more_memory_for_more_calls(command):
         assert server.memory_bytes("VmHWM") - before < 30_000_000
 
 
-def test_a_backlog_gets_more_time_than_a_loop_that_waits(node):
+@pytest.mark.parametrize(
+    "command", ["'lindex', 'jobs', 0", "'lrange', 'jobs', 0, 9", "'incr', 'n'", "'set', 'k', n", "'get', n", "'rpush', 'log', n"]
+)
+def test_a_loop_that_reads_nothing_new_gets_no_more_time(node, command):
     node.flushall()
     node.rpush("jobs", *range(50_000))
-    for waiting in ("redis.call('lindex', 'jobs', 0)", "redis.call('incr', 'attempts')"):
-        with pytest.raises(redis.ResponseError, match="took too long"):
-            node.eval(f"local n = 0 while n < 100000 do n = n + 1 {waiting} end", 0)
-    node.eval("while redis.call('lindex', 'jobs', 0) do redis.call('lpop', 'jobs') end", 0)
+    with pytest.raises(redis.ResponseError, match="took too long"):
+        node.eval(f"local n = 0 while n < 100000 do n = n + 1 redis.call({command}) end", 0)
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "while redis.call('lindex', 'jobs', 0) do redis.call('rpoplpush', 'jobs', 'done') end",
+        "while redis.call('llen', 'jobs') > 0 do redis.call('ltrim', 'jobs', 1, -1) end",
+        "for _, id in ipairs(redis.call('lrange', 'jobs', 0, -1)) do redis.call('sadd', 'done', id) end redis.call('del', 'jobs')",
+        """repeat local ids = redis.call('lpop', 'jobs', 5000)
+            for _, id in ipairs(ids or {}) do redis.call('sadd', 'done', id) end until not ids""",
+    ],
+)
+def test_a_backlog_gets_more_time(node, source):
+    node.flushall()
+    node.rpush("jobs", *range(50_000))
+    node.eval(source, 0)
     assert node.llen("jobs") == 0
 
 

@@ -1,4 +1,4 @@
-//! Finds out how many rounds a script's numeric `for` loops have left.
+//! Finds out how many rounds a script's `for` loops have left, if they go over numbers or an array.
 //!
 //! A task can run out of time anywhere in Lua's code, where its stack may be halfway through a change. So a hook looks at the next instruction.
 
@@ -37,21 +37,33 @@ unsafe fn rounds_left(state: *mut ffi::lua_State) -> Option<f64> {
                 if name.is_null() {
                     break;
                 }
+                let (value, is_number) = (
+                    ffi::lua_tonumber(state, -1),
+                    ffi::lua_isnumber(state, -1) != 0,
+                );
+                let mut step = None;
                 match CStr::from_ptr(name).to_bytes() {
-                    b"(for index)" => index = ffi::lua_tonumber(state, -1),
-                    b"(for limit)" => limit = ffi::lua_tonumber(state, -1),
-                    b"(for step)" => {
-                        let step = ffi::lua_tonumber(state, -1);
-                        let left = (limit - index) / step;
-                        if total.is_some() {
-                            // Lua forgets where a loop began. Most begin near zero.
-                            weight /= left.max(limit / step) + 1.0;
-                        }
-                        total = Some(total.unwrap_or(0.0) + weight * left);
+                    b"(for index)" => index = value,
+                    b"(for limit)" => limit = value,
+                    b"(for step)" => step = Some(value),
+                    b"(for state)" if ffi::lua_istable(state, -1) != 0 => {
+                        limit = ffi::lua_rawlen(state, -1) as f64
+                    }
+                    b"(for state)" => limit = 0.0,
+                    b"(for control)" if is_number && (1.0..=limit).contains(&value) => {
+                        (index, step) = (value, Some(1.0))
                     }
                     _ => {}
                 }
                 ffi::lua_pop(state, 1);
+                if let Some(step) = step {
+                    let left = (limit - index) / step;
+                    if total.is_some() {
+                        // Lua forgets where a loop began. Most begin near zero.
+                        weight /= left.max(limit / step) + 1.0;
+                    }
+                    total = Some(total.unwrap_or(0.0) + weight * left);
+                }
             }
         }
         total

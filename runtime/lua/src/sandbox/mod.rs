@@ -139,7 +139,7 @@ impl Sandbox {
         self.run(blocks)
     }
 
-    /// How many rounds the outermost numeric `for` loop had left at the last [`Sandbox::prolong`].
+    /// How many rounds the outermost `for` loop had left at the last [`Sandbox::prolong`].
     pub(crate) fn rounds_left(&self) -> Option<f64> {
         // SAFETY: the task is not running.
         unsafe { (*self.arena.header()).rounds_left }
