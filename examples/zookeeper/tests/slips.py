@@ -31,10 +31,10 @@ def logged(server, pattern):
 
 
 @contextlib.contextmanager
-def ensemble(size=3):
-    """Yields three servers, of which the first `size` form an ensemble, and the lines of all."""
+def ensemble(size=3, count=3):
+    """Yields `count` servers, of which the first `size` form an ensemble, and the lines of all."""
     ports = free_ports()
-    servers = [Configured(ports, id, standaloneEnabled="false") for id in (1, 2, 3)]
+    servers = [Configured(ports, id, standaloneEnabled="false") for id in range(1, count + 1)]
     lines = [server.line() for server in servers]
     for server in servers:
         server.list(lines[:size])
@@ -133,13 +133,66 @@ def short_file_at_first_start():
         wait_for("all members", lambda: shows(first, lines))
 
 
+def rebuilt_host_with_new_members():
+    """A wiped member and two new ones list only each other. They found nothing, and join once all files are complete."""
+    with ensemble(count=5) as (servers, lines):
+        first, _, rebuilt, *new = servers
+        rebuilt.kill()
+        rebuilt.wipe()
+        for server in [*new, rebuilt]:
+            restart(server, lines[2:])
+        logged(rebuilt, "founds no second one")
+        logged(new[0], "has never voted; waiting for replica3")
+        assert not any(server.is_up() for server in [rebuilt, *new])
+        for server in [rebuilt, *new, *servers[:2]]:
+            restart(server, lines)
+        wait_for("all members", lambda: shows(first.wait(), lines))
+
+
+def bootstrapped_newcomers():
+    """Two new members found an ensemble while the one with the data is down. That one stops, and says how to keep its data."""
+    with ensemble(size=1) as ((first, *new), lines):
+        first.stop()
+        for server in new:
+            server.options = ["--bootstrap"]
+            restart(server, lines)
+        create(new[0], "/stray")
+        restart(first, lines)
+        assert first.process.wait(PATIENCE_SECONDS) == 2
+        logged(first, "To keep its data instead, stop those members, rename their directories in the same way, and start all without")
+        for server in new:
+            server.stop()
+            server.options = []
+            directory = server.data.with_name("pasc") / f"n{server.id}"
+            directory.rename(directory.with_suffix(".old"))
+        for server in [first, *new]:
+            restart(server, lines)
+        wait_for("all members", lambda: shows(first.wait(), lines))
+
+
+def replaced_leader():
+    """Two new members take the place of the leader, which has no address for them. The first is ready before the second starts."""
+    with ensemble(count=5) as (servers, lines):
+        leader = wait_for("a leader", lambda: next((it for it in servers[:3] if b"Mode: leader" in it.word(b"srvr")), None))
+        members = [server for server in servers if server is not leader]
+        lines = [server.line() for server in members]
+        for server in members:
+            restart(server, lines)
+            wait_for(f"{server.name} to be ready", lambda server=server: is_ready(server))
+        wait_for("the new members", lambda: shows(members[0].wait(), lines))
+        leader.stop()
+        create(members[-1], "/afterwards")
+
+
 def is_ready(server):
     with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{server.host}:{server.port + 1}/ready", timeout=5):
         return True
 
 
 def main():
-    slips = {it.__name__: it for it in (stale_file, rebuilt_host, standalone_first, new_members_first, short_file_at_first_start)}
+    with_old_members = [stale_file, rebuilt_host, standalone_first, short_file_at_first_start]
+    with_new_members = [new_members_first, rebuilt_host_with_new_members, bootstrapped_newcomers, replaced_leader]
+    slips = {it.__name__: it for it in with_old_members + with_new_members}
     parser = argument_parser(__doc__)
     parser.add_argument("slips", nargs="*", metavar="SLIP", help=f"from {', '.join(slips)} [default: all]")
     names = parser.parse_args().slips or slips

@@ -43,6 +43,9 @@ pub(crate) struct Standing {
     /// Empty while the node has neither votes nor data.
     pub(crate) voters: BTreeSet<String>,
     pub(crate) observers: BTreeSet<String>,
+    /// Whether the node is still listening for a cluster that it may belong to, or has heard of one.
+    #[serde(default)]
+    pub(crate) must_wait: bool,
 }
 
 /// What a node has when it gets its identity.

@@ -1,7 +1,7 @@
 //! This node's place in its cluster: the identity that it shows, and when that identity is settled.
 //!
 //! A node whose processes have neither votes nor data is *empty*. Its identity is provisional: it first listens for a cluster that
-//! counts it as a member, settles only together with all listed nodes, and starts over at each start.
+//! counts it as a member, settles only once all listed nodes have done so too, and starts over at each start.
 
 use crate::identity::{Holdings, Identity, Standing};
 use crate::logbook::Logbook;
@@ -51,6 +51,8 @@ pub struct Membership {
     listens_since: Option<u64>,
     /// A node that is missing from the settings, but whose cluster counts this empty node as a member.
     claimant: Option<String>,
+    /// The nodes that have last said that they need not wait.
+    willing: BTreeSet<String>,
     rivals: Rivals,
     /// The nodes to which this one must give way.
     superior: Option<BTreeSet<String>>,
@@ -103,6 +105,7 @@ impl Membership {
             survey: None,
             listens_since: settings.has_addresses.then(|| system.uptime()),
             claimant: None,
+            willing: BTreeSet::new(),
             rivals: Rivals::default(),
             superior: None,
             directory: settings.directory.clone(),
@@ -121,7 +124,7 @@ impl Membership {
 
     /// The identity as other nodes get to see it.
     pub fn introduction(&self) -> Result<Identity, Damaged> {
-        let mut identity = self.identity.get()?.clone();
+        let (mut identity, must_wait) = (self.identity.get()?.clone(), self.must_wait()?);
         identity.standing = self
             .survey
             .as_ref()
@@ -137,6 +140,7 @@ impl Membership {
                     .filter(|it| !survey.listed.contains(*it))
                     .cloned()
                     .collect(),
+                must_wait,
             })
             .map(Box::new);
         Ok(identity)
@@ -208,9 +212,11 @@ impl Membership {
             return Ok(None);
         }
         Ok(Some(format!(
-            "this member has formed a second cluster beside that of {}, so it stops. Nothing was deleted. \
-             To join them, list all members in its settings, rename {1} to {1}.old on this member only, and start it again. \
-             What clients have written to the second cluster stays in that directory",
+            "this member has another history than {}, so it stops instead of serving as a second cluster. Nothing was deleted. \
+             First check that they have the data that you want. \
+             To join them, list all members in its settings, rename {1} to {1}.old on this member only, and start it again; \
+             its own data stays in that directory. \
+             To keep its data instead, stop those members, rename their directories in the same way, and start all without `--bootstrap`",
             Vec::from_iter(nodes).join(", "),
             self.directory.display()
         )))
@@ -303,12 +309,16 @@ impl Membership {
         self.refusals += 1;
     }
 
-    /// Learns from another node, and settles the identity when it is time. Saves any change, and returns whether there
-    /// was one.
+    /// Learns from another node, and settles the identity when it is time. Saves any change, and returns whether the
+    /// other nodes must be told.
     pub fn update(&mut self, other: Option<&Identity>) -> Result<bool, Damaged> {
         let mut identity = self.identity.get()?.clone();
         if let Some(other) = other {
             identity.meet(other);
+            match other.standing.as_ref().is_some_and(|it| it.must_wait) {
+                true => self.willing.remove(&other.node),
+                false => self.willing.insert(other.node.clone()),
+            };
         }
         let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
         if 2 * founders > voters {
@@ -317,12 +327,19 @@ impl Membership {
                 true => self.system.elapsed(since) >= BOOTSTRAP,
                 false => self.system.elapsed(since) >= FOUNDING && !self.is_provisional()?,
             };
-            if (founders == voters || has_waited) && !self.must_wait()? {
+            // A node that has to wait would adopt the identity, and so join a second cluster.
+            let is_willing = |node: &String| *node == identity.node || self.willing.contains(node);
+            let do_all_agree = founders == voters
+                && (!self.is_provisional()? || self.voters.iter().all(is_willing));
+            if (do_all_agree || has_waited) && !self.must_wait()? {
                 identity.settle();
             }
         }
         identity.is_disputed &= self.is_listening() || self.superior.is_some();
-        self.change(|own| *own = identity)
+        let has_changed = self.change(|own| *own = identity)?;
+        // An empty node keeps saying whether it has to wait.
+        Ok(has_changed
+            || other.is_none() && self.listens_since.is_some() && self.is_provisional()?)
     }
 
     fn change(&mut self, edit: impl FnOnce(&mut Identity)) -> Result<bool, Damaged> {

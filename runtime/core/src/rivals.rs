@@ -66,10 +66,10 @@ impl Rivals {
             };
             // A node that needs those nodes for its own majority serves nobody, and recovers if only an address was wrong.
             let can_serve = is_majority(&(voters - &group), voters);
-            (can_serve
-                && (is_majority(&group, listed)
-                    || rival.standing.as_deref().is_some_and(is_splinter)))
-            .then_some(group)
+            // If one of them is a voter here, it has lost its disk, and they are the second cluster.
+            let is_outvoted = is_majority(&group, listed) && group.is_disjoint(voters);
+            (can_serve && (is_outvoted || rival.standing.as_deref().is_some_and(is_splinter)))
+                .then_some(group)
         })
     }
 }
@@ -116,6 +116,8 @@ mod tests {
         // One or two members have founded their own clusters.
         assert!(!stops("abc", "abc", &[("b", "b")]));
         assert!(!stops("a", "abc", &[("b", "b"), ("c", "c")]));
+        // A rebuilt member has founded one with two new members.
+        assert!(!stops("abc", "abcde", &[("cde", "cde")]));
         // It has been removed, or only a survivor of its old cluster calls.
         assert!(!stops("a", "a", &[("bc", "bc")]));
         assert!(!stops("a", "a", &[("abc", "c")]));

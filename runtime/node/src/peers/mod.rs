@@ -369,7 +369,7 @@ impl Peers {
         inflow: usize,
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
-        let identity = membership.identity()?.clone();
+        let identity = membership.introduction()?;
         let progress = self.inflows[inflow].get()?.progress();
         self.answer(inflow, &Signal::Welcome { identity, progress }, poller);
         Ok(())
