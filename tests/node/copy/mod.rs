@@ -263,8 +263,9 @@ fn a_crash_at_any_moment_leaves_the_old_state_or_the_whole_copy() {
         }
         receiver.ask("copy p1 -");
         std::thread::sleep(takes * eighths / 8);
+        // The timer that logs `resumed` is volatile, so an earlier one can fire again after a crash.
         if eighths == 10 {
-            receiver.running.wait_for("resumed");
+            receiver.running.wait_for("copied the state of");
         }
         drop(receiver);
         source.running.signal("CONT");
