@@ -186,11 +186,14 @@ fn a_restored_cluster_has_every_acknowledged_command() {
 
 #[test]
 fn stores_keep_their_data_if_all_nodes_crash_together() {
-    let args = "three.toml --seed 6 --seeds 2 --set disk.group_commit=true --set faults.asc=0 \
+    let args = "three.toml --set disk.group_commit=true --set faults.asc=0 \
         --set faults.partitions=0 --set faults.crashes=9 --set faults.at_most_down=3";
-    let (code, report) = sim(args);
-    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
-    // Their state is all volatile, so nothing would make the node save it.
-    let (code, report) = runs(&format!("{args} --set process.store.defer_volatile=true"));
+    // Their state is all volatile, so nothing would make the node save it. About one seed in five shows that.
+    let (code, report) = runs(&format!(
+        "{args} --seeds 40 --set process.store.defer_volatile=true"
+    ));
     assert_eq!((code, kind(&report)), (1, "progress"), "{report}");
+    let seed = report["violations"][0]["seed"].as_u64().unwrap();
+    let (code, report) = sim(&format!("{args} --seed {seed} --seeds 2"));
+    assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
 }
