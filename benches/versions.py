@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from harness import PASC, ROOT, Server, argument_parser, free_ports, heading, isolate, pasc_json, row, serving
+from harness import PASC, ROOT, Server, argument_parser, free_ports, heading, isolate, pasc_json, row, serving, wait_for
 from harness.simplekv import Store
 from harness.zookeeper import ZooKeeper
 
@@ -58,8 +58,7 @@ class BuiltInZooKeeper(BuiltIn, ZooKeeper):
 
 
 def seconds(servers: Sequence[Server]) -> float:
-    """Reads the processor clocks that Linux keeps for each process, which are finer than the times in /proc."""
-    return sum(time.clock_gettime(~server.pid << 3 | 2) for server in servers)
+    return sum(server.cpu_seconds() for server in servers)
 
 
 def compare(name: str, rounds: int, samplers: Sequence[Callable[[], float]]) -> float:
@@ -93,6 +92,37 @@ def simplekv(binaries: list[str], rounds: int) -> None:
             if any(store.call(question.encode()) == answer for store, answer in before.items()):
                 raise SystemExit(f"error: {command} changed nothing")
     summarise("SimpleKV", ratios)
+
+
+def replicated_pipelines(nodes: Sequence[Store], entry: int, command: str) -> float:
+    """Also counts the time until all nodes have the writes."""
+    before = seconds(nodes)
+    load = f"redis-benchmark -p {nodes[entry].port} -P 16 -n {REQUESTS // 3} -r {KEYS} {command}"
+    subprocess.run(load.split(), check=True, capture_output=True)
+    mark = str(time.monotonic_ns()).encode()
+    nodes[entry].call(b"SET mark " + mark)
+    wait_for("all nodes to agree", lambda: len({node.call(b"GET mark") + node.call(b"DBSIZE") for node in nodes}) == 1)
+    return (seconds(nodes) - before) / (REQUESTS // 3)
+
+
+def three_nodes(binaries: list[str], rounds: int) -> None:
+    clusters = []
+    for binary in binaries:
+        ports = free_ports()
+        members = "--members=" + ",".join(f"127.0.0.1:{ports + number}" for number in (1, 2, 3))
+        options = (members, "--set=process.store.durability=none")
+        clusters.append([BuiltInStore(binary, "simplekv", ports + 10 * number, *options, f"--id={number}") for number in (1, 2, 3)])
+    with serving(clusters[0] + clusters[1]):
+        ratios = [
+            compare(f"{command}, three nodes", rounds, [partial(replicated_pipelines, nodes, 0, f"-t {command}") for nodes in clusters])
+            for command in COMMANDS
+        ]
+        summarise("three nodes", ratios)
+        # One of the nodes decides the counter, and the others relay its commands.
+        for entry in range(3):
+            compare(f"one counter, node {entry + 1}", rounds, [partial(replicated_pipelines, nodes, entry, "INCR n") for nodes in clusters])
+        if any(nodes[0].call(b"INCRBY n 0") != b":%d\r\n" % (rounds * REQUESTS) for nodes in clusters):
+            raise SystemExit("error: the counter has missed increments")
 
 
 def half_writes(servers: Sequence[Server]) -> float:
@@ -140,7 +170,7 @@ def programs(binaries: list[str], rounds: int) -> None:
 
 
 def main() -> None:
-    parts = {"simplekv": simplekv, "zookeeper": zookeeper, "programs": programs}
+    parts = {"simplekv": simplekv, "cluster": three_nodes, "zookeeper": zookeeper, "programs": programs}
     parser = argument_parser(__doc__)
     parser.add_argument("other", metavar="BINARY", help="the `pasc` to compare with")
     parser.add_argument("--only", choices=parts, help="run only this part")

@@ -99,8 +99,8 @@ class Server(abc.ABC):
         return socket.create_connection((self.host, self.port), seconds)
 
     def cpu_seconds(self) -> float:
-        fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        """Reads the processor clock that Linux keeps for each process, which is finer than the times in /proc."""
+        return time.clock_gettime(~self.pid << 3 | 2)
 
     def memory_bytes(self, field: str = "RssAnon") -> int:
         """The memory in use, without mapped files. The field `VmHWM` is the peak."""

@@ -36,35 +36,47 @@ def benchmark(server, name, pipeline, requests, keys):
     return float(result["rps"])
 
 
+def catch_up(nodes):
+    mark = str(nodes[0].client().incr("mark"))
+    wait_for("all nodes to have all writes", lambda: all(node.client().get("mark") == mark for node in nodes))
+    wait_until_serving(nodes)
+
+
+def measure(nodes, name, pipeline, options):
+    """The client uses the first node, and can limit the rate. The processor time is that of all nodes, until they have all writes."""
+    requests, before = PIPELINES[pipeline] * options.requests, sum(node.cpu_seconds() for node in nodes)
+    rate = benchmark(nodes[0], name, pipeline, requests, options.keys)
+    if len(nodes) > 1:
+        catch_up(nodes)
+    return {"per_second": rate, "cpu_us": 1e6 * (sum(node.cpu_seconds() for node in nodes) - before) / requests}
+
+
 def speed(options):
-    rates = collections.defaultdict(list)
+    results = collections.defaultdict(list)
     singles = [SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]
     with serving(singles), serving(cluster(["durability=none"])) as nodes:
-        servers = [*singles, nodes[0]]
+        systems = dict(zip(SYSTEMS, [*([server] for server in singles), nodes], strict=True))
         wait_until_serving(nodes)
         # Otherwise, GET would find no keys in the first round.
-        for server in servers:
-            benchmark(server, "SET", 16, 15 * options.requests, options.keys)
-        for _, pipeline, name in itertools.product(range(options.rounds), PIPELINES, COMMANDS):
-            # The other nodes must not be at work during the next measurement.
-            mark = str(nodes[0].client().incr("mark"))
-            wait_for("all nodes to have all writes", lambda mark=mark: all(node.client().get("mark") == mark for node in nodes))
-            wait_until_serving(nodes)
-            for number, server in enumerate(servers):
-                rates[name, pipeline, number].append(benchmark(server, name, pipeline, PIPELINES[pipeline] * options.requests, options.keys))
+        for servers in systems.values():
+            benchmark(servers[0], "SET", 16, 15 * options.requests, options.keys)
+        catch_up(nodes)
+        for _, pipeline, name, system in itertools.product(range(options.rounds), PIPELINES, COMMANDS, SYSTEMS):
+            results[name, pipeline, system].append(measure(systems[system], name, pipeline, options))
     if options.json:
         samples = [
-            {"group": f"pipeline {pipeline}", "system": SYSTEMS[number], "x": name, "per_second": rate}
-            for (name, pipeline, number), rounds in rates.items()
-            for rate in rounds
+            {"group": f"pipeline {pipeline}", "system": system, "x": name, **result}
+            for (name, pipeline, system), rounds in results.items()
+            for result in rounds
         ]
         pathlib.Path(options.json).write_text(json.dumps(samples, indent=1) + "\n")
-    heading("command", "pipeline", "SimpleKV, per second", "plain", "Redis", "three nodes", "SimpleKV to Redis")
-    for pipeline in PIPELINES:
-        table = {name: [statistics.median(rates[name, pipeline, number]) for number in range(4)] for name in COMMANDS}
-        table["geometric mean"] = [statistics.geometric_mean(column) for column in zip(*table.values(), strict=True)]
-        for name, medians in table.items():
-            row(name, pipeline, *map(round, medians), f"{medians[0] / medians[2]:.2f}")
+    for metric, unit in {"per_second": "per second", "cpu_us": "µs of processor time"}.items():
+        heading(f"command, {unit}", "pipeline", *SYSTEMS, "hardened to Redis")
+        for pipeline in PIPELINES:
+            table = {name: [statistics.median(it[metric] for it in results[name, pipeline, system]) for system in SYSTEMS] for name in COMMANDS}
+            table["geometric mean"] = [statistics.geometric_mean(column) for column in zip(*table.values(), strict=True)]
+            for name, medians in table.items():
+                row(name, pipeline, *(f"{it:,.1f}" for it in medians), f"{medians[0] / medians[2]:.2f}")
 
 
 LIMITER = """
