@@ -41,6 +41,9 @@ def prepare(clients, policy, keys):
     for start in range(0, len(keys), BATCH):
         assert store(clients[0], keys[start : start + BATCH]) == 0
     wait_for("all nodes to have all keys", lambda: all(client.dbsize() == len(keys) for client in clients))
+    # Redis keeps its old tables until it has rehashed them. Counting those would give it room for more keys.
+    for start in range(0, len(keys), BATCH):
+        assert all(clients[0].mget(keys[start : start + BATCH]))
     for client in clients:
         client.config_set("maxmemory", info(client, "used_memory"))
 
@@ -78,10 +81,11 @@ def main():
     with serving(cluster(["durability=none"], options.nodes)) as nodes, serving([Redis()]) as others:
         wait_until_serving(nodes)
         stores = [[server.client() for server in servers] for servers in (nodes, others)]
-        heading("policy", "tags", "hits in SimpleKV", "in Redis", "most memory, of the limit")
+        heading("policy", "tags", "hits in SimpleKV", "in Redis", "most memory, of the limit", "keys in SimpleKV", "in Redis")
         for policy, has_tags in itertools.product(options.policy or POLICIES, [False, True]):
             (ours, theirs), fullest = measure(stores, policy, has_tags, options)
-            row(policy, "yes" if has_tags else "no", f"{ours:.1f} %", f"{theirs:.1f} %", f"{100 * fullest:.1f} %")
+            sizes = [clients[0].dbsize() for clients in stores]
+            row(policy, "yes" if has_tags else "no", f"{ours:.1f} %", f"{theirs:.1f} %", f"{100 * fullest:.1f} %", *sizes)
             # Redis measures idle times in seconds, so it can do worse on a fast machine.
             is_met &= ours >= theirs - 5 and fullest <= 1.1
         assert not failures(nodes), failures(nodes)
