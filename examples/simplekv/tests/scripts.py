@@ -165,7 +165,16 @@ def test_a_script_needs_no_more_memory_for_more_calls(command):
 
 
 @pytest.mark.parametrize(
-    "command", ["'lindex', 'jobs', 0", "'lrange', 'jobs', 0, 9", "'incr', 'n'", "'set', 'k', n", "'get', n", "'rpush', 'log', n", "'xadd', 's', '*', 'a', 'b'"]
+    "command",
+    [
+        "'lindex', 'jobs', 0",
+        "'lrange', 'jobs', 0, 9",
+        "'incr', 'n'",
+        "'set', 'k', n",
+        "'get', n",
+        "'rpush', 'log', n",
+        "'xadd', 's', '*', 'a', 'b'",
+    ],
 )
 def test_a_loop_that_reads_nothing_new_gets_no_more_time(node, command):
     node.flushall()
