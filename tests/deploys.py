@@ -130,6 +130,10 @@ def rehearsals(_options):
         assert "has changed since it ran" in member.pasc("check", "--upgrade", "cents.pasc", "edited.pasc")
         deploy([member], CENTS)
         member.stop()
+        (member.directory / "euros.pasc").write_text(EUROS)
+        forced = member.pasc("check", "--upgrade", "data", "euros.pasc", "--force-rollback")
+        assert "only `--force-rollback` allows this: this version is from before `migration 1 cents`" in forced, forced
+        assert "the saved data comes first" in member.pasc("check", "--upgrade", "cents.pasc", "saved", code=2)
         member.pasc("dump", "data", "cents.jsonl")
         member.program = EUROS
         assert "would misread" in member.restore("cents.jsonl", code=5)

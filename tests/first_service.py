@@ -12,18 +12,11 @@ from harness import PASC, ROOT, isolate, new_directory, verdict, wait_for
 
 
 @contextlib.contextmanager
-def running(command: list[str], folder: Path, waits_for_status: bool) -> Iterator[None]:
+def running(command: list[str], folder: Path, awaited: str) -> Iterator[None]:
     log = folder / "serve.log"
-
-    def has_started() -> bool:
-        if not waits_for_status:
-            return log.read_text().count("is active") >= 3
-        status = subprocess.run([PASC, "status", "counter-data/cluster.toml"], cwd=folder, capture_output=True, check=False)
-        return (status.stdout + status.stderr).count(b"is ready") == 3
-
     with log.open("w") as output, subprocess.Popen(command, cwd=folder, stdout=output, stderr=output) as server:
         try:
-            wait_for("the program on all nodes", has_started)
+            wait_for(f"`{awaited}` from all nodes", lambda: log.read_text().count(awaited) >= 3)
             yield
         finally:
             server.send_signal(signal.SIGINT)
@@ -46,7 +39,7 @@ def main() -> None:
                 print(line, flush=True)
                 command = [PASC if word == "pasc" else word for word in shlex.split(line, comments=True)[1:]]
                 if "serve" in command and "--restore" not in command:
-                    server.enter_context(running(command, folder, waits_for_status="pasc status" in prose))
+                    server.enter_context(running(command, folder, line.partition("# wait for ")[2].strip('"')))
                     continue
                 ran = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
                 expected = line.partition("# ")[2]

@@ -79,6 +79,7 @@ fn node_after(
     let plan = restart::prepare(|| {
         let mut plan = cluster::plan(&args.cluster, &args.optimise.settings(&args.set))?;
         let index = plan.choose(args.name.as_deref())?;
+        pasc_backup::check_no_restore_is_pending(&plan, index)?;
         plan.read_secrets(index)?;
         prepare(&plan, index).map(|()| plan)
     })?;

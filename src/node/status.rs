@@ -77,12 +77,14 @@ pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
 /// What all nodes answered, and when.
 struct Nodes {
     answers: Vec<(String, Result<Json, String>)>,
+    /// The nodes that run none of their processes in the cluster file.
+    strangers: Vec<String>,
     at: Instant,
 }
 
 impl Nodes {
     fn ask(plan: &Plan) -> Result<Nodes, Failed> {
-        let mut answers = Vec::new();
+        let (mut answers, mut strangers) = (Vec::new(), Vec::new());
         for (index, name) in plan.members.nodes.iter().enumerate() {
             // A malformed address is an error, but a name that does not resolve is only a node that is down.
             plan.place(index)?;
@@ -91,10 +93,14 @@ impl Nodes {
                     .map_err(|error| error.to_string()),
                 Err(failed) => Err(failed.text),
             };
+            if answer.as_ref().is_ok_and(|it| is_stranger(plan, index, it)) {
+                strangers.push(name.clone());
+            }
             answers.push((name.clone(), answer));
         }
         Ok(Nodes {
             answers,
+            strangers,
             at: Instant::now(),
         })
     }
@@ -173,13 +179,22 @@ impl Nodes {
                     None => format!("does not answer: {error}"),
                 }],
             };
-            for line in lines {
+            let stranger = "runs other processes than the cluster file lists; does another server use its port?";
+            let warning = self.strangers.contains(name).then(|| stranger.to_owned());
+            for line in lines.into_iter().chain(warning) {
                 // Writing to a String cannot fail.
                 let _ = writeln!(text, "{name} {}", escaped(&line));
             }
         }
         text
     }
+}
+
+fn is_stranger(plan: &Plan, node: usize, status: &Json) -> bool {
+    let is_listed = |process: &Json| plan.on(node).any(|it| process["address"] == it.0.address);
+    let processes = status["processes"].as_array();
+    // A node that is still recovering reports no processes.
+    processes.is_some_and(|all| !all.is_empty() && !all.iter().any(is_listed))
 }
 
 /// The field in which a program names a problem that does not keep it from serving.

@@ -41,5 +41,6 @@ pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
             )
         })?;
     }
+    (0..names.len()).try_for_each(|node| pasc_backup::check_no_restore_is_pending(&plan, node))?;
     local::run_all(&args.cluster, names, &settings, args.insecure)
 }

@@ -113,12 +113,12 @@ def damaged_source():
         check(members, "early", "late")
 
 
-def other_processes():
+def other_service():
     with notebook(1) as ((member,), backup):
         member.stop()
         (member.directory / "other.pasc").write_text(member.program)
         message = pasc(member, "serve", "other.pasc", "--data=other", "--restore", backup, succeeds=False)
-        says(message, "Restore it to a cluster whose nodes run the same processes")
+        says(message, "name the program entries.pasc, and use that service's directory or a new one")
         restore_all([member], backup)
         check([member], "early")
 

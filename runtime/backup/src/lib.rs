@@ -8,10 +8,13 @@ mod archive;
 #[doc(hidden)]
 pub mod data;
 mod load;
+mod pending;
 mod restore;
 mod take;
 
 pub use archive::{Archive, Saved};
 pub use load::{Figures, check, load};
+#[doc(hidden)]
+pub use pending::check_no_restore_is_pending;
 pub use restore::{Restore, Restored};
 pub use take::Take;

@@ -2,6 +2,7 @@
 
 use crate::archive::{Archive, Saved};
 use crate::load::{is_subset, kinds_on, load_heirs, load_part};
+use crate::pending::restore_each;
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
 use pasc_node::{Lineage, Offline, has_state};
@@ -37,7 +38,7 @@ pub struct Restored<'r> {
 
 impl<'r> Restore<'r> {
     /// Restores the nodes, and calls `report` after each. All checks come before the first change.
-    pub fn run(&self, mut report: impl FnMut(Restored<'r>)) -> Result<(), Failed> {
+    pub fn run(&self, report: impl FnMut(Restored<'r>)) -> Result<(), Failed> {
         let (plan, archive) = (self.plan, self.archive);
         let keeps_state = |node: &&usize| !kinds_on(plan, **node).is_empty();
         let nodes: Vec<usize> = self.nodes.iter().filter(keeps_state).copied().collect();
@@ -49,10 +50,7 @@ impl<'r> Restore<'r> {
             self.check_cluster(&offline)?;
             backup = offline.id().unwrap_or_default();
         }
-        for node in nodes {
-            report(self.write(node, &backup)?);
-        }
-        Ok(())
+        restore_each(plan, &nodes, |node| self.write(node, &backup), report)
     }
 
     fn directory(&self, node: usize) -> PathBuf {
@@ -82,13 +80,23 @@ impl<'r> Restore<'r> {
                     true => sources.len() == 1,
                     false => sources.contains(&&part.node),
                 };
-                if !fits {
-                    return Err(self.archive.error(format!(
+                if fits {
+                    continue;
+                }
+                let service = part.kinds.values().find_map(|it| it.strip_suffix("-paxos"));
+                let kinds = &self.plan.config.process;
+                let other = service.filter(|name| kinds.iter().all(|kind| kind.name != *name));
+                return Err(self.archive.error(match other {
+                    Some(name) => format!(
+                        "it is a backup of another service, `{name}`. Nothing was changed. \
+                         If it is the right one, name the program {name}.pasc, and use that service's directory or a new one"
+                    ),
+                    None => format!(
                         "the cluster file has no place for `{address}` of the node {}. Nothing was changed. \
                          Restore it to a cluster whose nodes run the same processes",
                         part.node
-                    )));
-                }
+                    ),
+                }));
             }
         }
         Ok(())

@@ -5,9 +5,10 @@ use crate::load::{Figures, check, is_subset, kinds_on};
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::unfinished::Unfinished;
+use pasc_host::compact::snapshot_name;
 use pasc_node::backup::TARGET;
 use pasc_node::backup::format::{self, End, Item, Part};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -37,6 +38,8 @@ struct Output {
     /// Unlike the errors of a node, this one ends the backup.
     error: Option<io::Error>,
     unsynced_bytes: usize,
+    /// Whether a node of this cluster has offered its files.
+    has_offer: bool,
 }
 
 impl Take<'_> {
@@ -49,6 +52,7 @@ impl Take<'_> {
             parts: Vec::new(),
             error: None,
             unsynced_bytes: 0,
+            has_offer: false,
         };
         format::write_start(&mut output.file).map_err(failed)?;
         let gaps = self.collect(&mut output);
@@ -99,7 +103,7 @@ impl Take<'_> {
             }
         }
         if !gaps.is_empty() && (!self.forces || output.parts.is_empty()) {
-            return Err(self.refusal(&gaps));
+            return Err(self.refusal(&gaps, output.has_offer));
         }
         if output.parts.is_empty() {
             return Err(plan.error("there is nothing to back up: no such process keeps its state"));
@@ -113,9 +117,9 @@ impl Take<'_> {
         Ok(gaps)
     }
 
-    fn refusal(&self, gaps: &[String]) -> Failed {
+    fn refusal(&self, gaps: &[String], has_offer: bool) -> Failed {
         let reasons = gaps.join("\n  ");
-        let text = match self.forces {
+        let text = match self.forces || !has_offer {
             true => format!("no backup was written, because no node sent its files:\n  {reasons}"),
             false => format!(
                 "no backup was written, because acknowledged writes could be missing:\n  {reasons}\n\
@@ -138,13 +142,16 @@ impl Take<'_> {
         part.kinds = kinds_on(self.plan, node);
         let snapshots = part.files.iter().map(|(name, _)| name);
         let snapshots = snapshots.filter(|name| name.starts_with("snapshot-"));
-        if part.node != self.plan.members.nodes[node] || snapshots.count() != part.kinds.len() {
+        let snapshots: BTreeSet<String> = snapshots.cloned().collect();
+        let expected = part.kinds.keys().map(|address| snapshot_name(address));
+        if part.node != self.plan.members.nodes[node] || snapshots != expected.collect() {
             let text = format!(
                 "{} answered, and does not match the cluster file",
                 part.node
             );
             return Err(io::Error::other(text));
         }
+        output.has_offer = true;
         match &part.verdict.problem {
             Some(problem) if !forces => Err(io::Error::other(problem.clone())),
             _ => output.add(part, &mut input),

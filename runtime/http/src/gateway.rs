@@ -153,6 +153,9 @@ impl Gateway {
             }
             let is_answered = self.catalogs(RESEND_TIME, |_| true).await.is_some()
                 && self.call_once().await == Some(Outcome::Replied);
+            if is_answered && answered.is_none() {
+                log::info!("the service answers calls");
+            }
             answered = is_answered.then(Instant::now).or(answered);
             health.is_answered.store(
                 answered.is_some_and(|it| it.elapsed() < PROBE_TIME),

@@ -1,6 +1,7 @@
 //! The data directory of `pasc serve`. It holds the cluster file, and a directory for each node on this machine.
 
 use super::layout::Layout;
+use super::program::SERVICE;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::log::MARK;
@@ -82,7 +83,15 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
             return refuse("it has a cluster.toml that `pasc serve` did not write".to_owned());
         }
         (Some(old), new) if !is_same_role(old, new, may_grow) && !stored.is_empty() => {
-            return refuse(format!("it holds {old}, but the options describe {new}"));
+            let service = |role: &str| Some(role.split_once(SERVICE)?.1.to_owned());
+            let is_resized = service(old).is_some() && service(old) == service(new);
+            let hint = match is_resized && [old, new].iter().any(|it| it.contains(" nodes of ")) {
+                true => ". To change `--nodes`, restore a backup into a new directory",
+                false => "",
+            };
+            return refuse(format!(
+                "it holds {old}, but the options describe {new}{hint}"
+            ));
         }
         _ => {}
     }

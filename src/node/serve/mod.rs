@@ -4,6 +4,7 @@
 //! So the other commands, such as `pasc status`, work on the server too.
 
 mod directory;
+mod forgotten;
 mod layout;
 mod options;
 mod program;
@@ -39,7 +40,9 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
         Server::Program(path) => (Layout::from_program(args, path, &data)?, true),
     };
     let _lock = directory::lock(&data)?;
+    let last_start = forgotten::last_start(&data);
     directory::save(&data, &layout, may_grow)?;
+    forgotten::warn(&last_start, &layout.cluster_file);
     match (&args.restore, layout.own_nodes.as_slice()) {
         (Some(backup), _) => restore_nodes(args, &data, &layout, backup),
         (None, [name]) => node(&node_args(args, &data, name)),

@@ -16,6 +16,9 @@ Examples:
     pasc serve counter.pasc --nodes 3
     curl localhost:8080/Increment --json '{\"by\": 2}'
 
+  Replace its data with a backup; this exits without serving:
+    pasc serve counter.pasc --nodes 3 --restore monday.backup --replace
+
   One server for ZooKeeper clients on port 2181:
     pasc serve zookeeper
 
@@ -164,7 +167,7 @@ pub(crate) struct ServeArgs {
     #[arg(long)]
     #[arg(help_heading = "Security")]
     pub(super) insecure: bool,
-    /// Restore this backup or dump into the data directory, and exit
+    /// Restore this backup, dump or node directory into the data directory, and exit
     #[arg(long, value_name = "FILE")]
     #[arg(help_heading = "Restoring")]
     pub(super) restore: Option<PathBuf>,

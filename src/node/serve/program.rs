@@ -12,7 +12,7 @@ use toml::{Table, Value, toml};
 
 const PORT: u16 = 8080;
 /// In a role, this stands before the name.
-const SERVICE: &str = " of the service ";
+pub(super) const SERVICE: &str = " of the service ";
 /// Leaves room in an address for a member's number and a suffix such as `-gateway`.
 const MOST_NAME_BYTES: usize = 48;
 

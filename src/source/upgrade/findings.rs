@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 pub(super) struct Findings {
     /// What becomes of each variable, and which code runs.
     pub(super) text: String,
-    warnings: Vec<String>,
+    pub(super) warnings: Vec<String>,
     pub(super) errors: Vec<String>,
 }
 

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 /// Room for the largest state that any limit allows, 32 GiB, and for its types.
 const MAX_SNAPSHOT_BYTES: u64 = 33 << 30;
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub(super) struct UpgradeArgs {
     /// Check whether the program can replace another version: its source, built program or snapshot. With a backup or the directory of a stopped node, rehearse the upgrade on that data
     #[arg(long, value_name = "OLD", conflicts_with = "json")]
@@ -49,6 +49,10 @@ pub(super) fn check(old: &Path, new: &[PathBuf], args: &UpgradeArgs) -> Result<C
         let text = "`--upgrade` compares two versions: pasc check --upgrade OLD NEW";
         return Err(Failed::usage(text.to_owned()));
     };
+    if data::is_source(path) {
+        let text = "the saved data comes first: pasc check --upgrade BACKUP NEW";
+        return Err(Failed::usage(text));
+    }
     if data::is_source(old) {
         return rehearse(&Source::open(old, args.of.as_deref())?, path, args);
     }
@@ -95,6 +99,10 @@ fn read(path: &Path) -> Result<(Schema, Option<Program>), Failed> {
 }
 
 fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Failed> {
+    let loss = match args.force_rollback {
+        true => unforced_refusal(source, path, args)?,
+        false => None,
+    };
     let state = source.read()?;
     let (origin, old) = (
         args.origin(source, &state, path)?,
@@ -123,6 +131,8 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
             print(format!(
                 "\n{changes}\n\nthe conversion took {seconds:.2} s{memory}; the state goes from {before} to {after}\n"
             ))?;
+            let forced = loss.map(|it| format!("only `--force-rollback` allows this: {it}"));
+            findings.warnings.extend(forced);
             findings.errors.extend(
                 rehearsal
                     .broken_invariants
@@ -132,6 +142,21 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
         }
     }
     Ok(findings.conclude())
+}
+
+/// What a forced rollback loses. The examples of changed values need not show it.
+fn unforced_refusal(
+    source: &Source,
+    path: &Path,
+    args: &UpgradeArgs,
+) -> Result<Option<String>, Failed> {
+    let unforced = UpgradeArgs {
+        force_rollback: false,
+        ..args.clone()
+    };
+    let state = source.read()?;
+    let origin = unforced.origin(source, &state, path)?;
+    Ok(data::rehearse(source, state, &origin)?.err())
 }
 
 impl UpgradeArgs {

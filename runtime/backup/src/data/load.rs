@@ -8,6 +8,7 @@ use super::line::{self, END, FORMAT, HEADER};
 use super::rehearse::broken_invariants;
 use super::source::is_source;
 use crate::load::kinds_on;
+use crate::pending::restore_each;
 use crate::restore::{Restored, check_directory};
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
@@ -73,7 +74,7 @@ pub fn restore<'p>(
     path: &Path,
     nodes: &[usize],
     replaces: bool,
-    mut report: impl FnMut(Restored<'p>),
+    report: impl FnMut(Restored<'p>),
 ) -> Result<(), Failed> {
     let nodes = Vec::from_iter(
         nodes
@@ -100,7 +101,7 @@ pub fn restore<'p>(
         )
     };
     let program = &plan.programs[(0..plan.programs.len()).max_by_key(fit).unwrap_or(0)];
-    for node in nodes {
+    let write = |node: usize| {
         let (name, residents, failed) =
             (&plan.members.nodes[node], plan.residents(node), |error| {
                 Failed::file(path.display(), error)
@@ -127,14 +128,14 @@ pub fn restore<'p>(
             replaces,
         );
         let aside = saved.map_err(|error| Failed::write(directory.display(), &error))?;
-        report(Restored {
+        Ok(Restored {
             node: name,
             source: Some("the dump"),
             directory,
             aside,
-        });
-    }
-    Ok(())
+        })
+    };
+    restore_each(plan, &nodes, write, report)
 }
 
 /// The fields of the `data` of `std.service` can become variables.

@@ -1,0 +1,89 @@
+"""Slips with a service whose nodes all run on one machine, under `pasc serve --nodes`."""
+
+import contextlib
+import os
+import subprocess
+
+from harness import serving, wait_for
+from harness.served import service
+from steps import CLUSTER, NOTES, back_up, check, logged, named, pasc, refusal, restore, says
+
+
+def local(nodes, program=NOTES):
+    (server,) = service(program, 1)
+    server.flags = ["--token-file=tokens", f"--node-port={server.node_port}", f"--nodes={nodes}"]
+    return server
+
+
+def interrupt_restore(server, backup):
+    """The command blocks when it reports the first node, because the pipe is full."""
+    reading, writing = os.pipe2(os.O_NONBLOCK)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            os.write(writing, b"x" * 4096)
+    os.set_blocking(writing, True)
+    identity = server.files / "identity"
+    before = identity.read_bytes()
+    with subprocess.Popen([*server.command(), "--restore", backup, "--replace"], cwd=server.directory, stderr=writing) as command:
+        wait_for("the first node", lambda: identity.exists() and identity.read_bytes() != before)
+        command.kill()
+    os.close(reading)
+    os.close(writing)
+
+
+def interrupted_restore():
+    with serving([local(3)]) as (server,):
+        server.send("Add", note="early")
+        backup = back_up(server)
+        server.send("Add", note="late")
+        server.stop()
+
+        interrupt_restore(server, backup)
+        for node in ("n2", "n3"):
+            message = refusal(server)
+            says(message, f"a restore was interrupted before it reached {node}")
+            says(pasc(server, "node", CLUSTER, "--name", node, succeeds=False), "a restore was interrupted")
+            (server.directory / named(message, "To keep this node's old state instead, delete (.*)")).unlink()
+        server.files.rename(server.directory / "restored")
+        check([server.start()], "early", "late")
+        server.stop()
+
+        interrupt_restore(server, backup)
+        restore(server, backup, named(refusal(server), "Repeat it with `(.*?)`"))
+        check([server.start()], "early")
+
+
+def more_nodes():
+    with serving([local(1)]) as (server,):
+        server.send("Add", note="early")
+        backup = back_up(server)
+        server.stop()
+        server.flags[-1] = "--nodes=3"
+        says(refusal(server), "To change `--nodes`, restore a backup into a new directory")
+        server.data = server.directory / "three"
+        restore(server, backup)
+        check([server.start()], "early")
+
+
+def forgotten_options():
+    server = local(1, NOTES + "param most: list<int> = []")
+    server.flags += ["--param=most=[1, 2]", "--limit=outputs=500"]
+    with serving([server]):
+        server.stop()
+        server.start().wait().stop()
+        assert "the last start had" not in server.log()
+        server.flags = server.flags[1:-2]
+        logged(server.start().wait(), "the service answers calls")
+        for option in ("--token-file", "--param most", "--limit outputs"):
+            logged(server, f"the last start had `{option}`, and this one runs without it")
+        assert server.log().count("the last start had") == 3
+
+
+def ports_of_another_service():
+    with serving([local(1)]) as (server,):
+        assert "other processes" not in pasc(server, "status", CLUSTER)
+        text = (server.directory / CLUSTER).read_text()
+        (server.directory / "other.toml").write_text(text.replace('name = "entries"', 'name = "other"'))
+        says(pasc(server, "status", "other.toml"), "n1 runs other processes than the cluster file lists")
+        message = pasc(server, "backup", "other.toml", "saved", succeeds=False)
+        assert "does not match the cluster file" in message and "--force" not in message, message
