@@ -108,10 +108,12 @@ def scaling(figure: Figure, series: Series) -> None:
 
 def redis(figure: Figure, series: Series) -> None:
     for axes, (group, metrics) in zip(panels(figure, 2, 1), series.items(), strict=True):
-        table = with_geometric_mean(metrics["per_second"])
-        bars(axes, table)
-        axes.set(title=f"SimpleKV and Redis, {group}", ylabel="commands per second")
-        print_table(f"commands per second, {group}", table, *((system, "Redis") for system in table if system != "Redis"))
+        # The client can limit the rate, so the plot shows processor time.
+        times, rates = (with_geometric_mean(metrics[metric]) for metric in ("cpu_us", "per_second"))
+        bars(axes, times)
+        axes.set(title=f"SimpleKV and Redis, {group}", ylabel="processor time per command, µs")
+        for title, table in {"processor time, µs": times, "commands per second": rates}.items():
+            print_table(f"{title}, {group}", table, *((system, "Redis") for system in table if system != "Redis"))
 
 
 def writes(figure: Figure, series: Series) -> None:

@@ -9,12 +9,13 @@ competes for the ensemble like any other load.
 """
 
 import contextlib
+import functools
 import random
 import socket
 import time
 
 from client import KINDS, OPEN, Connection, acl, buffer, number, text, vector
-from harness import attacks, isolate, serving, timing_verdict
+from harness import attacks, isolate, serving, timing_verdict, wait_for
 from harness.zookeeper import Debian, add_cluster, ensemble
 
 HUGE = number(2**31 - 1)
@@ -53,7 +54,9 @@ def multi(operations, kind="multi"):
 
 
 def send_costly(server):
-    """Sends requests that refer to long data, access lists or identities many times. After each, a write must still work."""
+    """Sends requests that refer to long data, access lists or identities many times. After each, a write must still work.
+
+    Returns those that had to be repeated."""
     owner = Connection(server.port)
     long_acl = vector([acl(31, "ip", f"10.0.0.{n}") for n in range(255)] + [acl(31, "world", "anyone")])
     for path, data, entries in [("/d", bytes(1_000_000), OPEN), ("/l", b"", long_acl), ("/o", b"", OPEN)]:
@@ -70,14 +73,25 @@ def send_costly(server):
         "undone writes": [multi([("delete", text("/d") + anyhow), ("check", text("/x") + anyhow)])] * 500,
         "reads": [multi([("get_data", text(path) + b"\0")] * 60_000, "multi_read") for path in ("/d", "/l")],
     }
+    dropped = []
     for name, packets in costly.items():
-        client, start = Connection(server.port), time.monotonic()
+        start = time.monotonic()
+        # On a slow machine, the members are busy for so long that they lose their quorum, and close their connections.
+        if not is_answered(server, packets):
+            dropped.append(name)
+            wait_for(f"answers to costly {name}", functools.partial(is_answered, server, packets))
+        print(f"costly {name} took {time.monotonic() - start:.1f} s")
+    return dropped
+
+
+def is_answered(server, packets):
+    with contextlib.suppress(ConnectionError):
+        client, other = Connection(server.port), Connection(server.port)
         for n in range(14):
             assert client.call("auth", number(0) + text("digest") + text(f"{n:200}:x"))[0] == 0
         client.socket.sendall(b"".join(packets))
-        assert all(client.receive() for _ in packets), f"{name}: no answer"
-        assert owner.call("set_data", text("/") + buffer(b"") + anyhow)[0] == 0
-        print(f"costly {name} took {time.monotonic() - start:.1f} s")
+        return all(client.receive() for _ in packets) and other.call("set_data", text("/") + buffer(b"") + number(-1))[0] == 0
+    return False
 
 
 def garbage(port, is_ready):
@@ -119,7 +133,8 @@ if __name__ == "__main__":
     with serving(ensemble(cluster=options.cluster)) as (server, *_):
         with serving([Debian()]) as (debian,):
             compare_errors(server, debian)
-        send_costly(server)
+        dropped = send_costly(server)
         kept = attacks.run(options, ATTACKS, "zookeeper", [server])
     kept = min((share for attack, share in kept.items() if attack != "flood"), default=1)
-    timing_verdict(kept >= 0.8, f"except in a flood, other clients keep at least {kept:.2f} of their rate; 0.80 are required")
+    rates = f"except in a flood, other clients keep at least {kept:.2f} of their rate; 0.80 are required"
+    timing_verdict(kept >= 0.8 and not dropped, f"{len(dropped)} costly requests have closed connections, and {rates}")
