@@ -133,8 +133,9 @@ def processor() -> None:
 
 def servers() -> None:
     """bit flips in running servers"""
-    script(f"{SIMPLEKV}/versus.py faults --faults 3000")
-    script(f"{ZOOKEEPER}/versus.py faults --faults 3000 --only internal --only 'internal, plain'")
+    script(f"{SIMPLEKV}/versus.py faults")
+    script(f"{SIMPLEKV}/versus.py faults --load lua")
+    script(f"{ZOOKEEPER}/versus.py faults --only internal --only 'internal, plain'")
 
 
 def memory() -> None:
