@@ -77,7 +77,7 @@ pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
 /// What all nodes answered, and when.
 struct Nodes {
     answers: Vec<(String, Result<Json, String>)>,
-    /// The nodes that run none of their processes in the cluster file.
+    /// The nodes that run none of the processes that the cluster file lists for them.
     strangers: Vec<String>,
     at: Instant,
 }

@@ -1,6 +1,6 @@
 //! Finds the options that the last start of `pasc serve` had, and this one lacks.
 //!
-//! Options are not remembered. Leaving one out may be intended, but can also open a server to everybody, or change its program.
+//! Options are not remembered. Leaving one out may be intended, but it can also turn off authentication or reset a parameter.
 
 use super::directory::FILE;
 use crate::load::cluster::read_text;
