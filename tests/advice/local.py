@@ -51,6 +51,13 @@ def interrupted_restore():
         interrupt_restore(server, backup)
         restore(server, backup, named(refusal(server), "Repeat it with `(.*?)`"))
         check([server.start()], "early")
+        server.send("Add", note="later")
+        server.stop()
+
+        pasc(server, "dump", backup, "saved.jsonl")
+        interrupt_restore(server, "saved.jsonl")
+        restore(server, "saved.jsonl", named(refusal(server), "Repeat it with `(.*?)`"))
+        check([server.start()], "early")
 
 
 def more_nodes():

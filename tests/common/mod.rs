@@ -106,6 +106,18 @@ pub(crate) fn file(folder: &Path, name: &str, content: impl AsRef<[u8]>) -> Stri
     text(&path)
 }
 
+/// Applies a `diff` block of a document, which must fit exactly one place.
+pub(crate) fn patched(program: &str, diff: &str) -> String {
+    let without = |sign| -> String {
+        let lines = diff.lines().filter(|line| !line.starts_with(sign));
+        let lines = lines.map(|line| line.get(1..).unwrap_or(""));
+        lines.flat_map(|line| [line, "\n"]).collect()
+    };
+    let (old, new) = (without('+'), without('-'));
+    assert_eq!(program.matches(&old).count(), 1, "{diff}");
+    program.replace(&old, &new)
+}
+
 /// Copies a folder, without its hidden subfolders.
 pub(crate) fn copy_folder(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("the folder can be made");

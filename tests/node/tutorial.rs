@@ -1,7 +1,7 @@
 //! Follows `docs/learning/tutorial.md` in a shell, as its readers do, and compares the output with the page.
 
 use super::{PATIENCE, free_ports};
-use crate::common::{content, folder, text};
+use crate::common::{content, folder, patched, text};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -124,15 +124,8 @@ pub(super) fn use_free_ports(project: &Path) {
 }
 
 fn apply(diff: &str, path: &Path) {
-    let side = |other| {
-        let lines = diff.lines().filter(|line| !line.starts_with(other));
-        lines
-            .map(|line| format!("{}\n", &line[1..]))
-            .collect::<String>()
-    };
     let program = std::fs::read_to_string(path).unwrap();
-    assert_eq!(program.matches(&side('+')).count(), 1, "{diff}");
-    std::fs::write(path, program.replace(&side('+'), &side('-'))).unwrap();
+    std::fs::write(path, patched(&program, diff)).unwrap();
 }
 
 #[test]

@@ -1,17 +1,20 @@
 //! `pasc explain`: a page for each code, whose programs do what the page says.
 
-use crate::common::{content, file, folder, pasc, text};
+use crate::common::{content, file, folder, pasc, patched, text};
 use pasc_lang::SourceFile;
 use pasc_lang::codes::CODES;
 use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::trap::TrapKind;
 
-/// The first two `pasc` blocks of a page: the wrong program and the right one.
+/// The wrong program of a page, and the right one, which the page may show as a diff.
 fn programs(page: &str) -> [String; 2] {
-    let blocks: Vec<&str> = page.split("```pasc\n").skip(1).collect();
-    assert_eq!(blocks.len(), 2, "a page has two programs:\n{page}");
-    let program = |index: usize| expanded(blocks[index].split("```").next().unwrap());
-    [program(0), program(1)]
+    let blocks = page.split("```").skip(1).step_by(2);
+    let blocks: Vec<_> = blocks.filter_map(|it| it.split_once('\n')).collect();
+    match blocks[..] {
+        [("pasc", wrong), ("pasc", right)] => [expanded(wrong), expanded(right)],
+        [("pasc", wrong), ("diff", fix)] => [wrong.to_owned(), patched(wrong, fix)],
+        _ => panic!("a page has a program and its correction:\n{page}"),
+    }
 }
 
 /// A line with `… up to N` stands for lines in which its numbers go on, up to N of them.

@@ -1,7 +1,7 @@
 //! `pasc sim` on clusters of a few lines: each shows one thing that the simulator must notice, or must not
 //! mistake for a defect.
 
-use crate::common::{Ran, command, content, file, folder, pasc, text};
+use crate::common::{Ran, command, content, file, folder, pasc, patched, text};
 use serde_json::Value as Json;
 use std::path::Path;
 
@@ -204,6 +204,10 @@ fn the_guide_works_step_by_step() {
         match language {
             "pasc" => drop(file(&folder, "notes.pasc", block)),
             "toml" => drop(file(&folder, "notes.toml", block)),
+            "diff" => {
+                let program = std::fs::read_to_string(folder.join("notes.pasc")).unwrap();
+                file(&folder, "notes.pasc", patched(&program, block));
+            }
             "text" => {
                 for line in block.lines() {
                     assert!(seen.lines().any(|seen| seen == line), "{line}\n{seen}");
