@@ -5,15 +5,17 @@ use pasc_host::cluster_file::Config;
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
+use pasc_host::guard::checksum;
 use pasc_host::members::{Member, Members};
 use pasc_vm::Program;
+use std::hint::black_box;
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// The size from which a real node compacts its log.
 pub const LOG_BYTES: u64 = 64 << 20;
 
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 pub struct Settings {
     pub cluster: String,
     pub node: String,
@@ -48,7 +50,7 @@ pub struct Resident {
 }
 
 /// Another node.
-#[derive(Clone)]
+#[derive(Clone, Hash)]
 pub struct Peer {
     pub name: String,
     pub processes: Vec<String>,
@@ -108,6 +110,13 @@ impl Settings {
             log_bytes: LOG_BYTES,
             is_embedded: false,
         }
+    }
+
+    /// Leaves out the residents' programs and other options, which the machine verifies.
+    pub(crate) fn checksum(&self, residents: &[Resident]) -> u64 {
+        let settings = |it: &Resident| (it.address(), it.durability, it.anew);
+        let (all, residents) = black_box((self, residents));
+        checksum(&(all, Vec::from_iter(residents.iter().map(settings))))
     }
 
     /// The routes to the host and to all processes of the cluster.

@@ -5,7 +5,9 @@ use pasc_host::compact::Origin;
 pub use pasc_host::config::ClientCertificates;
 use pasc_host::config::Durability;
 use pasc_host::config::Nodes;
+use pasc_host::guard::checksum;
 use std::collections::BTreeMap;
+use std::hint::black_box;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -215,6 +217,22 @@ pub(crate) fn core_residents(residents: &[Resident]) -> Vec<pasc_core::settings:
 }
 
 impl Setup {
+    /// Covers the settings that a node still needs after it has recovered.
+    pub(crate) fn checksum(&self, extras: &Extras) -> u64 {
+        let resident = |it: &Resident| {
+            let message_bytes = it.origin.options.limits.message_bytes;
+            (it.address(), it.durability, it.anew, message_bytes)
+        };
+        let (setup, extras) = black_box((self, extras));
+        checksum(&(
+            setup.core_settings(extras),
+            Vec::from_iter(setup.residents.iter().map(resident)),
+            Vec::from_iter(setup.peers.iter().map(|peer| peer.listen)),
+            &extras.hosts,
+            (extras.scrubbing.memory, extras.scrubbing.max_faults),
+        ))
+    }
+
     pub(crate) fn core_settings(&self, extras: &Extras) -> Settings {
         let peer = |peer: &Peer| pasc_core::settings::Peer {
             name: peer.name.clone(),

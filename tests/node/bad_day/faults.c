@@ -71,6 +71,7 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
 }
 
 int fdatasync(int file) {
+    if (fault("hung-disk")) close(open_fault("is-syncing", O_WRONLY | O_CREAT));
     while (fault("hung-disk")) usleep(10000);
     return syscall(SYS_fdatasync, file);
 }

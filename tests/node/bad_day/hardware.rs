@@ -3,10 +3,11 @@
 #![cfg(all(target_arch = "x86_64", feature = "inject"))]
 
 use super::{Cluster, Probe, until};
-use crate::common::{file, pasc, root, text};
-use crate::{assert_closed, connect};
+use crate::common::{content, file, pasc, root, text};
+use crate::{PATIENCE, assert_closed, connect, free_ports};
 use pasc_inject_native::attach::{find_word, flip_word, read_word};
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::process::Command;
 
@@ -111,6 +112,55 @@ fn a_node_that_may_not_repair_restarts() {
     flip_word(pid(&node), hide_secret(&node)[1], 0).unwrap();
     node.await_restart("trap");
     assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
+}
+
+/// What the probe at this port answers, if it does.
+fn try_count(port: u16) -> Option<String> {
+    let mut client = TcpStream::connect(("127.0.0.1", port)).ok()?;
+    client.set_read_timeout(Some(PATIENCE)).unwrap();
+    client.write_all(b"count").ok()?;
+    BufReader::new(client).lines().next()?.ok()
+}
+
+#[test]
+fn a_name_that_is_damaged_during_the_start_causes_a_restart_or_does_no_harm() {
+    const ADDRESS: &str = "stripe-1";
+    let cluster = Cluster::new("flipped_name", 1);
+    let port = free_ports(1);
+    let text = content(&cluster.file)
+        .replace(
+            "address = 'p{n}'",
+            &format!("address = '{ADDRESS}', node = 'p1'"),
+        )
+        .replace("127.0.0.1:0", &format!("127.0.0.1:{port}"));
+    file(&cluster.folder, "cluster.toml", text);
+    let node = cluster.start(1, &[]);
+    assert_eq!(node.ask("add"), 1);
+    node.stop();
+
+    let (word, mut restarts) = (
+        u64::from_ne_bytes(*ADDRESS.as_bytes().as_array().unwrap()),
+        0,
+    );
+    for copy in 0.. {
+        let _ = std::fs::remove_file(cluster.folder.join("is-syncing"));
+        cluster.fault("hung-disk", 1);
+        let running = cluster.spawn(Command::new(env!("CARGO_BIN_EXE_pasc")), 1, &[]);
+        until("a sync", || cluster.folder.join("is-syncing").exists());
+        let pid = running.child.id().cast_signed();
+        let Some(&place) = find_word(pid, word).unwrap().get(copy) else {
+            break;
+        };
+        flip_word(pid, place, 1).unwrap();
+        cluster.fault("hung-disk", 0);
+        until(&format!("an answer after a flip in copy {copy}"), || {
+            try_count(port).is_some_and(|count| count == "1")
+        });
+        let mut log = running.lines.try_iter();
+        restarts += u32::from(log.any(|line| line.contains("a setting of the node was damaged")));
+        assert_eq!(running.stop(), Some(0));
+    }
+    assert!(restarts >= 2, "only {restarts} copies were in use");
 }
 
 #[test]

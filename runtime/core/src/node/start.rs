@@ -29,12 +29,19 @@ impl Core {
         log: Logbook,
         ask_peers: &dyn Fn() -> Peers,
     ) -> Result<Core, Failed> {
+        // Recovery can take minutes, and the parts copy their settings only afterwards.
+        let given = Audit::new(settings.checksum(residents));
+        let check_settings = |residents: &[Resident]| {
+            let checked = given.check_settings(settings.checksum(residents));
+            checked.map_err(|damaged| Failed::Disk(damaged.into()))
+        };
         let opener = Opener {
             settings,
             files: Files::new(&system, &settings.directory),
             residents,
             logbook: &log,
             ask_peers,
+            check_settings: &check_settings,
         };
         let opened = opener.open()?;
         let mut processes =
@@ -61,7 +68,7 @@ impl Core {
             ),
             switches: Default::default(),
             memory: Memory::new(&*system, settings, residents),
-            checker: FileChecker::start(&journal, settings.scrub_files).map_err(Failed::Disk)?,
+            checker: None,
             journal,
             is_embedded: settings.is_embedded,
             clock: opened.clock,
@@ -74,6 +81,9 @@ impl Core {
             results: Batch::default(),
         };
         core.audit = Audit::new(core.settings_checksum());
+        core.checker =
+            FileChecker::start(&core.journal, settings.scrub_files).map_err(Failed::Disk)?;
+        check_settings(residents)?;
         core.warn_of_clock_offset();
         if !opened.is_end_certain {
             core.announce_doubt();

@@ -57,6 +57,8 @@ pub(crate) struct Opener<'o> {
     pub(crate) residents: &'o mut [Resident],
     pub(crate) logbook: &'o Logbook,
     pub(crate) ask_peers: &'o dyn Fn() -> Peers,
+    /// Fails if the settings or these residents have been damaged in memory.
+    pub(crate) check_settings: &'o dyn Fn(&[Resident]) -> Result<(), Failed>,
 }
 
 /// What has been read from a directory.
@@ -93,7 +95,10 @@ impl Opener<'_> {
                 .and_then(|()| Lock::new(&self.files))
                 .map_err(|error| self.failed(error))
         })?;
-        let (loaded, is_healed) = self.load_or_heal()?;
+        let loaded = self.load_or_heal();
+        // A damaged setting can make intact files look wrong, and must not decide what is written.
+        (self.check_settings)(self.residents)?;
+        let (loaded, is_healed) = loaded?;
         let mut opened = self.begin(loaded, lock)?;
         opened
             .disk

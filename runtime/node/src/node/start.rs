@@ -33,6 +33,7 @@ impl Node {
     }
 
     fn build(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
+        let given = Audit::new(setup.checksum(&extras));
         let capacity = match extras.is_embedded {
             true => Capacity::default(),
             false => Capacity::new(&setup)?,
@@ -77,14 +78,19 @@ impl Node {
             log.clone(),
             &ask_peers,
         )?;
+        let routes = settings.routes(&residents);
         let processes = &core.processes;
         watchdog::name_handlers(processes.iter().map(|it| (it.address(), it.program())));
         let recorder = setup
             .record
-            .map(|directory| Recorder::new(&directory, &setup.residents, processes))
+            .as_ref()
+            .map(|directory| Recorder::new(directory, &setup.residents, processes))
             .transpose()?;
         let hardware =
             Hardware::start(&extras.scrubbing, extras.restarts, &log).map_err(Failed::Disk)?;
+        given
+            .check_settings(setup.checksum(&extras))
+            .map_err(|damaged| Failed::Disk(damaged.into()))?;
         let links = setup.peers.into_iter().map(|peer| {
             let host = extras.hosts.remove(&peer.name);
             Link::new(peer, host, processes, &log)
@@ -94,10 +100,7 @@ impl Node {
         monitor.begin(core.journal.notes().and(system.sync_latency.clone()));
 
         let mut sockets = Sockets {
-            network: Network {
-                poller,
-                routes: settings.routes(&residents),
-            },
+            network: Network { poller, routes },
             peers: Peers::new(links.collect(), trust, &setup.residents, &log),
             clients: Clients::new(earlier, &core.clock, &log),
             front: None,
