@@ -51,7 +51,7 @@ SHORT = {
     "life": ["tests/service_life.py clocks mailboxes starvation own_messages proxies stops", "tests/payouts.py --seconds 1"],
     "metrics": ["tests/metrics.py"],
     "library": ["tests/library/compare.py --cases 20000"],
-    "http": ["tests/http_service.py"],
+    "http": ["tests/http_service.py", "tests/descriptors.py"],
     "readme": ["tests/first_service.py"],
 }
 SIDE_BY_SIDE = 4

@@ -9,7 +9,7 @@ use hyper_util::rt::TokioIo;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 use pasc_host::guard::Damaged;
-use pasc_node::{ClientChain, ServerTls};
+use pasc_node::{ClientChain, ServerTls, is_descriptor_lost};
 use socket2::SockRef;
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
@@ -80,7 +80,13 @@ async fn keep_accepting(
                 });
             }
             Err(error) => {
-                if !was_failing {
+                if is_descriptor_lost(&error) {
+                    drop(
+                        front
+                            .gateway
+                            .corrupted(Damaged("a descriptor of the HTTP server")),
+                    );
+                } else if !was_failing {
                     log::warn!("an HTTP connection was not accepted: {error}");
                 }
                 sleep(RETRY).await;

@@ -1,7 +1,9 @@
 //! Why a node does not start, or stops before it is asked to.
 
+use nix::libc::{EBADF, EINVAL, ENOTSOCK};
 use pasc_core::error::{self, is_full, is_unreadable, lacks_descriptors};
 use pasc_host::compact::Lost;
+use pasc_host::guard::Damaged;
 use pasc_host::log::{MARK, Unusable};
 use pasc_host::salvage::is_damage;
 use std::path::PathBuf;
@@ -26,6 +28,7 @@ impl fmt::Display for Failed {
             Failed::Setup(text) => f.write_str(text),
             Failed::Network(what, error) => write!(f, "{what}: {error}"),
             Failed::Disk(error) if error.kind() == io::ErrorKind::OutOfMemory => error.fmt(f),
+            Failed::Disk(error) if error.get_ref().is_some_and(|it| it.is::<Damaged>()) => error.fmt(f),
             Failed::Disk(error) if lacks_descriptors(error) => write!(
                 f,
                 "a file cannot be opened: {error}. Everything that was acknowledged is on disk; raise `ulimit -n`"
@@ -95,4 +98,9 @@ impl Failed {
             error::Failed::Lost(directory, lost) => Failed::Lost(directory, lost),
         }
     }
+}
+
+/// Whether accepting a connection failed because a descriptor was closed by mistake, and perhaps reused. Trying again never helps.
+pub fn is_descriptor_lost(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(EBADF | EINVAL | ENOTSOCK))
 }

@@ -50,6 +50,8 @@ pub use directory::{
 };
 pub use endpoint::Endpoint;
 pub use error::Failed;
+#[doc(hidden)]
+pub use error::is_descriptor_lost;
 pub use hardware::RECENT_FAULTS;
 pub use net::Channel;
 #[doc(hidden)]

@@ -296,6 +296,7 @@ impl Node {
         self.hardware.tick()?;
         self.check_health()?;
         self.sockets.check_settings()?;
+        self.sockets.monitor.check_port()?;
         self.handshakes.tick();
         self.sockets
             .peers

@@ -66,6 +66,11 @@ impl Monitor {
         self.web.listen(address)
     }
 
+    /// Fails if that port has lost its descriptor.
+    pub(crate) fn check_port(&self) -> Result<(), Damaged> {
+        self.web.check_port()
+    }
+
     /// Answers an HTTP request that has come to the node port.
     pub(crate) fn serve(&self, wire: Wire) {
         self.web.serve_node_port(wire);

@@ -9,10 +9,12 @@ use super::metrics;
 use super::report::Status;
 use crate::backup::{self, Desk};
 use crate::copy::{self, CopyDesk};
+use crate::error::is_descriptor_lost;
 use crate::net::{Channel, Wire};
 use crate::{memory, watchdog};
 use mio::Waker;
 use pasc_core::logbook::Logbook;
+use pasc_host::guard::Damaged;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -40,6 +42,7 @@ pub(super) struct Web {
     /// Beyond this many connections, a new one replaces the oldest, so that idle ones cannot lock probes out.
     most_connections: usize,
     port: Mutex<Option<SocketAddr>>,
+    has_lost_port: AtomicBool,
     requires_tls: bool,
     log: Logbook,
 }
@@ -73,6 +76,7 @@ impl Web {
             connections: Mutex::default(),
             most_connections,
             port: Mutex::default(),
+            has_lost_port: AtomicBool::new(false),
             requires_tls,
             log: log.clone(),
         })
@@ -101,11 +105,22 @@ impl Web {
                         web.serve_anybody(Channel::new(stream, None), Access::Status)
                     }
                     (Err(error), _) if error.kind() == io::ErrorKind::WouldBlock => {}
-                    (Err(_), _) => watchdog::sleep(ACCEPT_AGAIN),
+                    (Err(error), Some(web)) => {
+                        web.has_lost_port
+                            .fetch_or(is_descriptor_lost(&error), Ordering::Relaxed);
+                        watchdog::sleep(ACCEPT_AGAIN);
+                    }
                 }
             }
         })?;
         Ok(address)
+    }
+
+    pub(super) fn check_port(&self) -> Result<(), Damaged> {
+        match self.has_lost_port.load(Ordering::Relaxed) {
+            true => Err(Damaged("the descriptor of the metrics port")),
+            false => Ok(()),
+        }
     }
 
     pub(super) fn serve_node_port(self: &Arc<Web>, wire: Wire) {

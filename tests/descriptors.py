@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""Closes each file descriptor of a service's member in turn, as a flipped argument of `close` would.
+
+The member may restart or exit, but must not stay up with a dead port, or lose a write."""
+
+import subprocess
+from pathlib import Path
+
+from harness import argument_parser, isolate, serving, verdict, wait_for
+from harness.entries import members
+
+# A symbolic link names the descriptor, because reading one opens nothing.
+CLOSER = r"""
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static void *watch(void *unused) {
+    for (;; usleep(20000)) {
+        char number[16] = "";
+        if (readlink("close", number, sizeof number - 1) > 0 && unlink("close") == 0) close(atoi(number));
+    }
+}
+
+__attribute__((constructor)) static void begin(void) {
+    sigset_t all, before;
+    pthread_t thread;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pthread_create(&thread, NULL, watch, NULL);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+"""
+
+
+def serves(member, metrics_port, key):
+    """Whether a write and both probes get an answer. Starts the member again if it has exited."""
+    if member.process.poll() is not None:
+        member.start()
+    fill = f'{{"first": {key}, "count": 1, "length": 1}}'
+    requests = [(metrics_port, "/ready"), (member.node_port, "/ready"), (member.port, "/Fill", fill)]
+    return all(member.request(*request)[0] == 200 for request in requests)
+
+
+def main():
+    argument_parser(__doc__).parse_args()
+    isolate()
+    cluster = members(3)
+    member, metrics_port = cluster[0], cluster[0].port + 1
+    library = member.directory / "closer.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=CLOSER, text=True, check=True)
+    member.flags.append(f"--metrics=127.0.0.1:{metrics_port}")
+    member.environment["LD_PRELOAD"] = str(library)
+    with serving(cluster):
+        numbers = sorted({int(path.name) for path in Path(f"/proc/{member.pid}/fd").iterdir()} - {0, 1, 2})
+        writes = 0
+        for number in numbers:
+            order = member.directory / "close"
+            order.symlink_to(str(number))
+            wait_for("the fault", lambda order=order: not order.is_symlink() or member.process.poll() is not None)
+            order.unlink(missing_ok=True)
+            # An `accept` that is already waiting keeps its socket open for one more connection.
+            for _ in range(3):
+                wait_for(f"answers after closing {number}", lambda key=writes: serves(member, metrics_port, key))
+                writes += 1
+        kept = cluster[1].count()
+        restarts = member.log().count("corruption detected")
+    verdict(kept == writes and restarts > 0, f"{len(numbers)} descriptors closed, {restarts} restarts, {kept} of {writes} writes kept")
+
+
+if __name__ == "__main__":
+    main()
