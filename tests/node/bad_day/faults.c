@@ -71,7 +71,6 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
 }
 
 int fdatasync(int file) {
-    if (fault("hung-disk")) close(open_fault("is-syncing", O_WRONLY | O_CREAT));
     while (fault("hung-disk")) usleep(10000);
     return syscall(SYS_fdatasync, file);
 }
@@ -99,6 +98,7 @@ int fsync(int file) {
     int list = open_fault("fsyncs", O_WRONLY | O_APPEND | O_CREAT);
     dprintf(list, "%.*s\n", (int)readlink(link, path, sizeof path), path);
     close(list);
+    while (fault("hung-fsync")) usleep(10000);
     return syscall(SYS_fsync, file);
 }
 

@@ -4,10 +4,9 @@
 
 use super::{Cluster, Probe, until};
 use crate::common::{content, file, pasc, root, text};
-use crate::{PATIENCE, assert_closed, connect, free_ports};
+use crate::{assert_closed, connect};
 use pasc_inject_native::attach::{find_word, flip_word, read_word};
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
+use std::io::Write;
 use std::os::unix::fs::FileExt;
 use std::process::Command;
 
@@ -114,53 +113,25 @@ fn a_node_that_may_not_repair_restarts() {
     assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
 }
 
-/// What the probe at this port answers, if it does.
-fn try_count(port: u16) -> Option<String> {
-    let mut client = TcpStream::connect(("127.0.0.1", port)).ok()?;
-    client.set_read_timeout(Some(PATIENCE)).unwrap();
-    client.write_all(b"count").ok()?;
-    BufReader::new(client).lines().next()?.ok()
-}
-
 #[test]
-fn a_name_that_is_damaged_during_the_start_causes_a_restart_or_does_no_harm() {
-    const ADDRESS: &str = "stripe-1";
-    let cluster = Cluster::new("flipped_name", 1);
-    let port = free_ports(1);
-    let text = content(&cluster.file)
-        .replace(
-            "address = 'p{n}'",
-            &format!("address = '{ADDRESS}', node = 'p1'"),
-        )
-        .replace("127.0.0.1:0", &format!("127.0.0.1:{port}"));
-    file(&cluster.folder, "cluster.toml", text);
-    let node = cluster.start(1, &[]);
-    assert_eq!(node.ask("add"), 1);
-    node.stop();
-
-    let (word, mut restarts) = (
-        u64::from_ne_bytes(*ADDRESS.as_bytes().as_array().unwrap()),
-        0,
-    );
-    for copy in 0.. {
-        let _ = std::fs::remove_file(cluster.folder.join("is-syncing"));
-        cluster.fault("hung-disk", 1);
-        let running = cluster.spawn(Command::new(env!("CARGO_BIN_EXE_pasc")), 1, &[]);
-        until("a sync", || cluster.folder.join("is-syncing").exists());
-        let pid = running.child.id().cast_signed();
-        let Some(&place) = find_word(pid, word).unwrap().get(copy) else {
-            break;
-        };
+fn a_setting_that_is_damaged_during_the_start_causes_a_restart() {
+    let cluster = Cluster::new("flipped_name", 2);
+    let names = "address = 'stripe-{n}', node = 'p{n}'";
+    let settings = content(&cluster.file).replace("address = 'p{n}'", names);
+    file(&cluster.folder, "cluster.toml", settings);
+    cluster.fault("hung-fsync", 1);
+    let running = cluster.spawn(Command::new(env!("CARGO_BIN_EXE_pasc")), 1, &[]);
+    until("a sync", || cluster.folder.join("fsyncs").exists());
+    // Only the settings hold the address of a peer, so the machine cannot notice this.
+    let pid = running.child.id().cast_signed();
+    for place in find_word(pid, u64::from_ne_bytes(*b"stripe-2")).unwrap() {
         flip_word(pid, place, 1).unwrap();
-        cluster.fault("hung-disk", 0);
-        until(&format!("an answer after a flip in copy {copy}"), || {
-            try_count(port).is_some_and(|count| count == "1")
-        });
-        let mut log = running.lines.try_iter();
-        restarts += u32::from(log.any(|line| line.contains("a setting of the node was damaged")));
-        assert_eq!(running.stop(), Some(0));
     }
-    assert!(restarts >= 2, "only {restarts} copies were in use");
+    cluster.fault("hung-fsync", 0);
+    let cause = running.wait_for("corruption detected: ");
+    assert_eq!(cause, "a setting of the node was damaged in memory");
+    let client = connect(&running.wait_for("` listens on "));
+    assert_eq!(super::ask(&client, "add"), 1);
 }
 
 #[test]
