@@ -166,7 +166,9 @@ fn the_examples_keep_their_instructions() {
     ] {
         if most > 0 {
             let mut sources = Sources::new(&format!("examples/{name}/{name}.pasc"));
-            let renamed = sources.rename_many(most, |_| true);
+            // Type parameters of one name share a type, so renaming one can renumber the types in the instructions.
+            let is_type_parameter = |word: &str| matches!(word.as_bytes(), [b'A'..=b'Z']);
+            let renamed = sources.rename_many(most, |word| !is_type_parameter(word));
             assert!(renamed >= most.min(20), "{name}: {renamed}");
         }
     }

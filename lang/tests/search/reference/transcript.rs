@@ -105,6 +105,11 @@ impl<'p> Runner<'p> {
             self.evaluator.steps_left = self.budget;
             match self.written_step(number, &step) {
                 Ok(true) => {}
+                // Later steps cannot run without the variable.
+                Err(Stop::Error(_)) if matches!(step, Written::Plain(StepKind::Let(_))) => {
+                    self.transcript.failed_step.get_or_insert(number);
+                    return Err(Stop::Break);
+                }
                 Err(Stop::Error(code)) => self.errors.push((number, code)),
                 Ok(false) => {
                     self.transcript.failed_step.get_or_insert(number);
