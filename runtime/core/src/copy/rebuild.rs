@@ -3,6 +3,7 @@
 
 use super::fetch::Fetch;
 use crate::storage::change::Change;
+use crate::system::{Pending, Promise};
 use pasc_host::process::Hosted;
 use pasc_host::replica::switch::Rebuild;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
@@ -13,20 +14,20 @@ const POLL: Duration = Duration::from_millis(5);
 /// The job's end.
 pub(crate) struct Rebuilding {
     work: Rebuild,
-    result: Sender<Result<u64, String>>,
+    result: Promise<Result<u64, String>>,
     commit: Receiver<()>,
 }
 
 /// The loop's end. Dropping it discards the new state.
 pub(crate) struct Rebuilder {
     /// The digest of the new state, once that is on the disk.
-    pub(crate) result: Receiver<Result<u64, String>>,
+    pub(crate) result: Pending<Result<u64, String>>,
     pub(crate) commit: Sender<()>,
 }
 
 impl Rebuilding {
     pub(crate) fn new(work: Rebuild) -> (Box<Rebuilding>, Rebuilder) {
-        let (result, commit) = (channel(), channel());
+        let (result, commit) = (Pending::promised(), channel());
         (
             Box::new(Rebuilding {
                 work,
@@ -43,9 +44,12 @@ impl Rebuilding {
     /// Returns the new process and the change with its file, if the switch is committed.
     pub(super) fn run(self, fetch: &Fetch) -> Option<(Box<Hosted>, Change)> {
         let staged = stage(self.work, fetch);
-        self.result
-            .send(staged.as_ref().map(|it| it.2).map_err(String::clone))
-            .ok()?;
+        let digest = staged.as_ref().map(|it| it.2).map_err(String::clone);
+        if !self.result.deliver(digest) {
+            return None;
+        }
+        // Now the loop can tell if the result was lost.
+        drop(self.result);
         fetch.system.wake();
         let (hosted, change, _) = staged.ok()?;
         loop {

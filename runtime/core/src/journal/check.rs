@@ -6,11 +6,12 @@ use crate::error::lacks_descriptors;
 use crate::storage::cut::Cut;
 use crate::storage::files::Files;
 use crate::storage::notes::MANIFEST;
-use crate::system::{Bell, Level, Next, System, Task};
+use crate::system::{Bell, Level, Next, Pending, System, Task};
+use pasc_host::guard::Damaged;
 use pasc_host::log::Unusable;
 use pasc_host::verify::verify;
 use std::io::{self, ErrorKind, Read};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ pub(crate) struct FileChecker {
     cuts: Sender<io::Result<Cut>>,
     bell: Arc<Bell>,
     /// For each check, the wall time at which it came to a result, if it did.
-    results: Receiver<Option<u64>>,
+    results: Pending<Option<u64>>,
     last_pass: Option<u64>,
 }
 
@@ -37,13 +38,12 @@ impl FileChecker {
             return Ok(None);
         };
         let (shared, files) = (disk.writer.shared(), disk.writer.volume().files.clone());
-        let ((cuts, to_check), (checked, results)) = (channel(), channel());
+        let ((cuts, to_check), (checked, results)) = (channel(), Pending::promised());
         let system = files.system().clone();
         let work = move || {
             for cut in to_check.try_iter() {
                 // A node that has stopped needs no result.
-                let _ =
-                    checked.send(check(&shared, &files, cut).then(|| files.system().wall_time()));
+                checked.deliver(check(&shared, &files, cut).then(|| files.system().wall_time()));
             }
             Next::AtBell
         };
@@ -61,8 +61,8 @@ impl FileChecker {
     }
 
     /// Begins a check if one is due.
-    pub(crate) fn tick(&mut self, journal: &mut Journal) {
-        if let Ok(result) = self.results.try_recv() {
+    pub(crate) fn tick(&mut self, journal: &mut Journal) -> Result<(), Damaged> {
+        if let Some(result) = self.results.poll()? {
             (self.is_running, self.last_pass) = (false, result.or(self.last_pass));
         }
         if !self.is_running && self.system.elapsed(self.began) >= self.period {
@@ -71,6 +71,7 @@ impl FileChecker {
             let (cuts, bell) = (self.cuts.clone(), self.bell.clone());
             journal.cut(Box::new(move |cut| _ = cuts.send(cut).map(|()| bell())));
         }
+        Ok(())
     }
 
     /// The wall time at which the last complete check ended.

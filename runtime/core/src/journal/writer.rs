@@ -10,7 +10,7 @@ use crate::storage::files::Files;
 use crate::storage::volume::Volume;
 use crate::storage::witness::Witness;
 use crate::system::Level;
-use crate::system::{Bell, Next, System, Task};
+use crate::system::{Bell, Next, Pending, Promise, System, Task};
 use pasc_host::batch::Batch;
 use pasc_host::compact::Origin;
 use pasc_host::log::Log;
@@ -62,7 +62,7 @@ pub(super) type Written = io::Result<Receipt>;
 pub(super) struct Writer {
     /// `None` asks it to end.
     orders: Sender<Option<Order>>,
-    written: Receiver<Written>,
+    written: Pending<Written>,
     bell: Bell,
     shared: Arc<Shared>,
 }
@@ -94,7 +94,7 @@ impl Writer {
         needs: Needs,
     ) -> io::Result<Writer> {
         let (orders, to_do) = channel();
-        let (done, written) = channel();
+        let (done, written) = Pending::promised();
 
         needs.volume.room.set_patience(true);
         let shared = Arc::new(Shared {
@@ -164,10 +164,9 @@ impl Writer {
 
     /// The batch that was handed over, if it is written by now.
     pub(super) fn written(&self) -> Option<Written> {
-        match self.written.try_recv() {
-            Err(TryRecvError::Empty) => None,
-            written => Some(written.unwrap_or_else(|_| Err(panicked()))),
-        }
+        self.written
+            .poll()
+            .unwrap_or_else(|_| Some(Err(lost_job())))
     }
 
     /// Ends the job after the batch that is under way, and waits for it and for a compaction.
@@ -202,7 +201,7 @@ impl Writer {
 }
 
 /// Like a panic of the loop, this counts as corruption.
-fn panicked() -> io::Error {
+fn lost_job() -> io::Error {
     io::Error::new(
         ErrorKind::InvalidData,
         "the thread that writes it has ended",
@@ -221,7 +220,7 @@ struct Worker {
     /// An uptime.
     next_upkeep: u64,
     orders: Receiver<Option<Order>>,
-    done: Sender<Written>,
+    done: Promise<Written>,
 }
 
 impl Worker {
@@ -236,7 +235,7 @@ impl Worker {
             };
             let has_failed = written.is_err();
             self.shared.has_order.store(false, Ordering::Relaxed);
-            let is_unheard = self.done.send(written).is_err();
+            let is_unheard = !self.done.deliver(written);
             self.shared.system().wake();
             if has_failed || is_unheard {
                 return Next::Never;

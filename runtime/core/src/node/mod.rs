@@ -200,7 +200,10 @@ impl Core {
         self.clock.slew()?;
         self.log.tick();
         if let Some(checker) = &mut self.checker {
-            checker.tick(&mut self.journal);
+            checker.tick(&mut self.journal)?;
+        }
+        if let Some(notes) = self.journal.notes() {
+            notes.check_job()?;
         }
         let settings = self.settings_checksum();
         self.audit

@@ -9,7 +9,6 @@ use pasc_host::copy::CopyRequest;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::replica::switch::{self, Action, InPlace, Order, Prepared, Subject};
 use std::hint::black_box;
-use std::sync::mpsc::TryRecvError;
 
 pub(super) struct Switch {
     subject: Guarded<Subject>,
@@ -159,11 +158,10 @@ impl Core {
             let Stage::Rebuilding(job, digest @ None) = &mut switch.stage else {
                 continue;
             };
-            let result = match job.result.try_recv() {
-                Err(TryRecvError::Empty) => continue,
-                result => result.unwrap_or_else(|_| {
-                    Err("the job that converts the state has failed".to_owned())
-                }),
+            let result = match job.result.poll() {
+                Ok(None) => continue,
+                Ok(Some(result)) => result,
+                Err(_) => Err("the job that converts the state has failed".to_owned()),
             };
             *digest = result.clone().ok();
             results.push((*process, result));

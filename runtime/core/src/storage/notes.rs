@@ -6,7 +6,7 @@ use super::files::Files;
 use crate::error::is_unreadable;
 use crate::logbook::Logbook;
 use crate::system::Level;
-use crate::system::{Bell, Next, System, Task};
+use crate::system::{Bell, LOST_JOB, Next, System, Task};
 use pasc_host::disk::Disk;
 use pasc_host::guard::Damaged;
 use serde::de::DeserializeOwned;
@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::io::{self, ErrorKind};
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 pub(crate) const IDENTITY: &str = "identity";
@@ -144,6 +144,7 @@ pub struct Notes {
     /// Each chore holds a clone until it is done.
     busy: Arc<()>,
     bell: Bell,
+    job: Weak<()>,
     system: Arc<dyn System>,
 }
 
@@ -152,6 +153,7 @@ struct Keeper {
     log: Logbook,
     saved: BTreeMap<String, Vec<u8>>,
     chores: Receiver<(Chore, Arc<()>)>,
+    life: Arc<()>,
 }
 
 impl Notes {
@@ -168,10 +170,12 @@ impl Notes {
             log,
             saved,
             chores,
+            life: Arc::default(),
         };
         Ok(Notes {
             queue,
             busy: Arc::default(),
+            job: Arc::downgrade(&keeper.life),
             bell: system.spawn(Task::Notes, Box::new(move || keeper.work()))?,
             system,
         })
@@ -184,6 +188,11 @@ impl Notes {
     /// Writes the notes again whose files have changed, unless it is the copy in memory that has.
     pub(crate) fn check(&self) {
         self.queue(Chore::Check);
+    }
+
+    /// Fails if the job has ended. Nothing would be saved any more.
+    pub(crate) fn check_job(&self) -> Result<(), Damaged> {
+        self.job.upgrade().map(drop).ok_or(LOST_JOB)
     }
 
     pub(crate) fn is_idle(&self) -> bool {

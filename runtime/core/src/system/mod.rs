@@ -4,8 +4,8 @@ mod files;
 mod jobs;
 
 pub use files::{Access, File, FileSystem, Metadata};
-pub(crate) use jobs::lock_patiently;
 pub use jobs::{Bell, Next, Pending, Task, Work};
+pub(crate) use jobs::{LOST_JOB, Promise, lock_patiently};
 
 use pasc_host::machine::Machine;
 use std::io;
