@@ -212,7 +212,7 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 
 async fn keep_beating() {
     loop {
-        watchdog::beat();
+        watchdog::beat_between_tasks();
         tokio::time::sleep(HEARTBEAT).await;
     }
 }

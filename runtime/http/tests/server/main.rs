@@ -302,3 +302,37 @@ fn the_document_describes_only_exposed_routes() {
     );
     assert_eq!(schemas["pasc.Reply"]["oneOf"].as_array().unwrap().len(), 1);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn an_idle_server_does_not_excuse_a_thread_that_waits_for_a_lock_for_good() {
+    use pasc_node::watchdog;
+    use std::sync::{Mutex, OnceLock};
+    use std::time::Duration;
+    static VERDICT: OnceLock<String> = OnceLock::new();
+    static LOCK: Mutex<()> = Mutex::new(());
+
+    let _shop = shop();
+    let settings = watchdog::Settings {
+        instructions: 0,
+        earlier_hangs: 0,
+        on_hang: |how| {
+            VERDICT.get_or_init(|| how.to_owned());
+            loop {
+                std::thread::park();
+            }
+        },
+    };
+    watchdog::start(settings).unwrap();
+    // To the waiter, this looks like a lost wake-up.
+    std::mem::forget(LOCK.lock());
+    watchdog::spawn("waiter", || drop(LOCK.lock())).unwrap();
+    // The verdict takes 40 looks, however fast the machine is. This only keeps a failure from lasting for ever.
+    for _ in 0..1200 {
+        if VERDICT.get().is_none() {
+            watchdog::sleep(Duration::from_millis(100));
+        }
+    }
+    let wanted = "the thread `waiter` slept for 10 s although it had work";
+    assert_eq!(VERDICT.get().map(String::as_str), Some(wanted));
+}

@@ -14,7 +14,7 @@ pub(crate) use handler::{enter_handler, leave_handler, name_handlers, suspect_in
 pub(crate) use threads::{
     LONGEST_REST, catch_panic, receive, receive_within, rest, spawn_for_handlers,
 };
-pub use threads::{beat, is_panic_fatal, sleep, spawn};
+pub use threads::{beat, beat_between_tasks, is_panic_fatal, sleep, spawn};
 
 use std::cell::LazyCell;
 use std::io;

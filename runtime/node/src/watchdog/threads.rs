@@ -129,6 +129,11 @@ pub fn beat() {
     with_own(|own| increment(&own.beats));
 }
 
+/// Like [`beat`], but also says that the thread is between tasks. So it holds no lock that another could be waiting for.
+pub fn beat_between_tasks() {
+    rest(|| ());
+}
+
 /// Runs a wait that ends within [`LONGEST_REST`].
 pub(crate) fn rest<T>(wait: impl FnOnce() -> T) -> T {
     with_own(|own| increment(&own.rests));
