@@ -36,7 +36,7 @@ pub(super) fn wait_until(
 /// Sleeps before another attempt: the longer the wait has been, the longer.
 pub(super) fn pause(client: &Client, since: Instant) {
     if since.elapsed() > SHORT_WAIT {
-        client.slot.release();
+        client.slot.release_if_idle();
     }
     sleep((POLL + since.elapsed() / 16).min(LONGEST_WAIT));
 }

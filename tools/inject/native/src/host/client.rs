@@ -10,7 +10,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
 use std::time::{Duration, Instant};
 
-/// A run that has waited this long for an answer lets another one start.
+/// A run that has waited this long for an answer lets another one start, if its nodes are idle.
 pub(super) const SHORT_WAIT: Duration = Duration::from_secs(1);
 /// After a fault, the client first gives up on a connection after this long. The time doubles with each silence.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -126,19 +126,25 @@ impl<'r> Client<'r> {
             if error.kind() != ErrorKind::WouldBlock {
                 return Err(Interrupted);
             }
-            self.slot.release();
-            if since.elapsed() > self.timeout {
-                self.timeout = (2 * self.timeout).min(PATIENCE / 3);
-                return Err(Interrupted);
-            }
+            self.keep_waiting(since.elapsed())?;
         }
         answer.pop_if(|last| *last == b'\n').ok_or(Interrupted)?;
         self.connections[node] = Some(connection);
         Ok(answer)
     }
 
+    /// Gives up on a request once its silence has lasted too long.
+    fn keep_waiting(&mut self, silence: Duration) -> Result<(), Interrupted> {
+        self.slot.release_if_idle();
+        if silence <= self.timeout {
+            return Ok(());
+        }
+        self.timeout = (2 * self.timeout).min(PATIENCE / 3);
+        Err(Interrupted)
+    }
+
     /// The body of a response with the status 200.
-    fn fetch(&self, port: u16, request: &str, body: &str) -> Result<String, Interrupted> {
+    fn fetch(&mut self, port: u16, request: &str, body: &str) -> Result<String, Interrupted> {
         let (mut stream, since, mut response) = (connect(port)?, Instant::now(), Vec::new());
         let headers = format!(
             "Host: localhost\r\nConnection: close\r\nContent-Length: {}",
@@ -146,10 +152,11 @@ impl<'r> Client<'r> {
         );
         stream.write_all(format!("{request} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes())?;
         while let Err(error) = (&stream).take(LONGEST_ANSWER).read_to_end(&mut response) {
-            self.slot.release();
-            if error.kind() != ErrorKind::WouldBlock || since.elapsed() > 2 * FIRST_TIMEOUT {
+            if error.kind() != ErrorKind::WouldBlock {
                 return Err(Interrupted);
             }
+            // A service may first have to elect a leader.
+            self.keep_waiting(since.elapsed().saturating_sub(FIRST_TIMEOUT))?;
         }
         let response = String::from_utf8_lossy(&response);
         Ok(response
@@ -161,7 +168,7 @@ impl<'r> Client<'r> {
     }
 
     /// Whether the first node says so.
-    pub(super) fn is_ready(&self) -> bool {
+    pub(super) fn is_ready(&mut self) -> bool {
         self.fetch(NODE_PORT, "GET /ready", "").is_ok()
     }
 

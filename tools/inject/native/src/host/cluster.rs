@@ -3,6 +3,7 @@
 use super::fault::Activity;
 use super::sandbox;
 use super::service::{self, Files};
+use super::slots::Slot;
 use super::{Settings, system};
 use crate::error::NativeError;
 use crate::tracer::watchdog::ticks;
@@ -162,17 +163,6 @@ impl Process {
         self.end.filter(|it| *it != WaitStatus::StillAlive)
     }
 
-    /// Whether a thread wants a processor, and the process has not yet had one for this long. A watchdog that counts
-    /// processor time takes longer on a busy machine.
-    pub(super) fn needs_more_time(&self, most: Duration) -> bool {
-        let threads = fs::read_dir(format!("/proc/{}/task", self.id));
-        let is_runnable = |thread: fs::DirEntry| {
-            fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") R "))
-        };
-        ticks(self.id) < 100 * most.as_secs()
-            && threads.into_iter().flatten().flatten().any(is_runnable)
-    }
-
     pub(super) fn signal(&self, signal: Signal) {
         if self.end.is_none() {
             // Its id stays reserved until we have waited for it, so this cannot fail.
@@ -201,6 +191,7 @@ pub(super) struct Scrubbing {
 
 pub(super) struct Cluster<'s> {
     server: &'s Server<'s>,
+    slot: &'s Slot<'s>,
     scrubbing: Scrubbing,
     pub(super) nodes: Vec<Process>,
 }
@@ -208,6 +199,7 @@ pub(super) struct Cluster<'s> {
 impl<'s> Cluster<'s> {
     pub(super) fn start(
         server: &'s Server,
+        slot: &'s Slot,
         scrubbing: Scrubbing,
         activity: Activity,
     ) -> Result<Cluster<'s>, NativeError> {
@@ -241,6 +233,7 @@ impl<'s> Cluster<'s> {
         let nodes = Vec::new();
         let mut cluster = Cluster {
             server,
+            slot,
             scrubbing,
             nodes,
         };
@@ -266,7 +259,9 @@ impl<'s> Cluster<'s> {
         if node == 0 && self.scrubbing.memory {
             arguments.extend(["--set", "nodes.scrub=\"1s\""]);
         }
-        self.server.spawn(NAMES[node], &arguments)
+        let process = self.server.spawn(NAMES[node], &arguments)?;
+        self.slot.note_start(node, process.id);
+        Ok(process)
     }
 
     /// Kills a node if it still runs, and starts it again.
@@ -275,6 +270,11 @@ impl<'s> Cluster<'s> {
         self.scrubbing.memory = false;
         self.nodes[node] = self.spawn(node)?;
         Ok(())
+    }
+
+    /// What the present processes of the nodes have used.
+    pub(super) fn processor_time(&self) -> Duration {
+        Duration::from_millis(self.nodes.iter().map(|node| 10 * ticks(node.id)).sum())
     }
 
     /// The warnings and errors of all nodes.

@@ -1,6 +1,6 @@
 //! One run: starts the nodes, writes, flips a bit, writes more, restarts the node, and checks every acknowledged write.
 //!
-//! Like a supervisor, it starts a node again that has exited. Like a client, it retries for as long as [`PATIENCE`].
+//! Like a supervisor, it starts a node again that has exited. Like a client, it retries until the nodes have been idle for [`PATIENCE`].
 
 use super::activity::{self, pause, wait_until};
 use super::client::{Client, Interrupted};
@@ -46,6 +46,32 @@ enum Abort {
 impl From<NativeError> for Abort {
     fn from(error: NativeError) -> Abort {
         Abort::Error(error)
+    }
+}
+
+/// Tells nodes that hang from a busy machine: time counts only while they are idle, or as processor time.
+struct Patience {
+    last_look: Instant,
+    idle_time: Duration,
+    earlier_work: Duration,
+}
+
+impl Patience {
+    fn new(cluster: &Cluster) -> Patience {
+        Patience {
+            last_look: Instant::now(),
+            idle_time: Duration::ZERO,
+            earlier_work: cluster.processor_time(),
+        }
+    }
+
+    fn has_run_out(&mut self, cluster: &Cluster, slot: &Slot) -> bool {
+        let passed = std::mem::replace(&mut self.last_look, Instant::now()).elapsed();
+        if slot.is_idle() {
+            self.idle_time += passed;
+        }
+        let work = cluster.processor_time().saturating_sub(self.earlier_work);
+        self.idle_time.max(work) > PATIENCE
     }
 }
 
@@ -141,7 +167,7 @@ impl<'r> Trial<'r> {
             memory: activity == Activity::Scrub,
         };
         Ok(Trial {
-            cluster: Cluster::start(server, scrubbing, activity)?,
+            cluster: Cluster::start(server, slot, scrubbing, activity)?,
             client: Client::new(server, slot),
             is_service: server.settings.is_service,
             is_hit: false,
@@ -323,12 +349,15 @@ impl<'r> Trial<'r> {
     }
 
     fn await_stop(&mut self) -> Result<(), Abort> {
-        let node = &mut self.cluster.nodes[0];
-        if !wait_until(&self.client, PATIENCE, || node.end().is_some()) {
-            self.client.note(Outcome::Hung, "the node ignores SIGTERM");
-            return Err(Abort::Down);
+        let (since, mut patience) = (Instant::now(), Patience::new(&self.cluster));
+        while self.cluster.nodes[0].end().is_none() {
+            if patience.has_run_out(&self.cluster, self.client.slot) {
+                self.client.note(Outcome::Hung, "the node ignores SIGTERM");
+                return Err(Abort::Down);
+            }
+            pause(&self.client, since);
         }
-        if let Some(end) = node
+        if let Some(end) = self.cluster.nodes[0]
             .end()
             .filter(|end| !matches!(end, WaitStatus::Exited(_, 0)))
         {
@@ -359,7 +388,7 @@ impl<'r> Trial<'r> {
         &mut self,
         requests: impl Fn(&mut Client<'r>) -> Result<(), Interrupted>,
     ) -> Result<(), Abort> {
-        let since = Instant::now();
+        let (since, mut patience) = (Instant::now(), Patience::new(&self.cluster));
         while requests(&mut self.client).is_err() {
             self.client.note(Outcome::Recovered, "");
             for node in 0..self.cluster.nodes.len() {
@@ -380,7 +409,7 @@ impl<'r> Trial<'r> {
                 self.client.note(Outcome::Exited, describe(end));
                 self.cluster.restart(node)?;
             }
-            if since.elapsed() > PATIENCE && !self.cluster.nodes[0].needs_more_time(PATIENCE) {
+            if patience.has_run_out(&self.cluster, self.client.slot) {
                 let text = format!("no answer for {} s", PATIENCE.as_secs());
                 self.client.note(Outcome::Hung, text);
                 return Err(Abort::Down);
