@@ -7,7 +7,7 @@ use pasc_lang::{SourceFile, Unformatted, format, used_files};
 use pasc_vm::Program;
 use proptest::prelude::*;
 
-use crate::support::{example, without_debug};
+use crate::support::{example, is_full, without_debug};
 
 /// Every `.pasc` file of the repository.
 fn programs() -> Vec<(PathBuf, String)> {
@@ -92,11 +92,18 @@ fn every_program_of_the_repository_keeps_its_meaning_and_its_comments() {
         formatted += 1;
         let twice = format(&SourceFile::new("p.pasc", once.as_str()));
         assert_eq!(twice.as_ref(), Ok(&once), "{shown}");
+        assert_eq!(comments(&text), comments(&once), "{shown}");
+        // Each module of a server takes seconds to compile, and the same text gives the same bytecode.
+        let is_of_server = ["paxos", "simplekv", "zookeeper"]
+            .iter()
+            .any(|server| path.iter().any(|part| part == *server));
+        if once == text && is_of_server && !is_full() {
+            continue;
+        }
         let before = compiled(&path, &text);
         compiling += usize::from(before.is_some());
         let is_same = once == text || before == compiled(&path, &once);
         assert!(is_same, "{shown}: other bytecode");
-        assert_eq!(comments(&text), comments(&once), "{shown}");
         for part in ["/../examples/", "/../stdlib/", "/language/accepted/"] {
             let is_there = path.to_str().unwrap().contains(part);
             assert!(!is_there || before.is_some(), "{shown}: does not compile");
