@@ -1,6 +1,6 @@
 //! `pasc inject` as a command: what it refuses and how, what it writes, and what an interruption leaves.
 
-use crate::common::{Ran, command, folder, pasc, text};
+use crate::common::{Ran, command, folder, is_full, pasc, text};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
@@ -335,13 +335,11 @@ fn both_servers_can_be_sampled() {
             format!("examples/{server}/{server}.pasc"),
             format!("examples/{server}/trace.jsonl"),
         );
-        let ran = pasc(&["inject", &program, "--trace", &trace, "--samples", "30"]);
+        let count = if is_full() { "30" } else { "8" };
+        let ran = pasc(&["inject", &program, "--trace", &trace, "--samples", count]);
         assert_eq!(ran.code, 0, "{}", ran.err);
-        assert!(
-            ran.err.contains("No silent corruption in 30 random faults"),
-            "{}",
-            ran.err
-        );
+        let verdict = format!("No silent corruption in {count} random faults");
+        assert!(ran.err.contains(&verdict), "{}", ran.err);
     }
 }
 

@@ -3,7 +3,7 @@
 //! The modes are compared with each other here. Debug and release builds dispatch differently, and both
 //! are compared with the same snapshots.
 
-use crate::common::root;
+use crate::common::{is_full, root};
 use pasc_host::trace::{Host, Origin, start_before};
 use pasc_lang::SourceFile;
 use pasc_traces::{Reader, Record, Whose};
@@ -167,7 +167,9 @@ fn recovers_from_everywhere<M: Mode>(program: &Program, name: &str, inputs: &[(u
     }
     let last = process.copies()[0].to_vec();
     let released = Released::UpTo(process.epoch());
-    for (snapshot, known) in &snapshots {
+    // Each recovery of a server verifies its program again.
+    let most = if is_full() { snapshots.len() } else { 12 };
+    for (snapshot, known) in snapshots.iter().step_by(snapshots.len().div_ceil(most)) {
         let recovery = Recovery::<M>::new(program, &options, snapshot);
         let mut recovery = recovery.expect("the snapshot is whole");
         for record in &records[*known..] {

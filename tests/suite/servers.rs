@@ -3,7 +3,7 @@
 use crate::common::{content, copy_example, file, folder, is_full, pasc, text};
 
 fn simulate(name: &str) {
-    let seeds = if is_full() { "6" } else { "2" };
+    let seeds = if is_full() { "6" } else { "1" };
     let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", seeds]);
     assert_eq!(ran.code, 0, "{name}: {}", ran.err);
 }
