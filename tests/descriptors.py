@@ -50,7 +50,8 @@ def main():
     member, metrics_port = cluster[0], cluster[0].port + 1
     library = member.directory / "closer.so"
     subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=CLOSER, text=True, check=True)
-    member.flags.append(f"--metrics=127.0.0.1:{metrics_port}")
+    # With the usual limit, the tenth restart would make the member unready on purpose.
+    member.flags += [f"--metrics=127.0.0.1:{metrics_port}", "--set=nodes.max_faults=0"]
     member.environment["LD_PRELOAD"] = str(library)
     with serving(cluster):
         numbers = sorted({int(path.name) for path in Path(f"/proc/{member.pid}/fd").iterdir()} - {0, 1, 2})
