@@ -73,12 +73,14 @@ impl Lua {
     }
 
     pub(crate) fn settings(&self) -> Settings {
+        // SAFETY: `shared` outlives the task, and only the running task uses it.
         unsafe { (*self.shared).settings.get() }
     }
 
     pub(crate) fn configure(&self, change: impl FnOnce(&mut Settings)) {
         let mut settings = self.settings();
         change(&mut settings);
+        // SAFETY: `shared` outlives the task, and only the running task uses it.
         unsafe { (*self.shared).settings.set(settings) };
     }
 
@@ -89,6 +91,7 @@ impl Lua {
     // ---- the output
 
     pub(crate) fn clear_output(&self) {
+        // SAFETY: `shared` outlives the task, and no method returns a reference into the output.
         unsafe { (*self.shared).output.clear() };
     }
 
@@ -141,10 +144,12 @@ impl Lua {
     // ---- reading values
 
     pub(crate) fn top(&self) -> i32 {
+        // SAFETY: `state` is live, and this only reads its stack.
         unsafe { ffi::lua_gettop(self.state) }
     }
 
     pub(crate) fn type_of(&self, index: i32) -> Type {
+        // SAFETY: `state` is live, and this only reads its stack.
         match unsafe { ffi::lua_type(self.state, index) } {
             ffi::LUA_TNONE | ffi::LUA_TNIL => Type::Nil,
             ffi::LUA_TBOOLEAN => Type::Boolean,
@@ -157,21 +162,25 @@ impl Lua {
     }
 
     pub(crate) fn type_name(&self, index: i32) -> &'static str {
+        // SAFETY: `state` is live, and the names of types are static C strings.
         let name = unsafe { CStr::from_ptr(ffi::luaL_typename(self.state, index)) };
         name.to_str().unwrap_or("?")
     }
 
     pub(crate) fn is_true(&self, index: i32) -> bool {
+        // SAFETY: `state` is live, and this only reads its stack.
         unsafe { ffi::lua_toboolean(self.state, index) != 0 }
     }
 
     pub(crate) fn number(&self, index: i32) -> f64 {
+        // SAFETY: `state` is live, and this only reads its stack.
         unsafe { ffi::lua_tonumber(self.state, index) }
     }
 
     /// The bytes of a string, for as long as it is on the stack. A number becomes a string; other values give nothing.
     pub(crate) fn bytes(&self, index: i32) -> &[u8] {
         let mut size = 0;
+        // SAFETY: `state` is live, and `size` is a valid place for the length.
         let start = unsafe { ffi::lua_tolstring(self.state, index, &mut size) };
         match start.is_null() {
             true => &[],
@@ -182,16 +191,19 @@ impl Lua {
 
     /// Where a table, function or coroutine lies in the arena.
     pub(crate) fn offset(&self, index: i32) -> u32 {
+        // SAFETY: `state` is live, and the pointer is never followed.
         unsafe { ffi::lua_topointer(self.state, index).addr() as u32 }
     }
 
     /// Raises Lua's usual error unless the argument is a number.
     pub(crate) fn number_argument(&self, index: i32) -> f64 {
+        // SAFETY: `state` is live, and Lua checks the argument.
         unsafe { ffi::luaL_checknumber(self.state, index) }
     }
 
     /// Raises Lua's usual error unless the argument is a string or a number.
     pub(crate) fn bytes_argument(&self, index: i32) -> &[u8] {
+        // SAFETY: `state` is live, Lua checks the argument, and the length may be null.
         unsafe { ffi::luaL_checklstring(self.state, index, ptr::null_mut()) };
         self.bytes(index)
     }
