@@ -143,7 +143,7 @@ fn frames_are_those_that_the_lines_stand_for() {
 
 #[test]
 fn tests_inside_of_the_examples_pass() {
-    // `servers.rs` runs those of ZooKeeper's whole folder.
+    // `servers.rs` already runs ZooKeeper's tests.
     for name in examples().into_iter().filter(|name| name != "zookeeper") {
         let ran = pasc(&["test", &format!("examples/{name}/{name}.pasc")]);
         assert_eq!(ran.code, 0, "{}", ran.err);

@@ -190,7 +190,7 @@ impl Notes {
         self.queue(Chore::Check);
     }
 
-    /// Fails if the job has ended. Nothing would be saved any more.
+    /// Fails if the job has ended, because notes would no longer be saved.
     pub(crate) fn check_job(&self) -> Result<(), Damaged> {
         self.job.upgrade().map(drop).ok_or(LOST_JOB)
     }

@@ -129,7 +129,7 @@ pub fn beat() {
     with_own(|own| increment(&own.beats));
 }
 
-/// Like [`beat`], but also says that the thread is between tasks. So it holds no lock that another could be waiting for.
+/// Like [`beat`], but also says that the thread is between tasks, and so holds no locks.
 pub fn beat_between_tasks() {
     rest(|| ());
 }

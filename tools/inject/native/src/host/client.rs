@@ -133,7 +133,7 @@ impl<'r> Client<'r> {
         Ok(answer)
     }
 
-    /// Gives up on a request once its silence has lasted too long.
+    /// Gives up on a request that has gone unanswered for too long.
     fn keep_waiting(&mut self, silence: Duration) -> Result<(), Interrupted> {
         self.slot.release_if_idle();
         if silence <= self.timeout {

@@ -272,7 +272,7 @@ impl<'s> Cluster<'s> {
         Ok(())
     }
 
-    /// What the present processes of the nodes have used.
+    /// The total for all nodes, since each last started.
     pub(super) fn processor_time(&self) -> Duration {
         Duration::from_millis(self.nodes.iter().map(|node| 10 * ticks(node.id)).sum())
     }

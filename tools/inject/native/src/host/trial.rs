@@ -1,6 +1,6 @@
 //! One run: starts the nodes, writes, flips a bit, writes more, restarts the node, and checks every acknowledged write.
 //!
-//! Like a supervisor, it starts a node again that has exited. Like a client, it retries until the nodes have been idle for [`PATIENCE`].
+//! Like a supervisor, it restarts a node that has exited. Like a client, it retries until the nodes have been idle for [`PATIENCE`].
 
 use super::activity::{self, pause, wait_until};
 use super::client::{Client, Interrupted};
@@ -49,7 +49,7 @@ impl From<NativeError> for Abort {
     }
 }
 
-/// Tells nodes that hang from a busy machine: time counts only while they are idle, or as processor time.
+/// Decides when the nodes have hung. It counts only idle time and processor time, so a busy machine does not look like a hang.
 struct Patience {
     last_look: Instant,
     idle_time: Duration,
