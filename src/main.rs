@@ -64,7 +64,7 @@ enum Command {
     /// Check programs for errors
     Check(source::check::CheckArgs),
     /// Run a program on recorded messages, and print the messages that it sends
-    Run(run::replay::RunArgs),
+    Run(pasc_run::cli::run::RunArgs),
     /// Explain an error or warning code, such as E0102
     Explain(source::explain::ExplainArgs),
     /// Format source files
@@ -142,6 +142,7 @@ enum Command {
 
 fn main() -> ExitCode {
     extensions::register();
+    pasc_run::load::builtin::register(&load::builtin::Embedded);
     // The process under test of `pasc inject --level native` is this same executable.
     #[cfg(feature = "inject")]
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject_native::PROCESS.as_ref()) {

@@ -1,8 +1,11 @@
-//! Chooses the dispatcher: threaded where tail calls are jumps, `match` elsewhere.
+//! Chooses the dispatcher: threaded where its tail calls are known to become jumps, and `match` elsewhere.
 //!
-//! `PASC_DISPATCH=match` in the environment of the build says `match` everywhere, and `PASC_DISPATCH=threaded`
-//! fails a build that cannot have that one. `PASC_WITHOUT` takes out checks and countermeasures, whose names commas
-//! part: a build to inject faults into, and no other.
+//! A tail call that stays a call leaves a stack frame for each instruction, so a long handler overflows the stack. `checks/` verifies
+//! the jumps, and `.ci/profiles` runs it on the kinds of build that get the threaded dispatcher here.
+//!
+//! `PASC_DISPATCH=match` chooses the portable loop everywhere. `PASC_DISPATCH=threaded` chooses the threaded dispatcher for any optimised
+//! build, verified or not, and fails a build that cannot have it. `PASC_WITHOUT` takes a comma-separated list of checks and
+//! countermeasures to leave out, and is only for builds that faults are injected into.
 
 #![allow(
     clippy::disallowed_macros,
@@ -35,14 +38,51 @@ fn main() {
             println!("cargo::error=PASC_WITHOUT={name}: it is one of {quoted}");
         }
     }
-    let is = |name: &str, value: &str| var(name).is_ok_and(|given| given == value);
-    let calls_are_jumps = is("CARGO_CFG_TARGET_ARCH", "x86_64")
-        && var("CARGO_CFG_UNIX").is_ok()
-        && !is("OPT_LEVEL", "0");
-    if calls_are_jumps && !is("PASC_DISPATCH", "match") {
+    if is_threaded() {
         println!("cargo::rustc-cfg=pasc_threaded");
     } else if is("PASC_DISPATCH", "threaded") {
         println!("cargo::error=PASC_DISPATCH=threaded needs an optimised build for Unix on x86-64");
+    }
+}
+
+fn is(name: &str, value: &str) -> bool {
+    var(name).is_ok_and(|given| given == value)
+}
+
+fn is_threaded() -> bool {
+    let is_possible = is("CARGO_CFG_TARGET_ARCH", "x86_64")
+        && var("CARGO_CFG_UNIX").is_ok()
+        && !is("OPT_LEVEL", "0");
+    match var("PASC_DISPATCH").as_deref() {
+        Ok("match") => false,
+        Ok("threaded") => is_possible,
+        _ => is_possible && are_jumps_verified(),
+    }
+}
+
+fn are_jumps_verified() -> bool {
+    let flags = var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
+    (is("OPT_LEVEL", "2") || is("OPT_LEVEL", "3"))
+        && var("CARGO_CFG_DEBUG_ASSERTIONS").is_err()
+        && !flags.split('\x1f').any(can_keep_calls)
+}
+
+/// Whether a compiler flag overrides the profile in a way that is not verified, or instruments the code.
+fn can_keep_calls(flag: &str) -> bool {
+    let flag = flag.replace('_', "-");
+    let option = flag
+        .trim_start_matches("--codegen=")
+        .trim_start_matches("-C");
+    let (name, value) = option.split_once('=').unwrap_or((option, ""));
+    match name {
+        "opt-level" => !["2", "3"].contains(&value),
+        "debug-assertions" => !["n", "no", "off", "false"].contains(&value),
+        "instrument-coverage"
+        | "profile-generate"
+        | "no-prepopulate-passes"
+        | "passes"
+        | "llvm-args" => true,
+        _ => name.starts_with("-Z"),
     }
 }
 

@@ -4,20 +4,29 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
-  test:
+  check:
+    name: ${{ matrix.part }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # A change runs the parts of `.ci/run` side by side. The nightly run, and one that is started by hand, is `.ci/run all`.
+        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["all"]' || '["lint", "api", "first-tier", "release", "clients"]') }}
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: ${{ matrix.part == 'all' && 360 || 50 }}
     container:
-      # The tests install Debian's packages, create namespaces and trace processes.
+      # The second tier installs Debian's packages, creates namespaces and traces processes.
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
@@ -35,4 +44,4 @@ jobs:
           apt-get update -q
           apt-get install -y -q --no-install-recommends iproute2 python3-venv
           rustup component add clippy rustfmt
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}

@@ -1,9 +1,9 @@
 //! The arguments of `pasc inject`.
 
-use super::{PROGRAM, assignment, mode};
 use clap::{Args, ValueEnum};
 use pasc_inject::ModeName;
 use pasc_load::Load;
+use pasc_run::cli::{PROGRAM, assignment, mode};
 use std::path::PathBuf;
 
 /// Headings in the help.

@@ -3,14 +3,8 @@
 pub(crate) mod help;
 #[cfg(feature = "inject")]
 pub(crate) mod inject;
-pub(crate) mod mode;
-pub(crate) mod optimise;
-pub(crate) mod process;
 
 use pasc_console::exit::Failed;
-
-/// A heading in the help.
-pub(crate) const PROGRAM: &str = "Program options";
 
 pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
@@ -31,22 +25,6 @@ pub(crate) fn exit_codes() -> impl Iterator<Item = (&'static str, &'static str)>
         .skip(1)
         .take_while(|line| !line.is_empty());
     lines.filter_map(|line| line.trim_start().split_once("  "))
-}
-
-/// Splits `name=value`.
-pub(crate) fn assignment(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("expected NAME=VALUE".to_owned()),
-    }
-}
-
-/// Splits `address=program`.
-pub(crate) fn placement(text: &str) -> Result<(String, String), String> {
-    match assignment(text) {
-        Ok((address, file)) if !file.is_empty() => Ok((address, file)),
-        _ => Err("expected ADDRESS=PROGRAM".to_owned()),
-    }
 }
 
 /// The error for a command whose Cargo feature is turned off.

@@ -13,10 +13,10 @@ mod print;
 mod refuse;
 
 use crate::cli::inject::{InjectArgs, Level};
-use crate::cli::process;
 use crate::load;
 use pasc_console::exit::{Code, Failed};
 use pasc_inject::Workload;
+use pasc_run::cli::process;
 use pasc_vm::process::Options;
 
 /// Runs the campaign that the arguments ask for, in each mode.

@@ -3,14 +3,15 @@
 //! `builtin:zookeeper/cluster.toml` is the file `examples/zookeeper/cluster.toml`. The programs also have short names,
 //! such as `builtin:paxos`.
 
+use super::cache::Entry;
 use pasc_lang::SourceFile;
+use pasc_run::load::builtin::{Builtins, PREFIX};
 use pasc_traces::near::did_you_mean;
+use pasc_vm::Program;
 use std::hint::black_box;
 use std::path::Path;
 
 include!(concat!(env!("OUT_DIR"), "/sources.rs"));
-
-const PREFIX: &str = "builtin:";
 
 const PROGRAMS: &[(&str, &str)] = &[
     ("gateway", "paxos/gateway.pasc"),
@@ -19,9 +20,24 @@ const PROGRAMS: &[(&str, &str)] = &[
     ("zookeeper", "zookeeper/zookeeper.pasc"),
 ];
 
-/// Whether a path names an embedded file rather than one on disk.
-pub(crate) fn is_builtin(path: &Path) -> bool {
-    path.to_str().is_some_and(|path| path.starts_with(PREFIX))
+/// The files of this binary.
+pub(crate) struct Embedded;
+
+impl Builtins for Embedded {
+    fn source(&self, path: &Path) -> Result<SourceFile, String> {
+        program(path)
+    }
+
+    fn cached(&self, source: &SourceFile) -> Option<Program> {
+        Entry::of(&source.name)?.read()
+    }
+
+    fn cache(&self, source: &SourceFile, program: &Program) {
+        if let Some(entry) = Entry::of(&source.name) {
+            // Without the file, the next start compiles the program again.
+            let _ = entry.write(program);
+        }
+    }
 }
 
 /// The text of an embedded file. The error is a sentence.

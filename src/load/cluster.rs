@@ -1,8 +1,8 @@
 //! Reads a cluster file, the files that it extends, and its programs. Every command that takes one comes through here.
 
-use super::builtin::{self, is_builtin};
+use super::builtin;
 use super::sources::check_ending;
-use super::{Build, directory, program, service};
+use super::{Build, directory, runnable, service, unoptimised};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
@@ -10,6 +10,7 @@ use pasc_host::cluster_file::merge::{merge, set};
 use pasc_host::cluster_file::schema::{self, DIRECTORY_PER_FILE, EXTENDS, REPLICATED};
 use pasc_host::cluster_file::{Additions, Config, Tls};
 use pasc_host::members::Members;
+use pasc_run::load::builtin::is_builtin;
 use pasc_traces::bounded;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
@@ -45,8 +46,7 @@ pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cl
 #[cfg(feature = "sim")]
 pub(crate) fn compare(path: &Path, cluster: &mut pasc_sim::Cluster) -> Result<(), Failed> {
     let kinds = cluster.config.process.iter().zip(&cluster.kinds);
-    let builds =
-        kinds.map(|(file, kind)| program::unoptimised(file.program.as_ref(), &kind.program));
+    let builds = kinds.map(|(file, kind)| unoptimised(file.program.as_ref(), &kind.program));
     let builds = builds.collect::<Result<_, _>>()?;
     let compared = cluster.compare_with(builds);
     compared.map_err(|error| Failed::in_file(path, error))
@@ -194,7 +194,7 @@ fn compile(path: &Path, parsed: Parsed) -> Result<Loaded, Failed> {
         check_ending(program, &["pasc", "pascb"])?;
         match replicated.contains(&kind.name) {
             true => service::build(program, build),
-            false => program::runnable(program, build),
+            false => runnable(program, build),
         }
     });
     let mut programs = programs.collect::<Result<Vec<_>, _>>()?;

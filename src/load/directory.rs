@@ -1,10 +1,10 @@
 //! Where a cluster keeps its state if its file does not say.
 
-use super::builtin::is_builtin;
 use pasc_host::cluster_file::Config;
 use pasc_host::compact::snapshot_name;
 use pasc_host::config::Durability;
 use pasc_host::members::Members;
+use pasc_run::load::builtin::is_builtin;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

@@ -1,13 +1,11 @@
-//! Reads what users name on the command line: programs, folders of programs, and cluster files.
+//! Reads what users name on the command line: built-in files, folders of programs, and cluster files.
+//! `pasc_run::load` reads a single program.
 
-mod builtin;
+pub(crate) mod builtin;
 mod cache;
 pub(crate) mod cluster;
 mod directory;
 pub(crate) mod folders;
-mod program;
 pub(crate) mod service;
-pub(crate) mod sources;
-pub(crate) mod unloaded;
 
-pub(crate) use program::*;
+pub(crate) use pasc_run::load::*;

@@ -1,17 +1,17 @@
 //! Turns a `[[process]]` with `replicated = true` into the three processes of each member, and builds its program for that.
 
 use super::builtin;
-use super::program::{self, Build, Loaded};
 use pasc_console::exit::{Code, Failed};
 use pasc_host::cluster_file::schema::REPLICATED;
 use pasc_host::replica;
 use pasc_lang::SourceFile;
+use pasc_run::load::{self, Build, Loaded};
 use pasc_vm::Program;
 use std::path::Path;
 use toml::{Table, Value, toml};
 
 /// The module that joins the program, and those that it uses.
-pub(super) const MODULES: [&str; 3] = ["pasc_service.pasc", "pasc_calls.pasc", "pasc_mail.pasc"];
+const MODULES: [&str; 3] = [load::SERVICE_MODULE, "pasc_calls.pasc", "pasc_mail.pasc"];
 /// With the member's number and `-gateway`, a name must still be an address.
 const MOST_NAME_BYTES: usize = 50;
 
@@ -129,7 +129,7 @@ pub(crate) fn build(path: &Path, build: Build) -> Result<Program, Failed> {
 }
 
 pub(crate) fn source(path: &Path) -> Result<SourceFile, Failed> {
-    let Loaded::Source(source) = program::load(path)? else {
+    let Loaded::Source(source) = load::load(path)? else {
         let text = "a replicated process needs the source of its program, not a built one";
         return Err(Failed::usage(format!("{}: {text}", path.display())));
     };
@@ -143,7 +143,7 @@ pub(crate) fn build_both(
     build: Build,
     shows_warnings: bool,
 ) -> Result<(Program, Program), Failed> {
-    let (ordinary, _) = program::compiled(path, source.clone(), build, shows_warnings)?;
+    let (ordinary, _) = load::compiled(path, source.clone(), build, shows_warnings)?;
     let refusals = replica::refusals(&ordinary)
         .into_iter()
         .map(|(position, why)| {
@@ -164,7 +164,7 @@ pub(crate) fn build_both(
     }
     let joined = || with_service(path, std::hint::black_box(source));
     let joined = joined()?.read_again(&joined()?);
-    Ok((ordinary, program::compiled(path, joined, build, false)?.0))
+    Ok((ordinary, load::compiled(path, joined, build, false)?.0))
 }
 
 fn with_service(path: &Path, source: &SourceFile) -> Result<SourceFile, Failed> {

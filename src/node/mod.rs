@@ -13,8 +13,6 @@ pub(crate) mod status;
 pub(crate) mod up;
 pub(crate) mod zookeeper;
 
-use crate::cli::optimise::OptimiseArgs;
-use crate::cli::process::run_command;
 use crate::load::cluster;
 use clap::Args;
 use logging::LogForm;
@@ -23,6 +21,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::quoted;
 use pasc_host::config::Kind;
 use pasc_node::{Resident, trace_file};
+use pasc_run::cli::optimise::OptimiseArgs;
+use pasc_run::cli::process::run_command;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -85,6 +85,11 @@ fn node_after(
     })?;
     let index = plan.choose(args.name.as_deref())?;
     logging::start(args.log, plan.members.nodes[index].clone());
+    if !pasc_node::IS_OPTIMISED {
+        log::warn!(
+            "this pasc was built without optimisation, and is many times slower; for real use, build it with `cargo build --release`"
+        );
+    }
     if let Some([a, b]) = cores {
         log::info!("lane A runs on core {a}, and lane B on core {b}");
     }

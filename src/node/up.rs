@@ -1,10 +1,10 @@
 //! `pasc up`: runs all nodes of a cluster on this machine, each as a process of its own, until Ctrl-C.
 
-use crate::cli::optimise::OptimiseArgs;
 use crate::load::cluster;
 use clap::Args;
 use pasc_cluster::local;
 use pasc_console::exit::{Code, Failed};
+use pasc_run::cli::optimise::OptimiseArgs;
 use std::path::PathBuf;
 
 #[derive(Args)]

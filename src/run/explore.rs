@@ -1,12 +1,12 @@
 //! `pasc explore`: generates inputs until an invariant breaks, and prints them as a test.
 
-use crate::cli::assignment;
-use crate::cli::process::params;
 use crate::load;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_console::report::{count_grouped, say};
+use pasc_run::cli::assignment;
+use pasc_run::cli::process::params;
 use pasc_run::coverage::Coverage;
 use pasc_run::explore::{Explorer, Scope};
 use pasc_run::process::Subject;

@@ -1,6 +1,5 @@
 //! The commands that run programs without a network.
 
-mod coverage;
 pub(crate) mod explore;
 #[cfg(feature = "inject")]
 pub(crate) mod profile;

@@ -1,12 +1,12 @@
 //! `pasc profile`: instructions and time by handler, source line and opcode, as tables and a flame graph.
 
-use crate::cli::mode::{self, ModeName};
-use crate::cli::process::ProcessArgs;
 use crate::load;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{print, whole_file};
 use pasc_profile::{By, Profile};
+use pasc_run::cli::mode::{self, ModeName};
+use pasc_run::cli::process::ProcessArgs;
 use std::path::PathBuf;
 
 #[derive(Args)]

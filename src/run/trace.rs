@@ -1,13 +1,13 @@
 //! `pasc trace`: generates, converts, checks, compares and shrinks traces.
 
 use super::explore::{INPUTS_BEFORE_TRACE, InputArgs};
-use crate::cli::mode::{self, ModeName};
-use crate::cli::process::ProcessArgs;
 use crate::load;
 use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::protect_program;
 use pasc_console::report::say;
+use pasc_run::cli::mode::{self, ModeName};
+use pasc_run::cli::process::ProcessArgs;
 use pasc_run::explore::{Explorer, Walk};
 use pasc_run::process::TimersBy;
 use pasc_run::trace::{Generator, Shrinker, compare, convert, verify};

@@ -9,13 +9,13 @@ mod replay;
 mod report;
 mod service;
 
-use crate::cli::optimise::OptimiseArgs;
 use crate::load::cluster;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::whole_file;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, quoted, say};
+use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_sim::campaign::Seeds;
 use pasc_sim::story::Story;
 use pasc_sim::{Cluster, Report, Schedule, Settings, Span};
@@ -80,7 +80,7 @@ pub(crate) struct SimArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["cluster", "seed", "seeds", "shrink", "set", "until"])]
     pub(crate) replay: Option<PathBuf>,
     /// Record all inputs of the process ADDRESS during the first run in FILE, as a trace for `pasc run`
-    #[arg(long, value_name = "ADDRESS=FILE", value_parser = |it: &str| crate::cli::placement(it).or(Err("expected ADDRESS=FILE")))]
+    #[arg(long, value_name = "ADDRESS=FILE", value_parser = |it: &str| pasc_run::cli::placement(it).or(Err("expected ADDRESS=FILE")))]
     pub(crate) record: Option<(String, String)>,
     /// With `--record`: also write the messages sent by the recorded process to FILE, for `pasc run --expect`
     #[arg(long, value_name = "FILE", requires = "record")]

@@ -1,7 +1,6 @@
 //! `pasc sim PROGRAM`: builds a replicated service for the simulator, with the settings that `pasc serve` would give it.
 
 use super::generated;
-use crate::cli::assignment;
 use crate::load::{Build, cluster, service};
 use crate::node::serve::cluster_file;
 use clap::Args;
@@ -10,6 +9,7 @@ use pasc_console::exit::Failed;
 use pasc_console::report::{count, quoted, say};
 use pasc_host::replica;
 use pasc_lang::SourceFile;
+use pasc_run::cli::assignment;
 use pasc_sim::Cluster;
 use pasc_sim::service::{MOST_CALLS, MOST_MEMBERS, Remarks, Service, Topic, Version};
 use pasc_traces::{Reader, Whose};

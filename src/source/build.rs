@@ -1,11 +1,11 @@
 //! `pasc build`: source text to a file that runs without it.
 
-use crate::cli::optimise::OptimiseArgs;
 use crate::load;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{protect_program, whole_file};
 use pasc_console::report::say;
+use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_traces::shown;
 use std::path::PathBuf;
 

@@ -43,7 +43,7 @@ mod tests {
         for name in names() {
             let text = module(name).unwrap_or_default();
             assert!(text.starts_with("//! "), "{name}");
-            // `service` compiles only as a part of a program, so its tests are in `tests/node/service.pasc`.
+            // `service` compiles only as a part of a program, so its tests are in `tests/services/std_service/service.pasc`.
             assert!(text.contains("\ntest \"") || name == "service", "{name}");
         }
         assert_eq!(module("quorums"), None);

@@ -1,11 +1,22 @@
-//! What the end-to-end tests share: running the real binary, folders for files, damaged traces.
+//! The harness of the end-to-end tests in Rust: the real binary, folders for files, traces, and clusters of real nodes.
 
-#![allow(dead_code, reason = "each test binary uses a part of it")]
+#![allow(
+    dead_code,
+    unused_imports,
+    reason = "each test binary uses a part of it"
+)]
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
     reason = "a test may fail where it stands"
 )]
+
+mod cluster;
+pub(crate) mod expectations;
+mod running;
+mod sockets;
+
+pub(crate) use {cluster::*, running::*, sockets::*};
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -38,6 +49,11 @@ impl Ran {
     pub(crate) fn summary(&self) -> &str {
         self.err.lines().last().unwrap_or("")
     }
+}
+
+#[track_caller]
+pub(crate) fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "no `{part}` in: {text}");
 }
 
 /// The root of the repository.
@@ -92,7 +108,8 @@ pub(crate) fn skip(why: &str) {
 #[track_caller]
 pub(crate) fn folder(name: &str) -> PathBuf {
     let caller = Path::new(std::panic::Location::caller().file());
-    let own = Path::new(env!("CARGO_TARGET_TMPDIR")).join(caller.file_stem().unwrap());
+    let caller = caller.strip_prefix("tests").unwrap().with_extension("");
+    let own = Path::new(env!("CARGO_TARGET_TMPDIR")).join(caller);
     let folder = own.join(name);
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).expect("the folder can be made");
@@ -205,4 +222,16 @@ pub(crate) fn example_records(name: &str, folder: &Path) -> Vec<Record> {
     let ran = pasc(&["trace", "convert", &program, &trace, &output]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     records(&std::fs::read(output).unwrap())
+}
+
+/// Checks that the simulator passes each story in a folder of the repository.
+pub(crate) fn replay_stories(folder: &str) {
+    let files = std::fs::read_dir(root().join(folder)).unwrap();
+    let mut files: Vec<_> = files.map(|entry| entry.unwrap().path()).collect();
+    files.sort();
+    assert!(!files.is_empty());
+    for file in files {
+        let ran = pasc(&["sim", "--replay", &text(&file)]);
+        assert_eq!(ran.code, 0, "{}: {}", file.display(), ran.err);
+    }
 }

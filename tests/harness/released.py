@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from .sandbox import ROOT
 
-LAST_RELEASE = "f147907"
+LAST_RELEASE = "7fa589d"
 PROFILE, PROFILE_FOLDER = "release", "release"
 
 
@@ -61,13 +61,15 @@ def build(source: Path, binary: Path) -> None:
         with contextlib.suppress(OSError):
             built, others = ROOT / "target" / PROFILE_FOLDER / name, shutil.ignore_patterns("pasc*", "libpasc*")
             shutil.copytree(built, target / PROFILE_FOLDER / name, ignore=others, copy_function=copy_library, dirs_exist_ok=True)
-    # Optimising takes most of the time, and only the virtual machine needs it under a light load.
-    optimised = tomllib.loads((source / "Cargo.toml").read_text()).get("profile", {}).get(PROFILE, {}).get("package", {})
-    slow = [name for name in optimised if name.startswith("pasc") and name != "pasc-vm"]
+    # Optimising takes most of the time. Under a light load, a little of it in the machine and the compiler is enough.
+    crates = tomllib.loads((source / "Cargo.toml").read_text())["workspace"]["dependencies"]
+    levels = {name: int(name in ("pasc-vm", "pasc-lang")) for name in ["pasc", *crates] if name.startswith("pasc")}
     command = ["nice", "cargo", "build", "--quiet", "--locked", "--profile", PROFILE, "--target-dir", str(target)]
     # A node needs no optional crates. With `--workspace`, the dependencies keep the features that they were built with.
     command += ["--workspace", "--bin", "pasc", "--no-default-features", "--features", "pasc/lua"]
-    subprocess.run([*command, *(f"--config=profile.{PROFILE}.package.{name}.opt-level=0" for name in slow)], cwd=source, check=True)
+    command += [f"--config=profile.{PROFILE}.package.{name}.opt-level={level}" for name, level in levels.items()]
+    # At level 1, the threaded dispatcher of earlier releases can overflow the stack.
+    subprocess.run(command, cwd=source, check=True, env=os.environ | {"PASC_DISPATCH": "match"})
     (target / PROFILE_FOLDER / "pasc").rename(binary)
     shutil.rmtree(target)
 

@@ -1,7 +1,7 @@
 //! Clients of a port, well-behaved and not.
 
-use super::{Running, assert_answer, assert_closed, connect, redis};
-use crate::common::{file, folder};
+use super::redis;
+use crate::common::{Running, assert_answer, assert_closed, connect, file, folder};
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::path::Path;
@@ -70,7 +70,7 @@ fn processes_on_any_node_and_of_any_durability_write_to_a_client() {
          {{ name = 'front', node = 'a', program = 'p.pasc' }},\
          {{ name = 'near', node = 'a', program = 'p.pasc', durability = 'none' }},\
          {{ name = 'far', node = 'b', program = 'p.pasc' }}]",
-        super::free_ports(2)
+        crate::common::free_ports(2)
     );
     let cluster = file(&folder, "cluster.toml", cluster);
     let nodes = ["a", "b"].map(|name| Running::start(&["node", &cluster, "--name", name]));

@@ -1,7 +1,6 @@
 //! Nodes of a cluster: what they answer together, and what they tell of themselves.
 
-use super::{Running, assert_answer, connect, free_ports};
-use crate::common::{file, folder, pasc, text};
+use crate::common::{Running, assert_answer, connect, file, folder, free_ports, pasc, text};
 use std::io::{Read, Write};
 
 #[test]
@@ -163,4 +162,15 @@ fn a_node_tells_how_it_is_and_what_its_program_adds() {
         "{}",
         status.out
     );
+}
+
+#[test]
+fn only_a_node_without_optimisation_warns_of_it() {
+    let folder = folder("unoptimised");
+    let (node, _) = super::redis(&folder);
+    node.stop();
+    let node = Running::start(&["node", &crate::common::text(&folder.join("cluster.toml"))]);
+    let first = node.wait_for("");
+    let warns = first.starts_with("warning: ") && first.contains("built without optimisation");
+    assert_eq!(warns, cfg!(debug_assertions), "{first}");
 }

@@ -1,7 +1,7 @@
 //! What a node remembers after a crash, a fault, or on purpose.
 
-use super::{Running, connect, free_ports, redis, redis_on};
-use crate::common::{file, folder, pasc, text};
+use super::{redis, redis_on};
+use crate::common::{Running, connect, file, folder, free_ports, pasc, text};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -121,6 +121,7 @@ on Received(m) { reply Write { data: (10000000 + random(80000000)).to_text().to_
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_bit_that_flips_in_a_running_node_reaches_no_client() {
     let folder = folder("node_faults");
     // Fixed, so that a node that restarts is found again.

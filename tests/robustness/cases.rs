@@ -5,10 +5,10 @@
 //! answer differently, something written that does not read back. Which case it was, seed and number
 //! tell.
 
-use crate::corpus::Corpus;
-use crate::dice::Dice;
-use crate::tally::Tally;
-use crate::{programs, readers, recovery, sources};
+use super::corpus::Corpus;
+use super::dice::Dice;
+use super::tally::Tally;
+use super::{programs, readers, recovery, sources};
 
 /// Runs one case.
 pub(crate) fn run(corpus: &Corpus, seed: u64, case: u64, tally: &mut Tally) {

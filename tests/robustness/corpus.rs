@@ -1,6 +1,6 @@
 //! Where mutations start: programs that the compiler makes, and frames that they understand.
 
-use crate::dice::Dice;
+use super::dice::Dice;
 use pasc_lang::SourceFile;
 use pasc_traces::random::{Random, Values};
 use pasc_vm::frame::{self, Header};

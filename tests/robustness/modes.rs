@@ -1,9 +1,9 @@
 //! Runs one program in all modes. What the verifier lets through traps in none of them, and gives the
 //! same answers, redo records and state in all.
 
-use crate::corpus::OWN_ADDRESS;
-use crate::dice::Dice;
-use crate::tally::Tally;
+use super::corpus::OWN_ADDRESS;
+use super::dice::Dice;
+use super::tally::Tally;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{

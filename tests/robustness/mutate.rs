@@ -1,6 +1,6 @@
 //! Damage that a reader has to look at: it carries right CRCs and signatures.
 
-use crate::dice::Dice;
+use super::dice::Dice;
 use pasc_vm::Program;
 use pasc_vm::assemble::block_starts;
 use pasc_vm::instructions::{Instruction, OperandValue, ROWS, Word};

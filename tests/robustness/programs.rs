@@ -1,10 +1,10 @@
 //! Programs, damaged or not, and the inputs that they are given.
 
-use crate::corpus::{self, Corpus};
-use crate::dice::Dice;
-use crate::modes::{Case, in_all, options};
-use crate::mutate;
-use crate::tally::Tally;
+use super::corpus::{self, Corpus};
+use super::dice::Dice;
+use super::modes::{Case, in_all, options};
+use super::mutate;
+use super::tally::Tally;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, file, timer};
 

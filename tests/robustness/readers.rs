@@ -1,9 +1,9 @@
 //! Random and damaged bytes for the readers that stand on their own.
 
-use crate::corpus::{self, Corpus, OWN_ADDRESS};
-use crate::dice::Dice;
-use crate::mutate;
-use crate::tally::Tally;
+use super::corpus::{self, Corpus, OWN_ADDRESS};
+use super::dice::Dice;
+use super::mutate;
+use super::tally::Tally;
 use pasc_traces::{Record, Whose, frames, json, jsonl};
 use pasc_vm::frame::Frame;
 use pasc_vm::{Program, file, timer, wire};

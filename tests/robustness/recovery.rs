@@ -1,10 +1,10 @@
 //! Snapshots and redo records with damage that their CRCs do not show.
 
-use crate::corpus::Corpus;
-use crate::dice::Dice;
-use crate::modes::{Case, traps};
-use crate::tally::Tally;
-use crate::{mutate, programs};
+use super::corpus::Corpus;
+use super::dice::Dice;
+use super::modes::{Case, traps};
+use super::tally::Tally;
+use super::{mutate, programs};
 use pasc_vm::process::{Input, Lockstep, Mode, Plain, Process};
 use pasc_vm::recovery::{Recovery, Released};
 

@@ -1,11 +1,11 @@
 //! Source text with changes: diagnostics, or a program that the verifier accepts and every mode runs
 //! alike.
 
-use crate::corpus::{self, Corpus};
-use crate::dice::Dice;
-use crate::modes::in_all;
-use crate::tally::Tally;
-use crate::{mutate, programs, tokens};
+use super::corpus::{self, Corpus};
+use super::dice::Dice;
+use super::modes::in_all;
+use super::tally::Tally;
+use super::{mutate, programs, tokens};
 use pasc_lang::SourceFile;
 use pasc_vm::verify::Verified;
 

@@ -1,6 +1,6 @@
 //! Changes programs token by token, so that many of them still compile.
 
-use crate::dice::Dice;
+use super::dice::Dice;
 use std::ops::Range;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

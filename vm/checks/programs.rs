@@ -34,6 +34,7 @@ pub(crate) mod reg {
     pub(crate) const LIST_PLACE: Reg = Reg(7);
     /// A text constant.
     pub(crate) const TEXT: Reg = Reg(8);
+    pub(crate) const TEXT_CONTENT: &str = "a text of a few words";
     /// The own address.
     pub(crate) const ADDRESS: Reg = Reg(9);
     /// The message, a record of one `int`.
@@ -380,7 +381,7 @@ fn set_up(types: &Types, pool: &mut ConstantPool, code: &mut Assembler, rounds: 
         },
         Instruction::Address {
             dst: TEXT,
-            of: pool.bytes(b"a text of a few words"),
+            of: pool.bytes(TEXT_CONTENT.as_bytes()),
         },
         Instruction::SelfAddress { dst: ADDRESS },
         Instruction::Message { dst: MESSAGE },

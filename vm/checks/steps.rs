@@ -1,15 +1,18 @@
-//! Each opcode many times on a small stack: a call that is no jump overflows it.
+//! Runs each opcode and each native function many times on a small stack, which overflows if a tail call is not a jump.
 
 use crate::exercise::exercise;
-use crate::programs::{as_on_two_cores, frame, give, looping, start};
-use pasc_vm::instructions::{Opcode, ROWS};
-use pasc_vm::process::{Hardened, Mode, Plain};
+use crate::programs::{Piece, as_on_two_cores, emit, frame, give, looping, reg, start};
+use pasc_vm::assemble::Assembler;
+use pasc_vm::extension::{self, Error, Extension};
+use pasc_vm::instructions::{Instruction, NativeId, ROWS, Reg};
+use pasc_vm::natives::{Native, NativeType};
+use pasc_vm::process::{Failure, Hardened, Mode, Plain};
 
-const STACK_BYTES: usize = 1 << 20;
-/// A call leaves 16 bytes or more, so that this many are too much for the stack.
-const ROUNDS: i32 = 100_000;
+const STACK_BYTES: usize = 256 << 10;
+/// A call leaves at least 16 bytes on the stack, so this many calls do not fit.
+const ROUNDS: i32 = 25_000;
 
-/// How many messages, each of [`ROUNDS`]: 1, or what `PASC_ROUNDS` in the environment asks for.
+/// The number of messages, each with [`ROUNDS`]: 1, or enough for the rounds that `PASC_ROUNDS` asks for.
 fn messages() -> u64 {
     let rounds = std::env::var("PASC_ROUNDS").map_or(0, |text| {
         text.parse::<u64>().expect("`PASC_ROUNDS` is a number")
@@ -17,26 +20,90 @@ fn messages() -> u64 {
     rounds.div_ceil(ROUNDS as u64).max(1)
 }
 
-fn run<M: Mode>(opcode: Opcode) {
-    let program = looping(ROUNDS, &|types, code| exercise(opcode, types, code));
+fn run<M: Mode>(piece: Piece) -> Result<(), Failure> {
+    let program = looping(ROUNDS, piece);
     let frame = frame(&program);
     let mut process = start::<M>(&program, u64::MAX);
-    for ordinal in 1..=messages() {
-        let answer = give(&mut process, ordinal, &frame);
-        assert!(answer.is_ok(), "{opcode:?} in {}: {answer:?}", M::NAME);
-    }
+    (1..=messages()).try_for_each(|ordinal| give(&mut process, ordinal, &frame).map(drop))
+}
+
+fn run_in_every_mode(piece: Piece) -> [Result<(), Failure>; 3] {
+    [
+        run::<Plain>(piece),
+        run::<Hardened>(piece),
+        as_on_two_cores(|| run::<Hardened>(piece)),
+    ]
+}
+
+fn on_a_small_stack(work: fn()) {
+    let thread = std::thread::Builder::new()
+        .stack_size(STACK_BYTES)
+        .spawn(work);
+    assert!(thread.expect("a thread").join().is_ok());
 }
 
 #[test]
 fn each_opcode_runs_many_times_on_a_small_stack() {
-    let small = std::thread::Builder::new().stack_size(STACK_BYTES);
-    let all = small.spawn(|| {
+    on_a_small_stack(|| {
         for row in ROWS {
-            run::<Plain>(row.opcode);
-            run::<Hardened>(row.opcode);
-            as_on_two_cores(|| run::<Hardened>(row.opcode));
+            let ends = run_in_every_mode(&|types, code| exercise(row.opcode, types, code));
+            assert!(ends.iter().all(Result::is_ok), "{row:?}: {ends:?}");
         }
     });
-    let joined = all.expect("a thread").join();
-    assert!(joined.is_ok(), "an opcode failed");
+}
+
+fn emit_native(code: &mut Assembler, native: Native, dst: Reg, arguments: &[Reg]) {
+    let [first, second, third] = [0, 1, 2].map(|index| *arguments.get(index).unwrap_or(&reg::ONE));
+    let which = NativeId(native as u32);
+    emit(
+        code,
+        Instruction::Native {
+            dst,
+            first,
+            second,
+            third,
+            which,
+        },
+    );
+}
+
+/// Calls a native function with valid arguments.
+fn call(code: &mut Assembler, native: Native) {
+    let (bytes, float) = (reg::ENTRY, reg::CALLED);
+    emit_native(code, Native::ToBytes, bytes, &[reg::TEXT]);
+    emit_native(code, Native::IntToFloat, float, &[reg::THREE]);
+    let arguments = native.arguments().iter().map(|ty| match ty {
+        NativeType::Int => reg::ONE,
+        NativeType::Bool => reg::TRUE,
+        NativeType::Text | NativeType::Str => reg::TEXT,
+        NativeType::Bytes => bytes,
+        NativeType::Address => reg::ADDRESS,
+        NativeType::Float => float,
+    });
+    emit_native(code, native, reg::PLACE, &Vec::from_iter(arguments));
+}
+
+struct Echo;
+
+impl Extension for Echo {
+    fn call(&mut self, input: &[u8], _: &mut u64) -> Result<Vec<u8>, Error> {
+        Ok(input.to_vec())
+    }
+}
+
+#[test]
+fn each_native_function_runs_many_times_on_a_small_stack() {
+    extension::register(reg::TEXT_CONTENT, || Echo);
+    on_a_small_stack(|| {
+        for &native in Native::ALL {
+            let ends = run_in_every_mode(&|_, code| call(code, native));
+            // These end the handler, so no loop can repeat them.
+            let always_fails = matches!(native, Native::Fail | Native::FailWith);
+            let is_expected = |end: &Result<(), Failure>| match end {
+                Ok(()) => !always_fails,
+                Err(failure) => always_fails && matches!(failure, Failure::Error(_)),
+            };
+            assert!(ends.iter().all(is_expected), "{native:?}: {ends:?}");
+        }
+    });
 }

@@ -72,7 +72,7 @@ pub mod record {
     };
 }
 
-/// The dispatcher of this build: `threaded`, or `match` where the compiler does not turn tail calls into jumps.
+/// The dispatcher of this build: `threaded`, or `match` where tail calls are not known to become jumps.
 pub const DISPATCH: &str = if cfg!(pasc_threaded) {
     "threaded"
 } else if cfg!(pasc_probe) {

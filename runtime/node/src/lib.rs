@@ -66,3 +66,7 @@ pub use setup::{
 pub use tls::{Certificate, Role, read_certificates};
 #[doc(hidden)]
 pub use tls::{ClientChain, ServerTls, check_tls};
+
+/// Whether the compiler optimised this crate. The `pasc` crate cannot ask about itself, because even a release build leaves it unoptimised.
+#[doc(hidden)]
+pub const IS_OPTIMISED: bool = !cfg!(pasc_unoptimised);

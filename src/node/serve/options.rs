@@ -1,10 +1,10 @@
 //! The options of `pasc serve`.
 
-use crate::cli::assignment;
-use crate::cli::optimise::OptimiseArgs;
 use crate::node::logging::LogForm;
 use clap::{Args, value_parser};
 use pasc_console::exit::Failed;
+use pasc_run::cli::assignment;
+use pasc_run::cli::optimise::OptimiseArgs;
 use std::net::IpAddr;
 use std::path::PathBuf;
 

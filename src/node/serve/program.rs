@@ -3,8 +3,8 @@
 use super::directory;
 use super::layout::{Layout, absolute, node_port};
 use super::options::ServeArgs;
-use crate::cli::process::{limits, params};
 use pasc_console::exit::Failed;
+use pasc_run::cli::process::{limits, params};
 use pasc_traces::json;
 use pasc_vm::Program;
 use std::path::Path;

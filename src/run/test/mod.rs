@@ -5,15 +5,15 @@ mod report;
 mod rerun;
 mod watch;
 
-use super::coverage::CoverageArgs;
-use crate::cli::mode::{self, ModeName};
-use crate::cli::optimise::OptimiseArgs;
 use crate::load::{self, Build, Loaded, folders};
 use clap::Args;
 use pasc_compare::{Effort, Tally};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_lang::testing::{self, Extras};
+use pasc_run::cli::coverage::CoverageArgs;
+use pasc_run::cli::mode::{self, ModeName};
+use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_run::coverage::Coverage;
 use pasc_run::folder::Imports;
 use pasc_run::project::{self, Shown};

@@ -4,8 +4,6 @@
 
 mod findings;
 
-use crate::cli::assignment;
-use crate::cli::process::{limits, params};
 use crate::load::{self, Build, service};
 use clap::Args;
 use findings::Findings;
@@ -14,6 +12,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
+use pasc_run::cli::assignment;
+use pasc_run::cli::process::{limits, params};
 use pasc_traces::bounded::Bounded;
 use pasc_vm::record::SNAPSHOT_MAGIC;
 use pasc_vm::record::contents::Contents;

@@ -1,20 +1,18 @@
 //! The backup file of a program that knows nothing of backups: taken while the node compacts its log, and damaged.
 
-use super::Cluster;
-use crate::common::{root, text};
-use crate::{assert_answer, connect};
+use crate::common::{Cluster, assert_answer, connect, root, text};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// Starts the example server for Redis clients, and returns its address.
 fn start(cluster: &mut Cluster) -> String {
-    cluster.start(&[1], "");
+    cluster.launch(&[1], "");
     cluster.node(1).wait_for("` listens on ")
 }
 
 fn cluster(name: &str) -> Cluster {
-    let cluster = Cluster::new(name, "", 1, None, "");
+    let cluster = Cluster::of_builtin(name, "", 1, None, "");
     let program = text(&root().join("examples/resp/resp.pasc"));
     let content = format!(
         "name = 'resp'\nnodes = {{ port = {}, directory = 'data' }}\n\

@@ -1,11 +1,11 @@
 //! The replicated store: members that rejoin, clusters without a quorum, and the first start.
 
-use super::{Cluster, readiness};
+use crate::common::{Cluster, readiness};
 
 const ALL: &[usize] = &[1, 2, 3];
 
 fn cluster(name: &str) -> Cluster {
-    Cluster::new(name, "paxos/three", 3, None, "")
+    Cluster::of_builtin(name, "paxos/three", 3, None, "")
 }
 
 /// Adds 1 to a key, in the call with this number. The sum shows that no earlier call is lost.
@@ -19,7 +19,7 @@ fn count(cluster: &Cluster, number: u32) {
 #[test]
 fn a_member_rejoins_its_cluster_only_when_told_to() {
     let mut cluster = cluster("rejoin");
-    cluster.start(ALL, "");
+    cluster.launch(ALL, "");
     cluster.await_ready();
     count(&cluster, 1);
     cluster.back_up("--name n3");
@@ -31,7 +31,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
 
     // Together with one other node, it would be a majority if it voted.
     cluster.kill(&[3]);
-    cluster.start(&[2], "");
+    cluster.launch(&[2], "");
     cluster.node(2).wait_for("listening on");
     cluster.await_answer(2, "not voting until it has caught up");
     cluster.expect(
@@ -42,7 +42,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
     assert!(!cluster.folder.join("none").exists());
     cluster.expect("backup forced --wait 100ms --force", 0, "may be missing");
     cluster.expect("backup forced --check", 0, "may be missing");
-    cluster.start(&[3], "");
+    cluster.launch(&[3], "");
     cluster.await_ready();
     cluster.kill(&[3]);
     count(&cluster, 3);
@@ -51,7 +51,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
 #[test]
 fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
     let mut cluster = cluster("last_disk");
-    cluster.start(ALL, "");
+    cluster.launch(ALL, "");
     cluster.await_ready();
     count(&cluster, 1);
     cluster.back_up("--name n2");
@@ -62,11 +62,11 @@ fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
     assert!(!cluster.folder.join("data/n1").exists());
     cluster.expect("restore data/n2 --name n2 --replace", 0, "n2.replaced-1");
     assert!(cluster.folder.join("data/n2.replaced-1/synced").exists());
-    cluster.start(&[2], "");
+    cluster.launch(&[2], "");
     cluster.node(2).wait_for("listening on");
     // The two empty nodes are a majority, and must not start without the data.
     for number in [1, 3] {
-        cluster.start(&[number], "--set nodes.bootstrap=true");
+        cluster.launch(&[number], "--set nodes.bootstrap=true");
         cluster.node(number).wait_for("the cluster's identity is");
     }
     cluster.await_ready();
@@ -76,18 +76,18 @@ fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
 #[test]
 fn a_new_cluster_starts_with_a_majority_but_lost_disks_do_not() {
     let (mut cluster, bootstrap) = (cluster("bootstrap"), "--set nodes.bootstrap=true");
-    cluster.start(&[1, 2], bootstrap);
+    cluster.launch(&[1, 2], bootstrap);
     cluster.await_ready();
     count(&cluster, 1);
-    cluster.start(&[3], "");
+    cluster.launch(&[3], "");
     cluster.await_ready();
     cluster.kill(&[2]);
     count(&cluster, 2);
 
     cluster.lose_disks(&[1, 2]);
-    cluster.start(&[1], bootstrap);
+    cluster.launch(&[1], bootstrap);
     cluster.node(1).wait_for("the cluster's identity is");
-    cluster.start(&[2], bootstrap);
+    cluster.launch(&[2], bootstrap);
     cluster
         .node(2)
         .wait_for("only members that kept their disks");

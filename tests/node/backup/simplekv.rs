@@ -1,14 +1,13 @@
 //! SimpleKV, where either each node has all keys, or each has only some.
 
-use super::Cluster;
-use crate::{assert_answer, connect};
+use crate::common::{Cluster, assert_answer, connect};
 
 const KEYS: u32 = 30;
 
 fn cluster(name: &str, count: u16, copies: u32) -> Cluster {
     let more =
         format!("process = [{{ name = 'store', count = {count}, params.copies = {copies} }}]");
-    Cluster::new(name, "simplekv/cluster", count, Some("store"), &more)
+    Cluster::of_builtin(name, "simplekv/cluster", count, Some("store"), &more)
 }
 
 fn increment_all(cluster: &Cluster, node: u16, expected: u32) {
@@ -22,12 +21,12 @@ fn increment_all(cluster: &Cluster, node: u16, expected: u32) {
 #[test]
 fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
     let mut old = cluster("replicas", 3, 3);
-    old.start(&[1, 2, 3], "");
+    old.launch(&[1, 2, 3], "");
     old.await_ready();
     old.kill(&[3]);
     increment_all(&old, 1, 1);
     old.expect("backup none --wait 100ms --name n1", 6, "s3");
-    old.start(&[3], "");
+    old.launch(&[3], "");
     old.node(3).wait_for("` listens on");
     let backup = old.back_up("--name n3");
     drop(old);
@@ -38,7 +37,7 @@ fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
         0,
         "n2: restored the state of n3",
     );
-    new.start(&[1, 2], "");
+    new.launch(&[1, 2], "");
     new.await_ready();
     increment_all(&new, 2, 2);
     increment_all(&new, 1, 3);
@@ -47,7 +46,7 @@ fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
 #[test]
 fn nodes_that_have_only_some_keys_are_all_backed_up() {
     let mut old = cluster("shards", 2, 1);
-    old.start(&[1, 2], "");
+    old.launch(&[1, 2], "");
     old.await_ready();
     increment_all(&old, 1, 1);
     old.expect("backup half --name n1", 0, "lacks the data of n2");
@@ -56,7 +55,7 @@ fn nodes_that_have_only_some_keys_are_all_backed_up() {
     single.expect(&format!("restore {backup}"), 5, "no place for `s2`");
     old.lose_disks(&[1, 2]);
     old.expect("restore good", 0, "n2: restored the state of n2");
-    old.start(&[1, 2], "");
+    old.launch(&[1, 2], "");
     old.await_ready();
     increment_all(&old, 2, 2);
 }

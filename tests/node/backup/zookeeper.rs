@@ -1,7 +1,6 @@
 //! ZooKeeper in its three forms, and what its clients see after a restore.
 
-use super::Cluster;
-use crate::PATIENCE;
+use crate::common::{Cluster, PATIENCE};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
@@ -76,7 +75,7 @@ fn write_around_backup(cluster: &mut Cluster, source: usize) -> (String, Session
     }
     (0..20).for_each(|n| assert_eq!(client.create(&format!("/before{n}")), 0));
     if source > 1 {
-        cluster.start(&[source], "");
+        cluster.launch(&[source], "");
         cluster.node(source).wait_for("` listens on");
     }
     let backup = cluster.back_up(&format!("--name n{source}"));
@@ -96,19 +95,19 @@ fn assert_restored(cluster: &Cluster, node: u16, old: &Session) {
 
 fn a_lagging_member_restores_the_others(form: &str) {
     let base = format!("zookeeper/{form}");
-    let mut cluster = Cluster::new(form, &base, 3, Some("server"), "");
-    cluster.start(&[1, 2, 3], "");
+    let mut cluster = Cluster::of_builtin(form, &base, 3, Some("server"), "");
+    cluster.launch(&[1, 2, 3], "");
     cluster.await_ready();
     let (_, session) = write_around_backup(&mut cluster, 3);
     cluster.kill(&[3]);
     cluster.lose_disks(&[1, 2]);
     cluster.expect("restore good --name n1 --name n2", 0, "the state of n3");
-    cluster.start(&[3, 1, 2], "");
+    cluster.launch(&[3, 1, 2], "");
     cluster.node(3).wait_for("restore n3 from that backup too");
     assert_restored(&cluster, 1, &session);
 
     cluster.lose_disks(&[3]);
-    cluster.start(&[3], "");
+    cluster.launch(&[3], "");
     cluster.await_ready();
     assert_restored(&cluster, 3, &session);
 }
@@ -126,11 +125,11 @@ fn the_same_holds_if_stores_have_the_tree() {
 #[test]
 fn a_single_server_is_restored_elsewhere() {
     let more = "process = [{ name = 'server', node = 'n1' }]";
-    let single = |name| Cluster::new(name, "zookeeper/single", 1, Some("server"), more);
+    let single = |name| Cluster::of_builtin(name, "zookeeper/single", 1, Some("server"), more);
     let (mut old, mut new) = (single("single"), single("single_new"));
-    old.start(&[1], "");
+    old.launch(&[1], "");
     let (backup, session) = write_around_backup(&mut old, 1);
     new.expect(&format!("restore {backup}"), 0, "restored");
-    new.start(&[1], "");
+    new.launch(&[1], "");
     assert_restored(&new, 1, &session);
 }

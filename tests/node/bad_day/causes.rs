@@ -1,30 +1,28 @@
 //! Memory, the environment and bugs each get their own diagnosis, and none of them blames the hardware.
 
 use super::watchdog::{NO_LIMIT, grinding};
-use super::{Cluster, Probe, http, until};
-use crate::common::file;
-use crate::{connect, free_ports};
+use crate::common::{Cluster, Connected, connect, file, free_ports, http, until};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::Command;
 
 const PASC: &str = env!("CARGO_BIN_EXE_pasc");
 
-fn assert_healthy_hardware(node: &Probe) {
+fn assert_healthy_hardware(node: &Connected) {
     node.await_metric("pasc_corruptions_total{place=\"memory\"} 0");
     node.await_metric("pasc_corruptions_total{place=\"disk\"} 0");
     node.await_metric("pasc_hardware_faulty 0");
 }
 
 /// The bytes of writable memory that a node has mapped.
-fn data_bytes(node: &Probe) -> u64 {
+fn data_bytes(node: &Connected) -> u64 {
     let status = format!("/proc/{}/status", node.running.child.id());
     let status = std::fs::read_to_string(status).unwrap();
     let mut words = status.split("VmData:").nth(1).unwrap().split_whitespace();
     words.next().unwrap().parse::<u64>().unwrap() << 10
 }
 
-fn limit_data(node: &Probe, bytes: u64) {
+fn limit_data(node: &Connected, bytes: u64) {
     let arguments = [
         format!("--pid={}", node.running.child.id()),
         format!("--data={bytes}:"),
@@ -39,15 +37,16 @@ fn limit_data(node: &Probe, bytes: u64) {
 }
 
 #[test]
+#[ignore = "second tier: needs prlimit"]
 fn a_full_memory_refuses_growth_and_is_named_when_it_ends_the_node() {
-    let cluster = Cluster::new("memory", 1);
+    let cluster = Cluster::of_probes("memory", 1);
     let more = "on Received(m) {\n\
                 if m.data == b\"hoard\" { hoard.push(b\"12345678\".repeat(100_000)) }\n\
                 if m.data == b\"waste\" { count = b\"12345678\".repeat(10_000_000).len() }";
     let text = include_str!("probe.pasc").replace("on Received(m) {", more);
     let text = text.replace("state {", "state {\nhoard: list<bytes>");
     file(&cluster.folder, "probe.pasc", text);
-    let mut node = cluster.start(1, &["--set=nodes.max_faults=1"]);
+    let mut node = cluster.connect(1, &["--set=nodes.max_faults=1"]);
     node.ask("add");
     let (address, empty) = (node.client.peer_addr().unwrap(), data_bytes(&node));
     limit_data(&node, empty + (70 << 20));
@@ -85,7 +84,7 @@ fn a_full_memory_refuses_growth_and_is_named_when_it_ends_the_node() {
     node.running.signal("ABRT");
     node.running.wait_for("out of memory while starting");
     assert_eq!(node.running.child.wait().unwrap().code(), Some(5));
-    assert_eq!(cluster.start(1, &[]).ask("count"), 2);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 2);
 }
 
 #[test]
@@ -93,7 +92,7 @@ fn a_request_that_keeps_crashing_the_node_is_called_a_bug() {
     let cluster = grinding("bug", 1);
     let metrics = format!("127.0.0.1:{}", free_ports(1));
     let options = [NO_LIMIT, "--set=nodes.max_faults=1", "--metrics", &metrics];
-    let mut node = cluster.start(1, &options);
+    let mut node = cluster.connect(1, &options);
     for is_repeated in [false, true] {
         node.client.write_all(b"grind").unwrap();
         until("the handler", || {
@@ -113,9 +112,9 @@ fn a_request_that_keeps_crashing_the_node_is_called_a_bug() {
 
 #[test]
 fn a_starting_node_waits_for_its_name_its_address_and_its_port() {
-    let cluster = Cluster::new("late_name", 1);
+    let cluster = Cluster::of_probes("late_name", 1);
     let metrics = format!("--metrics=own.invalid:{}", free_ports(1));
-    let running = cluster.spawn(Command::new(PASC), 1, &[&metrics]);
+    let running = cluster.spawn_with(Command::new(PASC), 1, &[&metrics]);
     running.wait_for("cannot resolve `own.invalid");
     let taken = TcpListener::bind(("127.0.0.1", cluster.port)).unwrap();
     cluster.fault("own.invalid", 1);
@@ -127,21 +126,21 @@ fn a_starting_node_waits_for_its_name_its_address_and_its_port() {
     assert_eq!(running.stop(), Some(0));
 
     // This range is reserved for documentation, so no machine has the address.
-    let running = cluster.spawn(Command::new(PASC), 1, &["--metrics=192.0.2.1:9141"]);
+    let running = cluster.spawn_with(Command::new(PASC), 1, &["--metrics=192.0.2.1:9141"]);
     running.wait_for("this machine does not have that address; still trying");
     assert_eq!(running.stop(), Some(0));
 }
 
 #[test]
 fn a_lookup_that_never_ends_is_repeated() {
-    let cluster = Cluster::new("silent_names", 2);
+    let cluster = Cluster::of_probes("silent_names", 2);
     let listen = format!(
         "--set=nodes.listen={{ p1 = '127.0.0.1:{}', p2 = 'second.invalid:{}' }}",
         cluster.port,
         cluster.port + 1
     );
     cluster.fault("second.invalid", -1);
-    let (one, _two) = (cluster.start(1, &[&listen]), cluster.start(2, &[]));
+    let (one, _two) = (cluster.connect(1, &[&listen]), cluster.connect(2, &[]));
     one.running.wait_for("the name service does not answer");
     cluster.fault("second.invalid", 1);
     one.await_metric("pasc_link_connected{node=\"p2\"} 1");

@@ -1,15 +1,15 @@
 //! A write that goes astray is never acknowledged, a full disk only delays it, and damaged files give up what they still have.
 
-use super::{Cluster, ask, until};
-use crate::common::{pasc, text};
+use super::ask;
+use crate::common::{Cluster, pasc, text, until};
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 
 #[test]
 fn a_batch_that_goes_astray_is_not_acknowledged_and_damages_nothing() {
     for fault in 1..=4 {
-        let cluster = Cluster::new("astray", 1);
-        let mut node = cluster.start(1, &[]);
+        let cluster = Cluster::of_probes("astray", 1);
+        let mut node = cluster.connect(1, &[]);
         assert_eq!(node.ask("add"), 1);
         cluster.fault("stray-write", fault);
         let mut acknowledged = 1;
@@ -26,18 +26,18 @@ fn a_batch_that_goes_astray_is_not_acknowledged_and_damages_nothing() {
 
 #[test]
 fn an_answer_waits_until_a_deleted_or_moved_log_is_replaced() {
-    let cluster = Cluster::new("moved_log", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("moved_log", 1);
+    let node = cluster.connect(1, &[]);
     fs::rename(cluster.data("p1/log-1"), cluster.folder.join("moved")).unwrap();
     assert_eq!(node.ask("add"), 1);
     drop(node);
-    assert_eq!(cluster.start(1, &[]).ask("count"), 1);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 1);
 }
 
 #[test]
 fn a_write_waits_for_room_on_the_disk() {
-    let cluster = Cluster::new("no_room", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("no_room", 1);
+    let node = cluster.connect(1, &[]);
     let reserve_bytes = || fs::metadata(cluster.data("p1/reserve")).unwrap().len();
     cluster.fault("full-disk", 1);
     std::thread::scope(|scope| {
@@ -50,13 +50,13 @@ fn a_write_waits_for_room_on_the_disk() {
     node.running.wait_for("the disk has room again");
     assert_eq!(reserve_bytes(), 4 << 20);
     drop(node);
-    assert_eq!(cluster.start(1, &[]).ask("count"), 1);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 1);
 }
 
 #[test]
 fn a_deleted_reserve_comes_back() {
-    let cluster = Cluster::new("deleted_reserve", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("deleted_reserve", 1);
+    let node = cluster.connect(1, &[]);
     let reserve = cluster.data("p1/reserve");
     fs::remove_file(&reserve).unwrap();
     node.ask("add");
@@ -67,32 +67,32 @@ fn a_deleted_reserve_comes_back() {
 
 #[test]
 fn a_start_removes_half_written_files() {
-    let cluster = Cluster::new("half_written", 1);
-    cluster.start(1, &[]).stop();
+    let cluster = Cluster::of_probes("half_written", 1);
+    cluster.connect(1, &[]).stop();
     let names = ["p1/snapshot-p1.new", "p1/log-9.new"];
     for name in names {
         fs::write(cluster.data(name), "x").unwrap();
     }
-    cluster.start(1, &[]).stop();
+    cluster.connect(1, &[]).stop();
     assert!(names.iter().all(|name| !cluster.data(name).exists()));
 }
 
 #[test]
 fn a_node_warns_if_the_end_of_its_log_is_in_doubt() {
-    let cluster = Cluster::new("doubt", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("doubt", 1);
+    let node = cluster.connect(1, &[]);
     node.ask("count");
     node.stop();
     assert_eq!(fs::read(cluster.data("p1/synced")).unwrap().len(), 12);
     fs::write(cluster.data("p1/synced"), "").unwrap();
-    let running = cluster.spawn(crate::common::command(&[]), 1, &[]);
+    let running = cluster.spawn(1, &[]);
     running.wait_for("the end of the log is in doubt");
 }
 
 #[test]
 fn salvage_keeps_everything_before_the_damage() {
-    let cluster = Cluster::new("salvage", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("salvage", 1);
+    let node = cluster.connect(1, &[]);
     (0..5).for_each(|_| _ = node.ask("add"));
     let (directory, log) = (text(&cluster.data("p1")), cluster.data("p1/log-1"));
     let intact = fs::read(&log).unwrap().len();
@@ -120,14 +120,14 @@ fn salvage_keeps_everything_before_the_damage() {
         salvaged.err.contains("later batches of writes are lost"),
         "{salvaged:?}"
     );
-    assert_eq!(cluster.start(1, &[]).ask("count"), 5);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 5);
 }
 
 #[test]
 fn a_backup_of_damaged_files_fails_even_if_it_is_not_loaded() {
     for name in ["p1/log-1", "p1/snapshot-p1"] {
-        let cluster = Cluster::new("rotten_backup", 1);
-        let node = cluster.start(1, &[]);
+        let cluster = Cluster::of_probes("rotten_backup", 1);
+        let node = cluster.connect(1, &[]);
         node.ask("add");
         let file = fs::OpenOptions::new().write(true).open(cluster.data(name));
         std::os::unix::fs::FileExt::write_all_at(&file.unwrap(), b"rot", 200).unwrap();
@@ -140,8 +140,8 @@ fn a_backup_of_damaged_files_fails_even_if_it_is_not_loaded() {
 
 #[test]
 fn a_restore_keeps_a_linked_directory_on_its_disk() {
-    let cluster = Cluster::new("linked_restore", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("linked_restore", 1);
+    let node = cluster.connect(1, &[]);
     node.ask("add");
     node.stop();
     let (link, disk) = (cluster.data("p1"), cluster.folder.join("disk"));
@@ -150,5 +150,5 @@ fn a_restore_keeps_a_linked_directory_on_its_disk() {
     let ran = pasc(&["restore", &cluster.file, &text(&link), "--replace"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(link.is_symlink() && disk.join("files.replaced-1/log-1").exists());
-    assert_eq!(cluster.start(1, &[]).ask("count"), 1);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 1);
 }

@@ -1,8 +1,7 @@
 //! A data directory recovers completely or is refused untouched, and backups of it stay intact.
 
-use super::{Cluster, Probe, ask, until};
-use crate::common::{file, pasc};
-use crate::{PATIENCE, Running, connect};
+use super::ask;
+use crate::common::{Cluster, Connected, PATIENCE, Running, connect, file, pasc, until};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
@@ -19,7 +18,7 @@ fn contents(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
 }
 
 /// Adds until a file of the log is compacted, and returns the count. Each link to the mark starts another file.
-fn compact(cluster: &Cluster, node: &Probe, log: &str) -> i64 {
+fn compact(cluster: &Cluster, node: &Connected, log: &str) -> i64 {
     until("a compaction", || {
         let link = cluster.folder.join("link");
         fs::hard_link(cluster.data("p1/synced"), &link).unwrap();
@@ -32,13 +31,13 @@ fn compact(cluster: &Cluster, node: &Probe, log: &str) -> i64 {
 
 #[test]
 fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
-    let cluster = Cluster::new("subsets", 1);
+    let cluster = Cluster::of_probes("subsets", 1);
     // Unlike the probe, this program writes nothing at its start, so a file of the log can stay empty.
     let quiet = "message Received { data: bytes }\nmessage Write { data: bytes }\nstate { count: int = 0 }\n\
                  on Received(_) { count += 1; reply Write { data: \"{count}\\n\".to_bytes() } }\n";
     file(&cluster.folder, "probe.pasc", quiet);
     for adds in [2, 1, 0] {
-        let node = cluster.start(1, &[]);
+        let node = cluster.connect(1, &[]);
         (0..adds).for_each(|_| _ = node.ask("add"));
         node.stop();
     }
@@ -79,8 +78,8 @@ fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
 
 #[test]
 fn files_that_a_backup_has_linked_or_opened_never_change() {
-    let cluster = Cluster::new("backup", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("backup", 1);
+    let node = cluster.connect(1, &[]);
     node.ask("add");
     let backup = cluster.folder.join("backup/p1");
     fs::create_dir_all(&backup).unwrap();
@@ -94,7 +93,7 @@ fn files_that_a_backup_has_linked_or_opened_never_change() {
     assert_eq!(contents(&backup), before);
     assert_eq!(
         cluster
-            .start(1, &["--set", "nodes.directory=backup"])
+            .connect(1, &["--set", "nodes.directory=backup"])
             .ask("count"),
         1
     );
@@ -113,7 +112,7 @@ fn files_that_a_backup_has_linked_or_opened_never_change() {
             .into_keys()
             .map(|name| name.into_string().unwrap());
         let log = names.filter(|name| name.starts_with("log-")).max().unwrap();
-        compact(&cluster, &cluster.start(1, &[]), &log);
+        compact(&cluster, &cluster.connect(1, &[]), &log);
         let mut bytes = Vec::new();
         reader
             .unwrap()
@@ -126,8 +125,8 @@ fn files_that_a_backup_has_linked_or_opened_never_change() {
 
 #[test]
 fn a_backup_leaves_the_spare_file_to_the_compaction() {
-    let cluster = Cluster::new("spare", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("spare", 1);
+    let node = cluster.connect(1, &[]);
     fs::write(cluster.data("p1/spare"), "compacted").unwrap();
     fs::hard_link(cluster.data("p1/synced"), cluster.folder.join("link")).unwrap();
     node.ask("add");
@@ -144,9 +143,9 @@ fn damaged_and_deleted_files_are_rewritten_from_memory() {
         ("log-1", true),
         ("log-2", true),
     ] {
-        let cluster = Cluster::new("rot", 1);
-        cluster.start(1, &[]).ask("add");
-        let (node, path) = (cluster.start(1, &[]), cluster.data("p1").join(name));
+        let cluster = Cluster::of_probes("rot", 1);
+        cluster.connect(1, &[]).ask("add");
+        let (node, path) = (cluster.connect(1, &[]), cluster.data("p1").join(name));
         match deletes {
             true => fs::remove_file(path).unwrap(),
             false => fs::write(path, [0; 1000]).unwrap(),
@@ -156,14 +155,14 @@ fn damaged_and_deleted_files_are_rewritten_from_memory() {
         node.running.wait_for("replaced the damaged files");
         node.await_metric("pasc_corruptions_total{place=\"disk\"} 1");
         drop(node);
-        assert_eq!(cluster.start(1, &[]).ask("count"), count, "{name}");
+        assert_eq!(cluster.connect(1, &[]).ask("count"), count, "{name}");
     }
 }
 
 #[test]
 fn new_directories_are_synced_and_private() {
-    let cluster = Cluster::new("private", 1);
-    cluster.start(1, &[]).stop();
+    let cluster = Cluster::of_probes("private", 1);
+    cluster.connect(1, &[]).stop();
     let directory = cluster.data("p1").canonicalize().unwrap();
     let synced = fs::read_to_string(cluster.folder.join("fsyncs")).unwrap();
     for path in directory.ancestors().take(3) {
@@ -183,8 +182,8 @@ fn new_directories_are_synced_and_private() {
 
 #[test]
 fn fresh_deletes_only_the_state_of_stopped_nodes() {
-    let cluster = Cluster::new("fresh", 2);
-    cluster.start(1, &[]).ask("add");
+    let cluster = Cluster::of_probes("fresh", 2);
+    cluster.connect(1, &[]).ask("add");
     let mine = [
         "notes",
         "p1/notes",
@@ -194,14 +193,14 @@ fn fresh_deletes_only_the_state_of_stopped_nodes() {
     ];
     mine.iter()
         .for_each(|name| fs::write(cluster.data(name), "mine").unwrap());
-    let running = cluster.start(2, &[]);
+    let running = cluster.connect(2, &[]);
     let refused = pasc(&["up", &cluster.file, "--fresh"]);
     assert!(
         refused.code == 5 && refused.err.contains("another node uses"),
         "{}",
         refused.err
     );
-    assert_eq!(cluster.start(1, &[]).ask("count"), 1);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 1);
     running.stop();
     let up = Running::start(&["up", &cluster.file, "--fresh"]);
     assert_eq!(ask(&connect(&up.wait_for("`p1` listens on ")), "count"), 0);
@@ -211,14 +210,14 @@ fn fresh_deletes_only_the_state_of_stopped_nodes() {
 
 #[test]
 fn connections_cannot_take_the_descriptors_of_the_log() {
-    let cluster = Cluster::new("descriptors", 1);
+    let cluster = Cluster::of_probes("descriptors", 1);
     let mut limited = Command::new("sh");
     limited.args([
         "-c",
         "ulimit -n 100; exec \"$0\" \"$@\"",
         env!("CARGO_BIN_EXE_pasc"),
     ]);
-    let node = cluster.start_with(limited, 1, &[]);
+    let node = cluster.connect_with(limited, 1, &[]);
     let ports = [
         node.client.peer_addr().unwrap().to_string(),
         node.web.clone(),
@@ -231,14 +230,14 @@ fn connections_cannot_take_the_descriptors_of_the_log() {
 
 #[test]
 fn the_files_of_a_diverged_process_are_set_aside() {
-    let cluster = Cluster::new("diverged", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("diverged", 1);
+    let node = cluster.connect(1, &[]);
     assert_eq!((node.ask("add"), node.ask("diverge")), (1, 0));
     node.running.wait_for("p1: differs on purpose");
     node.await_metric("pasc_corruptions_total{place=\"replica\"} 1");
     node.stop();
-    assert_eq!(cluster.start(1, &[]).ask("count"), 0);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 0);
     fs::remove_dir_all(cluster.data("p1")).unwrap();
     fs::rename(cluster.data("p1.diverged-1"), cluster.data("p1")).unwrap();
-    assert_eq!(cluster.start(1, &[]).ask("count"), 1);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 1);
 }

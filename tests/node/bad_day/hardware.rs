@@ -2,9 +2,9 @@
 
 #![cfg(all(target_arch = "x86_64", feature = "inject"))]
 
-use super::{Cluster, Probe, until};
-use crate::common::{content, file, pasc, root, text};
-use crate::{assert_closed, connect};
+use crate::common::{
+    Cluster, Connected, assert_closed, connect, content, file, pasc, root, text, until,
+};
 use pasc_inject_native::attach::{find_word, flip_word, read_word};
 use std::io::Write;
 use std::os::unix::fs::FileExt;
@@ -13,12 +13,12 @@ use std::process::Command;
 /// The value of `secret` in `probe.pasc`, after the word `hide`.
 const SECRET: u64 = 2 * 1_234_567_890_123_456_789;
 
-fn pid(node: &Probe) -> i32 {
+fn pid(node: &Connected) -> i32 {
     node.running.child.id().cast_signed()
 }
 
 /// The addresses of `secret` in both copies of the state. The next variable tells them from buffers.
-fn hide_secret(node: &Probe) -> [u64; 2] {
+fn hide_secret(node: &Connected) -> [u64; 2] {
     node.ask("hide");
     let mut places = find_word(pid(node), SECRET).unwrap();
     node.ask("mark");
@@ -27,20 +27,21 @@ fn hide_secret(node: &Probe) -> [u64; 2] {
     places.try_into().unwrap()
 }
 
-fn metric(node: &Probe, name: &str) -> Option<f64> {
+fn metric(node: &Connected, name: &str) -> Option<f64> {
     let metrics = node.get("/metrics");
     let line = metrics.lines().find_map(|line| line.strip_prefix(name))?;
     line.trim().parse().ok()
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
-    let cluster = Cluster::new("repair", 1);
+    let cluster = Cluster::of_probes("repair", 1);
     let listener = "message HardwareFaulty { is_faulty: bool }\n\
                     on HardwareFaulty(m) { reply Notice { line: \"faulty: {m.is_faulty}\" } }\n";
     let program = [include_str!("probe.pasc"), listener].concat();
     file(&cluster.folder, "probe.pasc", program);
-    let mut node = cluster.start(1, &["--set=nodes.scrub=0s", "--set=nodes.max_faults=4"]);
+    let mut node = cluster.connect(1, &["--set=nodes.scrub=0s", "--set=nodes.max_faults=4"]);
     let places = hide_secret(&node);
     for bit in [3, 61] {
         assert!(node.get("/ready").contains("200 OK"));
@@ -79,9 +80,10 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn scrubbing_finds_damage_that_nobody_reads() {
-    let cluster = Cluster::new("scrub", 1);
-    let mut node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("scrub", 1);
+    let mut node = cluster.connect(1, &[]);
     let places = hide_secret(&node);
     flip_word(pid(&node), places[0], 7).unwrap();
     node.running.wait_for("repaired `p1`: variable `secret`");
@@ -105,22 +107,24 @@ fn scrubbing_finds_damage_that_nobody_reads() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_node_that_may_not_repair_restarts() {
-    let cluster = Cluster::new("no_repair", 1);
-    let mut node = cluster.start(1, &["--set=nodes.repair=false"]);
+    let cluster = Cluster::of_probes("no_repair", 1);
+    let mut node = cluster.connect(1, &["--set=nodes.repair=false"]);
     flip_word(pid(&node), hide_secret(&node)[1], 0).unwrap();
     node.await_restart("trap");
     assert_eq!(node.ask("secret").cast_unsigned(), SECRET);
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_setting_that_is_damaged_during_the_start_causes_a_restart() {
-    let cluster = Cluster::new("flipped_name", 2);
+    let cluster = Cluster::of_probes("flipped_name", 2);
     let names = "address = 'stripe-{n}', node = 'p{n}'";
     let settings = content(&cluster.file).replace("address = 'p{n}'", names);
     file(&cluster.folder, "cluster.toml", settings);
     cluster.fault("hung-fsync", 1);
-    let running = cluster.spawn(Command::new(env!("CARGO_BIN_EXE_pasc")), 1, &[]);
+    let running = cluster.spawn(1, &[]);
     until("a sync", || cluster.folder.join("fsyncs").exists());
     // Only the settings hold the address of a peer, so the machine cannot notice this.
     let pid = running.child.id().cast_signed();
@@ -135,9 +139,10 @@ fn a_setting_that_is_damaged_during_the_start_causes_a_restart() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_node_whose_machine_code_changes_stops_for_good() {
-    let cluster = Cluster::new("code", 1);
-    let mut node = cluster.start(1, &["--set=nodes.scrub=1s"]);
+    let cluster = Cluster::of_probes("code", 1);
+    let mut node = cluster.connect(1, &["--set=nodes.scrub=1s"]);
     let pass = "pasc_last_scrub_timestamp_seconds{part=\"code\"}";
     until(pass, || metric(&node, pass).is_some());
     // The padding in the header of the executable is as protected as its code, and does no harm.
@@ -150,9 +155,10 @@ fn a_node_whose_machine_code_changes_stops_for_good() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn breakpoints_that_come_and_go_are_no_damage_and_hide_none() {
-    let cluster = Cluster::new("probes", 1);
-    let mut node = cluster.start(1, &["--set=nodes.scrub=1s"]);
+    let cluster = Cluster::of_probes("probes", 1);
+    let mut node = cluster.connect(1, &["--set=nodes.scrub=1s"]);
     let await_pass = || {
         let pass = || metric(&node, "pasc_last_scrub_timestamp_seconds{part=\"code\"}");
         for _ in 0..2 {
@@ -190,8 +196,8 @@ fn breakpoints_that_come_and_go_are_no_damage_and_hide_none() {
 
 #[test]
 fn scrubbing_replaces_files_that_have_rotted() {
-    let cluster = Cluster::new("rot", 1);
-    let node = cluster.start(1, &["--set=nodes.scrub_files=1s"]);
+    let cluster = Cluster::of_probes("rot", 1);
+    let node = cluster.connect(1, &["--set=nodes.scrub_files=1s"]);
     let pass = "pasc_last_scrub_timestamp_seconds{part=\"files\"}";
     until(pass, || metric(&node, pass).is_some());
     node.await_metric("pasc_corruptions_total{place=\"disk\"} 0");
@@ -206,13 +212,13 @@ fn scrubbing_replaces_files_that_have_rotted() {
     std::fs::write(cluster.data("p1/identity"), "rot").unwrap();
     node.running.wait_for("`identity` was damaged");
     node.stop();
-    assert_eq!(cluster.start(1, &[]).ask("count"), 20);
+    assert_eq!(cluster.connect(1, &[]).ask("count"), 20);
 }
 
 #[test]
 fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
-    let cluster = Cluster::new("way_in", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("way_in", 1);
+    let node = cluster.connect(1, &[]);
     let address = node.client.peer_addr().unwrap().to_string();
     // The flip turns each of these words into `add`.
     for (read, word) in [(1, "`dd"), (2, "`dd"), (3, "address")] {
@@ -229,8 +235,8 @@ fn a_request_that_is_damaged_as_it_arrives_is_not_handled() {
 
 #[test]
 fn the_log_of_a_runtime_error_has_nothing_that_the_client_sent() {
-    let cluster = Cluster::new("quiet_error", 1);
-    let node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("quiet_error", 1);
+    let node = cluster.connect(1, &[]);
     (&node.client).write_all(b"password hunter2").unwrap();
     let line = node.running.wait_for("runtime error");
     assert!(
@@ -276,21 +282,22 @@ fn two_cores_give_the_answers_of_one() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_node_keeps_its_two_cores_through_repairs_and_restarts_or_refuses() {
-    let cluster = Cluster::new("cores", 1);
+    let cluster = Cluster::of_probes("cores", 1);
     let own = std::fs::read_to_string("/proc/self/status").unwrap();
     let allowed = own.split("Cpus_allowed_list:\t").nth(1).unwrap();
     let mut confined = Command::new("taskset");
     let one = allowed.split(|c: char| !c.is_ascii_digit()).next().unwrap();
     confined.args(["-c", one, env!("CARGO_BIN_EXE_pasc")]);
-    let mut refused = cluster.spawn(confined, 1, &["--two-cores"]);
+    let mut refused = cluster.spawn_with(confined, 1, &["--two-cores"]);
     refused.wait_for("only one physical core");
     assert_eq!(refused.child.wait().unwrap().code(), Some(2));
     if lacks_cores() {
         return;
     }
 
-    let mut node = cluster.start(1, &["--two-cores"]);
+    let mut node = cluster.connect(1, &["--two-cores"]);
     for count in 1..3 {
         flip_word(pid(&node), hide_secret(&node)[0], 1).unwrap();
         assert_eq!(node.ask("secret").cast_unsigned(), SECRET);

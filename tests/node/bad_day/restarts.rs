@@ -1,14 +1,12 @@
 //! A node comes back by itself as what it was, and always ends on SIGTERM.
 
-use super::{Cluster, http, until};
-use crate::common::file;
-use crate::free_ports;
+use crate::common::{Cluster, file, free_ports, http, until};
 use std::io::Write;
 use std::process::Command;
 
 #[test]
 fn a_crashed_node_comes_back_with_the_binary_and_program_that_it_was_running() {
-    let cluster = Cluster::new("crash", 1);
+    let cluster = Cluster::of_probes("crash", 1);
     let binary = cluster.folder.join("pasc");
     assert!(
         Command::new("cp")
@@ -18,7 +16,7 @@ fn a_crashed_node_comes_back_with_the_binary_and_program_that_it_was_running() {
             .unwrap()
             .success()
     );
-    let mut node = cluster.start_with(Command::new(&binary), 1, &[]);
+    let mut node = cluster.connect_with(Command::new(&binary), 1, &[]);
     std::fs::remove_file(binary).unwrap();
     std::fs::remove_file(&cluster.file).unwrap();
     file(
@@ -38,9 +36,9 @@ fn a_crashed_node_comes_back_with_the_binary_and_program_that_it_was_running() {
 
 #[test]
 fn a_hung_node_is_not_ready_and_restarts() {
-    let cluster = Cluster::new("hang", 1);
+    let cluster = Cluster::of_probes("hang", 1);
     let metrics = format!("127.0.0.1:{}", free_ports(1));
-    let mut node = cluster.start(1, &["--metrics", &metrics]);
+    let mut node = cluster.connect(1, &["--metrics", &metrics]);
     node.ask("add");
     cluster.fault("hung-loop", 1);
     until("not ready", || {
@@ -53,8 +51,8 @@ fn a_hung_node_is_not_ready_and_restarts() {
 
 #[test]
 fn a_hung_disk_is_reported_and_sigterm_still_ends_the_node() {
-    let cluster = Cluster::new("hung_disk", 1);
-    let mut node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("hung_disk", 1);
+    let mut node = cluster.connect(1, &[]);
     cluster.fault("hung-disk", 1);
     node.client.write_all(b"add").unwrap();
     node.running
@@ -68,12 +66,12 @@ fn a_hung_disk_is_reported_and_sigterm_still_ends_the_node() {
 
 #[test]
 fn a_program_can_refuse_its_parameters_without_changing_its_state() {
-    let cluster = Cluster::new("misconfigured", 1);
-    assert_eq!(cluster.start(1, &[]).ask("boots"), 1);
+    let cluster = Cluster::of_probes("misconfigured", 1);
+    assert_eq!(cluster.connect(1, &[]).ask("boots"), 1);
     assert!(
         cluster
-            .refusal(&["--set", "process.p.params.is_wrong=true"])
+            .refused_settings(&["--set", "process.p.params.is_wrong=true"])
             .ends_with("p1: wrong on purpose")
     );
-    assert_eq!(cluster.start(1, &[]).ask("boots"), 2);
+    assert_eq!(cluster.connect(1, &[]).ask("boots"), 2);
 }

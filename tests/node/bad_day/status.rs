@@ -1,14 +1,12 @@
 //! What the operator sees over HTTP and in the log.
 
-use super::{Cluster, http, until};
-use crate::common::{file, pasc};
-use crate::{PATIENCE, connect, free_ports};
+use crate::common::{Cluster, PATIENCE, connect, file, free_ports, http, pasc, until};
 
 #[test]
 fn both_ports_speak_http_but_the_metrics_port_takes_no_messages() {
-    let (cluster, port) = (Cluster::new("http", 1), free_ports(1));
+    let (cluster, port) = (Cluster::of_probes("http", 1), free_ports(1));
     let metrics = format!("127.0.0.1:{port}");
-    let node = cluster.start(1, &["--metrics", &metrics]);
+    let node = cluster.connect(1, &["--metrics", &metrics]);
     let _idle: Vec<_> = (0..100).map(|_| connect(&metrics)).collect();
     for address in [&metrics, &node.web] {
         let long = format!("GET /{}", "x".repeat(100_000));
@@ -44,8 +42,8 @@ fn both_ports_speak_http_but_the_metrics_port_takes_no_messages() {
 
 #[test]
 fn a_node_is_ready_while_it_reaches_a_majority() {
-    let cluster = Cluster::new("ready", 3);
-    let (one, two) = (cluster.start(1, &[]), cluster.start(2, &[]));
+    let cluster = Cluster::of_probes("ready", 3);
+    let (one, two) = (cluster.connect(1, &[]), cluster.connect(2, &[]));
     until("ready", || one.get("/ready").starts_with("HTTP/1.1 200"));
     // A majority is enough to settle the identity.
     one.running.wait_for("the cluster's identity is");
@@ -57,7 +55,7 @@ fn a_node_is_ready_while_it_reaches_a_majority() {
 
 #[test]
 fn a_program_can_say_why_it_is_not_ready() {
-    let cluster = Cluster::new("problem", 1);
+    let cluster = Cluster::of_probes("problem", 1);
     let observe = "message Observe {}\nmessage Seen { ready: bool, problem: text, adds_total: int }\n\
                    on Observe { reply Seen { ready: count > 0, problem: \"empty\", adds_total: count } }\n";
     file(
@@ -65,7 +63,7 @@ fn a_program_can_say_why_it_is_not_ready() {
         "probe.pasc",
         [include_str!("probe.pasc"), observe].concat(),
     );
-    let node = cluster.start(1, &[]);
+    let node = cluster.connect(1, &[]);
     until("the reason", || {
         node.get("/ready").ends_with("`p1` cannot serve: empty\n")
     });
@@ -76,7 +74,7 @@ fn a_program_can_say_why_it_is_not_ready() {
 
 #[test]
 fn a_notice_becomes_one_line_with_a_timestamp() {
-    let node = Cluster::new("notice", 1).start(1, &[]);
+    let node = Cluster::of_probes("notice", 1).connect(1, &[]);
     node.running.wait_for("the cluster's identity is");
     node.ask("notice");
     let line = node.running.lines.recv_timeout(PATIENCE).unwrap();

@@ -1,12 +1,11 @@
 //! Timers keep their pace, whatever happens to the wall clock, their handlers or their deadlines.
 
-use super::{Cluster, Probe, until};
-use crate::common::file;
+use crate::common::{Cluster, Connected, file, until};
 use std::os::unix::fs::FileExt;
 
 const DAY: i64 = 86_400;
 
-fn await_beats(node: &Probe) {
+fn await_beats(node: &Connected) {
     let before = node.ask("beats");
     until("more beats", || node.ask("beats") > before + 2);
 }
@@ -17,8 +16,8 @@ fn days_since(start: i64, time: i64) -> i64 {
 
 #[test]
 fn a_step_of_the_wall_clock_moves_only_wall_time() {
-    let cluster = Cluster::new("steps", 1);
-    let mut node = cluster.start(1, &[]);
+    let cluster = Cluster::of_probes("steps", 1);
+    let mut node = cluster.connect(1, &[]);
     let start = node.ask("now");
     for (days, restarts) in [
         (3, true),
@@ -31,7 +30,7 @@ fn a_step_of_the_wall_clock_moves_only_wall_time() {
         if restarts {
             node.stop();
             cluster.fault("wall", days * DAY);
-            node = cluster.start(1, &[]);
+            node = cluster.connect(1, &[]);
         }
         cluster.fault("wall", days * DAY);
         until("the new date", || {
@@ -47,29 +46,29 @@ fn a_step_of_the_wall_clock_moves_only_wall_time() {
 
 #[test]
 fn now_catches_up_but_never_freezes_for_a_program_without_a_wall_clock() {
-    let cluster = Cluster::new("old_time", 1);
+    let cluster = Cluster::of_probes("old_time", 1);
     file(
         &cluster.folder,
         "probe.pasc",
         include_str!("probe.pasc").replace("WallClock", "Other"),
     );
-    let start = cluster.start(1, &[]).ask("now");
+    let start = cluster.connect(1, &[]).ask("now");
     for days in [3, 0] {
         // Directories of earlier releases have no anchor.
         std::fs::remove_file(cluster.data("p1/clock")).unwrap();
         cluster.fault("wall", days * DAY);
-        let node = cluster.start(1, &[]);
+        let node = cluster.connect(1, &[]);
         await_beats(&node);
         assert_eq!(days_since(start, node.ask("now")), 3);
         node.stop();
     }
     cluster.fault("wall", 5 * DAY);
-    assert_eq!(days_since(start, cluster.start(1, &[]).ask("now")), 5);
+    assert_eq!(days_since(start, cluster.connect(1, &[]).ask("now")), 5);
 }
 
 #[test]
 fn a_periodic_timer_outlives_a_failing_handler() {
-    let node = Cluster::new("failing_timer", 1).start(1, &[]);
+    let node = Cluster::of_probes("failing_timer", 1).connect(1, &[]);
     node.ask("toggle");
     until("not ready", || {
         node.get("/ready")
@@ -81,8 +80,9 @@ fn a_periodic_timer_outlives_a_failing_handler() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_flipped_bit_in_the_clock_restarts_the_node_and_fires_no_timer() {
-    let mut node = Cluster::new("clock_flip", 1).start(1, &[]);
+    let mut node = Cluster::of_probes("clock_flip", 1).connect(1, &[]);
     let (start, id) = (node.ask("now"), node.running.child.id());
     // The clock holds the elapsed time at which the machine booted.
     let uptime = std::fs::read_to_string("/proc/uptime").unwrap();

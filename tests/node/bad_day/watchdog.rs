@@ -1,14 +1,12 @@
 //! A thread that hangs restarts the node. One that is slow does not, and peers hear that its node is busy.
 
-use super::{Cluster, Probe, http, until};
-use crate::common::file;
-use crate::free_ports;
+use crate::common::{Cluster, Connected, file, free_ports, http, until};
 use std::io::Write;
 
 /// Has a thread of a new node `sleep` or `spin` for ever.
-fn derail(kind: &str, thread: &str) -> Probe {
-    let cluster = Cluster::new(&format!("{kind}_{thread}"), 1);
-    let node = cluster.start(1, &["--metrics=127.0.0.1:0"]);
+fn derail(kind: &str, thread: &str) -> Connected {
+    let cluster = Cluster::of_probes(&format!("{kind}_{thread}"), 1);
+    let node = cluster.connect(1, &["--metrics=127.0.0.1:0"]);
     node.ask("add");
     cluster.fault(&format!("{kind}-{thread}"), 1);
     cluster.fault("derail", 1);
@@ -16,7 +14,7 @@ fn derail(kind: &str, thread: &str) -> Probe {
 }
 
 /// Spinning is measured in processor time, so a loaded machine does not look like a hang.
-fn wait_while_spinning(node: &Probe, thread: &str) {
+fn wait_while_spinning(node: &Connected, thread: &str) {
     const MOST_TICKS: u64 = 6000;
     let ticks = || {
         let tasks = std::fs::read_dir(format!("/proc/{}/task", node.running.child.id())).ok()?;
@@ -34,12 +32,12 @@ fn wait_while_spinning(node: &Probe, thread: &str) {
 
 #[test]
 fn any_thread_that_hangs_restarts_the_node_but_a_slow_disk_or_a_pause_does_not() {
-    let disk = Cluster::new("slow_disk", 1);
-    let mut waiting = disk.start(1, &[]);
+    let disk = Cluster::of_probes("slow_disk", 1);
+    let mut waiting = disk.connect(1, &[]);
     disk.fault("hung-disk", 1);
     waiting.client.write_all(b"add").unwrap();
     waiting.await_metric("pasc_disk_stalled 1");
-    let paused = Cluster::new("paused", 1).start(1, &[]);
+    let paused = Cluster::of_probes("paused", 1).connect(1, &[]);
     paused.running.signal("STOP");
 
     // These begin later, so the two above last for longer than any hang.
@@ -66,7 +64,7 @@ fn any_thread_that_hangs_restarts_the_node_but_a_slow_disk_or_a_pause_does_not()
 
 /// A cluster in which the word `grind` takes for ever, and processes log what they hear about their peers.
 pub(super) fn grinding(name: &str, nodes: u16) -> Cluster {
-    let cluster = Cluster::new(name, nodes);
+    let cluster = Cluster::of_probes(name, nodes);
     let more = "message PeerBusy { peer: address, is_busy: bool }\n\
                 on PeerBusy(m) { reply Notice { line: \"{m.peer} busy: {m.is_busy}\" } }\n\
                 on Received(m) when m.data == b\"grind\" { while m.data != b\"\" { count = 1 - count } }\n";
@@ -82,8 +80,8 @@ pub(super) const NO_LIMIT: &str = "--set=process.p.limits.instructions=1_000_000
 fn peers_keep_their_links_to_a_busy_node_but_not_to_a_stopped_one() {
     let cluster = grinding("busy", 2);
     let metrics = format!("127.0.0.1:{}", free_ports(1));
-    let mut two = cluster.start(2, &[NO_LIMIT, "--metrics", &metrics]);
-    let one = cluster.start(1, &[]);
+    let mut two = cluster.connect(2, &[NO_LIMIT, "--metrics", &metrics]);
+    let one = cluster.connect(1, &[]);
     two.await_metric("pasc_link_connected{node=\"p1\"} 1");
     one.await_metric("pasc_link_connected{node=\"p2\"} 1");
     two.client.write_all(b"grind").unwrap();

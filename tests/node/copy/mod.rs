@@ -1,29 +1,18 @@
 //! Copies of a process's state between nodes. The nodes run `keeper.pasc`.
 
-use crate::common::{command, file, folder, pasc};
-use crate::{PATIENCE, Running, assert_closed, connect, free_ports};
+use crate::common::{
+    Cluster, Connected, PATIENCE, assert_closed, assert_has, connect, file, pasc, until,
+};
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
-use std::path::PathBuf;
+use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
 const KEEPER: &str = include_str!("keeper.pasc");
 
-/// The nodes `n1` and `n2`, with the processes `p1` and `p2`.
-struct Cluster {
-    folder: PathBuf,
-    port: u16,
-}
-
+/// The nodes are `n1` and `n2`, with the processes `p1` and `p2`. Each has its own cluster file.
 impl Cluster {
-    fn new(name: &str) -> Cluster {
-        let (folder, port) = (folder(&format!("copy_{name}")), free_ports(2));
-        Cluster { folder, port }
-    }
-
     /// `settings` are further lines of the cluster file, of which the first belong to the processes.
-    fn write(&self, node: u16, program: &str, settings: &str) -> String {
+    fn for_keeper(&self, node: u16, program: &str, settings: &str) -> Cluster {
         file(&self.folder, &format!("keeper{node}.pasc"), program);
         let text = format!(
             "name = 'keeper'\nnodes = {{ port = {}, directory = 'data', scrub = '100ms' }}\n\
@@ -32,159 +21,113 @@ impl Cluster {
              program = 'keeper{node}.pasc'\n{settings}",
             self.port
         );
-        file(&self.folder, &format!("cluster{node}.toml"), text)
+        self.using(&file(&self.folder, &format!("cluster{node}.toml"), text))
     }
 
-    fn start(&self, node: u16, program: &str, settings: &str) -> Keeper {
-        let cluster = self.write(node, program, settings);
-        let mut command = command(&["node", &cluster, "--name", &format!("n{node}")]);
-        command.current_dir(&self.folder);
-        let running = Running::spawn(command);
-        let port = running.wait_for("` listens on ");
-        Keeper {
-            running,
-            client: connect(&port),
-            port,
-            web: format!("127.0.0.1:{}", self.port + node - 1),
-        }
+    fn start_keeper(&self, node: u16, program: &str, settings: &str) -> Connected {
+        self.for_keeper(node, program, settings).connect(node, &[])
     }
 
-    fn start_both(&self, settings: &str) -> [Keeper; 2] {
-        let both = [1, 2].map(|node| self.start(node, KEEPER, settings));
+    fn start_both(&self, settings: &str) -> [Connected; 2] {
+        let both = [1, 2].map(|node| self.start_keeper(node, KEEPER, settings));
         both[1].await_link();
         both
     }
-
-    fn data(&self, path: &str) -> PathBuf {
-        self.folder.join("data").join(path)
-    }
 }
 
-/// A running node, and a client of it.
-struct Keeper {
-    running: Running,
-    client: TcpStream,
-    port: String,
-    web: String,
-}
-
-impl Keeper {
-    fn ask(&self, command: &str) -> String {
-        (&self.client).write_all(command.as_bytes()).unwrap();
-        let mut lines = BufReader::new(&self.client).lines();
-        lines.next().unwrap().unwrap()
-    }
-
+impl Connected {
     fn await_link(&self) {
-        self.await_metric(|line| line.starts_with("pasc_link_connected") && line.ends_with(" 1"));
-    }
-
-    fn await_metric(&self, is_wanted: impl Fn(&str) -> bool) {
-        let start = Instant::now();
-        loop {
-            let (mut stream, mut metrics) = (connect(&self.web), String::new());
-            write!(stream, "GET /metrics HTTP/1.1\r\n\r\n").unwrap();
-            stream.read_to_string(&mut metrics).unwrap();
-            if metrics.lines().any(&is_wanted) {
-                return;
-            }
-            assert!(start.elapsed() < PATIENCE, "{metrics}");
-            std::thread::sleep(Duration::from_millis(20));
-        }
+        let is_link = |line: &str| line.starts_with("pasc_link_connected") && line.ends_with(" 1");
+        until("a link", || self.get("/metrics").lines().any(is_link));
     }
 
     /// Copies the state of `p1`, which closes the client's connection.
     fn copy(&mut self, note: &str) {
-        self.ask(&format!("copy p1 {note}"));
+        self.request(&format!("copy p1 {note}"));
         self.running.wait_for("resumed");
         assert_closed(std::mem::replace(&mut self.client, connect(&self.port)), "");
     }
 
     /// Returns whether a copy is unsupported, and why it has failed.
     fn fail_to_copy(&self, source: &str, note: &str) -> String {
-        self.ask(&format!("copy {source} {note}"));
+        self.request(&format!("copy {source} {note}"));
         self.running.wait_for(&format!("failed {source} "))
     }
 }
 
-#[track_caller]
-fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "no `{part}` in: {text}");
-}
-
 #[test]
 fn a_copy_has_unsaved_changes_and_survives_restarts_and_compactions() {
-    let cluster = Cluster::new("durable");
+    let cluster = Cluster::new("durable", 2);
     let settings = "durability = 'early'\ndefer_volatile = true";
     let [source, mut receiver] = cluster.start_both(settings);
-    source.ask("add 300");
+    source.request("add 300");
     // The old state has more commits than the copy, and none of them may come back.
     for _ in 0..20 {
-        receiver.ask("add 1");
+        receiver.request("add 1");
     }
     receiver.copy("-");
-    assert_eq!(receiver.ask("show"), "p2 has 300 blocks and 1 clients");
-    assert_eq!(source.ask("show"), "p1 has 300 blocks and 1 clients");
-    receiver.await_metric(|line| line == "pasc_copies_total 1");
+    assert_eq!(receiver.request("show"), "p2 has 300 blocks and 1 clients");
+    assert_eq!(source.request("show"), "p1 has 300 blocks and 1 clients");
+    receiver.await_metric("pasc_copies_total 1");
     drop(receiver);
     // Each start begins a file of the log, and more than 16 are compacted.
     for added in 0..18 {
-        let receiver = cluster.start(2, KEEPER, "");
+        let receiver = cluster.start_keeper(2, KEEPER, "");
         let expected = format!("p2 has {} blocks and 1 clients", 300 + added);
-        assert_eq!(receiver.ask("show"), expected);
-        receiver.ask("add 1");
+        assert_eq!(receiver.request("show"), expected);
+        receiver.request("add 1");
         assert_eq!(receiver.running.stop(), Some(0));
     }
-    let receiver = cluster.start(2, KEEPER, "");
-    assert_eq!(receiver.ask("show"), "p2 has 318 blocks and 1 clients");
+    let receiver = cluster.start_keeper(2, KEEPER, "");
+    assert_eq!(receiver.request("show"), "p2 has 318 blocks and 1 clients");
 }
 
 #[test]
 fn a_running_compaction_does_not_bring_the_old_state_back() {
-    let cluster = Cluster::new("compaction");
+    let cluster = Cluster::new("compaction", 2);
     let [source, mut receiver] = cluster.start_both("mode = 'plain'");
-    source.ask("add 3");
+    source.request("add 3");
     // The last of these makes the log long enough.
     for _ in 0..9 {
-        receiver.ask("add 1000");
+        receiver.request("add 1000");
     }
     receiver.copy("-");
-    receiver.ask("add 1");
+    receiver.request("add 1");
     let start = Instant::now();
     while cluster.data("n2/log-1").exists() {
         assert!(start.elapsed() < PATIENCE, "the log is not compacted");
         std::thread::sleep(Duration::from_millis(20));
     }
     assert_eq!(receiver.running.stop(), Some(0));
-    let receiver = cluster.start(2, KEEPER, "mode = 'plain'");
-    assert_eq!(receiver.ask("show"), "p2 has 4 blocks and 1 clients");
+    let receiver = cluster.start_keeper(2, KEEPER, "mode = 'plain'");
+    assert_eq!(receiver.request("show"), "p2 has 4 blocks and 1 clients");
 }
 
 #[test]
 fn scrubbing_finds_no_damage_in_a_copy() {
-    let cluster = Cluster::new("scrubbing");
+    let cluster = Cluster::new("scrubbing", 2);
     let [_source, mut receiver] = cluster.start_both("");
     receiver.copy("-");
     for _ in 0..40 {
-        receiver.ask("add 1");
+        receiver.request("add 1");
         std::thread::sleep(Duration::from_millis(25));
     }
-    receiver.await_metric(|line| line == "pasc_copies_total 1");
+    receiver.await_metric("pasc_copies_total 1");
 }
 
 #[test]
 fn a_copy_keeps_the_random_numbers_unless_it_wants_new_ones() {
-    let cluster = Cluster::new("random");
+    let cluster = Cluster::new("random", 2);
     let [source, mut receiver] = cluster.start_both("mode = 'plain'");
     receiver.copy("-");
-    assert_eq!(receiver.ask("draw"), source.ask("draw"));
+    assert_eq!(receiver.request("draw"), source.request("draw"));
     receiver.copy("reseed");
-    assert_ne!(receiver.ask("draw"), source.ask("draw"));
+    assert_ne!(receiver.request("draw"), source.request("draw"));
 }
 
 #[test]
 fn a_copy_of_an_older_program_is_upgraded_and_still_reads_its_messages() {
-    let cluster = Cluster::new("upgrade");
+    let cluster = Cluster::new("upgrade", 2);
     let newer = KEEPER
         .replace("blocks.", "pages.")
         .replace("in blocks", "in pages");
@@ -192,15 +135,15 @@ fn a_copy_of_an_older_program_is_upgraded_and_still_reads_its_messages() {
         .replace("{ word: text }", "{ word: text, volume: int = 0 }")
         + "drop blocks\nrecord Old { blocks: list<bytes> = [] }\n\
            on upgrade(old: Old) { pages = old.blocks }\n";
-    let source = cluster.start(1, KEEPER, "");
-    let mut receiver = cluster.start(2, &newer, "");
-    source.ask("add 7");
-    source.ask("tell p2 before");
+    let source = cluster.start_keeper(1, KEEPER, "");
+    let mut receiver = cluster.start_keeper(2, &newer, "");
+    source.request("add 7");
+    source.request("tell p2 before");
     receiver.running.wait_for("heard before");
     receiver.await_link();
     receiver.copy("-");
-    assert_eq!(receiver.ask("show"), "p2 has 7 blocks and 1 clients");
-    source.ask("tell p2 after");
+    assert_eq!(receiver.request("show"), "p2 has 7 blocks and 1 clients");
+    source.request("tell p2 after");
     receiver.running.wait_for("heard after");
     assert_has(
         &source.fail_to_copy("p2", "-"),
@@ -210,10 +153,10 @@ fn a_copy_of_an_older_program_is_upgraded_and_still_reads_its_messages() {
 
 #[test]
 fn a_copy_that_fails_says_why_and_changes_nothing() {
-    let cluster = Cluster::new("failures");
+    let cluster = Cluster::new("failures", 2);
     let [source, mut receiver] = cluster.start_both("");
-    source.ask("add 3");
-    receiver.ask("add 1");
+    source.request("add 3");
+    receiver.request("add 1");
     for (from, note, why) in [
         ("p1", "refuse", "false not for p2"),
         ("p1", "reject", "false rejected by p2"),
@@ -229,7 +172,7 @@ fn a_copy_that_fails_says_why_and_changes_nothing() {
     fs::write(&snapshot, bytes).unwrap();
     assert_has(&receiver.fail_to_copy("p1", "-"), "false");
     source.running.wait_for("replaced the damaged files");
-    assert_eq!(receiver.ask("show"), "p2 has 1 blocks and 1 clients");
+    assert_eq!(receiver.request("show"), "p2 has 1 blocks and 1 clients");
     receiver.copy("-");
 
     source.running.signal("STOP");
@@ -237,31 +180,31 @@ fn a_copy_that_fails_says_why_and_changes_nothing() {
     drop(source);
     assert_has(&receiver.fail_to_copy("p1", "-"), "false");
 
-    let _private = cluster.start(1, &KEEPER.replace("CopyWanted", "Unused"), "");
+    let _private = cluster.start_keeper(1, &KEEPER.replace("CopyWanted", "Unused"), "");
     receiver.await_link();
     assert_has(
         &receiver.fail_to_copy("p1", "-"),
         "true its program does not",
     );
-    assert_eq!(receiver.ask("show"), "p2 has 3 blocks and 1 clients");
+    assert_eq!(receiver.request("show"), "p2 has 3 blocks and 1 clients");
 }
 
 #[test]
 fn a_crash_at_any_moment_leaves_the_old_state_or_the_whole_copy() {
-    let cluster = Cluster::new("crashes");
+    let cluster = Cluster::new("crashes", 2);
     let [source, mut receiver] = cluster.start_both("");
-    source.ask("add 500");
+    source.request("add 500");
     let began = Instant::now();
     receiver.copy("-");
     let (takes, mut old) = (began.elapsed(), 500);
     let mut outcomes = std::collections::BTreeSet::new();
     for eighths in 1..=10 {
-        source.ask("add 1");
+        source.request("add 1");
         // The first crash is sure to come too early for the copy, and the last one after it.
         if eighths == 1 {
             source.running.signal("STOP");
         }
-        receiver.ask("copy p1 -");
+        receiver.request("copy p1 -");
         std::thread::sleep(takes * eighths / 8);
         // The timer that logs `resumed` is volatile, so an earlier one can fire again after a crash.
         if eighths == 10 {
@@ -269,8 +212,8 @@ fn a_crash_at_any_moment_leaves_the_old_state_or_the_whole_copy() {
         }
         drop(receiver);
         source.running.signal("CONT");
-        receiver = cluster.start(2, KEEPER, "");
-        let shown = receiver.ask("show");
+        receiver = cluster.start_keeper(2, KEEPER, "");
+        let shown = receiver.request("show");
         let is_shown = |count: &u32| shown == format!("p2 has {count} blocks and 1 clients");
         old = [old, 500 + eighths]
             .into_iter()
@@ -306,25 +249,25 @@ fn ask_directly(cluster: &Cluster, mut stream: impl Read + Write, forge: &str) -
 
 #[test]
 fn a_node_sends_copies_only_to_whom_it_would_link() {
-    let cluster = Cluster::new("trust");
+    let cluster = Cluster::new("trust", 2);
     let both = cluster.start_both("");
     let web = &both[0].web.clone();
     assert_has(&ask_directly(&cluster, connect(web), "n1"), "offer");
     assert_has(&ask_directly(&cluster, connect(web), "n3"), "refusal");
     drop(both);
 
-    let settings = cluster.write(1, KEEPER, "[tls]");
+    let settings = cluster.for_keeper(1, KEEPER, "[tls]").file;
     assert_eq!(pasc(&["cert", "init", "--cluster", &settings]).code, 0);
     let [source, mut receiver] = cluster.start_both("[tls]");
-    source.ask("add 100");
+    source.request("add 100");
     receiver.copy("-");
-    assert_eq!(receiver.ask("show"), "p2 has 100 blocks and 1 clients");
+    assert_eq!(receiver.request("show"), "p2 has 100 blocks and 1 clients");
     assert_has(&ask_directly(&cluster, connect(web), "n1"), "refusal");
     source
         .running
         .wait_for("a copy for n2: it does not use TLS");
     for (stem, answer) in [("node-n2", "offer"), ("node-n1", "refusal")] {
-        let stream = crate::tls::client(&cluster.folder, web, &format!("tls/{stem}"));
+        let stream = cluster.client(web, Some(&format!("tls/{stem}")));
         assert_has(&ask_directly(&cluster, stream, "n1"), answer);
     }
 }

@@ -1,6 +1,7 @@
 //! `pasc cert`.
 
-use super::{Cluster, assert_fails, assert_has, succeeded};
+use super::{assert_fails, succeeded};
+use crate::common::{Cluster, assert_has};
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -20,7 +21,7 @@ fn files(cluster: &Cluster) -> BTreeMap<String, (u32, String)> {
 
 #[test]
 fn files_are_private_and_a_refused_command_changes_none() {
-    let cluster = Cluster::new("cert_refusals", 1);
+    let cluster = Cluster::of_relays("cert_refusals", 1);
     let before = files(&cluster);
     let names: Vec<_> = before.keys().collect();
     assert_eq!(
@@ -52,8 +53,9 @@ fn files_are_private_and_a_refused_command_changes_none() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_renewed_certificate_keeps_its_names_and_its_mode_but_not_its_key() {
-    let cluster = Cluster::new("cert_renew", 1);
+    let cluster = Cluster::of_relays("cert_renew", 1);
     succeeded(cluster.cert(&["node", "n2=*.zk.example,[::1],10.0.0.2", "--days", "1"]));
     fs::set_permissions(
         cluster.path("tls/node-n2.key"),

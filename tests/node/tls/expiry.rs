@@ -1,9 +1,8 @@
 //! Which certificates the expiry metric, `pasc status` and the log speak of.
 
 use super::ports::start;
-use super::{Cluster, assert_fails, assert_has, exchange, get, succeeded};
-use crate::common::{file, pasc};
-use crate::{PATIENCE, connect};
+use super::{assert_fails, get, succeeded};
+use crate::common::{Cluster, PATIENCE, assert_has, connect, exchange, file, pasc};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, SanType};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -76,7 +75,7 @@ fn now_seconds() -> f64 {
 
 #[test]
 fn the_own_chain_expires_with_its_first_certificate() {
-    let cluster = Cluster::new("chain_expiry", 1);
+    let cluster = Cluster::of_relays("chain_expiry", 1);
     cluster.issue("stale", "stale", -5, None);
     cluster.issue("root", "root", 900, None);
     cluster.issue("middle", "root", 2, None);
@@ -85,7 +84,7 @@ fn the_own_chain_expires_with_its_first_certificate() {
     cluster.join("tls/ca.pem", &["stale", "root"]);
     cluster.join("tls/node-n1.pem", &["own", "stale", "middle"]);
     file(&cluster.folder, "tls/node-n1.key", cluster.read("own.key"));
-    let node = cluster.spawn("n1", &[]);
+    let node = cluster.spawn(1, &[]);
     node.wait_for("the issuer's certificate `middle` in ");
     node.wait_for("listening on ");
     cluster.await_days("node-n1.pem", 2);
@@ -110,14 +109,14 @@ fn the_own_chain_expires_with_its_first_certificate() {
 
 #[test]
 fn a_further_authority_of_the_node_port_counts_once_it_is_used() {
-    let cluster = Cluster::new("authority_expiry", 1);
+    let cluster = Cluster::of_relays("authority_expiry", 1);
     cluster.issue("staff", "staff", 4, None);
     cluster.issue("ann", "staff", 365, Some("pasc:admin"));
     cluster.issue("lapsed", "staff", -1, None);
     cluster.issue("bob", "lapsed", 365, Some("pasc:admin"));
     cluster.join("bob.pem", &["bob", "lapsed"]);
     cluster.join("tls/ca.pem", &["tls/ca", "staff"]);
-    let node = cluster.start("n1");
+    let node = cluster.start(1);
     let why = "depends on the certificate `lapsed`, which has expired";
     assert_fails(&cluster.holding("bob").send("p1", "Secrets {}"), why);
     node.wait_for(why);
@@ -128,7 +127,7 @@ fn a_further_authority_of_the_node_port_counts_once_it_is_used() {
 
 #[test]
 fn a_port_for_clients_reports_its_chain_and_its_authorities() {
-    let cluster = Cluster::new("port_expiry", 1);
+    let cluster = Cluster::of_relays("port_expiry", 1);
     cluster.issue("public", "public", 900, None);
     cluster.issue("middle", "public", 7, None);
     cluster.issue("own", "middle", 90, Some("pasc:client"));

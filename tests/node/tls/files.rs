@@ -1,14 +1,15 @@
 //! PEM files and secrets as people have them, and what happens when they change.
 
 use super::ports::start;
-use super::{Cluster, assert_has, exchange, succeeded};
-use crate::common::{as_powershell_saves, file, pasc};
+use super::succeeded;
+use crate::common::{Cluster, as_powershell_saves, assert_has, exchange, file, pasc};
 use std::fs;
 use std::os::unix::fs::symlink;
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn keys_and_chains_are_read_in_all_usual_forms() {
-    let cluster = Cluster::new("forms", 1);
+    let cluster = Cluster::of_relays("forms", 1);
     let openssl = |args: &str| cluster.openssl(args).unwrap();
     let request = "req -x509 -nodes -subj /CN=";
     let curve = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
@@ -51,8 +52,9 @@ fn keys_and_chains_are_read_in_all_usual_forms() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_node_does_not_start_with_unusable_files() {
-    let cluster = Cluster::new("unusable", 2);
+    let cluster = Cluster::of_relays("unusable", 2);
     let (key, certificate) = (
         cluster.read("tls/node-n1.key"),
         cluster.read("tls/node-n1.pem"),
@@ -95,7 +97,7 @@ fn a_node_does_not_start_with_unusable_files() {
 
 #[test]
 fn new_files_are_used_without_a_restart_unless_they_are_bad() {
-    let cluster = Cluster::new("reload", 1);
+    let cluster = Cluster::of_relays("reload", 1);
     // Kubernetes mounts a secret as links into a directory, and swaps the link to that directory.
     let mount = |version: &str, role: &str, last_year| {
         fs::create_dir(cluster.path(version)).unwrap();
@@ -112,7 +114,7 @@ fn new_files_are_used_without_a_restart_unless_they_are_bad() {
     for name in ["own.pem", "own.key"] {
         symlink(format!("current/{name}"), cluster.path(name)).unwrap();
     }
-    let node = cluster.holding("own").start("n1");
+    let node = cluster.holding("own").start(1);
     let assert_expiry = |seconds: u64| {
         succeeded(pasc(&["status", &cluster.file]));
         cluster.await_metric(1, &format!("own.pem\"}} {seconds}\n"));
@@ -133,12 +135,12 @@ fn new_files_are_used_without_a_restart_unless_they_are_bad() {
 
 #[test]
 fn secrets_come_from_files_and_show_nowhere() {
-    let cluster = Cluster::new("secrets", 1);
+    let cluster = Cluster::of_relays("secrets", 1);
     file(&cluster.folder, "password", "hunter2 {n} \\x41\r\n");
     file(&cluster.folder, "greeting-n1", "\u{feff}grüezi");
     let secrets = "[[process]]\nname = 'p'\nparams.greeting = 'public'\nsecrets = { password = 'password', greeting = 'greeting-{node}' }";
     let cluster = cluster.with("secrets.toml", secrets);
-    let node = cluster.spawn("n1", &["--record", &cluster.path("traces")]);
+    let node = cluster.spawn(1, &["--record", &cluster.path("traces")]);
     let replay = node.wait_for("to repeat it: ");
     node.wait_for("listening on ");
     fs::remove_file(cluster.path("password")).unwrap();
@@ -162,7 +164,7 @@ fn secrets_come_from_files_and_show_nowhere() {
     assert_has(&misspelt.refusal(), "has no parameter `pasword`");
 
     file(&cluster.folder, "password", "hunter2 {n} \\x41\r\n");
-    let node = cluster.start("n1");
+    let node = cluster.start(1);
     // Neither the tools nor an automatic restart read the files.
     fs::remove_file(cluster.path("password")).unwrap();
     node.signal("ABRT");

@@ -1,18 +1,17 @@
 //! The node port: who may link, who may administer, and how a cluster gets there.
 
-use super::{Cluster, assert_fails, assert_has, exchange, get, succeeded};
-use crate::common::pasc;
-use crate::connect;
+use super::{assert_fails, get, succeeded};
+use crate::common::{Cluster, assert_has, connect, exchange, pasc};
 
 const SECRETS: &str = r#"{"type": "Secrets", "body": {}}"#;
 
 #[test]
 fn a_node_with_a_bad_certificate_is_refused_and_logged() {
-    let cluster = Cluster::new("bad_nodes", 3);
+    let cluster = Cluster::of_relays("bad_nodes", 3);
     cluster.create_other_authority();
     cluster.forge("expired", "127.0.0.1", Some("pasc:node:n2"), 2001);
     cluster.forge("elsewhere", "127.0.0.9", Some("pasc:node:n2"), 2999);
-    let n1 = cluster.start("n1");
+    let n1 = cluster.start(1);
     for (stem, why) in [
         ("expired", "has expired"),
         ("other/node-n2", "is not from a trusted authority"),
@@ -20,7 +19,7 @@ fn a_node_with_a_bad_certificate_is_refused_and_logged() {
         ("elsewhere", "is not valid for 127.0.0.1"),
         ("tls/admin", ""),
     ] {
-        let n2 = cluster.holding(stem).start("n2");
+        let n2 = cluster.holding(stem).start(2);
         // Both directions are refused, and both nodes say so.
         n2.wait_for("refused the link to n1");
         let mut directions = [false; 2];
@@ -33,20 +32,20 @@ fn a_node_with_a_bad_certificate_is_refused_and_logged() {
         let status = pasc(&["status", &cluster.file]).out;
         assert_has(&status, "n1 is not ready");
     }
-    let _plain = cluster.using("plain.toml").start("n2");
+    let _plain = cluster.using("plain.toml").start(2);
     n1.wait_for("refused a connection at 127.0.0.1: it does not use TLS");
     cluster.await_metric(1, "pasc_link_connected{node=\"n2\"} 0");
 }
 
 #[test]
 fn only_an_administrator_may_send_messages_and_read_the_status() {
-    let cluster = Cluster::new("admins", 1);
+    let cluster = Cluster::of_relays("admins", 1);
     cluster.create_other_authority();
     cluster.forge("expired", "127.0.0.1", Some("pasc:admin"), 2001);
     cluster.forge("host", "127.0.0.1", None, 2999);
     succeeded(cluster.cert(&["client", "app"]));
     succeeded(cluster.cert(&["admin", "second"]));
-    let node = cluster.spawn("n1", &["--metrics", "127.0.0.1:0"]);
+    let node = cluster.spawn(1, &["--metrics", "127.0.0.1:0"]);
     let metrics = node
         .wait_for("metrics are at http://")
         .replace("/metrics", "");
@@ -112,8 +111,8 @@ fn only_an_administrator_may_send_messages_and_read_the_status() {
 
 #[test]
 fn a_repeated_refusal_is_counted_but_logged_once() {
-    let cluster = Cluster::new("flood", 1);
-    let node = cluster.start("n1");
+    let cluster = Cluster::of_relays("flood", 1);
+    let node = cluster.start(1);
     for _ in 0..200 {
         let _ = exchange(connect(&cluster.address(1)), "PSC1");
     }
@@ -126,13 +125,13 @@ fn a_repeated_refusal_is_counted_but_logged_once() {
 
 #[test]
 fn a_node_speaks_only_for_its_own_processes() {
-    let cluster = Cluster::new("impostor", 3);
-    let n1 = cluster.start("n1");
+    let cluster = Cluster::of_relays("impostor", 3);
+    let n1 = cluster.start(1);
     let further = "[[process]]\nname = 'p'\ncount = 2\n\
                    [[process]]\nname = 'p3'\nnode = 'n2'\nprogram = 'relay.pasc'\n\
                    [[process]]\nname = 'pasc-send2'\nnode = 'n2'\nprogram = 'relay.pasc'";
     let impostor = cluster.with("impostor.toml", further);
-    let _n2 = impostor.start("n2");
+    let _n2 = impostor.start(2);
     for address in ["p3", "pasc-send2"] {
         impostor.relay(address, "p1", "forged");
         n1.wait_for(&format!("has no process `{address}` on n2"));
@@ -143,12 +142,12 @@ fn a_node_speaks_only_for_its_own_processes() {
 
 #[test]
 fn a_new_node_learns_the_identity_and_is_heard_once_it_is_known() {
-    let cluster = Cluster::new("join", 1);
-    let n1 = cluster.start("n1");
+    let cluster = Cluster::of_relays("join", 1);
+    let n1 = cluster.start(1);
     let identity = n1.wait_for("the cluster's identity is ");
     succeeded(cluster.cert(&["node", "n2=127.0.0.1"]));
     let grown = cluster.with("grown.toml", "[[process]]\nname = 'p'\ncount = 2");
-    let n2 = grown.start("n2");
+    let n2 = grown.start(2);
     assert_eq!(n2.wait_for("the cluster's identity is "), identity);
     n1.wait_for("has no process `p2` on n2");
 
@@ -164,7 +163,7 @@ fn a_new_node_learns_the_identity_and_is_heard_once_it_is_known() {
 
 #[test]
 fn certificates_without_a_role_are_bound_by_their_host() {
-    let cluster = Cluster::new("hosts", 2);
+    let cluster = Cluster::of_relays("hosts", 2);
     cluster.forge("n1", "127.0.0.1", None, 2999);
     cluster.forge("n2", "localhost", None, 2999);
     let settings = format!(
@@ -172,21 +171,21 @@ fn certificates_without_a_role_are_bound_by_their_host() {
         cluster.port + 1
     );
     let cluster = cluster.with("hosts.toml", &settings);
-    let n1 = cluster.start("n1");
+    let n1 = cluster.start(1);
     let wrong = ["certificate={}.pem", "key={}.key"]
         .map(|set| format!("tls.{}", set.replace("{}", &cluster.path("n1"))));
-    let impostor = cluster.spawn("n2", &["--set", &wrong[0], "--set", &wrong[1]]);
+    let impostor = cluster.spawn(2, &["--set", &wrong[0], "--set", &wrong[1]]);
     n1.wait_for("refused n2 at 127.0.0.1: its certificate is not valid for localhost");
     drop(impostor);
-    let n2 = cluster.start("n2");
+    let n2 = cluster.start(2);
     cluster.assert_reaches("p1", "p2", &n2);
 }
 
 #[test]
 fn a_running_cluster_switches_to_tls_node_by_node() {
-    let required = Cluster::new("switch", 2);
+    let required = Cluster::of_relays("switch", 2);
     let optional = required.with("optional.toml", "tls.required = false");
-    let mut nodes = ["n1", "n2"].map(|node| required.using("plain.toml").start(node));
+    let mut nodes = [1, 2].map(|node| required.using("plain.toml").start(node));
     for (index, settings, encrypted) in [
         (0, &optional, 0),
         (1, &optional, 1),
@@ -195,7 +194,7 @@ fn a_running_cluster_switches_to_tls_node_by_node() {
     ] {
         nodes[index].signal("TERM");
         nodes[index].child.wait().unwrap();
-        nodes[index] = settings.start(&format!("n{}", index + 1));
+        nodes[index] = settings.start(index as u16 + 1);
         optional.assert_reaches("p1", "p2", &nodes[1]);
         optional.assert_reaches("p2", "p1", &nodes[0]);
         optional.await_metric(
@@ -211,19 +210,19 @@ fn a_running_cluster_switches_to_tls_node_by_node() {
 
 #[test]
 fn a_running_cluster_changes_its_authority_without_a_restart() {
-    let cluster = Cluster::new("rotate", 3);
+    let cluster = Cluster::of_relays("rotate", 3);
     for name in ["ca.pem", "node-n3.pem", "node-n3.key"] {
-        crate::file(&cluster.folder, name, cluster.read(&format!("tls/{name}")));
+        crate::common::file(&cluster.folder, name, cluster.read(&format!("tls/{name}")));
     }
-    let nodes = ["n1", "n2"].map(|node| cluster.start(node));
+    let nodes = [1, 2].map(|node| cluster.start(node));
     // This node trusts both authorities, but never gets a new certificate.
     let stale = "tls = { authority = 'ca.pem', certificate = 'node-n3.pem', key = 'node-n3.key' }";
-    let n3 = cluster.with("stale.toml", stale).start("n3");
+    let n3 = cluster.with("stale.toml", stale).start(3);
     for step in ["rotate", "renew", "retire"] {
         succeeded(cluster.cert(&[step]));
         nodes.iter().for_each(|node| _ = node.wait_for("reloaded "));
         if step == "rotate" {
-            crate::file(&cluster.folder, "ca.pem", cluster.read("tls/ca.pem"));
+            crate::common::file(&cluster.folder, "ca.pem", cluster.read("tls/ca.pem"));
             n3.wait_for("reloaded ");
             assert_fails(
                 &cluster.cert(&["retire"]),
@@ -242,14 +241,14 @@ fn a_running_cluster_changes_its_authority_without_a_restart() {
 #[cfg(feature = "sim")]
 #[test]
 fn bench_measures_a_cluster_with_tls_and_says_why_it_is_refused() {
-    let cluster = Cluster::new("bench", 3);
-    let three = crate::text(&crate::common::root().join("examples/paxos/three.toml"));
+    let cluster = Cluster::of_relays("bench", 3);
+    let three = crate::common::text(&crate::common::root().join("examples/paxos/three.toml"));
     let text = format!(
         "extends = '{three}'\nnodes = {{ port = {}, directory = 'data' }}\n[tls]\n",
         cluster.port
     );
-    crate::file(&cluster.folder, "cluster.toml", text);
-    let _nodes = ["n1", "n2", "n3"].map(|node| cluster.start(node));
+    crate::common::file(&cluster.folder, "cluster.toml", text);
+    let _nodes = [1, 2, 3].map(|node| cluster.start(node));
     (1..=3).for_each(|node| cluster.await_metric(node, "pasc_ready 1"));
     // Exit code 6 means that a slow machine has not answered in time.
     let bench = |file: &str, time: &str| pasc(&["bench", file, "--for", time, "--warmup", "0s"]);
@@ -265,8 +264,8 @@ fn bench_measures_a_cluster_with_tls_and_says_why_it_is_refused() {
 
 #[test]
 fn only_an_administrator_gets_a_backup() {
-    let cluster = Cluster::new("backups", 1);
-    let node = cluster.spawn("n1", &["--metrics", "127.0.0.1:0"]);
+    let cluster = Cluster::of_relays("backups", 1);
+    let node = cluster.spawn(1, &["--metrics", "127.0.0.1:0"]);
     let metrics = node.wait_for("metrics are at http://");
     node.wait_for("listening on ");
     let (address, target) = (cluster.address(1), "pasc:backup?0");

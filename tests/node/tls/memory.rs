@@ -1,8 +1,8 @@
 //! Bits that flip while requests and answers wait in a node's memory.
 
 use super::ports::start;
-use super::{Cluster, succeeded};
-use crate::{Running, connect};
+use super::succeeded;
+use crate::common::{Cluster, Running, connect};
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::fs::FileExt;
@@ -55,8 +55,9 @@ fn rest(mut client: impl Read) -> String {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn a_request_that_waits_arrives_intact_or_not_at_all() {
-    let cluster = Cluster::new("request_flip", 1);
+    let cluster = Cluster::of_relays("request_flip", 1);
     let (node, plain, encrypted) = start(&cluster, "");
     // It fits into one TLS record, of which the first read takes only the beginning.
     let request = format!("{}{MARKER}.", "x".repeat(10_000));
@@ -76,6 +77,7 @@ fn a_request_that_waits_arrives_intact_or_not_at_all() {
 }
 
 #[test]
+#[ignore = "second tier: needs ptrace"]
 fn an_answer_that_waits_never_leaves_damaged() {
     fn check(cluster: &Cluster, node: &Running, stream: impl Read + Write) {
         let mut client = BufReader::new(stream);
@@ -85,7 +87,7 @@ fn an_answer_that_waits_never_leaves_damaged() {
         assert!(!rest(client).contains("balance"));
         node.wait_for(&format!("an answer to {address} was damaged in memory"));
     }
-    let cluster = Cluster::new("answer_flip", 1);
+    let cluster = Cluster::of_relays("answer_flip", 1);
     let (node, plain, _) = start(&cluster, "");
     check(&cluster, &node, connect(&plain));
     let encrypted = node.wait_for("` listens with TLS on ");

@@ -10,59 +10,39 @@ mod ports;
 mod self_signed;
 mod unsupported;
 
-use crate::common::{Ran, command, file, folder, pasc, text};
-use crate::{PATIENCE, Running, connect, free_ports};
+use crate::common::{
+    Cluster, Ran, Running, assert_has, command, connect, exchange, file, pasc, root,
+};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use std::fs;
-use std::io::{self, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 /// The options of `openssl req` for a key that is quick to make.
 const EC: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
 
-/// The nodes `n1`, `n2` and so on, with the processes `p1`, `p2` and so on, and their certificates in `tls`.
-struct Cluster {
-    folder: PathBuf,
-    /// Has `[tls]`, and extends `plain.toml`.
-    file: String,
-    port: u16,
-}
-
 type Client = StreamOwned<ClientConnection, TcpStream>;
 
 impl Cluster {
-    fn new(name: &str, nodes: u16) -> Cluster {
-        // One more port is for a node that joins.
-        let (folder, port) = (folder(&format!("tls_{name}")), free_ports(nodes + 1));
-        file(&folder, "relay.pasc", include_str!("relay.pasc"));
+    /// The nodes `n1`, `n2` and so on, with the processes `p1`, `p2` and so on, and their certificates in `tls`.
+    /// The cluster file has `[tls]`, and extends `plain.toml`.
+    fn of_relays(name: &str, nodes: u16) -> Cluster {
+        let mut cluster = Cluster::new(name, nodes);
+        // Paths in a cluster file must not depend on the working directory.
+        cluster.working_directory = root();
+        let (folder, port) = (&cluster.folder, cluster.port);
+        file(folder, "relay.pasc", include_str!("relay.pasc"));
         let plain = format!(
             "name = 'relay'\nnodes = {{ port = {port}, directory = 'data' }}\n\
              process = [{{ name = 'p', address = 'p{{n}}', node = 'n{{n}}', program = 'relay.pasc', count = {nodes} }}]\n"
         );
-        file(&folder, "plain.toml", plain);
-        let file = file(&folder, "cluster.toml", "extends = 'plain.toml'\n[tls]\n");
-        succeeded(pasc(&["cert", "init", "--cluster", &file]));
-        Cluster { folder, file, port }
-    }
-
-    fn path(&self, name: &str) -> String {
-        text(&self.folder.join(name))
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.path(name)).unwrap()
-    }
-
-    /// The same cluster with further settings.
-    fn with(&self, name: &str, settings: &str) -> Cluster {
-        let content = format!("extends = 'cluster.toml'\n{settings}\n");
-        file(&self.folder, name, content);
-        self.using(name)
+        file(folder, "plain.toml", plain);
+        file(folder, "cluster.toml", "extends = 'plain.toml'\n[tls]\n");
+        succeeded(pasc(&["cert", "init", "--cluster", &cluster.file]));
+        cluster
     }
 
     /// The same cluster with another certificate for its nodes and its tools.
@@ -71,24 +51,6 @@ impl Cluster {
             "tls = {{ certificate = '{stem}.pem', key = '{stem}.key', admin_certificate = '{stem}.pem', admin_key = '{stem}.key' }}"
         );
         self.with("holding.toml", &settings)
-    }
-
-    fn using(&self, name: &str) -> Cluster {
-        Cluster {
-            folder: self.folder.clone(),
-            file: self.path(name),
-            port: self.port,
-        }
-    }
-
-    fn spawn(&self, node: &str, args: &[&str]) -> Running {
-        Running::start(&[&["node", &self.file, "--name", node], args].concat())
-    }
-
-    fn start(&self, node: &str) -> Running {
-        let running = self.spawn(node, &[]);
-        running.wait_for("listening on ");
-        running
     }
 
     /// The error with which `n1` refuses to start.
@@ -123,20 +85,8 @@ impl Cluster {
         receiver.wait_for(&format!("heard hello from {from}"));
     }
 
-    fn address(&self, node: u16) -> String {
-        format!("127.0.0.1:{}", self.port + node - 1)
-    }
-
-    fn await_metric(&self, node: u16, line: &str) {
-        let start = Instant::now();
-        while !get(connect(&self.address(node)), "/metrics").contains(line) {
-            assert!(start.elapsed() < PATIENCE, "never saw: {line}");
-            std::thread::sleep(Duration::from_millis(20));
-        }
-    }
-
     /// A TLS client that trusts `tls/ca.pem`, and may have a certificate.
-    fn client(&self, address: &str, stem: Option<&str>) -> Client {
+    pub(super) fn client(&self, address: &str, stem: Option<&str>) -> Client {
         let mut roots = RootCertStore::empty();
         let certificates = |name: &str| {
             let all = CertificateDer::pem_file_iter(self.path(name)).unwrap();
@@ -218,17 +168,6 @@ impl Cluster {
     }
 }
 
-/// A TLS client with one of the certificates that `pasc cert` has written to another test's folder.
-pub(crate) fn client(folder: &std::path::Path, address: &str, stem: &str) -> Client {
-    let (folder, file) = (folder.to_owned(), String::new());
-    Cluster {
-        folder,
-        file,
-        port: 0,
-    }
-    .client(address, Some(stem))
-}
-
 #[track_caller]
 fn succeeded(ran: Ran) -> String {
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);
@@ -236,19 +175,9 @@ fn succeeded(ran: Ran) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, part: &str) {
-    assert!(text.contains(part), "no `{part}` in: {text}");
-}
-
-#[track_caller]
 fn assert_fails(ran: &Ran, part: &str) {
     assert_ne!(ran.code, 0, "{}", ran.out);
     assert_has(&ran.err, part);
-}
-
-fn exchange(mut stream: impl Read + Write, request: &str) -> io::Result<String> {
-    stream.write_all(request.as_bytes())?;
-    io::read_to_string(stream)
 }
 
 fn get(stream: impl Read + Write, path: &str) -> String {

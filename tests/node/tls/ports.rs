@@ -1,7 +1,7 @@
 //! Ports for clients, with and without TLS.
 
-use super::{Cluster, assert_has, exchange, succeeded};
-use crate::{Running, assert_answer, connect};
+use super::succeeded;
+use crate::common::{Cluster, Running, assert_answer, assert_has, connect, exchange};
 use std::io::{Read, Write};
 
 /// Starts `n1` with a plain port and a TLS port with these further keys, and returns their addresses.
@@ -9,7 +9,7 @@ pub(super) fn start(cluster: &Cluster, keys: &str) -> (Running, String, String) 
     let port = "[[port]]\nlisten = '127.0.0.1:0'\nprocess = 'p'\n";
     let node = cluster
         .with("ports.toml", &format!("{port}{port}tls = true\n{keys}"))
-        .start("n1");
+        .start(1);
     let plain = node.wait_for("` listens on ");
     let encrypted = node.wait_for("` listens with TLS on ");
     (node, plain, encrypted)
@@ -17,7 +17,7 @@ pub(super) fn start(cluster: &Cluster, keys: &str) -> (Running, String, String) 
 
 #[test]
 fn a_process_serves_a_plain_port_and_a_tls_port() {
-    let cluster = Cluster::new("ports", 1);
+    let cluster = Cluster::of_relays("ports", 1);
     let (node, plain, encrypted) = start(&cluster, "");
     assert_eq!(exchange(connect(&plain), "hi.").unwrap(), "false\nhi.");
     assert_eq!(
@@ -30,7 +30,7 @@ fn a_process_serves_a_plain_port_and_a_tls_port() {
 
 #[test]
 fn a_client_that_reads_late_gets_every_byte() {
-    let cluster = Cluster::new("bulk", 1);
+    let cluster = Cluster::of_relays("bulk", 1);
     let (_node, _, encrypted) = start(&cluster, "");
     let mut client = cluster.client(&encrypted, None);
     client.read_exact(&mut [0; 5]).unwrap();
@@ -62,7 +62,7 @@ fn a_client_that_reads_late_gets_every_byte() {
 
 #[test]
 fn client_certificates_are_optional_or_required() {
-    let cluster = Cluster::new("client_certificates", 1);
+    let cluster = Cluster::of_relays("client_certificates", 1);
     cluster.create_other_authority();
     succeeded(cluster.cert(&["client", "app"]));
     cluster.forge("expired", "app", None, 2001);
@@ -76,8 +76,9 @@ fn client_certificates_are_optional_or_required() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn openssl_clients_with_version_1_certificates_are_checked() {
-    let cluster = Cluster::new("version1", 1);
+    let cluster = Cluster::of_relays("version1", 1);
     cluster.create_other_authority();
     let openssl = |args: &str| cluster.openssl(args).unwrap();
     openssl("req -newkey rsa:2048 -nodes -subj /CN=app -keyout app.key -out app.csr");
@@ -103,7 +104,7 @@ fn openssl_clients_with_version_1_certificates_are_checked() {
 
 #[test]
 fn stalled_handshakes_are_closed_and_keep_nobody_waiting() {
-    let cluster = Cluster::new("stalled", 1);
+    let cluster = Cluster::of_relays("stalled", 1);
     let (node, plain, encrypted) = start(&cluster, "");
     let mut idle = connect(&plain);
     let mut stalled = Vec::new();
@@ -127,7 +128,7 @@ fn stalled_handshakes_are_closed_and_keep_nobody_waiting() {
 
 #[test]
 fn tls_settings_that_would_have_no_effect_are_refused() {
-    let cluster = Cluster::new("settings", 1);
+    let cluster = Cluster::of_relays("settings", 1);
     for (keys, why) in [
         ("client_certificates = 'required'", "need `tls = true`"),
         ("certificate = 'a', key = 'b'", "need `tls = true`"),
@@ -145,14 +146,14 @@ fn tls_settings_that_would_have_no_effect_are_refused() {
         let text = format!(
             "extends = 'plain.toml'\nport = [{{ listen = '127.0.0.1:0', process = 'p', {keys} }}]"
         );
-        crate::file(&cluster.folder, "wrong.toml", text);
+        crate::common::file(&cluster.folder, "wrong.toml", text);
         assert_has(&cluster.using("wrong.toml").refusal(), why);
     }
 }
 
 #[test]
 fn only_required_tls_replaces_the_flag_insecure() {
-    let cluster = Cluster::new("insecure", 1);
+    let cluster = Cluster::of_relays("insecure", 1);
     // The port is taken, so a node that is allowed to listen fails a step later.
     let _taken = std::net::TcpListener::bind(cluster.address(1)).unwrap();
     let open = "nodes.bind = '0.0.0.0'\n";

@@ -1,9 +1,8 @@
 //! Client certificates that are themselves in an `authority` file.
 
 use super::ports::start;
-use super::{Cluster, EC, assert_fails, assert_has, exchange};
-use crate::common::{command, file};
-use crate::{Running, connect, free_ports};
+use super::{EC, assert_fails};
+use crate::common::{Cluster, Running, assert_has, command, connect, exchange, file, free_ports};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
@@ -56,8 +55,9 @@ impl Cluster {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_listed_certificate_admits_whoever_has_its_key() {
-    let cluster = Cluster::new("self_signed", 1);
+    let cluster = Cluster::of_relays("self_signed", 1);
     cluster.request("usual", "-newkey rsa:2048");
     cluster.sign_itself("version1", "-sha256", "");
     cluster.sign_itself("keytool", "-sha384", "subjectKeyIdentifier=hash");
@@ -78,8 +78,9 @@ fn a_listed_certificate_admits_whoever_has_its_key() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_listed_certificate_is_still_checked() {
-    let cluster = Cluster::new("self_signed_flaws", 1);
+    let cluster = Cluster::of_relays("self_signed_flaws", 1);
     cluster.sign_itself("server", "-sha256", "extendedKeyUsage=serverAuth");
     cluster.sign_itself("keytool", "-sha256", "subjectKeyIdentifier=hash");
     cluster.request(
@@ -119,8 +120,9 @@ fn a_listed_certificate_is_still_checked() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_listed_client_gains_nothing_on_the_node_port() {
-    let cluster = Cluster::new("self_signed_roles", 1);
+    let cluster = Cluster::of_relays("self_signed_roles", 1);
     let admin = "-addext subjectAltName=URI:pasc:admin";
     cluster.request("usual", &format!("{EC} {admin}"));
     cluster.sign_itself("keytool", "-sha256", "subjectKeyIdentifier=hash");
@@ -151,8 +153,9 @@ fn a_listed_client_gains_nothing_on_the_node_port() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn serve_takes_a_file_of_trusted_clients() {
-    let cluster = Cluster::new("self_signed_serve", 1);
+    let cluster = Cluster::of_relays("self_signed_serve", 1);
     super::succeeded(cluster.cert(&["node", "simplekv=127.0.0.1"]));
     cluster.request("app", EC);
     let port = free_ports(2);

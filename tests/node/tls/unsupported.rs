@@ -1,8 +1,8 @@
 //! Keys, signatures and files that cannot be used. Each gets a reason in words, and a step that fixes it.
 
+use super::EC;
 use super::ports::start;
-use super::{Cluster, EC, assert_has, exchange};
-use crate::common::file;
+use crate::common::{Cluster, assert_has, exchange, file};
 
 const LEAF: &str =
     "-addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1,URI:pasc:admin";
@@ -21,7 +21,7 @@ const KEYS: [(&str, &str); 5] = [
 ];
 
 fn cluster(name: &str) -> Cluster {
-    let cluster = Cluster::new(name, 1);
+    let cluster = Cluster::of_relays(name, 1);
     cluster.openssl("dsaparam -out dsa.params 1024").unwrap();
     cluster
 }
@@ -39,6 +39,7 @@ fn assert_explains(text: &str, why: &str) {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn an_own_key_that_is_not_supported_is_named() {
     let cluster = cluster("own_keys");
     for (options, name) in KEYS {
@@ -50,17 +51,19 @@ fn an_own_key_that_is_not_supported_is_named() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn an_own_certificate_with_a_weak_signature_is_logged() {
-    let cluster = Cluster::new("own_signature", 1);
+    let cluster = Cluster::of_relays("own_signature", 1);
     cluster.request("own", &format!("{EC} {BY_CLUSTER} {LEAF} -sha1"));
     let port = "[[port]]\nlisten = '127.0.0.1:0'\nprocess = 'p'\ntls = true\ncertificate = 'own.pem'\nkey = 'own.key'";
     for cluster in [cluster.holding("own"), cluster.with("port.toml", port)] {
-        let node = cluster.spawn("n1", &[]);
+        let node = cluster.spawn(1, &[]);
         assert_explains(&node.wait_for("own.pem "), "is signed with SHA-1");
     }
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_client_whose_key_is_not_supported_is_explained() {
     let cluster = cluster("client_keys");
     for (index, (options, _)) in KEYS.into_iter().enumerate() {
@@ -80,6 +83,7 @@ fn a_client_whose_key_is_not_supported_is_explained() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_chain_that_is_not_supported_is_explained_on_both_sides() {
     let cluster = cluster("chains");
     let mut cases = Vec::new();
@@ -127,8 +131,9 @@ fn a_chain_that_is_not_supported_is_explained_on_both_sides() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn a_file_in_another_format_gets_the_command_that_converts_it() {
-    let cluster = Cluster::new("formats", 1);
+    let cluster = Cluster::of_relays("formats", 1);
     let (certificate, key) = ("tls/node-n1.pem", "tls/node-n1.key");
     let refusal = |setting: &str| {
         let settings = format!("tls.{setting} = 'wrong'");
@@ -184,7 +189,7 @@ fn a_file_in_another_format_gets_the_command_that_converts_it() {
         drop(
             cluster
                 .with("new.toml", &format!("tls.{setting} = 'new.pem'"))
-                .start("n1"),
+                .start(1),
         );
     }
     file(
@@ -203,8 +208,9 @@ fn a_file_in_another_format_gets_the_command_that_converts_it() {
 }
 
 #[test]
+#[ignore = "second tier: needs OpenSSL"]
 fn an_ecdsa_key_may_lack_its_public_half_as_those_of_java_do() {
-    let cluster = Cluster::new("java_keys", 1);
+    let cluster = Cluster::of_relays("java_keys", 1);
     let openssl = |args: &str| cluster.openssl(args).unwrap();
     for (curve, convert) in [("P-256", "pkey -traditional"), ("P-384", "pkey")] {
         let options = format!("-newkey ec -pkeyopt ec_paramgen_curve:{curve} {BY_CLUSTER} {LEAF}");

@@ -3,6 +3,8 @@
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
 #[doc(hidden)]
+pub mod cli;
+#[doc(hidden)]
 pub mod coverage;
 #[doc(hidden)]
 pub mod debug;
@@ -11,6 +13,8 @@ pub mod explore;
 #[doc(hidden)]
 pub mod folder;
 mod literal;
+#[doc(hidden)]
+pub mod load;
 mod message;
 pub mod process;
 pub mod project;

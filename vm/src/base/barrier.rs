@@ -4,7 +4,7 @@
 //! barrier it knows nothing. `std::hint::black_box` does the same by way of memory, and a local
 //! variable in memory keeps an instruction from ending in a jump to the next.
 
-#![cfg_attr(pasc_threaded, allow(unsafe_code))]
+#![cfg_attr(target_arch = "x86_64", allow(unsafe_code))]
 
 /// The same value by way of memory; what the optimiser knew of it is forgotten.
 #[cfg(not(pasc_without = "barriers"))]
@@ -43,7 +43,10 @@ pub(crate) fn opaque(number: u64) -> u64 {
 #[inline(always)]
 pub(crate) fn clear_direction() {
     // SAFETY: the instruction touches no memory and no stack, and leaves the flag as Rust wants it.
-    #[cfg(all(pasc_threaded, not(pasc_without = "direction")))]
+    #[cfg(all(
+        target_arch = "x86_64",
+        not(any(miri, pasc_probe, pasc_without = "direction"))
+    ))]
     unsafe {
         std::arch::asm!("cld", options(nomem, nostack));
     }

@@ -1,4 +1,4 @@
-//! What clients see of the server. `tests/http_service.py` does the same with real members, and with TLS.
+//! What clients see of the server. `tests/services/calls.py` does the same with real members, and with TLS.
 
 #![allow(clippy::unwrap_used)]
 

@@ -5,7 +5,8 @@
 //! general meaning. Whatever changes from one instruction to the next is an argument, and so stays in a processor register.
 //!
 //! Nothing guarantees that a call at the end of a function becomes a jump. LLVM makes it one if both have the same signature, all
-//! arguments fit in registers, and no local variable's address was given away. `checks/` looks at the code that came out.
+//! arguments fit in registers, and no local variable's address was given away. `checks/` looks at the code that came out,
+//! and `build.rs` leaves this dispatcher out of the kinds of build that it has not looked at.
 #![allow(unsafe_code)]
 #![expect(private_interfaces, reason = "a dispatcher is public in name only")]
 

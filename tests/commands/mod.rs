@@ -1,0 +1,21 @@
+//! The commands that work on programs and traces, without a network.
+
+mod command;
+mod compare;
+mod debugging;
+mod demo;
+mod explain;
+mod explore;
+mod fmt;
+mod folders;
+mod listing;
+mod profile;
+mod project;
+mod run;
+mod sources;
+mod streams;
+mod terminal;
+mod tester;
+mod timers;
+mod trace;
+mod traces;

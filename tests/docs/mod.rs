@@ -1,0 +1,4 @@
+//! The programs and commands that the README and the manual show.
+
+mod pages;
+mod tutorial;

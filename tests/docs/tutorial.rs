@@ -1,0 +1,145 @@
+//! Follows `docs/learning/tutorial.md` in a shell, as its readers do, and compares the output with the page.
+
+use crate::common::{PATIENCE, content, folder, free_ports, patched, text, use_free_ports};
+use std::io::{BufRead, BufReader, Write};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+
+/// Follows the output of each command, with its exit code and the working directory.
+const END: &str = "end of command: ";
+
+/// A shell with `pasc` on its path. Dropping it kills everything that it started.
+struct Shell {
+    child: Child,
+    lines: Receiver<String>,
+    directory: PathBuf,
+}
+
+impl Shell {
+    fn start(directory: PathBuf) -> Shell {
+        let binaries = Path::new(env!("CARGO_BIN_EXE_pasc")).parent().unwrap();
+        let path = format!("{}:{}", text(binaries), std::env::var("PATH").unwrap());
+        let mut child = Command::new("sh")
+            .env("PATH", path)
+            .current_dir(&directory)
+            .process_group(0)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let output = BufReader::new(child.stdout.take().unwrap());
+        let (sender, lines) = channel();
+        std::thread::spawn(move || {
+            output
+                .lines()
+                .map_while(Result::ok)
+                .try_for_each(|line| sender.send(line))
+        });
+        Shell {
+            child,
+            lines,
+            directory,
+        }
+    }
+
+    /// Returns the exit code, and stdout and stderr together.
+    fn run(&mut self, command: &str) -> (String, String) {
+        let input = self.child.stdin.as_mut().unwrap();
+        writeln!(
+            input,
+            "{{ {command}\n}} 2>&1 </dev/null; echo \"{END}$? $PWD\""
+        )
+        .unwrap();
+        let mut output = String::new();
+        loop {
+            let line = self.lines.recv_timeout(2 * PATIENCE);
+            let line = line.unwrap_or_else(|_| panic!("`{command}` does not end:\n{output}"));
+            if let Some((code, directory)) =
+                line.strip_prefix(END).and_then(|end| end.split_once(' '))
+            {
+                self.directory = directory.into();
+                return (code.to_owned(), output);
+            }
+            output += &(line + "\n");
+        }
+    }
+}
+
+impl Drop for Shell {
+    fn drop(&mut self) {
+        let kill = format!("kill -9 -{}", self.child.id());
+        let _ = Command::new("sh").args(["-c", &kill]).status();
+        let _ = self.child.wait();
+    }
+}
+
+/// Whether the output is what the page shows, where `…` stands for any text.
+fn matches(shown: &str, output: &str) -> bool {
+    let Some((start, rest)) = shown.split_once('…') else {
+        return shown.trim_end() == output.trim_end();
+    };
+    let rest = rest.strip_prefix('\n').unwrap_or(rest);
+    output.strip_prefix(start).is_some_and(|output| {
+        let mut places = output
+            .char_indices()
+            .map(|(at, _)| at)
+            .chain([output.len()]);
+        places.any(|at| matches(rest, &output[at..]))
+    })
+}
+
+/// `port` replaces the first of the page's ports for HTTP.
+fn run_session(shell: &mut Shell, session: &str, port: u16) {
+    let moved =
+        |text: String, n: u16| text.replace(&(8080 + n).to_string(), &format!("$((HTTP + {n}))"));
+    let session = (0..3)
+        .fold(session.to_owned(), moved)
+        .replace("HTTP", &port.to_string());
+    for step in format!("\n{session}").split("\n$ ").skip(1) {
+        let (line, shown) = step.split_once('\n').unwrap_or((step, ""));
+        let (command, code) = line.split_once("   # exits ").unwrap_or((line, "0"));
+        let (found, output) = shell.run(command);
+        assert_eq!(found, code, "{command}\n{output}");
+        assert!(matches(shown, &output), "{command}\n{output}");
+        if command.starts_with("cd ") {
+            use_free_ports(&shell.directory);
+            let path = shell.directory.join("cluster.toml");
+            let cluster = std::fs::read_to_string(&path).unwrap();
+            let cluster = cluster.replace("{n+8079}", &format!("{{n+{}}}", port - 1));
+            std::fs::write(path, cluster).unwrap();
+        }
+    }
+}
+
+fn apply(diff: &str, path: &Path) {
+    let program = std::fs::read_to_string(path).unwrap();
+    std::fs::write(path, patched(&program, diff)).unwrap();
+}
+
+#[test]
+#[ignore = "second tier: needs curl"]
+fn the_tutorial_does_what_it_shows() {
+    let page = content("docs/learning/tutorial.md");
+    let mut shell = Shell::start(folder("node_tutorial"));
+    let port = free_ports(3);
+    let parts: Vec<&str> = page.split("```").collect();
+    assert!(parts.len() > 30);
+    for [before, block] in parts.as_chunks().0 {
+        let (language, block) = block.split_once('\n').unwrap();
+        let name = before
+            .split_once("Save this as `")
+            .and_then(|(_, rest)| rest.split('`').next());
+        let program = shell.directory.join("bank.pasc");
+        match (language, name) {
+            (_, Some(name)) => std::fs::write(shell.directory.join(name), block).unwrap(),
+            ("console", _) => run_session(&mut shell, block, port),
+            ("diff", _) => apply(block, &program),
+            _ => assert!(
+                std::fs::read_to_string(program).unwrap().starts_with(block),
+                "{block}"
+            ),
+        }
+    }
+}

@@ -1,0 +1,280 @@
+//! Files that released versions wrote must open whole.
+
+use crate::common::{command, content, file, folder, pasc, root, text};
+use pasc_lang::SourceFile;
+use pasc_testing::listing;
+use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Outputs, Plain, Process};
+use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
+use pasc_vm::timer::Order;
+use pasc_vm::{Program, frame};
+
+const RELEASES: [&str; 5] = ["c1da7af", "02bbb64", "f4d0b75", "f147907", "7fa589d"];
+const SOURCE: &str = "tests/released/notes.pasc";
+const TRACE: &str = "tests/released/trace.jsonl";
+/// The number of commits in `state/`, the initial values included.
+const EPOCH: u64 = 10;
+
+fn path(release: &str, name: &str) -> String {
+    format!("tests/released/{release}/{name}")
+}
+
+fn bytes(release: &str, name: &str) -> Vec<u8> {
+    std::fs::read(root().join(path(release, name))).unwrap()
+}
+
+fn compile(source: String) -> Program {
+    let source = SourceFile::new("notes.pasc", source);
+    pasc_lang::compile(&source).unwrap().program
+}
+
+fn built(release: &str) -> Program {
+    pasc_vm::file::read(&bytes(release, "notes.pascb")).unwrap()
+}
+
+fn recover<M: Mode>(
+    program: &Program,
+    snapshot: &[u8],
+    records: &[u8],
+) -> Result<Process<M>, RecoverError> {
+    let options = Options {
+        records: true,
+        ..Options::new("notes", [1, 2])
+    };
+    let mut recovery = Recovery::new(program, &options.sealed(), snapshot)?;
+    Outputs::new(records).try_for_each(|record| recovery.replay(record))?;
+    recovery.finish(Released::UpTo(EPOCH))
+}
+
+fn state<M: Mode>(program: &Program, process: &mut Process<M>) -> String {
+    let state = process.state().unwrap();
+    state.display(&program.types, program.state_record) + "\n"
+}
+
+#[test]
+fn built_programs_and_binary_traces_give_the_same_outputs_and_state() {
+    let expected = content("tests/released/expected.jsonl");
+    for release in RELEASES {
+        let trace = path(release, "trace.frames");
+        for program in [SOURCE, &path(release, "notes.pascb")] {
+            for mode in crate::common::MODES {
+                let run = ["run", program, "--trace", &trace, "--mode", mode];
+                let ran = pasc(&[&run[..], &["--state", "--check"]].concat());
+                assert_eq!((ran.code, &ran.out), (0, &expected), "{run:?}: {}", ran.err);
+            }
+        }
+        assert_eq!(pasc(&["trace", "verify", SOURCE, &trace]).code, 0);
+        assert_eq!(pasc(&["trace", "compare", SOURCE, TRACE, &trace]).code, 0);
+    }
+}
+
+#[test]
+fn a_damaged_timer_of_the_first_release_is_not_repaired() {
+    let program = compile(content(SOURCE));
+    let records = crate::common::records(&bytes("c1da7af", "trace.frames"));
+    let inputs = records.into_iter().map(|record| record.frame);
+    let timers: Vec<_> = inputs.filter(|input| input.starts_with(b"PSCT")).collect();
+    assert_eq!(timers.len(), 4);
+    for timer in timers {
+        let converted = pasc_vm::legacy::firing(&program, &timer).unwrap();
+        assert_eq!(pasc_vm::legacy::firing(&program, &converted), None);
+        for bit in 0..8 * timer.len() {
+            let mut damaged = timer.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(pasc_vm::legacy::firing(&program, &damaged), None);
+        }
+    }
+}
+
+#[test]
+fn a_built_program_holds_what_its_release_listed() {
+    let old = content(&path("c1da7af", "notes.pascb.snap"))
+        .replace(", starts_with", ", has_prefix")
+        .replace(", is_int", ", is_whole_int")
+        .replace(", parse_int", ", parse_whole_int");
+    let listed = |release| content(&path(release, "notes.pascb.listing"));
+    let listings = [old]
+        .into_iter()
+        .chain(RELEASES[1..].iter().copied().map(listed));
+    for (release, kept) in RELEASES.into_iter().zip(listings) {
+        let program = built(release);
+        assert_eq!(program.digest, Some(program.identity()));
+        let compared = listing::compare(&kept, &listing::text(&program), false);
+        assert_eq!(compared, Ok(None), "{release}");
+        let changed = kept.replacen("load_state ", "place      ", 1);
+        let compared = listing::compare(&changed, &listing::text(&program), false);
+        assert!(matches!(compared, Ok(Some(_))), "{release}");
+    }
+}
+
+#[test]
+fn snapshots_and_records_give_the_whole_state_and_take_new_records() {
+    let expected = content("tests/released/state.txt");
+    for release in RELEASES {
+        for program in [compile(content(SOURCE)), built(release)] {
+            let snapshot = bytes(release, "state/snapshot");
+            let mut records = bytes(release, "state/records");
+            let mut plain = recover::<Plain>(&program, &snapshot, &records).unwrap();
+            assert_eq!(state(&program, &mut plain), expected, "{release}");
+            let mut process = recover::<Lockstep>(&program, &snapshot, &records).unwrap();
+            assert_eq!(state(&program, &mut process), expected, "{release}");
+
+            let armed = process.armed_timers().unwrap();
+            let deadline = |order| Order::parse(order).unwrap().0.now.deadline;
+            let deadlines: Vec<u64> = Outputs::new(&armed).map(deadline).collect();
+            assert_eq!(deadlines, [1500, 10_000, 1100, 9500, 1200, 7500, 9500]);
+            for (ordinal, order) in (100..).zip(Outputs::new(&armed)) {
+                let handled = process.handle(&Input::new(ordinal, 10_000, order));
+                assert!(matches!(handled, Ok(Handled::Done { .. })), "{handled:?}");
+                records.extend(process.record());
+            }
+            let after = state(&program, &mut process);
+            assert!(after.starts_with("state { notes: {}, "), "{after}");
+            for snapshot in [snapshot, process.snapshot().unwrap()] {
+                let mut again = recover::<Lockstep>(&program, &snapshot, &records).unwrap();
+                assert_eq!(state(&program, &mut again), after, "{release}");
+            }
+        }
+    }
+}
+
+#[test]
+fn damaged_state_of_the_first_release_is_refused() {
+    let program = compile(content(SOURCE));
+    let snapshot = bytes("c1da7af", "state/snapshot");
+    let records = bytes("c1da7af", "state/records");
+    let flipped = |bytes: &[u8], at: usize| {
+        let mut bytes = bytes.to_vec();
+        bytes[at] ^= 1;
+        bytes
+    };
+    let refusal =
+        |snapshot: &[u8], records: &[u8]| recover::<Plain>(&program, snapshot, records).err();
+    let damaged = Some(RecoverError::Data(RecoveryError::Damaged));
+    for at in [8, 16, 24, snapshot.len() - 9, snapshot.len() - 1] {
+        assert_eq!(refusal(&flipped(&snapshot, at), &records), damaged, "{at}");
+        assert_eq!(refusal(&snapshot[..at], &records), damaged, "{at}");
+    }
+    let first = frame::length(&records).unwrap();
+    for at in [8, 16, 24, 28, 32, 40, 48, first - 1] {
+        assert_eq!(refusal(&snapshot, &flipped(&records, at)), damaged, "{at}");
+    }
+    let gap = refusal(&snapshot, &records[first..]);
+    assert!(matches!(
+        gap,
+        Some(RecoverError::Data(RecoveryError::Gap { .. }))
+    ));
+}
+
+#[test]
+fn state_of_the_first_release_is_refused_by_a_program_with_other_variables() {
+    let source = content(SOURCE);
+    let changed = |old: &str, new: &str| {
+        assert!(source.contains(old), "{old}");
+        source.replacen(old, new, 1)
+    };
+    let notes = "    notes: map<text, Note>\n";
+    let others = [
+        content("examples/counter/counter.pasc"),
+        content("examples/lease/lease.pasc"),
+        changed(
+            "    ticks: int = 0\n",
+            "    ticks: int = 0\n    more: int = 0\n",
+        ),
+        changed(notes, "").replacen(
+            "    ticks: int = 0\n",
+            &format!("    ticks: int = 0\n{notes}"),
+            1,
+        ),
+        changed("urgent: bool }", "urgent: bool, more: int = 0 }"),
+    ];
+    let (snapshot, records) = (
+        bytes("c1da7af", "state/snapshot"),
+        bytes("c1da7af", "state/records"),
+    );
+    for (index, other) in others.into_iter().enumerate() {
+        let refusal = recover::<Lockstep>(&compile(other), &snapshot, &records).err();
+        assert_eq!(
+            refusal,
+            Some(RecoverError::Data(RecoveryError::Program)),
+            "{index}"
+        );
+    }
+}
+
+#[test]
+fn listings_work_under_their_first_names() {
+    pasc_testing::assert_bytecode!("tests/released/c1da7af/sum.pasc");
+    let project = folder("released_listings");
+    let source = content(&path("c1da7af", "sum.pasc"));
+    let program = file(&project, "sum.pasc", &source);
+    file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));
+    let foreign = "---\nsource: tests/parser.rs\n---\ntree\n";
+    file(&project, "insta.pasc.snap", foreign);
+    let code = |args: &[&str]| {
+        command(args)
+            .current_dir(&project)
+            .output()
+            .unwrap()
+            .status
+            .code()
+    };
+    let codes = || [code(&["snapshot"]), code(&["listing"])];
+    let names = || {
+        let entries = std::fs::read_dir(&project).unwrap();
+        let mut names: Vec<_> = entries
+            .map(|entry| text(entry.unwrap().file_name().as_ref()))
+            .collect();
+        names.sort();
+        names
+    };
+    assert_eq!(codes(), [Some(0); 2]);
+    file(&project, "sum.pasc", source.replace("m.by", "m.by // any"));
+    assert_eq!(codes(), [Some(0); 2]);
+    assert_eq!(code(&["listing", "--accept"]), Some(0));
+    assert!(listing::is_current(
+        &listing::read(&project.join("sum.pasc.snap")).unwrap()
+    ));
+    file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));
+    file(&project, "sum.pasc", source.replace("+=", "-="));
+    assert_eq!(codes(), [Some(1); 2]);
+    assert_eq!(code(&["listing", "--accept"]), Some(0));
+    assert_eq!(codes(), [Some(0); 2]);
+    assert_eq!(names(), ["insta.pasc.snap", "sum.pasc", "sum.pasc.snap"]);
+
+    std::fs::rename(program, project.join("total.pasc")).unwrap();
+    assert_eq!(code(&["snapshot", "--accept"]), Some(0));
+    assert_eq!(
+        names(),
+        ["insta.pasc.snap", "total.pasc", "total.pasc.snap"]
+    );
+}
+
+#[test]
+fn saved_outputs_that_measure_memory_still_pass() {
+    let folder = folder("measure");
+    let source = "message Add {}\nmessage Used { size: int }\nstate { numbers: list<int> }\n\
+                  on Add { numbers.push(1); reply Used { size: state_bytes() } }\n";
+    let program = file(&folder, "measure.pasc", source);
+    let trace = file(
+        &folder,
+        "trace.jsonl",
+        r#"{"from": "ann", "type": "Add", "body": {}}"#,
+    );
+    // What `f147907` printed, what is printed today, and neither.
+    for (size, crc, code) in [
+        (1592, 2547075873u32, 0),
+        (1568, 948920767, 0),
+        (1600, 948920767, 1),
+    ] {
+        let line =
+            format!(r#"{{"to": "ann", "type": "Used", "body": {{"size": {size}}}, "crc": {crc}}}"#);
+        let expected = file(&folder, "expected.jsonl", line + "\n");
+        let ran = pasc(&["run", &program, "--trace", &trace, "--expect", &expected]);
+        assert_eq!(
+            (ran.code, ran.err.contains("comparing again")),
+            (code, size != 1568),
+            "{}",
+            ran.err
+        );
+    }
+}

@@ -1,0 +1,135 @@
+//! The directories and backups of nodes and services that a release left.
+
+use crate::common::{
+    Running, command, connect, content, copy_folder, file, folder, free_ports, pasc, root, text,
+};
+use std::io::{Read, Write};
+use std::path::Path;
+use std::process::Command;
+
+/// A cluster file in a new folder, for a program of a release and with `data/` beside it.
+fn released_cluster(folder: &Path, release: &str, program: &str) -> String {
+    let program = root().join("tests/released").join(release).join(program);
+    let cluster = content(&format!("tests/released/{release}/cluster.toml"));
+    let cluster = cluster.replace("../notes.pasc", &program.display().to_string());
+    let nodes = format!("[nodes]\nport = {}\ndirectory = \"data\"\n", free_ports(1));
+    file(folder, "cluster.toml", cluster + &nodes)
+}
+
+fn assert_has_the_released_notes(cluster: &str) {
+    let expected = content("tests/released/node.json");
+    let message = r#"{"type": "Dump", "body": {}}"#;
+    // The second start reads what the first one added.
+    for _ in 0..2 {
+        let node = Running::start(&["node", cluster]);
+        node.wait_for("listening on ");
+        let dump = || pasc(&["send", cluster, "notes", message, "--wait", "60s"]).out;
+        // A timer that was set before the upgrade has to remove a note first.
+        let since = std::time::Instant::now();
+        while !dump().contains(expected.trim_end()) {
+            assert!(since.elapsed() < crate::common::PATIENCE, "{}", dump());
+        }
+    }
+}
+
+#[test]
+fn a_node_opens_the_directory_that_a_released_version_left() {
+    for release in ["02bbb64", "f4d0b75", "f147907", "7fa589d"] {
+        for program in ["notes.pascb", "../notes.pasc"] {
+            let folder = folder("node_released");
+            let left = root().join("tests/released").join(release).join("node");
+            copy_folder(&left, &folder.join("data/notes"));
+            assert_has_the_released_notes(&released_cluster(&folder, release, program));
+        }
+    }
+}
+
+#[test]
+fn the_backup_of_a_released_version_is_restored() {
+    for release in ["f4d0b75", "f147907", "7fa589d"] {
+        let folder = folder("backup_released");
+        let cluster = released_cluster(&folder, release, "../notes.pasc");
+        let backup = format!("tests/released/{release}/notes.backup");
+        let ran = pasc(&["restore", &cluster, &backup]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert_has_the_released_notes(&cluster);
+    }
+}
+
+const TOKEN: &str = "token-of-the-released-notes";
+
+/// Repeats a call until its response contains this text.
+fn await_response(address: &str, route: &str, headers: &str, body: &str, expected: &str) {
+    let request = format!(
+        "POST /{route} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nAuthorization: Bearer {TOKEN}\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n{headers}\r\n{body}",
+        body.len()
+    );
+    let since = std::time::Instant::now();
+    loop {
+        let (mut stream, mut response) = (connect(address), String::new());
+        stream.write_all(request.as_bytes()).unwrap();
+        stream.read_to_string(&mut response).unwrap();
+        if response.contains(expected) {
+            return;
+        }
+        assert!(since.elapsed() < crate::common::PATIENCE, "{response}");
+        std::thread::sleep(std::time::Duration::from_millis(50));
+    }
+}
+
+fn serve_notes(folder: &Path) -> Command {
+    file(folder, "notes.pasc", content("tests/released/notes.pasc"));
+    file(folder, "tokens", format!("pasc-send {TOKEN}\n"));
+    let mut serve = command(&["serve", "notes.pasc", "--token-file", "tokens"]);
+    for option in ["--port", "--node-port"] {
+        serve.args([option, &free_ports(1).to_string()]);
+    }
+    serve.current_dir(folder);
+    serve
+}
+
+fn assert_serves_the_released_notes(folder: &Path) {
+    let notes = content("tests/released/node.json");
+    // The second start reads what the first one added.
+    for _ in 0..2 {
+        let server = Running::spawn(serve_notes(folder));
+        let address = server.wait_for("listens on http://");
+        // The pending timer has to remove a note first.
+        await_response(&address, "Dump", "", "{}", notes.trim_end());
+        // Without its stored key, this call would run again and change the history.
+        let put = r#"{"name": "due", "value": "1", "keep": 15000000}"#;
+        let key = "Idempotency-Key: due\r\n";
+        await_response(&address, "Put", key, put, r#"{"notes": 5}"#);
+        await_response(&address, "Dump", "", "{}", notes.trim_end());
+    }
+}
+
+#[test]
+fn a_released_service_keeps_its_state_timers_and_idempotency_keys() {
+    for release in ["f147907", "7fa589d"] {
+        let folder = folder("served_released");
+        let left = root().join(format!("tests/released/{release}/served"));
+        copy_folder(&left, &folder.join("notes-data"));
+        assert_serves_the_released_notes(&folder);
+    }
+}
+
+fn assert_restores_the_released_notes(folder: &Path, source: &str) {
+    let source = text(&root().join("tests/released").join(source));
+    let restored = serve_notes(folder).args(["--restore", &source]).status();
+    assert!(restored.unwrap().success());
+    assert_serves_the_released_notes(folder);
+}
+
+#[test]
+fn the_backup_of_a_released_service_is_restored() {
+    for backup in ["f147907/served.backup", "7fa589d/served.backup"] {
+        assert_restores_the_released_notes(&folder("served_backup_released"), backup);
+    }
+}
+
+#[test]
+fn the_dump_of_a_released_service_is_loaded() {
+    assert_restores_the_released_notes(&folder("served_dump_released"), "7fa589d/served.jsonl");
+}

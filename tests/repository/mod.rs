@@ -1,0 +1,293 @@
+//! Checks of the repository itself: imports, licences, the files of examples, and the runner of the language tests.
+
+use crate::common::expectations::{Expectations, Found};
+use crate::common::root;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The files of the repository with their text, without those that are built or no text.
+pub(crate) fn files() -> Vec<(String, String)> {
+    let mut files = Vec::new();
+    collect(&root(), &mut files);
+    assert!(files.len() > 100, "{} files", files.len());
+    files
+}
+
+fn collect(folder: &Path, files: &mut Vec<(String, String)>) {
+    for entry in std::fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        let name = path.file_name().unwrap().to_str().unwrap();
+        if path.is_dir() {
+            // `corpus` and `artifacts` hold what fuzzing left.
+            if !["target", "corpus", "artifacts"].contains(&name)
+                && (!name.starts_with('.') || name == ".ci")
+            {
+                collect(&path, files);
+            }
+        } else if name != ".git"
+            && let Ok(text) = std::fs::read_to_string(&path)
+            && !text.contains('\0')
+        {
+            files.push((
+                crate::common::text(path.strip_prefix(root()).unwrap()),
+                text,
+            ));
+        }
+    }
+}
+
+/// The lines that break a rule, as `file:line`.
+fn offences(applies: impl Fn(&str) -> bool, breaks: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, text) in files().iter().filter(|(name, _)| applies(name)) {
+        for (index, line) in text.lines().enumerate().filter(|(_, line)| breaks(line)) {
+            found.push(format!("{name}:{}: {line}", index + 1));
+        }
+    }
+    found
+}
+
+/// What Cargo knows about the workspace and its dependencies.
+fn metadata() -> serde_json::Value {
+    let metadata = std::process::Command::new(env!("CARGO"))
+        .args(["metadata", "--locked", "--format-version", "1"])
+        .current_dir(root())
+        .output()
+        .unwrap();
+    serde_json::from_slice(&metadata.stdout).unwrap()
+}
+
+fn is_rust(name: &str) -> bool {
+    name.ends_with(".rs")
+}
+
+/// The folder or file right below a crate's `src` that a path belongs to.
+fn top_module(path: &str) -> Option<(&str, &str)> {
+    let (package, rest) = path.split_once("src/")?;
+    Some((package, rest.split(['/', '.']).next()?))
+}
+
+#[test]
+fn no_folder_of_a_crate_is_in_an_import_cycle() {
+    let files = files();
+    let mut imports: BTreeMap<(&str, &str), BTreeSet<(&str, &str)>> = BTreeMap::new();
+    let mut folders = BTreeSet::new();
+    for (name, text) in files.iter().filter(|(name, _)| is_rust(name)) {
+        let Some(from) = top_module(name).filter(|(_, top)| !["lib", "main"].contains(top)) else {
+            continue;
+        };
+        // How often `super::` leads from this file to the root of the crate.
+        let below = name[from.0.len()..].trim_end_matches("/mod.rs");
+        let up = "super::".repeat(below.matches('/').count());
+        if !name.ends_with(&format!("src/{}.rs", from.1)) {
+            folders.insert(from);
+        }
+        for line in text.lines().filter(|line| !line.trim().starts_with("//")) {
+            let relative = line
+                .strip_prefix("use ")
+                .and_then(|path| path.strip_prefix(&up));
+            for path in line.split("crate::").skip(1).chain(relative) {
+                let names = match path.strip_prefix('{') {
+                    Some(group) => group.split(", ").collect(),
+                    None => vec![path],
+                };
+                let tops = names.into_iter().filter_map(|name| {
+                    name.split(|c: char| !c.is_alphanumeric() && c != '_')
+                        .next()
+                });
+                let others = tops.map(|top| (from.0, top)).filter(|to| *to != from);
+                imports.entry(from).or_default().extend(others);
+            }
+        }
+    }
+    assert!(imports[&("vm/", "gate")].contains(&("vm/", "lane")));
+    folders.iter().for_each(|it| assert_no_cycle(&imports, it));
+}
+
+pub(crate) fn assert_no_cycle<T: Ord + std::fmt::Debug>(
+    imports: &BTreeMap<T, BTreeSet<T>>,
+    start: &T,
+) {
+    let (mut seen, mut paths) = (BTreeSet::new(), vec![vec![start]]);
+    while let Some(path) = paths.pop() {
+        for next in imports.get(path.last().unwrap()).into_iter().flatten() {
+            assert_ne!(next, start, "a cycle: {path:?}");
+            if seen.insert(next) {
+                paths.push([path.as_slice(), &[next]].concat());
+            }
+        }
+    }
+}
+
+#[test]
+fn the_runtime_does_not_depend_on_the_tools() {
+    let metadata = metadata();
+    let packages = metadata["packages"].as_array().unwrap();
+    let is_in = |path: &serde_json::Value, folder| {
+        path.as_str()
+            .is_some_and(|path| Path::new(path).starts_with(root().join(folder)))
+    };
+    let runtime: Vec<_> = packages
+        .iter()
+        .filter(|package| is_in(&package["manifest_path"], "runtime"))
+        .collect();
+    assert!(runtime.iter().any(|package| package["name"] == "pasc-node"));
+    for package in runtime {
+        for dependency in package["dependencies"].as_array().unwrap() {
+            let (user, used) = (&package["name"], &dependency["name"]);
+            assert!(
+                !is_in(&dependency["path"], "tools"),
+                "{user} depends on {used}"
+            );
+        }
+    }
+}
+
+#[test]
+fn no_file_holds_a_path_of_somebodys_machine() {
+    // Put together here, so that this file does not hold them.
+    let paths = ["home", "root", "work", "Users"].map(|name| format!("/{name}/"));
+    let found = offences(
+        |_| true,
+        |line| paths.iter().any(|path| line.contains(path)),
+    );
+    assert_eq!(found, [""; 0]);
+}
+
+#[test]
+fn every_example_has_all_its_files() {
+    for entry in std::fs::read_dir(root().join("examples")).unwrap() {
+        let folder: PathBuf = entry.unwrap().path();
+        let name = folder.file_name().unwrap().to_str().unwrap().to_owned();
+        for file in [
+            &format!("{name}.pasc"),
+            "trace.jsonl",
+            "expected.jsonl",
+            "README.md",
+        ] {
+            assert!(
+                folder.join(file).is_file(),
+                "examples/{name}/{file} is missing"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_language_test_that_expects_nothing_or_gibberish_is_refused() {
+    for source in [
+        "message A {}\n",
+        "// expect okay\n",
+        "// expect error E0100\n",
+        "// expect error E0100 at x: text\n",
+        "// expect ok\n// expect error E0100 at 1: text\n",
+        "// expect ok\n// output {}\n",
+        "// expect ok\n// expect runtime error R01 at 1: text\n",
+    ] {
+        assert!(Expectations::read(source).is_err(), "{source}");
+    }
+}
+
+#[test]
+fn a_language_test_notices_every_difference() {
+    let report = "error[E0100]: no `x`\n --> a.pasc:2:5\n  = hint: `y`\n\nerror: a.pasc: 1 error\n";
+    let compare = |source: &str, report: &str| {
+        let expected = Expectations::read(source).unwrap();
+        let found = Found::all(report, &["error[", "warning["]);
+        crate::common::expectations::compare(&expected.diagnostics, &found)
+    };
+    assert_eq!(compare("\n// expect error E0100 at 5: `y`", report), Ok(()));
+    assert_eq!(
+        compare("// expect error E0100 at 2:*: hint", report),
+        Ok(())
+    );
+    for source in [
+        "\n// expect error E0101 at 5: `y`",
+        "\n// expect error E0100 at 6: `y`",
+        "// expect error E0100 at 5: `y`",
+        "\n// expect error E0100 at 5: `z`",
+        "\n// expect error E0100 at 5: `y`\n// expect error E0100 at 6: z",
+        "// expect ok",
+    ] {
+        assert!(compare(source, report).is_err(), "{source}");
+    }
+    assert!(compare("\n// expect error E0100 at 5: `y`", "").is_err());
+}
+
+#[test]
+fn every_dependency_has_a_licence_that_deny_toml_allows() {
+    let rules: toml::Table = crate::common::content("deny.toml").parse().unwrap();
+    let allowed = rules["licenses"]["allow"].as_array().unwrap();
+    let exceptions = rules["licenses"]["exceptions"].as_array().unwrap();
+    let is_exception = |name| exceptions.iter().any(|one| one["crate"].as_str() == name);
+    let metadata = metadata();
+    let packages = metadata["packages"].as_array().unwrap();
+    assert!(packages.len() > 100);
+    for package in packages {
+        let (name, licence) = (package["name"].as_str(), package["license"].as_str());
+        let licence = licence.unwrap_or("none").replace('/', " OR ");
+        let licence = licence.replace(['(', ')'], "");
+        let is_allowed = |one: &str| {
+            allowed
+                .iter()
+                .any(|known| known.as_str() == Some(one.trim()))
+        };
+        let mut parts = licence.split(" AND ");
+        let is_fine = parts.all(|part| part.split(" OR ").any(is_allowed));
+        assert!(is_fine || is_exception(name), "{name:?}: {licence}");
+    }
+}
+
+/// A test that neither tier runs would be lost without a sign.
+#[test]
+fn every_ignored_test_is_in_the_second_tier() {
+    // Put together here, so that this file does not hold it.
+    let ignore = format!("#[{}", "ignore");
+    let is_unexplained = |line: &str| line.contains(&ignore) && !line.contains("= \"second tier: ");
+    assert_eq!(offences(is_rust, is_unexplained), [""; 0]);
+    // `.ci/run` builds only these tests with the release profile.
+    let is_built = |name: &str| {
+        let folders = [
+            "tests/",
+            "vm/checks/",
+            "tools/inject/tests/campaigns/",
+            "lang/tests/search/",
+        ];
+        folders.iter().any(|it| name.starts_with(it)) && name != "tests/machine/allocation.rs"
+    };
+    let is_left_out = |name: &str| is_rust(name) && !is_built(name);
+    assert_eq!(
+        offences(is_left_out, |line| line.contains(&ignore)),
+        [""; 0]
+    );
+}
+
+/// Cargo does not look for the tests of the root package, so a file that no `mod` names would never run.
+#[test]
+fn every_file_with_tests_is_a_module() {
+    let files = files();
+    let manifest = crate::common::content("Cargo.toml");
+    let has_tests = |(name, text): &&(String, String)| {
+        name.starts_with("tests/") && is_rust(name) && text.contains("#[test]")
+    };
+    for (name, _) in files.iter().filter(has_tests) {
+        let mut module = Path::new(name.trim_end_matches("/mod.rs")).with_extension("");
+        if manifest.contains(&format!("path = \"{name}\""))
+            || name == "tests/released/f4d0b75/api.rs"
+        {
+            continue;
+        }
+        let declaration = format!("mod {};", module.file_name().unwrap().display());
+        module.pop();
+        let is_parent = |path: &str| {
+            ["mod.rs", "main.rs"]
+                .iter()
+                .any(|it| module.join(it) == Path::new(path))
+        };
+        let mut parents = files.iter().filter(|(path, _)| is_parent(path));
+        assert!(
+            parents.any(|(_, text)| text.contains(&declaration)),
+            "no module declares {name}"
+        );
+    }
+}

@@ -1,0 +1,214 @@
+"""Runs the Python scripts that test real servers, each in a sandbox and several at once. `.ci/servers` installs what they need."""
+
+import concurrent.futures
+import os
+import re
+import shlex
+import signal
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+from harness import PASC, ROOT, released, sandbox
+
+ZOOKEEPER, SIMPLEKV = "examples/zookeeper/tests", "examples/simplekv/tests"
+TIMEOUT_SECONDS = 1800
+
+# What every change must pass. The scripts mostly wait, so they run side by side; the longest come first.
+SHORT = {
+    # The long patience tells a stuck ensemble from a slow machine.
+    "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 1 --patience 120"],
+    # On a fresh machine, these first wait for the last release to be built.
+    "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2", "tests/services/upgrade.py"],
+    "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
+    "slips": [f"{ZOOKEEPER}/slips.py", f"{ZOOKEEPER}/crowded.py"],
+    "advice": [
+        "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
+        " handover:lost_state_alone handover:lost_state_of_member handover:two_histories versions:new_variable local"
+    ],
+    "large": [f"{ZOOKEEPER}/large.py --count 25000"],
+    "disks": ["tests/node/disks.py --rounds 4", "tests/node/storage.py disk ensemble reuse snapshots"],
+    "kazoo": [
+        f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
+    ],
+    "migration": [f"{ZOOKEEPER}/migration.py --rounds 1", f"{ZOOKEEPER}/conversions.py --flips 10"],
+    "compare": [
+        f"{SIMPLEKV}/scripts.py",
+        f"{ZOOKEEPER}/compare.py --requests 3000",
+        f"{SIMPLEKV}/compare.py --each 100 --seed 1",
+        f"{SIMPLEKV}/complexity.py",
+        f"{ZOOKEEPER}/identities.py",
+    ],
+    "moving": [
+        f"{SIMPLEKV}/moving.py --keys 2000",
+        f"{SIMPLEKV}/order.py --rounds 3 --fields 3000 --set params.max_edit_bytes=500000",
+        f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
+    ],
+    "services": ["tests/services/members.py counter growth removal"],
+    "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals dumps"],
+    "life": ["tests/services/life.py clocks mailboxes starvation own_messages proxies stops", "tests/services/payouts.py --seconds 1"],
+    "metrics": ["tests/servers/metrics.py"],
+    "library": ["tests/stdlib/compare.py --cases 20000"],
+    "http": ["tests/services/calls.py", "tests/services/descriptors.py"],
+    "readme": ["tests/docs/first_service.py"],
+}
+SIDE_BY_SIDE = 4
+
+# What `all` adds, one script at a time.
+LONG = {
+    "suites": [f"{ZOOKEEPER}/kazoo_suite.py --attempts 3", f"{SIMPLEKV}/redis_suite.py target/tools/redis"],
+    "damage": ["tests/node/disks.py --rounds 10 --seed 2", "tests/node/storage.py conversion memory"],
+    "replicated": [
+        "tests/services/members.py --rounds 3 --entries 500000",
+        "tests/services/upgrade.py --release f147907",
+        "tests/services/deploys.py stuck dumps --entries 1000000",
+        "tests/services/payouts.py",
+        "tests/services/flips.py",
+        "tests/services/flips.py --unprotected --flips 300",
+    ],
+    "older-releases": [
+        f"{server}/upgrade.py --seconds 2 --release {commit}" for commit in ("f147907", "f4d0b75") for server in (ZOOKEEPER, SIMPLEKV)
+    ],
+    "all-advice": ["tests/advice/follow.py all"],
+    "queues": [f"{SIMPLEKV}/queues.py"],
+    "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
+    "zookeeper": [
+        f"{ZOOKEEPER}/compare.py --requests 2000 --ensemble --cluster external.toml",
+        f"{ZOOKEEPER}/monitoring.py",
+        f"{ZOOKEEPER}/quotas.py",
+        f"{ZOOKEEPER}/reconfig.py",
+        f"{ZOOKEEPER}/import.py --requests 2000",
+        f"{ZOOKEEPER}/migration_fixture.py",
+        f"{ZOOKEEPER}/versus.py shells",
+        f"{ZOOKEEPER}/operations.py",
+        f"{ZOOKEEPER}/full.py",
+        f"{ZOOKEEPER}/crowded.py --words 10000000",
+        f"{ZOOKEEPER}/conversions.py",
+        f"{ZOOKEEPER}/conversions.py --released f4d0b75 --flips 100",
+        f"{ZOOKEEPER}/large.py --versus",
+        f"{ZOOKEEPER}/replace.py --nodes 20000",
+        f"{ZOOKEEPER}/replace.py --nodes 5000 --last 2 --released 1 2",
+        f"{ZOOKEEPER}/slow_disk.py --delays 1 200 --seconds 5 --kills 3",
+        f"{ZOOKEEPER}/slow_disk.py --delays 1 --seconds 2 --kills 3 --cut-off --size 5",
+        f"{ZOOKEEPER}/hostile.py --rounds 1",
+    ],
+    "simplekv": [
+        f"{SIMPLEKV}/chaos.py --seconds 40",
+        f"{SIMPLEKV}/chaos.py --seconds 30 --majority",
+        f"{SIMPLEKV}/resize.py",
+        f"{SIMPLEKV}/flush.py",
+        f"{SIMPLEKV}/cache.py",
+        f"{SIMPLEKV}/full.py",
+        f"{SIMPLEKV}/moving.py",
+        f"{SIMPLEKV}/order.py",
+        f"{SIMPLEKV}/sizes.py",
+        f"{SIMPLEKV}/sizes.py --set limits.temporary_words=16777216 --set limits.instructions=500000000",
+        f"{SIMPLEKV}/large.py --elements 10000",
+        f"{SIMPLEKV}/hostile.py --rounds 1",
+    ],
+    # These runs only show that the scripts work.
+    "benchmarks": [
+        f"{ZOOKEEPER}/shares.py --only internal --shares 100 --rounds 1 --seconds 1 --warmup 1",
+        f"{ZOOKEEPER}/versus.py memory --nodes 5000 --only internal --only 'ZooKeeper 3.8'",
+        f"{ZOOKEEPER}/versus.py faults --faults 3 --only internal",
+        f"{SIMPLEKV}/versus.py speed --rounds 1 --requests 1000",
+        f"{SIMPLEKV}/durable.py --rounds 1 --requests 1000",
+        f"{SIMPLEKV}/versus.py scripts --rounds 1",
+        f"{SIMPLEKV}/versus.py memory --keys 20000",
+        f"{SIMPLEKV}/versus.py types --keys 2000",
+        f"{SIMPLEKV}/versus.py faults --faults 3",
+        "benches/endurance.py idle --seconds 4",
+        "benches/endurance.py steady --seconds 1",
+        "benches/endurance.py kills --kills 20",
+        "benches/repairs.py simplekv --keys 20000 --flips 50",
+        "benches/repairs.py zookeeper --keys 20000 --flips 50",
+        "benches/figures.py cost",
+        "benches/storage.py 20",
+        "benches/deploys.py --entries 100000",
+        "benches/plots.py --quick zookeeper scaling redis",
+        "benches/services.py --seconds 2 --rounds 1",
+        f"benches/versions.py {shlex.quote(PASC)} --rounds 1",
+        f"docs/demo/record.py {shlex.quote(PASC)}",
+    ],
+}
+STEPS = SHORT | LONG
+
+# Scripts that something else starts, and what does.
+RUN_ELSEWHERE = {
+    "tests/scripts.py": ".ci/servers",
+    "docs/site/links.py": ".ci/run",
+    "docs/site/stage.py": "docs/site/build",
+    "examples/ledger/payments.py": "tests/services/payouts.py",
+    "examples/ledger/worker.py": "tests/services/payouts.py",
+    "benches/scaling.py": "benches/plots.py",
+    "examples/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
+    "tests/services/std_service/bank/client.py": "the Rust tests of `std.service`",
+    **{f"{SIMPLEKV}/queues/{name}.py": f"{SIMPLEKV}/queues.py" for name in ("locks", "rate_limits", "rq_jobs")},
+}
+
+
+def forgotten_scripts() -> list[str]:
+    """The scripts that no step runs."""
+    listed = {shlex.split(command)[0] for commands in STEPS.values() for command in commands} | set(RUN_ELSEWHERE)
+    found = []
+    for folder, subfolders, names in os.walk(ROOT):
+        subfolders[:] = set(subfolders) - {".git", ".venv", "node_modules", "target"}
+        files = (Path(folder, name) for name in names if name.endswith(".py"))
+        found += [str(file.relative_to(ROOT)) for file in files if is_script(file.read_text())]
+    return sorted(set(found) - listed)
+
+
+def is_script(source: str) -> bool:
+    return source.startswith("#!") or "__main__" in source
+
+
+def passes(command: str, interrupted: threading.Event) -> bool:
+    """Runs a script. Shows its last line, or all of its output if it fails."""
+    start = time.monotonic()
+    if interrupted.is_set():
+        return False
+    if "/upgrade.py" in command or "--release" in command:
+        named = re.search(r"--released? ([0-9a-f]{7})", command)
+        commit = named[1] if named else released.LAST_RELEASE
+        if not released.is_in_history(commit):
+            print(f"skipped, because this checkout lacks the commit {commit}: {command}", flush=True)
+            return True
+        released.release(commit)
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    with tempfile.NamedTemporaryFile("a", prefix="pasc-output-") as output:
+        arguments = ["env", "PASC_TIMINGS=ignore", sys.executable, *shlex.split(command)]
+        code = sandbox.run_sandboxed(arguments, output, lambda: interrupted.is_set() or time.monotonic() > deadline)
+        text = Path(output.name).read_text(errors="replace").strip()
+    shown = text if code else "    " + text.rpartition("\n")[2]
+    print(f"{'FAILED' if code else 'ok'} after {time.monotonic() - start:.0f} s: {command}\n{shown}", flush=True)
+    return code == 0
+
+
+def failures(commands: list[str], side_by_side: int, interrupted: threading.Event) -> list[str]:
+    # Without namespaces, two scripts could choose the same ports.
+    with concurrent.futures.ThreadPoolExecutor(side_by_side if sandbox.namespace_prefix() else 1) as pool:
+        results = pool.map(lambda command: passes(command, interrupted), commands)
+        return [command for command, has_passed in zip(commands, results, strict=True) if not has_passed]
+
+
+def main() -> None:
+    names = list(STEPS) if sys.argv[1:] == ["all"] else sys.argv[1:] or list(SHORT)
+    if unknown := [name for name in names if name not in STEPS]:
+        sys.exit(f"error: there is no step `{unknown[0]}`; choose `all`, `lint`, or from: {', '.join(STEPS)}")
+    if forgotten := forgotten_scripts():
+        sys.exit(f"error: no step runs {', '.join(forgotten)}; add a short form to tests/scripts.py")
+    os.chdir(ROOT)
+    interrupted = threading.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: interrupted.set())
+    failed = []
+    for steps, side_by_side in ((SHORT, SIDE_BY_SIDE), (LONG, 1)):
+        failed += failures([command for name in names for command in steps.get(name, [])], side_by_side, interrupted)
+    if failed:
+        sys.exit("\n    ".join(["error: these scripts have not passed:", *failed]))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,7 @@
+//! The servers that ship in the binary: Paxos, ZooKeeper and SimpleKV.
+
+mod modules;
+mod paxos;
+mod serve;
+mod simulated;
+mod zoo_cfg;

@@ -1,0 +1,135 @@
+//! The servers for ZooKeeper and Redis clients in the simulator. Their READMEs describe the longer runs.
+
+use crate::common::{content, copy_example, file, folder, is_full, pasc, text};
+
+fn simulate(name: &str) {
+    let seeds = if is_full() { "6" } else { "2" };
+    let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", seeds]);
+    assert_eq!(ran.code, 0, "{name}: {}", ran.err);
+}
+
+#[test]
+fn the_tests_in_all_their_files_pass() {
+    // Naming SimpleKV's folder would compile the whole server once for each of its modules.
+    let ran = pasc(&[
+        "test",
+        "examples/zookeeper",
+        "examples/simplekv/tests/client.pasc",
+        "examples/simplekv/tests/model",
+    ]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+fn clusters_keep_their_guarantees_under_faults() {
+    for name in [
+        "zookeeper/sim",
+        "zookeeper/sim-external",
+        "zookeeper/tests/sim-reconfig",
+        "zookeeper/tests/sim-one",
+        "zookeeper/tests/sim-copies",
+        "simplekv/sim",
+        "simplekv/sim-ring",
+        "simplekv/sim-two",
+        "simplekv/sim-apart",
+        "simplekv/sim-calm",
+        "simplekv/sim-clocks",
+        "simplekv/sim-lost-disk",
+        "simplekv/sim-stale-disk",
+        "simplekv/sim-disks",
+    ] {
+        simulate(name);
+    }
+}
+
+#[test]
+fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
+    for name in [
+        "zookeeper/tests/sim-files",
+        "simplekv/sim-flush",
+        "simplekv/sim-full",
+        "simplekv/sim-evict",
+    ] {
+        simulate(name);
+    }
+}
+
+#[test]
+fn clusters_keep_serving_while_faults_last() {
+    for name in [
+        "paxos/disks",
+        "zookeeper/disks",
+        "paxos/bad-day",
+        "paxos/bad-day-slow",
+        "zookeeper/bad-day",
+        "zookeeper/bad-day-external",
+        "zookeeper/bad-day-slow",
+        "simplekv/bad-day",
+        "simplekv/sim-majority",
+        "simplekv/sim-large",
+        "simplekv/sim-links",
+        "simplekv/sim-busy",
+    ] {
+        simulate(name);
+    }
+}
+
+#[test]
+fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
+    // The file, the correct code, the bug, and what the simulator has to report.
+    let bugs = [
+        (
+            "server/requests/effects",
+            "server == self or watches.exist()",
+            "server == self",
+            "a watch fires before",
+        ),
+        (
+            "server/clients/watchers",
+            "modes.bit_and(once) != 0",
+            "modes == 0",
+            "a watch fires only once",
+        ),
+        (
+            "server/clients/network",
+            "else { not wire.is_write(kind) }",
+            "else { false }",
+            "in the order of the requests",
+        ),
+        (
+            "server/requests/effects",
+            "effect.answer, effect.zxid)",
+            "effect.answer, effect.zxid - 2)",
+            "never go back in time",
+        ),
+        (
+            "tree/updates",
+            "version == node.stat.version",
+            "version <= node.stat.version",
+            "linearizable",
+        ),
+    ];
+    for (module, correct, bug, report) in bugs {
+        let copy = folder("servers_planted");
+        for example in ["paxos", "zookeeper"] {
+            copy_example(example, &copy);
+        }
+        // This marks the folder within which programs can import files.
+        file(&copy, "Cargo.toml", "");
+        let name = format!("zookeeper/{module}.pasc");
+        let source = content(&format!("examples/{name}"));
+        assert_eq!(source.matches(correct).count(), 1, "{correct}");
+        file(&copy, &name, source.replace(correct, bug));
+        let ran = pasc(&[
+            "sim",
+            &text(&copy.join("zookeeper/sim.toml")),
+            "--seeds",
+            "10",
+        ]);
+        assert!(
+            ran.code == 1 && ran.err.contains(report),
+            "{bug}: {}",
+            ran.err
+        );
+    }
+}

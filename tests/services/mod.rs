@@ -1,0 +1,5 @@
+//! Replicated services. The Python scripts in this folder run them on real nodes.
+
+mod programs;
+mod search;
+mod std_service;

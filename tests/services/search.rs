@@ -1,0 +1,243 @@
+//! `pasc sim PROGRAM`: a service under faults and a careless operator.
+
+use crate::common::{Ran, content, file, folder, is_full, pasc, text};
+use serde_json::Value;
+
+const SHOP: &str =
+    "sim tests/services/programs/shop.pasc --trace tests/services/programs/calls.jsonl";
+
+const COUNTER: &str = r#"
+message Add { by: int }
+message Sum { total: int }
+state { total: int = 0 }
+invariant "not negative" { total >= 0 }
+on Add(m) {
+    total += m.by
+    reply Sum { total }
+}
+"#;
+
+fn shop(options: &str) -> Ran {
+    pasc(&Vec::from_iter(SHOP.split(' ').chain(options.split(' '))))
+}
+
+fn add(by: i64) -> String {
+    format!("{{\"from\": \"web\", \"type\": \"Add\", \"body\": {{\"by\": {by}}}}}\n")
+}
+
+#[track_caller]
+fn expect(ran: &Ran, code: i32, wanted: &str) {
+    assert!(
+        ran.code == code && ran.err.contains(wanted),
+        "{wanted}: {}",
+        ran.err
+    );
+}
+
+#[test]
+fn a_service_survives_the_default_faults_and_all_of_them_happen() {
+    let ran = shop(if is_full() {
+        "--seeds 1000 --json -"
+    } else {
+        "--seeds 60 --json -"
+    });
+    expect(&ran, 0, "no violations");
+    let report: Value = serde_json::from_str(&ran.out).unwrap();
+    let faults = "restarts power_cuts interruptions damaged_disks lost_disks full_disks memory_shortages flips";
+    let effects = "healed compactions copies switches refused_switches member_changes restores";
+    for key in faults.split(' ').chain(effects.split(' ')) {
+        assert!(report["faults"][key].as_u64() > Some(0), "{key}: {report}");
+    }
+}
+
+#[test]
+fn a_seed_gives_the_same_events_on_any_number_of_threads() {
+    let run = |threads| {
+        shop(&format!(
+            "--faults all --seed 5 --seeds 8 --all --log - --json - --threads {threads}"
+        ))
+        .out
+    };
+    let first = run(1);
+    assert!(first.lines().count() > 1000 && first == run(3));
+}
+
+#[test]
+fn an_answer_before_the_disk_is_found_and_shrinks_to_its_cause() {
+    let folder = folder("shrink");
+    let mistake = "--set process.shop-paxos.params.holds_answers=true";
+    let options =
+        format!("{SHOP} --nodes 1 --faults wrong_lists,pauses --seeds 30 {mistake} --shrink");
+    let ran = pasc(&Vec::from_iter(options.split(' ').chain([&*text(&folder)])));
+    expect(&ran, 1, "still fails with 1 step:");
+    expect(&ran, 1, "the operator runs n1 with a list of");
+    let mut files = std::fs::read_dir(&folder)
+        .unwrap()
+        .map(|it| text(&it.unwrap().path()));
+    let replay = files.find(|it| it.ends_with(".toml")).unwrap();
+    expect(
+        &pasc(&["sim", "--replay", &replay]),
+        1,
+        "answers before a majority of the disks has",
+    );
+}
+
+#[test]
+fn a_leader_that_counts_its_unsaved_vote_is_found() {
+    let mistake = "--set process.shop-paxos.params.counts_unsaved_vote=true";
+    let ran = shop(&format!(
+        "--nodes 3 --faults power_cuts --seeds 30 {mistake}"
+    ));
+    expect(&ran, 1, "answers before a majority of the disks has");
+}
+
+#[test]
+fn a_bad_upgrade_fails_or_gets_a_warning() {
+    let folder = folder("upgrades");
+    let (old, trace) = (
+        file(&folder, "old.pasc", COUNTER),
+        file(&folder, "calls.jsonl", add(1)),
+    );
+    let converting = |body| COUNTER.replace("= 0 }\ninv", "= 0, more: int = 0 }\ninv") + body;
+    for (source, code, wanted) in [
+        (
+            converting("on upgrade { total += now / 1us % 1000 + random(9) }"),
+            0,
+            "switches to another version",
+        ),
+        (converting("on upgrade { total = -1 }"), 1, "total = -1\n"),
+        (
+            converting("on upgrade { total /= more }"),
+            0,
+            "`on upgrade` fails at new.pasc:10",
+        ),
+        (
+            COUNTER.replace("Add", "Plus"),
+            0,
+            "new.pasc refuses calls of the trace",
+        ),
+        (
+            COUNTER.replace("+= m.by", "/= m.by - 1"),
+            0,
+            "a handler fails at new.pasc:7",
+        ),
+    ] {
+        let new = file(&folder, "new.pasc", source);
+        expect(
+            &pasc(&[
+                "sim",
+                &old,
+                "--trace",
+                &trace,
+                "--upgrade",
+                &new,
+                "--faults",
+                "none",
+            ]),
+            code,
+            wanted,
+        );
+    }
+}
+
+#[test]
+fn the_end_of_a_long_trace_is_reached() {
+    let folder = folder("long");
+    let (program, trace) = (
+        file(&folder, "a.pasc", COUNTER),
+        file(&folder, "a.jsonl", add(1).repeat(1500) + &add(-9999)),
+    );
+    expect(
+        &pasc(&["sim", &program, "--trace", &trace, "--faults", "none"]),
+        1,
+        "after call 1501, Add",
+    );
+}
+
+#[test]
+fn a_run_that_would_check_nothing_does_not_pass() {
+    expect(&shop("--for 10ms"), 6, "before any call was answered");
+    expect(&shop("--set faults.crashes=3"), 2, "use `--faults`");
+
+    expect(
+        &pasc(&["sim", "tests/sim/write.toml", "--nodes", "3"]),
+        2,
+        "needs a program",
+    );
+}
+
+#[test]
+fn acknowledged_volatile_data_is_lost_in_a_crash() {
+    let folder = folder("volatile");
+    let cluster = file(&folder, "register.toml", content("tests/sim/register.toml"));
+    let source = content("tests/sim/register.pasc");
+    let (before, rest) = source.split_once("state {").unwrap();
+    let (variables, after) = rest.split_once("\n}").unwrap();
+    for (prefix, code, wanted) in [("", 0, "PASS"), ("volatile ", 1, "FAIL")] {
+        let variables = variables.replace("\n    ", &format!("\n    {prefix}"));
+        file(
+            &folder,
+            "register.pasc",
+            format!("{before}state {{{variables}\n}}{after}"),
+        );
+        expect(
+            &pasc(&[
+                "sim",
+                &cluster,
+                "--seeds",
+                "20",
+                "--set",
+                "faults.crashes=3",
+            ]),
+            code,
+            wanted,
+        );
+    }
+}
+
+#[test]
+fn a_cluster_file_can_ask_for_faults_below_the_core() {
+    let kinds = [
+        "restarts",
+        "power_cuts",
+        "full_disks",
+        "memory_shortages",
+        "interruptions",
+    ];
+    let settings = kinds.map(|kind| format!("--set=faults.{kind}=2"));
+    let command = "sim tests/sim/register.toml --seeds 50 --json - --set faults.asc=0".split(' ');
+    let ran = pasc(&Vec::from_iter(
+        command.chain(settings.iter().map(String::as_str)),
+    ));
+    expect(&ran, 0, "no violations");
+    let report: Value = serde_json::from_str(&ran.out).unwrap();
+    assert!(
+        kinds
+            .iter()
+            .all(|kind| report["faults"][kind].as_u64() >= Some(100)),
+        "{report}"
+    );
+}
+
+#[test]
+fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
+    let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 1 --seeds";
+    let ran = pasc(&Vec::from_iter(command.split(' ').chain([if is_full() {
+        "500"
+    } else {
+        "8"
+    }])));
+    expect(&ran, 0, "letters read from reliable mailboxes");
+    expect(&ran, 0, "calls refused for a full mailbox");
+}
+
+#[test]
+fn a_member_can_die_while_its_rebuilt_state_waits_for_the_decision() {
+    let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 650788";
+    expect(&pasc(&Vec::from_iter(command.split(' '))), 0, "PASS");
+}
+
+#[test]
+fn regressions_stay_mended() {
+    crate::common::replay_stories("tests/services/regressions");
+}

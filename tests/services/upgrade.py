@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""Upgrades the three members of a service from an earlier release of pasc, one at a time, under writes with idempotency keys.
+
+The members must stay equal in each mix of releases, and change their rules only once all are upgraded. Old keys must keep their answers."""
+
+import itertools
+import time
+from typing import Any
+
+from harness import PASC, argument_parser, isolate, new_directory, serving, verdict, wait_for
+from harness.released import add_release, release
+from members import Service, working
+
+PROGRAM = """
+message Add   {}
+message Read  {}
+message Total { total: int, upgrades: int }
+state { total: int = 0, upgrades: int = 0, short_lists: list<list<int>> = [[0]] }
+on Add {
+    total += 1
+    short_lists.push([total])
+    reply Total { total, upgrades }
+}
+on Read { reply Total { total, upgrades } }
+on upgrade { upgrades += 1 }
+"""
+# The members compare their states every second.
+COMPARING_SECONDS = 2.5
+
+
+def main() -> None:
+    parser = argument_parser(__doc__)
+    add_release(parser)
+    old = release(parser.parse_args().release)
+    isolate()
+    program = new_directory("program") / "counter.pasc"
+    program.write_text(PROGRAM)
+    with serving(Service(program, count=1).members) as [fresh]:
+        latest = wait_for("the version that this pasc builds", lambda: fresh.metric("program_version"))
+    service, numbers = Service(program), itertools.count()
+    totals: dict[str, int] = {}
+
+    def add(key: str) -> int:
+        return int(service.ask("POST", "/Add", "{}", key=key)["body"]["total"])
+
+    def write() -> None:
+        key = f"key{next(numbers)}"
+        totals[key] = add(key)
+
+    def versions() -> set[int]:
+        return {member.metric("program_version") for member in service.members} - {0}
+
+    def restart(member: Any, wipes: bool) -> None:
+        member.kill()
+        if wipes:
+            member.wipe()
+        member.start().wait()
+        before = len(totals)
+        wait_for("more writes", lambda: len(totals) > before + 20)
+        time.sleep(COMPARING_SECONDS)
+
+    for member in service.members:
+        member.binary = old.binary
+    with serving(service.members):
+        first = wait_for("the first version", versions)
+        with working(*[write] * 6):
+            for member in service.members:
+                assert versions() == first, "the switch has not waited for the last member"
+                member.binary = PASC
+                restart(member, wipes=False)
+                # With an empty disk, it replays the log from the start.
+                restart(service.members[0], wipes=True)
+            wait_for("the switch", lambda: versions() == {latest})
+            restart(service.members[1], wipes=False)
+        assert sorted(totals.values()) == list(range(1, len(totals) + 1)), "a write was lost or repeated"
+        assert all(add(key) == total for key, total in list(totals.items())[::10]), "a key has lost its answer"
+        for member in service.members:
+            assert service.read("Read", member=member) == {"total": len(totals), "upgrades": 0}
+        service.check_logs()
+    verdict(True, f"each of {len(totals)} writes took effect once, and the members stayed equal")
+
+
+if __name__ == "__main__":
+    main()

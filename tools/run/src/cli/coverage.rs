@@ -1,0 +1,42 @@
+//! The options that report which lines ran.
+
+use crate::coverage::Coverage;
+use clap::Args;
+use pasc_console::exit::Failed;
+use pasc_console::output::whole_file;
+use pasc_console::report::say;
+use std::path::PathBuf;
+
+#[derive(Args)]
+pub struct CoverageArgs {
+    /// List the lines that never ran
+    #[arg(long)]
+    coverage: bool,
+    /// Also write how often each line ran, in the format of lcov; `-` writes to stdout
+    #[arg(long, value_name = "FILE", value_parser = report_file)]
+    lcov: Option<PathBuf>,
+}
+
+/// `pasc test --lcov shop.pasc` must not overwrite the program.
+fn report_file(name: &str) -> Result<PathBuf, &'static str> {
+    match [".pasc", ".pascb", ".jsonl"]
+        .iter()
+        .any(|it| name.ends_with(it))
+    {
+        true => Err("name a file for the report, such as `lcov.info`"),
+        false => Ok(name.into()),
+    }
+}
+
+impl CoverageArgs {
+    pub fn is_wanted(&self) -> bool {
+        self.coverage || self.lcov.is_some()
+    }
+
+    pub fn report(&self, coverage: &Coverage) -> Result<(), Failed> {
+        coverage.text().lines().for_each(say);
+        self.lcov
+            .iter()
+            .try_for_each(|path| whole_file(path, coverage.lcov().as_bytes()))
+    }
+}

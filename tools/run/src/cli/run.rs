@@ -1,0 +1,339 @@
+//! `pasc run`: gives a trace to one process or several, and prints what they send.
+
+use super::coverage::CoverageArgs;
+use crate::cli::mode::{self, ModeName};
+use crate::cli::optimise::OptimiseArgs;
+use crate::cli::process::{limits, params};
+use crate::cli::{PROGRAM, assignment, placement};
+use crate::coverage::Coverage;
+use crate::load;
+use crate::process::{Subject, TimersBy};
+use crate::run::{OutputForm, Settings, StateForm, StatsForm, find_process};
+use clap::Args;
+use pasc_compare::Builds;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::say;
+use pasc_vm::extension::observer;
+use pasc_vm::natives::Native;
+use pasc_vm::process::Options;
+use pasc_vm::record::contents::Contents;
+use std::hash::{BuildHasher, RandomState};
+use std::path::{Path, PathBuf};
+
+/// Headings in the help.
+const TRACE: &str = "Trace options";
+const FAULTS: &str = "Fault options";
+
+const RUN_EXAMPLES: &str = "\
+Examples:
+  Print what the program sends:
+    pasc run bank.pasc --trace trace.jsonl
+
+  Save the output, then check that a later run prints the same:
+    pasc run bank.pasc --trace trace.jsonl > expected.jsonl
+    pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl
+
+  Flip bit 5 of the variable `total` just before the program handles the fourth input:
+    pasc run bank.pasc --trace trace.jsonl --flip 4:state.total:5";
+
+#[derive(Args)]
+#[command(after_help = RUN_EXAMPLES)]
+pub struct RunArgs {
+    /// Program to run: a source file, or a file that `pasc build` wrote
+    #[arg(required_unless_present = "process", value_name = "PROGRAM")]
+    file: Option<PathBuf>,
+    /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
+    #[arg(long, value_name = "FILE")]
+    trace: PathBuf,
+    /// Start from the state in a backup or in the directory of a stopped node, which stays as it is
+    #[arg(long, value_name = "STATE", conflicts_with = "compare")]
+    from: Option<PathBuf>,
+    /// With `--from`: the address of the saved process, if there are several
+    #[arg(long, value_name = "ADDRESS", requires = "from")]
+    of: Option<String>,
+    /// With `--from`: run an earlier version even if that discards data or passes a migration
+    #[arg(long, requires = "from")]
+    force_rollback: bool,
+    /// Whether to detect corruption; repeat the option to run the trace in each mode
+    #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
+    mode: Vec<ModeName>,
+    /// Compare the output with this file instead of printing it; exit 1 if they differ
+    #[arg(long, value_name = "FILE", conflicts_with = "output")]
+    expect: Option<PathBuf>,
+    /// Check the invariants after every message and stop at the first violation
+    #[arg(long)]
+    check: bool,
+    /// Compare every input with an unoptimised build, to find bugs in pasc's compiler; exit 1 if they differ
+    #[arg(long, conflicts_with_all = ["no_optimise", "flip"])]
+    compare: bool,
+    #[command(flatten)]
+    optimise: OptimiseArgs,
+    #[command(flatten)]
+    coverage: CoverageArgs,
+    /// Print the state as JSON; `--state` alone means `--state=final`
+    #[arg(long, value_enum, value_name = "WHICH", num_args = 0..=1, require_equals = true, default_missing_value = "final")]
+    state: Option<StateForm>,
+    /// Print how often each handler ran and how large the state is; FORMAT is `text` if you leave it out
+    #[arg(long, value_enum, value_name = "FORMAT", num_args = 0..=1, require_equals = true, default_missing_value = "text")]
+    stats: Option<StatsForm>,
+    /// Format for printing the messages that the program sends
+    #[arg(long, value_enum, default_value_t = OutputForm::Jsonl, value_name = "FORMAT")]
+    output: OutputForm,
+    /// Set a parameter of the program
+    ///
+    /// Write a duration as `3d`, `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
+    /// processes, ADDRESS/NAME=VALUE sets the parameter only for the process with this address.
+    #[arg(long, verbatim_doc_comment, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
+    param: Vec<(String, String)>,
+    /// Address of the process [default: the program's file name without its extension]
+    #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
+    own: Option<String>,
+    /// Seed for the program's random numbers
+    #[arg(long, default_value_t = 0, value_name = "NUMBER", help_heading = PROGRAM)]
+    seed: u64,
+    /// Pretend that the process has lost its state and restarted this many times; its messages contain this number
+    #[arg(long, default_value_t = 0, value_name = "COUNT", help_heading = PROGRAM)]
+    incarnation: u64,
+    /// Set a limit of the virtual machine, such as `outputs=100`
+    ///
+    /// The limits are instructions, call_depth, message_bytes, outputs, temporary_words and state_words.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
+    limit: Vec<(String, String)>,
+    /// Run an additional process, which can exchange messages with the others; can be repeated
+    #[arg(long, value_name = "ADDRESS=PROGRAM", value_parser = placement, help_heading = PROGRAM)]
+    process: Vec<(String, String)>,
+    /// When to fire timers
+    #[arg(long, value_enum, default_value_t = TimersBy::Trace, value_name = "WHEN", help_heading = TRACE)]
+    timers: TimersBy,
+    /// Stop after this many inputs; an input is a message, a timer that fires, or the start of a process
+    #[arg(long, value_name = "COUNT", help_heading = TRACE)]
+    until: Option<u64>,
+    /// Skip malformed lines of the trace with a warning, instead of stopping
+    #[arg(long, help_heading = TRACE)]
+    skip_malformed: bool,
+    /// `--malformed skip` is the earlier spelling of `--skip-malformed`
+    #[arg(long, hide = true, value_parser = ["stop", "skip"])]
+    malformed: Option<String>,
+    /// Flip a bit just before the program handles an input
+    ///
+    /// INPUT is the number of the input, starting at 1. BIT is the number of the bit, starting at 0. PLACE can be:
+    /// - `state.total`: the variable `total`
+    /// - `replica.total`: the same variable in the second copy of the state
+    /// - `state@200`: word 200 of the state
+    /// - `code.Add+3`: word 3 in the compiled code of the handler for `Add`
+    /// - `frame@12`: byte 12 of the input
+    #[arg(long, verbatim_doc_comment, value_name = "INPUT:PLACE:BIT", help_heading = FAULTS)]
+    flip: Vec<String>,
+    /// Repair a damaged copy of the state, as a node does, instead of trapping
+    #[arg(long, help_heading = FAULTS)]
+    repair: bool,
+    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    #[arg(long, help_heading = FAULTS)]
+    two_cores: bool,
+}
+
+/// The saved state that `--from` names.
+pub struct SavedState<'a> {
+    pub path: &'a Path,
+    /// The address of the saved process, if there are several.
+    pub process: Option<&'a str>,
+    /// Whether the process takes its address from the state.
+    pub gives_address: bool,
+    pub forces_rollback: bool,
+}
+
+/// The options that need the code of a node, on which this crate does not depend.
+pub trait NodeSupport {
+    /// Acts on `--two-cores`.
+    fn use_two_cores(&self) -> Result<(), Failed>;
+
+    /// Also gives the process the settings that belong to that state, unless the options name others.
+    fn read_state(&self, saved: &SavedState, subject: &mut Subject) -> Result<Contents, Failed>;
+}
+
+pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
+    if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
+        let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
+        return Err(Failed::usage(text));
+    }
+    if args.two_cores {
+        node.use_two_cores()?;
+    }
+    load::keep_debug();
+    if let [mode] = args.mode[..] {
+        return run_in(mode, args, node);
+    }
+    if args.trace.as_os_str() == "-" || args.trace.metadata().is_ok_and(|it| !it.is_file()) {
+        return Err(Failed::usage(
+            "each `--mode` reads the trace again, so it must be a regular file",
+        ));
+    }
+    let mut result = Code::Done;
+    for &mode in &args.mode {
+        say(format!("== {}", mode.label()));
+        let code = run_in(mode, args, node)?;
+        if result == Code::Done {
+            result = code;
+        }
+    }
+    Ok(result)
+}
+
+fn run_in(mode: ModeName, args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
+    let settings = Settings {
+        mode,
+        timers: args.timers,
+        until: args.until,
+        skips_malformed: args.skip_malformed || args.malformed.as_deref() == Some("skip"),
+        checks_invariants: args.check,
+        repairs: args.repair && mode != ModeName::Plain,
+        flips: &args.flip,
+        output: args.output,
+        expect: args.expect.as_deref(),
+        state: args.state,
+        stats: args.stats,
+    };
+    let (paths, mut subjects) = subjects(args)?;
+    let saved = args.from.as_deref().map(|path| SavedState {
+        path,
+        process: args.of.as_deref(),
+        gives_address: args.own.is_none() && args.file.is_some(),
+        forces_rollback: args.force_rollback,
+    });
+    let state = saved
+        .map(|saved| node.read_state(&saved, &mut subjects[0]))
+        .transpose()?;
+    let compared = paths.iter().zip(&subjects).filter(|_| args.compare);
+    let unoptimised = compared.map(|(path, subject)| load::unoptimised(path, &subject.program));
+    let unoptimised = unoptimised.collect::<Result<Vec<_>, _>>()?;
+    let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
+        Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
+    });
+    let builds = builds.collect::<Result<Vec<_>, _>>()?;
+    let covered = subjects
+        .first()
+        .map(|it| &it.program)
+        .filter(|_| args.coverage.is_wanted());
+    if covered.is_some_and(|first| {
+        !first.calls(Native::Reach) || subjects.iter().any(|it| it.program != *first)
+    }) {
+        return Err(Failed::usage(
+            "coverage needs the source of a program with handlers, and all processes must run that program",
+        ));
+    }
+    let (code, observed) = observer::collect(|| {
+        crate::run::run_from(state, &subjects, &builds, &args.trace, &settings)
+    });
+    if let Some(program) = covered.filter(|_| code.is_ok()) {
+        let mut coverage = Coverage::default();
+        coverage.add(program, &observed.reached);
+        args.coverage.report(&coverage)?;
+    }
+    drop(builds);
+    if matches!(code, Ok(Code::Found)) && may_expect_released_layout(args, &subjects) {
+        say(
+            "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
+        );
+        subjects
+            .iter_mut()
+            .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
+        return crate::run::run_from(None, &subjects, &[], &args.trace, &settings);
+    }
+    code
+}
+
+/// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
+fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject]) -> bool {
+    let measures =
+        |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
+    let checks_more = args.compare || args.check || args.from.is_some() || !args.flip.is_empty();
+    args.expect.as_deref().is_some_and(Path::is_file)
+        && args.trace.is_file()
+        && !checks_more
+        && subjects.iter().any(measures)
+}
+
+/// The files of the processes, and the processes with their programs and options.
+fn subjects(args: &RunArgs) -> Result<(Vec<PathBuf>, Vec<Subject>), Failed> {
+    let mut files: Vec<(String, PathBuf)> = Vec::new();
+    if let Some(file) = &args.file {
+        files.push((load::own_address(args.own.as_deref(), file)?, file.clone()));
+    } else if args.own.is_some() {
+        let text = "`--self` needs a PROGRAM; those of `--process` have an address already";
+        return Err(Failed::usage(text));
+    }
+    for (address, file) in &args.process {
+        let file = PathBuf::from(file);
+        let address = load::own_address(Some(address), &file)?;
+        if files.iter().any(|(other, _)| *other == address) {
+            let text = format!("two processes have the address `{address}`; give each its own");
+            return Err(Failed::usage(text));
+        }
+        files.push((address, file));
+    }
+    let limits = limits(&args.limit)?;
+    let mut processes = Vec::new();
+    for (index, (address, file)) in files.iter().enumerate() {
+        let program = match args.coverage.is_wanted() {
+            true => load::with_coverage(file, args.optimise.build())?,
+            false => load::runnable(file, args.optimise.build())?,
+        };
+        let options = Options {
+            limits,
+            // Each process draws numbers of its own.
+            random_seed: args.seed.wrapping_add(index as u64),
+            incarnation: args.incarnation,
+            ..options(address, !args.flip.is_empty())
+        };
+        processes.push(Subject {
+            name: file.display().to_string(),
+            program,
+            options,
+        });
+    }
+    give_params(args, &mut processes)?;
+    for process in &mut processes {
+        process.options = process.options.clone().sealed();
+    }
+    Ok((files.into_iter().map(|(_, file)| file).collect(), processes))
+}
+
+/// Options with a hash key of their own, as senders must not know it. A flipped bit has to do the same in each
+/// run, and what it does to a map depends on the key.
+fn options(address: &str, flips: bool) -> Options {
+    if flips {
+        return Options::reproducible(address);
+    }
+    let key = [0, 1].map(|half| RandomState::new().hash_one(half));
+    Options::new(address, key)
+}
+
+/// Hands each parameter to the process that `ADDRESS/` names, or to all that have one of its name.
+fn give_params(args: &RunArgs, processes: &mut [Subject]) -> Result<(), Failed> {
+    for (name, value) in &args.param {
+        let (takers, name) = match name.rsplit_once('/') {
+            Some((address, name)) => {
+                let addresses: Vec<&str> = processes.iter().map(|it| it.whose().own).collect();
+                (vec![find_process(&addresses, address)?], name)
+            }
+            None => {
+                let has =
+                    |process: &Subject| process.program.params.iter().any(|p| p.name == *name);
+                let all = 0..processes.len();
+                (
+                    all.filter(|index| has(&processes[*index])).collect(),
+                    name.as_str(),
+                )
+            }
+        };
+        // A name that nobody has is refused by the first, with what it has.
+        let takers = if takers.is_empty() { vec![0] } else { takers };
+        for index in takers {
+            let process = &mut processes[index];
+            let given = [(name.to_owned(), value.clone())];
+            let values = params(&process.program, &given)?;
+            process.options.params.extend(values);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,8 @@
+//! Reads the programs that users name on the command line.
+
+pub mod builtin;
+mod program;
+pub mod sources;
+pub mod unloaded;
+
+pub use program::*;

@@ -1,0 +1,277 @@
+//! Files to programs: source text is compiled, a built program is read; the first bytes tell which.
+
+use super::builtin;
+use super::sources;
+use super::unloaded::Unloaded;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::{coloured, say};
+use pasc_lang::testing::{self, Extras};
+use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, SourceFile};
+use pasc_traces::bounded::Bounded;
+use pasc_traces::text::{self, Style};
+use pasc_vm::Program;
+use pasc_vm::file::{MAGIC, MAX_FILE_BYTES};
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The module that makes a program a member of a replicated service.
+pub const SERVICE_MODULE: &str = "pasc_service.pasc";
+
+/// Whether this command prints the values of `debug` statements.
+static KEEPS_DEBUG: AtomicBool = AtomicBool::new(false);
+
+/// Programs that are compiled from now on have the code of their `debug` statements.
+pub fn keep_debug() {
+    KEEPS_DEBUG.store(true, Ordering::Relaxed);
+}
+
+fn extras() -> Extras {
+    Extras {
+        debug: KEEPS_DEBUG.load(Ordering::Relaxed),
+        ..Extras::default()
+    }
+}
+
+/// What a file holds.
+pub enum Loaded {
+    Source(SourceFile),
+    Built(Box<Program>),
+}
+
+/// How source text is compiled.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Build {
+    Optimised,
+    Unoptimised,
+}
+
+/// The bytes of a source file, its text, and how it was saved.
+pub struct SavedSource {
+    pub bytes: Vec<u8>,
+    pub text: String,
+    pub style: Style,
+}
+
+/// Reads a file. A built program whose bytes are damaged is refused.
+pub fn load(path: &Path) -> Result<Loaded, Unloaded> {
+    let unreadable = |error| Unloaded::unreadable(path, &error);
+    if builtin::is_builtin(path) {
+        let source = builtin::source(path).map_err(std::io::Error::other);
+        return source.map(Loaded::Source).map_err(unreadable);
+    }
+    let name = path.display().to_string();
+    let mut file = Bounded::open(path).map_err(unreadable)?;
+    if file.starts_with(&MAGIC).map_err(unreadable)? {
+        let bytes = file.read(MAX_FILE_BYTES, "a built program");
+        return match pasc_vm::file::read(&bytes.map_err(unreadable)?) {
+            Ok(program) => Ok(Loaded::Built(Box::new(program))),
+            Err(error) => {
+                let problem = format!("{error}; run `pasc build` again");
+                Err(Unloaded::damaged(path, problem))
+            }
+        };
+    }
+    let text = read_source(path, file)?.text;
+    Ok(Loaded::Source(sources::program(name, path, text)))
+}
+
+/// Reads source text. `path` is for messages.
+pub fn read_source(path: &Path, file: Bounded) -> Result<SavedSource, Unloaded> {
+    let bytes = file.read(MAX_SOURCE_BYTES, "a source file");
+    let bytes = bytes.map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => Unloaded::too_long(path, error.to_string()),
+        _ => Unloaded::unreadable(path, &error),
+    })?;
+    match text::decode(&bytes) {
+        Ok((text, style)) => Ok(SavedSource { bytes, text, style }),
+        Err(why) => Err(Unloaded::not_text(path, why.line, why.problem)),
+    }
+}
+
+/// The program of a file; what is wrong with its source is reported.
+pub fn program(path: &Path) -> Result<Program, Failed> {
+    built(path, Build::Optimised)
+}
+
+/// The same in either build.
+pub fn built(path: &Path, build: Build) -> Result<Program, Failed> {
+    Ok(program_and_source(path, build)?.0)
+}
+
+/// The program of a file, to be run here: its runtime errors name the source as it was given, as
+/// diagnostics do. A program that goes elsewhere does not tell where it was made.
+pub fn runnable(path: &Path, build: Build) -> Result<Program, Failed> {
+    let (mut program, source) = program_and_source(path, build)?;
+    if let Some(source) = source {
+        source.name_files(&mut program);
+    }
+    Ok(program)
+}
+
+/// The same with a mark before each statement, unless the program is built already.
+pub fn with_coverage(path: &Path, build: Build) -> Result<Program, Failed> {
+    let source = match load(path)? {
+        Loaded::Source(source) => source,
+        Loaded::Built(program) => return intact(&program, path).map(|()| *program),
+    };
+    let compiled = testing::compile(
+        &source,
+        build == Build::Optimised,
+        Extras {
+            coverage: true,
+            ..extras()
+        },
+    );
+    let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    show(&compiled.warnings, &source);
+    intact(&compiled.program, path)?;
+    source.name_files(&mut compiled.program);
+    Ok(compiled.program)
+}
+
+/// The unoptimised build of `program`, which was loaded from `path`. The source of a built program must be beside it.
+pub fn unoptimised(path: &Path, program: &Program) -> Result<Program, Failed> {
+    let source = match load(path)? {
+        Loaded::Source(source) => source,
+        Loaded::Built(_) => source_beside(path, program)?,
+    };
+    let compiled = pasc_lang::compile_unoptimised(&source);
+    let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    intact(&compiled.program, path)?;
+    source.name_files(&mut compiled.program);
+    Ok(compiled.program)
+}
+
+fn source_beside(path: &Path, program: &Program) -> Result<SourceFile, Failed> {
+    let beside = path.with_extension("pasc");
+    let is_built_from = |source: &SourceFile| {
+        let mut files = std::iter::once(source).chain(&source.modules);
+        files.all(|file| program.debug.source_text.contains(&file.text))
+    };
+    match load(&beside) {
+        Ok(Loaded::Source(source)) if is_built_from(&source) => Ok(source),
+        _ => Err(Failed::usage(format!(
+            "{}: `--compare` needs the source from which this program was built, as {}",
+            path.display(),
+            beside.display()
+        ))),
+    }
+}
+
+fn program_and_source(path: &Path, build: Build) -> Result<(Program, Option<SourceFile>), Failed> {
+    match load(path)? {
+        Loaded::Built(_) if build == Build::Unoptimised => Err(Failed::usage(format!(
+            "{}: this program is already compiled; use its source, or a file that \
+             `pasc build --no-optimise` wrote, and leave optimisations on here",
+            path.display()
+        ))),
+        Loaded::Built(program) => {
+            intact(&program, path)?;
+            Ok((*program, None))
+        }
+        Loaded::Source(source) => {
+            let Some(builtins) = builtin::provider(path).filter(|_| build == Build::Optimised)
+            else {
+                return compiled(path, source, build, true);
+            };
+            if let Some(program) = builtins.cached(&source) {
+                return Ok((program, Some(source)));
+            }
+            let (program, source) = compiled(path, source, build, true)?;
+            source.iter().for_each(|it| builtins.cache(it, &program));
+            Ok((program, source))
+        }
+    }
+}
+
+/// Compiles a source, which comes back with its program.
+pub fn compiled(
+    path: &Path,
+    source: SourceFile,
+    build: Build,
+    shows_warnings: bool,
+) -> Result<(Program, Option<SourceFile>), Failed> {
+    // The members of a service would each print the same values, so only the simulator's model does.
+    let is_member = source.modules.iter().any(|it| it.name == SERVICE_MODULE);
+    let compiled = match build {
+        _ if extras().debug && !is_member => {
+            testing::compile(&source, build == Build::Optimised, extras())
+        }
+        Build::Optimised => pasc_lang::compile(&source),
+        Build::Unoptimised => pasc_lang::compile_unoptimised(&source),
+    };
+    let compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    if shows_warnings {
+        show(&compiled.warnings, &source);
+    }
+    intact(&compiled.program, path)?;
+    Ok((compiled.program, Some(source)))
+}
+
+/// Refuses a program that is not the one that both compilations gave.
+pub fn intact(program: &Program, path: &Path) -> Result<(), Failed> {
+    if program.is_intact() {
+        return Ok(());
+    }
+    let text = "corruption detected: two compilations of the program differ. Run the command again, also if \
+                the file was saved just now";
+    Err(Failed::new(
+        Code::Trap,
+        format!("{}: {text}", path.display()),
+    ))
+}
+
+/// Reports what the compiler found.
+pub fn show(diagnostics: &[Diagnostic], source: &SourceFile) {
+    let render = if coloured() {
+        pasc_lang::render_coloured
+    } else {
+        pasc_lang::render
+    };
+    for diagnostic in diagnostics {
+        say(render(diagnostic, source));
+    }
+}
+
+/// Reports what the compiler found in a source that it did not accept.
+pub fn refused(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
+    show(diagnostics, source);
+    failure(diagnostics, source)
+}
+
+/// The end of a command that found errors in a source, which were reported.
+pub fn failure(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
+    let errors: Vec<&Diagnostic> = diagnostics.iter().filter(|one| one.is_error()).collect();
+    let first = errors.first().map_or("E0020", |error| error.code.number);
+    Failed::new(
+        Code::Found,
+        format!(
+            "{}: {}; run `pasc explain {first}` for details",
+            source.name,
+            pasc_console::report::count(errors.len(), "error")
+        ),
+    )
+}
+
+/// The address of a process that has not been given one: the name of its program's file.
+pub fn own_address(given: Option<&str>, path: &Path) -> Result<String, Failed> {
+    let address = match given {
+        Some(given) => given.to_owned(),
+        None => match path.file_stem() {
+            Some(name) => name.to_string_lossy().into_owned(),
+            None => {
+                let problem = "this is a directory; name a program in it";
+                return Err(Failed::file(path.display(), problem));
+            }
+        },
+    };
+    if (1..=pasc_vm::frame::MAX_ADDRESS_BYTES).contains(&address.len()) {
+        return Ok(address);
+    }
+    Err(Failed::usage(format!(
+        "`{address}` cannot be an address: addresses have 1 to {} bytes; choose one with \
+         `--self ADDRESS`",
+        pasc_vm::frame::MAX_ADDRESS_BYTES
+    )))
+}
