@@ -138,6 +138,8 @@ STEPS = SHORT | LONG
 # Scripts that something else starts, and what does.
 RUN_ELSEWHERE = {
     "tests/scripts.py": ".ci/servers",
+    "tests/released/api/check.py": ".ci/api",
+    "tests/released/api/test_check.py": ".ci/api",
     "docs/site/links.py": ".ci/run",
     "docs/site/stage.py": "docs/site/build",
     "examples/ledger/payments.py": "tests/services/payouts.py",

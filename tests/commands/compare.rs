@@ -214,6 +214,7 @@ fn a_run_compares_on_request() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_simulation_compares_on_request_and_stays_the_same() {
     let report = |more: &[&str]| {
         let args = ["sim", "examples/paxos/cluster.toml", "--json", "-"];

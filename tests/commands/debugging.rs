@@ -165,6 +165,7 @@ fn the_guide_shows_what_its_commands_print() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_simulated_service_generates_its_calls_and_prints_debug_values() {
     let ran = shop("debugging_sim", &[])("sim shop.pasc --faults none --nodes 2");
     assert!(

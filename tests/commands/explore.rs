@@ -41,6 +41,7 @@ fn without_tests(path: &str) -> String {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_planted_mistake_becomes_a_short_test_that_passes_after_the_fix() {
     let folder = folder("explore_mistakes");
     for (path, right, wrong) in MISTAKES {
@@ -65,6 +66,7 @@ fn a_planted_mistake_becomes_a_short_test_that_passes_after_the_fix() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_search_and_a_generated_trace_reach_every_line() {
     let folder = folder("explore_lines");
     for path in [BILLING, LEDGER, LEASE] {
@@ -125,6 +127,7 @@ invariant "it is \"fine\"" { is_fine }
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn internal_messages_come_only_from_the_program_itself() {
     let folder = folder("explore_internal");
     let program = |step: u32, test: &str| {

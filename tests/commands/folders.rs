@@ -149,3 +149,67 @@ fn a_test_file_may_use_a_program_whose_migration_takes_a_variable() {
     let ran = crate::common::pasc(&["check", &crate::common::text(&folder)]);
     assert_eq!(ran.code, 0, "{}", ran.err);
 }
+
+/// Runs these test files of one program, first together and then one by one, and checks that the results are the same.
+fn test_together(name: &str, files: &[&str]) -> Ran {
+    let folder = folder(name);
+    let program = "message Add {}\nmessage Sum { n: int }\nstate { n: int = 0 }\non Add when n < 9 { n += 1; reply Sum { n } }\n";
+    std::fs::write(folder.join("main.pasc"), program).unwrap();
+    std::fs::write(folder.join("helper.pasc"), "fn two() -> int { 2 }\n").unwrap();
+    let names: Vec<String> = (0..files.len())
+        .map(|it| format!("t{it}_test.pasc"))
+        .collect();
+    for (name, text) in names.iter().zip(files) {
+        std::fs::write(folder.join(name), format!("use \"./main.pasc\"\n{text}\n")).unwrap();
+    }
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let run = |names: &[&str]| pasc_in(&folder, &[&["test", "--json"], names].concat());
+    let together = run(&names);
+    let apart: Vec<Ran> = names.iter().map(|name| run(&[name])).collect();
+    let without_summary = |ran: &Ran| ran.err.replace(&format!("{}\n", ran.summary()), "");
+    assert_eq!(
+        together.out,
+        String::from_iter(apart.iter().map(|it| it.out.as_str()))
+    );
+    assert_eq!(
+        without_summary(&together),
+        String::from_iter(apart.iter().map(without_summary))
+    );
+    assert_eq!(Some(together.code), apart.iter().map(|it| it.code).max());
+    together
+}
+
+const ADDS: &str = "test \"adds\" {\n    send Add {} from \"a\"\n    expect Sum { n: 1 }\n}";
+
+#[test]
+fn test_files_that_share_a_build_report_as_they_do_alone() {
+    let own_message = "message Set {}\non Set { main.n = 5; debug(main.n) }\ntest \"sets\" {\n    send Set {} from \"a\"\n    assert main.n == 5\n}";
+    let other_message = own_message.replace('5', "6");
+    assert_eq!(
+        test_together("passing", &[ADDS, own_message, &other_message, ADDS]).code,
+        0
+    );
+    let fails = format!(
+        "{ADDS}\n{}",
+        ADDS.replace("n: 1", "n: 2").replace("adds", "fails")
+    );
+    let ran = test_together("failing", &[own_message, &fails, ADDS]);
+    assert_eq!(ran.summary(), "3 tests passed, 1 failed");
+}
+
+#[test]
+fn a_test_file_neither_gains_nor_suffers_from_what_another_declares() {
+    let with_helper = "use \"./helper.pasc\"\ntest \"two\" { assert helper.two() == 2 }";
+    let without_use = with_helper.split_once('\n').unwrap().1;
+    assert_eq!(
+        test_together("missing_use", &[with_helper, without_use]).code,
+        1
+    );
+    let needs_handler = "test \"full\" {\n    for _ in 0..9 {\n        send Add {} from \"a\"\n        expect Sum\n    }\n    send Add {} from \"a\"\n    expect Sum { n: 0 }\n}";
+    let has_handler = format!("on Add {{ reply Sum {{ n: 0 }} }}\n{needs_handler}");
+    let ran = test_together("handler", &[&has_handler, needs_handler, ADDS]);
+    assert_eq!(ran.summary(), "2 tests passed, 1 failed");
+    let has_invariant = format!("invariant \"small\" {{ main.n < 1 }}\n{ADDS}");
+    let ran = test_together("invariant", &[&has_invariant, ADDS, ADDS]);
+    assert_eq!(ran.summary(), "2 tests passed, 1 failed");
+}

@@ -211,6 +211,7 @@ fn an_input_of_millions_of_instructions_is_counted_exactly() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn both_servers_can_be_profiled_without_their_start() {
     for server in ["zookeeper", "simplekv"] {
         let (program, trace) = (
@@ -230,6 +231,7 @@ fn both_servers_can_be_profiled_without_their_start() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_long_trace_can_be_profiled() {
     let folder = folder("profile_long_trace");
     let trace = text(&folder.join("trace.frames"));

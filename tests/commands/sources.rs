@@ -225,6 +225,7 @@ fn programs_modules_and_listings_may_be_saved_as_on_windows() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_built_in_program_is_compiled_again_only_if_its_cached_copy_is_damaged() {
     let cache = folder("cached_built_ins");
     std::fs::set_permissions(&cache, PermissionsExt::from_mode(0o700)).unwrap();

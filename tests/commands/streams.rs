@@ -192,6 +192,7 @@ fn a_signal_leaves_no_incomplete_file() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "second tier: slow"]
 fn every_reader_refuses_large_input_with_little_memory() {
     let folder = crate::common::folder("streams_limits");
     // Sparse, so that they take no room on the disk.

@@ -139,6 +139,7 @@ fn the_watch_runs_again_after_a_change_and_stops_with_its_input() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_timer_that_sets_itself_again_without_end_fails_its_test() {
     let source = "timer again\nstate { n: int = 0 }\non start { set again in 0s }\n\
                   on timer again { n += 1; set again in 0s }\n\

@@ -6,6 +6,7 @@ const ACCEPTOR: &str = "examples/acceptor/acceptor.pasc";
 const TRACE: &str = "examples/acceptor/trace.jsonl";
 
 #[test]
+#[ignore = "second tier: slow"]
 fn traces_of_the_examples_are_in_order() {
     for entry in std::fs::read_dir(crate::common::root().join("examples")).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
@@ -88,6 +89,7 @@ fn generated_messages_stay_small_however_deep_their_type() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_generated_trace_is_in_order_runs_and_depends_on_its_seed_alone() {
     let folder = folder("traces_generate");
     let program = file(&folder, "every.pasc", EVERY_TYPE);

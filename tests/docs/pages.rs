@@ -70,6 +70,7 @@ fn programs_in_documents_compile_and_pass_their_tests() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn commands_in_documents_run() {
     let mut tried = 0;
     for (name, document) in documents() {

@@ -55,6 +55,7 @@ fn outputs_are_the_expected_ones_in_every_mode() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn traces_are_handled_by_every_handler() {
     for name in examples() {
         let program = format!("examples/{name}/{name}.pasc");
@@ -80,6 +81,7 @@ fn traces_are_handled_by_every_handler() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_built_program_sends_the_same() {
     let folder = folder("examples_built");
     for name in examples() {
@@ -103,6 +105,7 @@ fn a_built_program_sends_the_same() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn frames_are_those_that_the_lines_stand_for() {
     for name in examples() {
         let program = format!("examples/{name}/{name}.pasc");
@@ -141,18 +144,30 @@ fn frames_are_those_that_the_lines_stand_for() {
     }
 }
 
+fn assert_passes_its_tests(name: &str) {
+    let ran = pasc(&["test", &format!("examples/{name}/{name}.pasc")]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert!(!ran.summary().starts_with("0 tests"), "{}", ran.err);
+    assert!(ran.summary().ends_with(", 0 failed"), "{}", ran.err);
+}
+
 #[test]
 fn tests_inside_of_the_examples_pass() {
-    // `servers.rs` already runs ZooKeeper's tests.
-    for name in examples().into_iter().filter(|name| name != "zookeeper") {
-        let ran = pasc(&["test", &format!("examples/{name}/{name}.pasc")]);
-        assert_eq!(ran.code, 0, "{}", ran.err);
-        assert!(!ran.summary().starts_with("0 tests"), "{}", ran.err);
-        assert!(ran.summary().ends_with(", 0 failed"), "{}", ran.err);
+    // `servers/simulated.rs` runs ZooKeeper's tests, and the next test runs SimpleKV's.
+    let is_large = |name: &String| name == "zookeeper" || name == "simplekv";
+    for name in examples().iter().filter(|name| !is_large(name)) {
+        assert_passes_its_tests(name);
     }
 }
 
 #[test]
+#[ignore = "second tier: slow"]
+fn tests_inside_of_simplekv_pass() {
+    assert_passes_its_tests("simplekv");
+}
+
+#[test]
+#[ignore = "second tier: slow"]
 fn invariants_hold_along_the_traces() {
     for name in examples() {
         let program = format!("examples/{name}/{name}.pasc");

@@ -257,6 +257,7 @@ fn a_silent_corruption_is_listed_with_a_command_that_shows_it_again() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_run_that_is_too_long_to_record_can_still_be_sampled() {
     let program = "
 message Go { times: int }
@@ -329,6 +330,7 @@ on Go(m) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn both_servers_can_be_sampled() {
     for server in ["zookeeper", "simplekv"] {
         let (program, trace) = (
@@ -400,6 +402,7 @@ fn interrupt_half_way(options: &[&str], kept: &Path) -> bool {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_run_that_was_interrupted_goes_on_to_the_same_totals() {
     let folder = folder("inject_interrupted");
     let (whole, rest) = (

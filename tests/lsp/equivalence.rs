@@ -153,6 +153,7 @@ fn every_kind_of_name_is_renamed_everywhere() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_examples_keep_their_instructions() {
     let cases = |short, full| if is_full() { full } else { short };
     for (name, most) in [

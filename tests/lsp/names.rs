@@ -221,6 +221,7 @@ fn definitions_are_found_in_every_file() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn completion_offers_what_fits_the_place() {
     // A name after `-` must not be offered; `!` means that no others are.
     let cases = [

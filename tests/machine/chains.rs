@@ -262,6 +262,7 @@ fn holds(shop: &mut Deployed, data: &Data) -> bool {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn each_deploy_gives_the_data_of_the_model_or_changes_nothing() {
     let mut seen = BTreeMap::new();
     for seed in 0..if std::env::var_os("PASC_FULL").is_some() {

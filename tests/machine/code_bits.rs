@@ -6,6 +6,7 @@ use pasc_vm::process::{Failure, Location, Lockstep, Mode};
 use pasc_vm::trap::Trap;
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_flipped_bit_of_one_lanes_code_never_gives_a_wrong_answer() {
     never_gives_a_wrong_answer::<Lockstep>();
 }

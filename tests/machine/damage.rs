@@ -131,6 +131,7 @@ fn a_flipped_bit_of_a_length_or_kind_never_goes_unnoticed() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_damaged_length_costs_one_record_and_every_reader_says_which() {
     let folder = folder("damage_next");
     let program = "examples/acceptor/acceptor.pasc";

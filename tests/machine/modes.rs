@@ -116,6 +116,7 @@ fn run<M: Mode>(program: &Program, name: &str, inputs: &[(u64, Vec<u8>)]) -> Tra
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn outputs_state_and_records_of_every_example_are_the_same_in_every_mode_and_build() {
     for name in examples() {
         let program = compile(&name);
@@ -182,6 +183,7 @@ fn recovers_from_everywhere<M: Mode>(program: &Program, name: &str, inputs: &[(u
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_example_recovers_from_a_snapshot_after_any_message_in_every_mode() {
     for name in examples() {
         let program = compile(&name);

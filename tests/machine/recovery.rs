@@ -105,6 +105,7 @@ fn new_error(snapshot: &[u8]) -> RecoverError {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_flipped_bit_and_cut_of_a_snapshot_or_record_is_refused() {
     let history = history::<Lockstep>();
     let snapshot = &history.snapshots[0];

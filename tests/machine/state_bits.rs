@@ -71,6 +71,7 @@ fn writes(program: &Program) -> Vec<Vec<u8>> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_flipped_bit_of_the_state_traps_the_message_that_reads_it_in_lockstep() {
     traps_whoever_reads_a_flipped_bit::<Lockstep>();
 }
@@ -131,6 +132,7 @@ fn the_same_bits_fool_an_unprotected_process() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_flipped_bit_of_what_the_machine_itself_remembers_never_gives_a_wrong_answer() {
     let program = compile("rows.pasc", SOURCE);
     let frames = writes(&program);

@@ -66,6 +66,7 @@ fn the_reference_page_has_exactly_the_keys_of_the_schema() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_error_for_any_misspelt_key_offers_the_right_one() {
     let folder = folder("cluster_files_misspelt");
     for (path, headers) in schema_keys() {

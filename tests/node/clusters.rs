@@ -4,6 +4,7 @@ use crate::common::{Running, assert_answer, connect, file, folder, free_ports, p
 use std::io::{Read, Write};
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_cluster_answers_a_command_and_stops() {
     let data = format!("nodes.directory={}", text(&folder("node_paxos")));
     let port = format!("nodes.port={}", free_ports(3));

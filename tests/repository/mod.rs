@@ -252,6 +252,8 @@ fn every_ignored_test_is_in_the_second_tier() {
             "vm/checks/",
             "tools/inject/tests/campaigns/",
             "lang/tests/search/",
+            "tools/sim/src/",
+            "tools/inject/native/src/",
         ];
         folders.iter().any(|it| name.starts_with(it)) && name != "tests/machine/allocation.rs"
     };

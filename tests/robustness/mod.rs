@@ -38,6 +38,7 @@ fn every_mutated_byte_of_a_program_file_is_refused_or_runs_within_limits() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn random_cases_break_no_promise() {
     let corpus = Corpus::new();
     let mut tally = Tally::default();

@@ -1,6 +1,8 @@
 //! The structure of the servers' `.pasc` programs: their folders import in one direction, and each module changes only its own state.
 
 use crate::repository::{assert_no_cycle, files};
+use pasc_lang::SourceFile;
+use pasc_lang::testing::{self, Extras, Joint};
 use std::collections::{BTreeMap, BTreeSet};
 
 const PROGRAMS: [&str; 3] = [
@@ -178,4 +180,36 @@ fn each_way_to_change_another_module_is_found() {
         foreign_changes(&modules, "p/a.pasc"),
         changes.map(|it| format!("p/a.pasc:{it}"))
     );
+}
+
+/// A server takes seconds to compile. If this fails, two test files may declare the same message, or no longer compile together.
+#[test]
+fn the_test_files_of_a_server_share_one_build_unless_they_add_state() {
+    for server in ["zookeeper", "simplekv"] {
+        let folder = crate::common::root().join(format!("examples/{server}/tests"));
+        let read = |name: &str| std::fs::read_to_string(folder.join(name)).ok();
+        let sources = pasc_run::project::sources(&folder)
+            .into_iter()
+            .filter_map(|path| {
+                let name = path.file_name()?.to_str()?;
+                let text = read(name)?;
+                let tests_server =
+                    pasc_lang::used_files("", &text).first()? == &format!("../{server}.pasc");
+                let is_wanted =
+                    tests_server && name.ends_with("_test.pasc") && !text.contains("\nstate {");
+                is_wanted.then(|| SourceFile::new(name, text).with_used_files(read))
+            });
+        let joints = sources.map(|it| Joint::of(&it).unwrap_or_else(|| panic!("{}", it.name)));
+        let joint = joints.reduce(|mut all, one| {
+            assert!(all.admits(&one));
+            all.add(one);
+            all
+        });
+        let extras = Extras {
+            joint: true,
+            ..Extras::default()
+        };
+        let checked = testing::check(&joint.unwrap().source("").unwrap(), extras);
+        assert!(checked.is_ok(), "{server}: {checked:?}");
+    }
 }

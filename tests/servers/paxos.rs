@@ -27,6 +27,7 @@ fn kind(report: &Value) -> &str {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn five_servers_keep_what_they_promise_whatever_happens() {
     let (code, report) = sim("cluster.toml --seed 1 --seeds 2 --set clients.operations=300");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
@@ -43,6 +44,7 @@ fn five_servers_keep_what_they_promise_whatever_happens() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn leases_and_changes_of_members_keep_it_too() {
     for file in ["leases.toml", "members.toml"] {
         let (code, report) = sim(&format!("{file} --seed 1 --set clients.operations=800"));
@@ -51,6 +53,7 @@ fn leases_and_changes_of_members_keep_it_too() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_leader_may_crash_between_its_proposal_and_its_vote() {
     let (code, report) = sim("power.toml --seed 1 --seeds 4");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
@@ -61,6 +64,7 @@ fn a_leader_may_crash_between_its_proposal_and_its_vote() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn servers_that_lose_their_disks_come_back() {
     let (code, report) = sim("rejoin.toml --seed 1 --seeds 4 --set clients.operations=500");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
@@ -86,6 +90,7 @@ fn the_timeout_grows_on_slow_disks_and_an_idle_cluster_does_not_sync() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn an_application_that_errs_is_outvoted_named_and_healed() {
     let (code, report) = sim("heal.toml --seed 1 --seeds 3 --set clients.operations=500");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
@@ -94,6 +99,7 @@ fn an_application_that_errs_is_outvoted_named_and_healed() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn stores_copy_each_other_despite_faults_during_the_copies() {
     let (code, report) = sim("copies.toml --seed 1 --seeds 6");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
@@ -105,6 +111,7 @@ fn stores_copy_each_other_despite_faults_during_the_copies() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn what_is_wrong_on_purpose_is_noticed() {
     // In plain mode some seeds set a timer that waits for hours of virtual time. With one thread, none of
     // them runs beside the first seed, which fails.
@@ -120,6 +127,7 @@ fn what_is_wrong_on_purpose_is_noticed() {
 /// Each was wrong once: a client that lost its timer with a spoilt output, tables that were compared
 /// while the last server was still coming back, and applications that never came back to work.
 #[test]
+#[ignore = "second tier: slow"]
 fn what_was_wrong_in_these_runs_is_right() {
     for seed in [132, 558] {
         let (code, report) = sim(&format!("cluster.toml --seed {seed}"));
@@ -150,6 +158,7 @@ const CLUSTER: &str = "run examples/paxos/paxos.pasc \
     --trace examples/paxos/cluster.jsonl --timers auto --check";
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_server_joins_three_others() {
     let expected = content("examples/paxos/cluster_expected.jsonl");
     for mode in MODES {
@@ -176,6 +185,7 @@ fn applications_and_gateways_pass_their_tests() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_restored_cluster_has_every_acknowledged_command() {
     for seed in 1..=3 {
         let (code, report) = sim(&format!("restore.toml --seed {seed} --seeds 1"));
@@ -185,6 +195,7 @@ fn a_restored_cluster_has_every_acknowledged_command() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn stores_keep_their_data_if_all_nodes_crash_together() {
     let args = "three.toml --set disk.group_commit=true --set faults.asc=0 \
         --set faults.partitions=0 --set faults.crashes=9 --set faults.at_most_down=3";

@@ -9,6 +9,7 @@ fn simulate(name: &str) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_tests_in_all_their_files_pass() {
     // Naming SimpleKV's folder would compile the whole server once for each of its modules.
     let ran = pasc(&[
@@ -21,6 +22,7 @@ fn the_tests_in_all_their_files_pass() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn clusters_keep_their_guarantees_under_faults() {
     for name in [
         "zookeeper/sim",
@@ -43,6 +45,7 @@ fn clusters_keep_their_guarantees_under_faults() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
     for name in [
         "zookeeper/tests/sim-files",
@@ -55,6 +58,7 @@ fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn clusters_keep_serving_while_faults_last() {
     for name in [
         "paxos/disks",
@@ -75,6 +79,7 @@ fn clusters_keep_serving_while_faults_last() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
     // The file, the correct code, the bug, and what the simulator has to report.
     let bugs = [

@@ -270,6 +270,7 @@ fn stale_data_is_never_used() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn members_that_stopped_at_different_zxids_start_with_the_latest_tree_and_export_equal_ones() {
     let (folder, first) = (folder("zoo_cfg_ensemble"), free_ports(6));
     let members = [(0, first), (7, first + 1), (2000, first + 2)];

@@ -56,6 +56,7 @@ fn cluster_of(test: &str, program: &str, keys: &str) -> String {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn members_stay_equal_through_crashes_and_lost_disks() {
     for cluster in [
         COUNTER,
@@ -76,6 +77,7 @@ fn members_stay_equal_through_crashes_and_lost_disks() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn members_stay_equal_whatever_the_program_does() {
     let keys = r#"
 limits = { state_words = 100_000 }
@@ -111,6 +113,7 @@ fn a_single_member_loses_nothing() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_only_voter_among_three_members_loses_nothing() {
     let settings = [
         "process.counter-paxos.params.members=['counter1-paxos']",
@@ -129,6 +132,7 @@ fn the_server_of_a_service_passes_its_tests() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_member_whose_data_differs_is_rebuilt() {
     let corruption = format!("faults={{ {NO_FAULTS}, corrupt=1, corrupt_in=['counter'] }}");
     let faults = simulate(COUNTER, "3", &[&corruption]);

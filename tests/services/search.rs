@@ -35,6 +35,7 @@ fn expect(ran: &Ran, code: i32, wanted: &str) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_service_survives_the_default_faults_and_all_of_them_happen() {
     let ran = shop(if is_full() {
         "--seeds 1000 --json -"
@@ -51,6 +52,7 @@ fn a_service_survives_the_default_faults_and_all_of_them_happen() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_seed_gives_the_same_events_on_any_number_of_threads() {
     let run = |threads| {
         shop(&format!(
@@ -63,6 +65,7 @@ fn a_seed_gives_the_same_events_on_any_number_of_threads() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn an_answer_before_the_disk_is_found_and_shrinks_to_its_cause() {
     let folder = folder("shrink");
     let mistake = "--set process.shop-paxos.params.holds_answers=true";
@@ -92,6 +95,7 @@ fn a_leader_that_counts_its_unsaved_vote_is_found() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_bad_upgrade_fails_or_gets_a_warning() {
     let folder = folder("upgrades");
     let (old, trace) = (
@@ -141,6 +145,7 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_end_of_a_long_trace_is_reached() {
     let folder = folder("long");
     let (program, trace) = (
@@ -220,6 +225,7 @@ fn a_cluster_file_can_ask_for_faults_below_the_core() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
     let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 1 --seeds";
     let ran = pasc(&Vec::from_iter(command.split(' ').chain([if is_full() {
@@ -232,12 +238,14 @@ fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_member_can_die_while_its_rebuilt_state_waits_for_the_decision() {
     let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 650788";
     expect(&pasc(&Vec::from_iter(command.split(' '))), 0, "PASS");
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn regressions_stay_mended() {
     crate::common::replay_stories("tests/services/regressions");
 }

@@ -34,6 +34,7 @@ fn right_clusters_hold_whatever_happens() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_run_that_is_cut_is_not_wrong_for_what_is_still_on_its_way() {
     let cluster = "examples/paxos/cluster.toml";
     for time in ["300ms", "1s", "3s"] {
@@ -115,6 +116,7 @@ fn clients_that_vote_name_the_server_that_differs() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_run_is_a_function_of_its_seed_alone() {
     let folder = folder("sim_twice");
     for name in CLUSTERS {
@@ -152,6 +154,7 @@ fn a_run_is_a_function_of_its_seed_alone() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_report_counts_what_happened() {
     let report = json("commit", &["--seeds", "10"]);
     assert_eq!(report["seeds"], 10);
@@ -307,6 +310,7 @@ fn replays(cluster: &str, name: &str, options: &[&str]) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_recorded_process_sends_the_same_when_it_runs_alone() {
     // Random numbers decide when timers fire; there is a timer for each lock; the server crashes.
     replays("lease", "lease", &[]);

@@ -30,6 +30,7 @@ fn model(options: &[&str]) -> Ran {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_order_of_messages_is_right_and_wrong_variants_are_found() {
     let ran = model(&[]);
     assert_eq!(ran.code, 0, "{}", ran.err);

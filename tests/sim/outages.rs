@@ -132,6 +132,7 @@ fn timers_go_on_whatever_the_wall_clock_does() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_healthy_majority_must_answer_while_a_fault_lasts() {
     for fault in ["faults.pauses=2", "faults.hung_disks=2", "faults.one_way=2"] {
         expect(PROBE, &[fault], "PASS");

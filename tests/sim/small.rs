@@ -194,6 +194,7 @@ fn numbers_that_no_memory_holds_are_refused() {
 
 /// Whoever follows the guide from the top meets what it shows.
 #[test]
+#[ignore = "second tier: slow"]
 fn the_guide_works_step_by_step() {
     let folder = folder("sim_small_guide");
     let guide = content("docs/learning/simulator.md");

@@ -98,6 +98,7 @@ fn errors_are_the_same_with_both_dispatchers() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_flipped_bit_of_the_code_gives_the_same_with_both_dispatchers() {
     let program = looping(3, &|types, code| {
         for row in ROWS {

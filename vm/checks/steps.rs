@@ -1,12 +1,13 @@
 //! Runs each opcode and each native function many times on a small stack, which overflows if a tail call is not a jump.
 
 use crate::exercise::exercise;
-use crate::programs::{Piece, as_on_two_cores, emit, frame, give, looping, reg, start};
+use crate::programs::{Piece, Types, as_on_two_cores, emit, frame, give, looping, reg, start};
 use pasc_vm::assemble::Assembler;
 use pasc_vm::extension::{self, Error, Extension};
 use pasc_vm::instructions::{Instruction, NativeId, ROWS, Reg};
-use pasc_vm::natives::{Native, NativeType};
+use pasc_vm::natives::{FIRST_EXTENSION, Native, NativeType};
 use pasc_vm::process::{Failure, Hardened, Mode, Plain};
+use pasc_vm::program::constants_offset;
 
 const STACK_BYTES: usize = 256 << 10;
 /// A call leaves at least 16 bytes on the stack, so this many calls do not fit.
@@ -52,9 +53,8 @@ fn each_opcode_runs_many_times_on_a_small_stack() {
     });
 }
 
-fn emit_native(code: &mut Assembler, native: Native, dst: Reg, arguments: &[Reg]) {
+fn emit_native(code: &mut Assembler, which: NativeId, dst: Reg, arguments: &[Reg]) {
     let [first, second, third] = [0, 1, 2].map(|index| *arguments.get(index).unwrap_or(&reg::ONE));
-    let which = NativeId(native as u32);
     emit(
         code,
         Instruction::Native {
@@ -68,19 +68,32 @@ fn emit_native(code: &mut Assembler, native: Native, dst: Reg, arguments: &[Reg]
 }
 
 /// Calls a native function with valid arguments.
-fn call(code: &mut Assembler, native: Native) {
+fn call(types: &Types, code: &mut Assembler, native: Native) {
+    let id = |native| match native {
+        // The number of an extension leads to its name, which is the first constant.
+        Native::Extension => {
+            NativeId(FIRST_EXTENSION + constants_offset(&types.table, types.empty).0)
+        }
+        _ => NativeId(native as u32),
+    };
     let (bytes, float) = (reg::ENTRY, reg::CALLED);
-    emit_native(code, Native::ToBytes, bytes, &[reg::TEXT]);
-    emit_native(code, Native::IntToFloat, float, &[reg::THREE]);
-    let arguments = native.arguments().iter().map(|ty| match ty {
-        NativeType::Int => reg::ONE,
-        NativeType::Bool => reg::TRUE,
-        NativeType::Text | NativeType::Str => reg::TEXT,
-        NativeType::Bytes => bytes,
-        NativeType::Address => reg::ADDRESS,
-        NativeType::Float => float,
-    });
-    emit_native(code, native, reg::PLACE, &Vec::from_iter(arguments));
+    emit_native(code, id(Native::ToBytes), bytes, &[reg::TEXT]);
+    emit_native(code, id(Native::IntToFloat), float, &[reg::THREE]);
+    let arguments = native
+        .arguments()
+        .iter()
+        .enumerate()
+        .map(|(index, ty)| match ty {
+            // A third argument can be the end of a range.
+            NativeType::Int if index == 2 => reg::THREE,
+            NativeType::Int => reg::ONE,
+            NativeType::Bool => reg::TRUE,
+            NativeType::Text | NativeType::Str => reg::TEXT,
+            NativeType::Bytes => bytes,
+            NativeType::Address => reg::ADDRESS,
+            NativeType::Float => float,
+        });
+    emit_native(code, id(native), reg::PLACE, &Vec::from_iter(arguments));
 }
 
 struct Echo;
@@ -96,7 +109,7 @@ fn each_native_function_runs_many_times_on_a_small_stack() {
     extension::register(reg::TEXT_CONTENT, || Echo);
     on_a_small_stack(|| {
         for &native in Native::ALL {
-            let ends = run_in_every_mode(&|_, code| call(code, native));
+            let ends = run_in_every_mode(&|types, code| call(types, code, native));
             // These end the handler, so no loop can repeat them.
             let always_fails = matches!(native, Native::Fail | Native::FailWith);
             let is_expected = |end: &Result<(), Failure>| match end {

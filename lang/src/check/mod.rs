@@ -79,7 +79,7 @@ pub(crate) fn check(files: &Files, extras: Extras) -> (Option<Module>, Vec<Diagn
     let pass = |stateful_calls| {
         with_checker(
             files,
-            |_| false,
+            |module| extras.joint && module.name.ends_with("_test"),
             |mut checker| {
                 (checker.extras, checker.tests.stateful_calls) = (extras, stateful_calls);
                 (
@@ -98,7 +98,7 @@ pub(crate) fn check(files: &Files, extras: Extras) -> (Option<Module>, Vec<Diagn
 /// Resolves the names of a program, and passes `run` a checker for it.
 fn with_checker<T>(
     files: &Files,
-    is_edited: impl Fn(&resolve::Module) -> bool,
+    is_wanted: impl Fn(&resolve::Module) -> bool,
     run: impl FnOnce(Checker) -> T,
 ) -> T {
     let prelude = parse(&SourceFile::new("prelude", PRELUDE_TEXT));
@@ -108,14 +108,14 @@ fn with_checker<T>(
         program: &prelude.program,
         prefix: None,
         is_library: true,
-        is_edited: false,
+        is_wanted: false,
         is_accepted: false,
         user: None,
         rank: usize::MAX,
     };
     let mut modules = files.modules();
     for module in &mut modules {
-        module.is_edited = is_edited(module);
+        module.is_wanted = is_wanted(module);
     }
     modules.push(prelude);
     let mut checker = Checker::new(resolve(&modules), files);

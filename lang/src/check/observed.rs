@@ -24,6 +24,8 @@ pub struct Extras {
     pub coverage: bool,
     /// Probes for the sides of the comparisons in tests.
     pub sides: bool,
+    /// The tests of the test files that the main file uses; see [`crate::testing::Joint`].
+    pub joint: bool,
 }
 
 pub(super) fn has_effect(span: Span) -> Diagnostic {

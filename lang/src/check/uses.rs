@@ -32,9 +32,9 @@ pub(super) struct Uses {
 pub(crate) fn uses(
     files: &Files,
     names: &[&str],
-    is_edited: impl Fn(&Module) -> bool,
+    is_wanted: impl Fn(&Module) -> bool,
 ) -> (Vec<(Span, Meaning)>, Vec<Diagnostic>) {
-    super::with_checker(files, is_edited, |mut checker| {
+    super::with_checker(files, is_wanted, |mut checker| {
         checker.uses.names = names.iter().map(|name| name.to_string()).collect();
         checker.program();
         (checker.uses.found, checker.names.diagnostics)

@@ -30,7 +30,7 @@ pub(crate) struct Part {
     /// The first `use` outside the standard library that leads to it.
     used: Span,
     /// The parts that it uses, in the order of its text.
-    uses: Vec<usize>,
+    pub(crate) uses: Vec<usize>,
 }
 
 /// All files of a program.
@@ -153,7 +153,7 @@ impl Files {
             prefix: Some(&part.module),
             program: &part.program,
             is_library: part.is_library,
-            is_edited: false,
+            is_wanted: false,
             is_accepted: part.is_accepted,
             user: None,
             rank: 0,
@@ -161,17 +161,20 @@ impl Files {
         let mut modules: Vec<Module<'_>> = modules.collect();
         modules[0].prefix = self.main_prefix.as_deref();
         // The other `use` lines of a test file must not change the order in the program that it tests.
-        let first = self.parts[0]
-            .uses
-            .iter()
-            .find(|used| !self.parts[**used].is_library);
-        if let Some(&program) = first.filter(|used| **used != 0 && self.source.is_test_file()) {
+        if let Some(program) = self.tested_program() {
             modules[program].user = Some(0);
             self.claim(program, &mut modules);
         }
         self.claim(0, &mut modules);
         self.rank(0, &mut modules, &mut 0);
         modules
+    }
+
+    /// The part that a test file tests: the first that it uses outside the standard library.
+    pub(crate) fn tested_program(&self) -> Option<usize> {
+        let mut uses = self.parts[0].uses.iter().copied();
+        let first = uses.find(|used| !self.parts[*used].is_library);
+        first.filter(|used| *used != 0 && self.source.is_test_file())
     }
 
     /// Finds the user of each file that `start` leads to: the nearest to `start` of those that use it.

@@ -46,8 +46,8 @@ pub(crate) struct Module<'a> {
     pub(crate) program: &'a ast::Program,
     /// Whether it comes with the compiler.
     pub(crate) is_library: bool,
-    /// Whether an editor asks about it, and so about all of its code.
-    pub(crate) is_edited: bool,
+    /// Whether all of its code is wanted: by an editor that asks about it, or because its tests are to run.
+    pub(crate) is_wanted: bool,
     /// Whether an earlier check has accepted all of its code.
     pub(crate) is_accepted: bool,
     /// The index of the module that uses it; of several, the one nearest to the main file.
@@ -76,8 +76,8 @@ impl Module<'_> {
 
     /// Whether all of it is checked. In other modules, a function is checked only if something calls it.
     pub(crate) fn is_checked_whole(&self) -> bool {
-        let is_wanted = self.is_edited || !self.is_library && self.is_stateful();
-        self.name.is_empty() || is_wanted && !self.is_accepted
+        let is_needed = self.is_wanted || !self.is_library && self.is_stateful();
+        self.name.is_empty() || is_needed && !self.is_accepted
     }
 }
 

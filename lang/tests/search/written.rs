@@ -102,6 +102,7 @@ impl Extension for NoScripts {
 
 /// The servers take minutes to compile, so they need `PASC_FULL=1`.
 #[test]
+#[ignore = "second tier: slow"]
 fn the_tests_of_the_examples_pass_on_the_evaluator() {
     extension::register("lua", || NoScripts);
     let is_full = std::env::var("PASC_FULL").is_ok_and(|value| value == "1");
@@ -111,6 +112,7 @@ fn the_tests_of_the_examples_pass_on_the_evaluator() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_evaluator_has_the_runtime_errors_of_the_machine() {
     let traced = programs("tests/language").filter_map(|source| {
         let steps = steps_of_trace(&source)?;

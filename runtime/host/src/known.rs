@@ -1,5 +1,5 @@
-//! Programs that need no second verification. The simulator restarts nodes thousands of times, and would spend most of its
-//! time on that. Real nodes add none, so they verify whatever they load.
+//! Programs that need no second verification. The simulator restarts nodes thousands of times, and `pasc test` starts several
+//! processes for each test, so both would spend most of their time on verifying. Real nodes add none, so they verify whatever they load.
 
 use pasc_vm::Program;
 use pasc_vm::verify::{Fault, Verified};

@@ -57,7 +57,8 @@ impl<'p, M: Mode> Host<'p, M> {
     /// Starts the process.
     pub fn start(origin: Origin<'p>) -> Result<Host<'p, M>, StartError> {
         let Origin { whose, options } = origin;
-        Ok(Host::of(whose, Process::start(whose.program, options)?))
+        let program = crate::known::verify(whose.program).map_err(StartError::Program)?;
+        Ok(Host::of(whose, Process::start_verified(program, options)?))
     }
 
     /// Continues from a saved state, which may be of another version. Its inputs and outputs are counted from 1 again.

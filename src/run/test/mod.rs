@@ -1,25 +1,27 @@
 //! `pasc test`: runs the tests in programs, each in every mode and against the unoptimised build.
 
-mod compare;
+mod build;
 mod report;
 mod rerun;
+mod shared;
 mod watch;
 
-use crate::load::{self, Build, Loaded, folders};
+use crate::load::{self, Loaded, folders};
+use build::{Build, Outcome, Settings};
 use clap::Args;
 use pasc_compare::{Effort, Tally};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
-use pasc_lang::testing::{self, Extras};
+use pasc_lang::{Diagnostic, SourceFile, testing};
 use pasc_run::cli::coverage::CoverageArgs;
 use pasc_run::cli::mode::{self, ModeName};
 use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_run::coverage::Coverage;
 use pasc_run::folder::Imports;
 use pasc_run::project::{self, Shown};
-use pasc_vm::extension::observer;
 use report::{Report, Tested};
 use rerun::Rerun;
+use shared::SharedBuilds;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -74,109 +76,173 @@ pub(crate) fn test(args: &TestArgs) -> Result<Code, Failed> {
 
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
 fn run_all(args: &TestArgs) -> Result<Code, Failed> {
-    let modes = args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
+    let modes = &args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
     let files = project::with_test_files(folders::programs(&args.files)?);
     // A file without tests needs no compilation of its own if another one includes it.
     let imports = Imports::read(&files);
     let files = imports.cover(&files, |file| imports.has_tests(file));
-    let mut shown = Shown::default();
-    let mut coverage = Coverage::default();
-    let mut report = Report::open(args.json, args.junit.as_deref())?;
+    let shared = SharedBuilds::new(&files);
+    let mut run = Run {
+        args,
+        modes,
+        shown: Shown::default(),
+        coverage: Coverage::default(),
+        report: Report::open(args.json, args.junit.as_deref())?,
+    };
     let mut code = Code::Done;
     for file in &files {
-        match test_file(file, args, &modes, &mut report, &mut shown, &mut coverage) {
+        match run.test_file(file, &shared) {
             Ok(found) => code = code.max(found),
             Err(failed) => {
                 code = code.max(failed.report());
-                report.broken(file, &failed);
+                run.report.broken(file, &failed);
             }
         }
     }
-    args.coverage.report(&coverage)?;
-    report.finish(args.filter.as_deref())?;
+    args.coverage.report(&run.coverage)?;
+    run.report.finish(args.filter.as_deref())?;
     Ok(code)
 }
 
-fn test_file(
-    path: &Path,
-    args: &TestArgs,
-    modes: &[ModeName],
-    report: &mut Report,
-    shown: &mut Shown,
-    coverage: &mut Coverage,
-) -> Result<Code, Failed> {
-    let Loaded::Source(source) = load::load(path)? else {
-        let text = format!(
+/// One run through all files.
+struct Run<'a> {
+    args: &'a TestArgs,
+    modes: &'a [ModeName],
+    shown: Shown,
+    coverage: Coverage,
+    report: Report,
+}
+
+impl Run<'_> {
+    fn test_file(&mut self, path: &Path, shared: &SharedBuilds) -> Result<Code, Failed> {
+        let source = &shared
+            .source(path)
+            .cloned()
+            .map_or_else(|| read_source(path), Ok)?;
+        let program = project::tested_program(path, source);
+        let own = load::own_address(None, &program).unwrap_or_else(|_| "process".to_owned());
+        let optimises = self.args.optimise.build() == load::Build::Optimised;
+        let effort = match self.args.compare {
+            true => Effort::Unbounded,
+            false => Effort::Bounded,
+        };
+        let settings = Settings {
+            own: &own,
+            modes: self.modes,
+            optimises,
+            effort: (optimises && !self.args.no_compare).then_some(effort),
+        };
+        let Some(joint) = shared.build(path, |source| Build::of_joint(source, &settings)) else {
+            let build = self.compile(path, source, &settings)?;
+            return self.run_tests(path, source, &settings, &build, false);
+        };
+        // The file must also be correct without the others.
+        let checked = testing::check(source, build::extras());
+        let warnings = checked.map_err(|found| self.refuse(path, source, &found))?;
+        self.show(path, source, &warnings);
+        self.run_tests(path, source, &settings, joint, true)
+    }
+
+    fn compile(
+        &mut self,
+        path: &Path,
+        source: &SourceFile,
+        settings: &Settings,
+    ) -> Result<Build, Failed> {
+        let tested = testing::compile_tests(source, settings.optimises, build::extras());
+        let tested = tested.map_err(|found| self.refuse(path, source, &found))?;
+        self.show(path, source, &tested.warnings);
+        let filter = self.args.filter.as_deref().unwrap_or("");
+        let runs_any = tested.tests.iter().any(|it| it.case.name.contains(filter));
+        Build::of_file(path, source, tested, runs_any && settings.effort.is_some())
+    }
+
+    fn run_tests(
+        &mut self,
+        path: &Path,
+        source: &SourceFile,
+        settings: &Settings,
+        build: &Build,
+        is_shared: bool,
+    ) -> Result<Code, Failed> {
+        let tests = build.tests_of(source);
+        if tests.is_empty() && project::test_files(path).is_empty() {
+            say(format!("{}: no tests", source.name));
+        }
+        let filter = self.args.filter.as_deref().unwrap_or("");
+        let (tests, others): (Vec<_>, Vec<_>) = (tests.into_iter().enumerate())
+            .partition(|(_, (test, _))| test.case.name.contains(filter));
+        for (_, (test, _)) in others {
+            self.report.leave_out(&test.case.name);
+        }
+        let rerun = Rerun::new(source, settings.own, settings.optimises);
+        if self.args.coverage.is_wanted() {
+            rerun.cover(filter, &mut self.coverage)?;
+        }
+        // A watch would keep every version that it has seen.
+        if !self.args.watch {
+            build.verify_once();
+        }
+        let pair = build.pair(source);
+        let (mut code, mut own_build) = (Code::Done, None);
+        for (number, (test, line)) in tests {
+            let since = Instant::now();
+            let mut outcome = build.run(test, pair, settings);
+            if is_shared && !outcome.has_passed() {
+                let own = match own_build.take() {
+                    Some(own) => own,
+                    None => self.compile(path, source, settings)?,
+                };
+                outcome = own.run(own.tests_of(source)[number].0, own.pair(source), settings);
+                own_build = Some(own);
+            }
+            let Outcome {
+                mode,
+                failed,
+                compared,
+                values,
+            } = outcome;
+            pasc_run::debug::print(&values, false);
+            // A difference comes first, because it may be why the test fails.
+            let (failed, tally) = match compared.transpose() {
+                Err(difference) => (Some(difference), None),
+                Ok(tally) => (
+                    failed.map(|it| rerun.explain(number, it, settings.modes)),
+                    tally,
+                ),
+            };
+            code = code.max(failed.as_ref().map_or(Code::Done, |failed| failed.code));
+            self.report.take(Tested {
+                source,
+                name: &test.case.name,
+                line,
+                mode,
+                seconds: since.elapsed().as_secs_f64(),
+                failed,
+            })?;
+            for note in tally.iter().flat_map(Tally::notes) {
+                say(format!("  note: {note}"));
+            }
+        }
+        Ok(code)
+    }
+
+    fn show(&mut self, path: &Path, source: &SourceFile, found: &[Diagnostic]) {
+        load::show(&self.shown.select(path, source, found), source);
+    }
+
+    fn refuse(&mut self, path: &Path, source: &SourceFile, found: &[Diagnostic]) -> Failed {
+        self.show(path, source, found);
+        load::failure(found, source)
+    }
+}
+
+fn read_source(path: &Path) -> Result<SourceFile, Failed> {
+    match load::load(path)? {
+        Loaded::Source(source) => Ok(source),
+        Loaded::Built(_) => Err(Failed::usage(format!(
             "{}: this is a compiled program; its tests are in the source",
             path.display()
-        );
-        return Err(Failed::usage(text));
-    };
-    let optimises = args.optimise.build() == Build::Optimised;
-    let extras = Extras {
-        debug: true,
-        ..Extras::default()
-    };
-    let mut compiled = testing::compile_tests(&source, optimises, extras).map_err(|found| {
-        load::show(&shown.select(path, &source, &found), &source);
-        load::failure(&found, &source)
-    })?;
-    source.name_files(&mut compiled.program);
-    load::show(&shown.select(path, &source, &compiled.warnings), &source);
-    load::intact(&compiled.program, path)?;
-    if compiled.tests.is_empty() && project::test_files(path).is_empty() {
-        say(format!("{}: no tests", source.name));
+        ))),
     }
-    let program = project::tested_program(path, &source);
-    let own = load::own_address(None, &program).unwrap_or_else(|_| "process".to_owned());
-    let filter = args.filter.as_deref().unwrap_or("");
-    let (tests, others): (Vec<_>, Vec<_>) =
-        (compiled.tests.iter().enumerate()).partition(|(_, test)| test.case.name.contains(filter));
-    others
-        .iter()
-        .for_each(|(_, test)| report.leave_out(&test.case.name));
-    let compares = !args.no_compare && optimises;
-    let unoptimised = match compares && !tests.is_empty() {
-        true => compare::unoptimised(path, &source)?,
-        false => None,
-    };
-    let builds =
-        (unoptimised.as_ref()).and_then(|it| compare::builds(&source, &compiled.program, it));
-    let effort = if args.compare {
-        Effort::Unbounded
-    } else {
-        Effort::Bounded
-    };
-    let mut code = Code::Done;
-    let rerun = Rerun::new(&source, &own, optimises);
-    if args.coverage.is_wanted() {
-        rerun.cover(filter, coverage)?;
-    }
-    for (number, test) in tests {
-        let since = Instant::now();
-        let ((mode, failed), observed) =
-            observer::collect(|| pasc_run::test::run_script(&compiled.program, test, &own, modes));
-        pasc_run::debug::print(&observed.values, false);
-        let failed = failed.map(|it| rerun.explain(number, it, modes));
-        // A difference comes first, because it may be why the test fails.
-        let (failed, tally) = match builds.map(|it| pasc_run::test::compare(it, test, &own, effort))
-        {
-            Some(Err(difference)) => (Some(difference), None),
-            Some(Ok(tally)) => (failed, Some(tally)),
-            None => (failed, None),
-        };
-        code = code.max(failed.as_ref().map_or(Code::Done, |failed| failed.code));
-        report.take(Tested {
-            source: &source,
-            name: &test.case.name,
-            line: test.case.line,
-            mode,
-            seconds: since.elapsed().as_secs_f64(),
-            failed,
-        })?;
-        for note in tally.iter().flat_map(Tally::notes) {
-            say(format!("  note: {note}"));
-        }
-    }
-    Ok(code)
 }

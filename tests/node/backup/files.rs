@@ -31,6 +31,7 @@ fn request(words: &[&str]) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn backups_under_load_have_every_acknowledged_write() {
     // Enough for the log to be merged into the snapshot.
     const WRITES: u32 = 1200;

@@ -17,6 +17,7 @@ fn count(cluster: &Cluster, number: u32) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_member_rejoins_its_cluster_only_when_told_to() {
     let mut cluster = cluster("rejoin");
     cluster.launch(ALL, "");
@@ -74,6 +75,7 @@ fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_new_cluster_starts_with_a_majority_but_lost_disks_do_not() {
     let (mut cluster, bootstrap) = (cluster("bootstrap"), "--set nodes.bootstrap=true");
     cluster.launch(&[1, 2], bootstrap);

@@ -19,6 +19,7 @@ fn increment_all(cluster: &Cluster, node: u16, expected: u32) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
     let mut old = cluster("replicas", 3, 3);
     old.launch(&[1, 2, 3], "");
@@ -44,6 +45,7 @@ fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn nodes_that_have_only_some_keys_are_all_backed_up() {
     let mut old = cluster("shards", 2, 1);
     old.launch(&[1, 2], "");

@@ -113,11 +113,13 @@ fn a_lagging_member_restores_the_others(form: &str) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_lagging_member_restores_an_ensemble_that_refuses_survivors() {
     a_lagging_member_restores_the_others("cluster");
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_same_holds_if_stores_have_the_tree() {
     a_lagging_member_restores_the_others("external");
 }

@@ -21,7 +21,10 @@ fn contents(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
 fn compact(cluster: &Cluster, node: &Connected, log: &str) -> i64 {
     until("a compaction", || {
         let link = cluster.folder.join("link");
-        fs::hard_link(cluster.data("p1/synced"), &link).unwrap();
+        // Linking fails if the node replaces the mark at that moment.
+        until("a link to the mark", || {
+            fs::hard_link(cluster.data("p1/synced"), &link).is_ok()
+        });
         node.ask("add");
         fs::remove_file(link).unwrap();
         !cluster.data("p1").join(log).exists()
@@ -58,7 +61,10 @@ fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
         }
         let before = contents(&directory);
         let node = Running::start(&["node", &cluster.file]);
-        let first = node.lines.recv_timeout(PATIENCE).unwrap();
+        let mut lines = std::iter::repeat_with(|| node.lines.recv_timeout(PATIENCE).unwrap());
+        let first = lines
+            .find(|it| !it.contains("built without optimisation"))
+            .unwrap();
         if first.starts_with("error") {
             assert!(first.contains("Nothing was changed"), "{first}");
             assert_eq!(contents(&directory), before);

@@ -31,6 +31,7 @@ fn wait_while_spinning(node: &Connected, thread: &str) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn any_thread_that_hangs_restarts_the_node_but_a_slow_disk_or_a_pause_does_not() {
     let disk = Cluster::of_probes("slow_disk", 1);
     let mut waiting = disk.connect(1, &[]);
@@ -77,6 +78,7 @@ pub(super) fn grinding(name: &str, nodes: u16) -> Cluster {
 pub(super) const NO_LIMIT: &str = "--set=process.p.limits.instructions=1_000_000_000_000";
 
 #[test]
+#[ignore = "second tier: slow"]
 fn peers_keep_their_links_to_a_busy_node_but_not_to_a_stopped_one() {
     let cluster = grinding("busy", 2);
     let metrics = format!("127.0.0.1:{}", free_ports(1));

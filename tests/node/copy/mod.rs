@@ -56,6 +56,7 @@ impl Connected {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_copy_has_unsaved_changes_and_survives_restarts_and_compactions() {
     let cluster = Cluster::new("durable", 2);
     let settings = "durability = 'early'\ndefer_volatile = true";
@@ -83,6 +84,7 @@ fn a_copy_has_unsaved_changes_and_survives_restarts_and_compactions() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_running_compaction_does_not_bring_the_old_state_back() {
     let cluster = Cluster::new("compaction", 2);
     let [source, mut receiver] = cluster.start_both("mode = 'plain'");

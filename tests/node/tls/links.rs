@@ -6,6 +6,7 @@ use crate::common::{Cluster, assert_has, connect, exchange, pasc};
 const SECRETS: &str = r#"{"type": "Secrets", "body": {}}"#;
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_node_with_a_bad_certificate_is_refused_and_logged() {
     let cluster = Cluster::of_relays("bad_nodes", 3);
     cluster.create_other_authority();
@@ -240,6 +241,7 @@ fn a_running_cluster_changes_its_authority_without_a_restart() {
 
 #[cfg(feature = "sim")]
 #[test]
+#[ignore = "second tier: slow"]
 fn bench_measures_a_cluster_with_tls_and_says_why_it_is_refused() {
     let cluster = Cluster::of_relays("bench", 3);
     let three = crate::common::text(&crate::common::root().join("examples/paxos/three.toml"));

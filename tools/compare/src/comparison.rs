@@ -34,7 +34,8 @@ impl<'p> Builds<'p> {
             return Err("the two builds do not have the same state and handlers".to_owned());
         }
         let verified = |program, name| {
-            Verified::new(program).map_err(|fault| format!("the {name} build is damaged: {fault}"))
+            pasc_host::known::verify(program)
+                .map_err(|fault| format!("the {name} build is damaged: {fault}"))
         };
         Ok(Builds([
             verified(optimised, "optimised")?,

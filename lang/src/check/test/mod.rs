@@ -59,7 +59,9 @@ impl Checker<'_> {
             Some(setup) => self.declare_setup(&setup),
             None => out.push(self.test(test, span)),
         }
-        if !self.functions.module.is_empty() {
+        let module = self.names.module(&self.functions.module);
+        let is_joined = self.extras.joint && module.is_wanted;
+        if !module.name.is_empty() && !is_joined {
             out.truncate(count);
             self.tests.probes.truncate(probes);
             self.tests.setups = setups;

@@ -147,6 +147,7 @@ fn words_after<'t>(text: &'t str, before: &str) -> BTreeSet<&'t str> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_generator_uses_every_construct_and_method() {
     let (mut texts, mut words) = (String::new(), BTreeSet::new());
     let cases = (0..1000).map(|seed| generate(seed, false));

@@ -81,11 +81,13 @@ fn longest(usually: u32) -> u32 {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_sequence_of_three_basic_actions_does_what_the_evaluator_does() {
     try_all(BASIC, longest(3));
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_pair_of_actions_does_what_the_evaluator_does() {
     try_all(&[BASIC, FURTHER].concat(), longest(2));
 }

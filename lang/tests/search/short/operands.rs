@@ -68,6 +68,7 @@ on Go{number}(m) {{
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_operand_in_every_position_does_what_the_evaluator_does() {
     for statement in STATEMENTS {
         let (mut text, mut inputs) = (DECLARATIONS.to_string(), Vec::new());

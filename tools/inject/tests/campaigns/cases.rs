@@ -37,6 +37,7 @@ fn no_fault_is_silent_while_attempts_succeed_and_fail() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn no_fault_is_silent_in_floats_ordered_maps_queues_and_moves() {
     let settings = Settings {
         samples: Some(short_or_full(10_000, 200_000)),
@@ -129,6 +130,7 @@ fn calls_enums_natives_and_the_library_are_run_in_sampled_campaigns() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn messages_with_which_containers_grow_are_a_campaign() {
     let samples = short_or_full(2_000, 20_000);
     let settings = Settings {

@@ -94,6 +94,7 @@ fn operations(program: &Program) -> Vec<Operation> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn nothing_wrong_leaves_two_cores_if_one_always_miscalculates() {
     let examples = EXAMPLES.into_iter().map(example_parts);
     let own = ["mixed", "containers"].into_iter().map(own_program_parts);

@@ -16,6 +16,7 @@ fn settings(mode: ModeName, samples: u64) -> Settings {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn no_fault_is_silent_in_the_hardened_mode() {
     let samples = short_or_full(1_000, SAMPLES);
     for name in EXAMPLES {
@@ -39,6 +40,7 @@ fn no_fault_is_silent_in_the_hardened_mode() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn without_hardening_many_faults_are_silent() {
     let settings = settings(ModeName::Plain, short_or_full(2_000, SAMPLES));
     for name in EXAMPLES {
@@ -69,6 +71,7 @@ on Get(m) { reply Value { value } }
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn all_faults_of_a_class_behave_alike() {
     let workload = program("adder", ADDER, ADDER_TRACE);
     for mode in [ModeName::Plain, ModeName::Lockstep] {

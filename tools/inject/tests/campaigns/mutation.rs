@@ -29,6 +29,7 @@ fn settings(only: &str) -> Settings {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_campaign_notices_each_check_that_is_missing_and_nothing_while_it_is_there() {
     let workload = own_program("mixed");
     for (check, only) in NOTICED {
@@ -68,6 +69,7 @@ fn checks(row: &Mutation) -> Vec<Check> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn what_the_table_says_of_a_check_is_shown_by_its_fault() {
     let workload = own_program("mixed");
     let (samples, least) = short_or_full((10_000, 4), (200_000, 10));

@@ -36,6 +36,7 @@ fn run_damaged(name: &str) -> impl FnMut(Fault, bool) -> (Batch, Vec<u8>) {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn any_bit_of_the_state_or_its_checksums_can_flip_before_each_input() {
     for name in ["acceptor", "lww-store", "participant"] {
         let mut run = run_damaged(name);
@@ -112,6 +113,7 @@ state {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn no_new_fault_is_silent_after_old_damage_or_during_its_repair() {
     let workloads = [
         example("acceptor"),
@@ -131,6 +133,7 @@ fn no_new_fault_is_silent_after_old_damage_or_during_its_repair() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_fault_in_a_repair_is_caught() {
     let only = ["repair.", "checksum", "apply.", "value.read"];
     let settings = Settings {

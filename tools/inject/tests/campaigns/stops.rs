@@ -8,6 +8,7 @@ use pasc_inject::{ModeName, force_stops};
 /// Before the first log is applied the state is as it was, bit for bit. Inside of apply the copies
 /// differ to be seen: their epochs or their words. After it both hold the commit.
 #[test]
+#[ignore = "second tier: slow"]
 fn a_stop_before_apply_leaves_the_state_and_one_inside_shows() {
     for name in short_or_full(&["counter", "lease", "lww-store"][..], &EXAMPLES) {
         let stops = force_stops(&example(name), ModeName::Lockstep).unwrap();

@@ -130,6 +130,7 @@ fn campaign<M: Mode>(faults: usize) -> Found {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn no_fault_during_an_upgrade_is_silent() {
     let faults = short_or_full(1_000, 5_000);
     IS_BOUNDED.set(true);

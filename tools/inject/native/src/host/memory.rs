@@ -234,6 +234,7 @@ mod tests {
     use std::hint::black_box;
 
     #[test]
+    #[ignore = "second tier: needs ptrace"]
     fn only_small_allocations_in_use_are_sampled() {
         let filled = |word: u64, count| black_box(vec![word; count]);
         let (small, large, freed) = (

@@ -112,6 +112,7 @@ fn heirs(launch: &Launch) -> Vec<(&str, Origin)> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn compaction() {
     let (rig, mut launch) = (Rig::filled(3), Launch::new());
     launch.settings.log_bytes = 1;
@@ -136,6 +137,7 @@ fn compaction() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn healing() {
     for damaged in ["log-2", "snapshot-votes", "snapshot-data"] {
         let (rig, launches) = (Rig::filled(3), [Launch::new().healing(), Launch::new()]);
@@ -145,6 +147,7 @@ fn healing() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn rewriting_from_memory() {
     let (rig, mut launch) = (Rig::filled(3), Launch::new());
     launch.settings.scrub_files = Duration::from_millis(500);
@@ -159,6 +162,7 @@ fn rewriting_from_memory() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn salvage() {
     let (rig, launch) = (Rig::filled(3), Launch::new());
     rig.flip("log-2");
@@ -171,6 +175,7 @@ fn salvage() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn restore() {
     let (backup, launch) = (Memory::of(Rig::filled(2).contents()), Launch::new());
     assert!(check(&Rig::filled(3), &[Launch::new()], |rig| {
@@ -180,6 +185,7 @@ fn restore() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn adopting_a_copy() {
     let launch = Launch::new();
     let offer = Rig::filled(5).start(&launch).unwrap().offer(true);
@@ -192,6 +198,7 @@ fn adopting_a_copy() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn upgrade() {
     // The old program refuses a new state, so these tell if only one process has been converted.
     let launches = [[NEW, NEW], [OLD, NEW], [NEW, OLD]].map(Launch::with);

@@ -7,6 +7,7 @@ fn stored_bytes(rig: &Rig) -> usize {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_full_disk_recovers_when_data_is_deleted() {
     for (count, length) in [(5, 60_000), (3_000, 50)] {
         let (rig, mut launch) = (Rig::filled(1), Launch::new());
@@ -39,6 +40,7 @@ fn a_full_disk_recovers_when_data_is_deleted() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_log_is_merged_although_another_program_has_taken_all_free_space() {
     let (rig, launch) = (Rig::filled(1), Launch::new());
     let mut node = rig.start(&launch).unwrap();
@@ -69,6 +71,7 @@ fn the_memory_of_small_values_serves_large_ones_at_once() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn reclaiming_changes_no_value_and_survives_restarts_and_copies() {
     let (rig, mut launch, mut random) = (
         Rig::new(Disk::default(), 1),

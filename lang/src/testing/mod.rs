@@ -1,5 +1,7 @@
 //! What pasc's own tools need to test and debug programs.
 
+mod joint;
+
 use pasc_vm::{Program, Value};
 
 pub use crate::check::Extras;
@@ -8,6 +10,7 @@ pub use crate::syntax::steps;
 use crate::syntax::{Token, lex, literals};
 pub use crate::typed::script::*;
 use crate::{Compiled, Diagnostic, SourceFile, compile_twice};
+pub use joint::Joint;
 
 #[derive(Debug)]
 pub struct Tested {
@@ -41,6 +44,11 @@ pub fn compile_tests(
         true => compile_twice::<true, true>(source, || extras),
         false => compile_twice::<false, true>(source, || extras),
     }
+}
+
+/// The warnings or errors that [`compile_tests`] would give, apart from those about the size of the code.
+pub fn check(source: &SourceFile, extras: Extras) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
+    crate::checked(source, extras).map(|(_, _, warnings)| warnings)
 }
 
 /// The numbers, durations, texts and bytes that are written in a source, apart from titles. Each comes with the field that it
