@@ -276,7 +276,7 @@ mod campaigns {
             &["--only", "bases", "--two-cores"],
         ];
         let samples = ["--samples", short_or_full("150", "5000")];
-        let programs = super::aimed::programs();
+        let programs = crate::faults::aimed::programs();
         for ((program, trace), kind) in programs.iter().zip(kinds.into_iter().cycle()) {
             let inputs = short_or_full(1, usize::MAX);
             let trace = text(&first_inputs(trace, "native_aimed", inputs));

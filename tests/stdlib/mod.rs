@@ -5,7 +5,7 @@ use crate::common::{pasc, root, text};
 use std::fmt::Write;
 
 const PAGE: &str = "docs/reference/stdlib.md";
-const REGENERATE: &str = "PASC_ACCEPT=1 cargo test --release --test suite stdlib";
+const REGENERATE: &str = "PASC_ACCEPT=1 cargo test --workspace --test suite stdlib";
 
 /// The name and text of every module, sorted by name.
 fn modules() -> Vec<(String, String)> {

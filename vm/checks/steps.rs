@@ -9,9 +9,9 @@ use pasc_vm::natives::{FIRST_EXTENSION, Native, NativeType};
 use pasc_vm::process::{Failure, Hardened, Mode, Plain};
 use pasc_vm::program::constants_offset;
 
-const STACK_BYTES: usize = 256 << 10;
+const STACK_BYTES: usize = 128 << 10;
 /// A call leaves at least 16 bytes on the stack, so this many calls do not fit.
-const ROUNDS: i32 = 25_000;
+const ROUNDS: i32 = 20_000;
 
 /// The number of messages, each with [`ROUNDS`]: 1, or enough for the rounds that `PASC_ROUNDS` asks for.
 fn messages() -> u64 {
@@ -21,36 +21,37 @@ fn messages() -> u64 {
     rounds.div_ceil(ROUNDS as u64).max(1)
 }
 
-fn run<M: Mode>(piece: Piece) -> Result<(), Failure> {
+fn run<M: Mode>(piece: Piece, has_two_cores: bool) -> Result<(), Failure> {
     let program = looping(ROUNDS, piece);
     let frame = frame(&program);
     let mut process = start::<M>(&program, u64::MAX);
-    (1..=messages()).try_for_each(|ordinal| give(&mut process, ordinal, &frame).map(drop))
+    let mut handle =
+        || (1..=messages()).try_for_each(|ordinal| give(&mut process, ordinal, &frame).map(drop));
+    // Without optimisation, starting a process takes more than this stack, but always the same amount.
+    std::thread::scope(|scope| {
+        let small = std::thread::Builder::new().stack_size(STACK_BYTES);
+        let thread = small.spawn_scoped(scope, || match has_two_cores {
+            true => as_on_two_cores(handle),
+            false => handle(),
+        });
+        thread.expect("a thread").join().expect("no panic")
+    })
 }
 
 fn run_in_every_mode(piece: Piece) -> [Result<(), Failure>; 3] {
     [
-        run::<Plain>(piece),
-        run::<Hardened>(piece),
-        as_on_two_cores(|| run::<Hardened>(piece)),
+        run::<Plain>(piece, false),
+        run::<Hardened>(piece, false),
+        run::<Hardened>(piece, true),
     ]
-}
-
-fn on_a_small_stack(work: fn()) {
-    let thread = std::thread::Builder::new()
-        .stack_size(STACK_BYTES)
-        .spawn(work);
-    assert!(thread.expect("a thread").join().is_ok());
 }
 
 #[test]
 fn each_opcode_runs_many_times_on_a_small_stack() {
-    on_a_small_stack(|| {
-        for row in ROWS {
-            let ends = run_in_every_mode(&|types, code| exercise(row.opcode, types, code));
-            assert!(ends.iter().all(Result::is_ok), "{row:?}: {ends:?}");
-        }
-    });
+    for row in ROWS {
+        let ends = run_in_every_mode(&|types, code| exercise(row.opcode, types, code));
+        assert!(ends.iter().all(Result::is_ok), "{row:?}: {ends:?}");
+    }
 }
 
 fn emit_native(code: &mut Assembler, which: NativeId, dst: Reg, arguments: &[Reg]) {
@@ -79,6 +80,10 @@ fn call(types: &Types, code: &mut Assembler, native: Native) {
     let (bytes, float) = (reg::ENTRY, reg::CALLED);
     emit_native(code, id(Native::ToBytes), bytes, &[reg::TEXT]);
     emit_native(code, id(Native::IntToFloat), float, &[reg::THREE]);
+    if native == Native::CountedAt {
+        emit_native(code, id(Native::Counted), bytes, &[bytes, reg::ONE]);
+        return emit_native(code, id(native), reg::PLACE, &[bytes, reg::ZERO]);
+    }
     let arguments = native
         .arguments()
         .iter()
@@ -107,16 +112,14 @@ impl Extension for Echo {
 #[test]
 fn each_native_function_runs_many_times_on_a_small_stack() {
     extension::register(reg::TEXT_CONTENT, || Echo);
-    on_a_small_stack(|| {
-        for &native in Native::ALL {
-            let ends = run_in_every_mode(&|types, code| call(types, code, native));
-            // These end the handler, so no loop can repeat them.
-            let always_fails = matches!(native, Native::Fail | Native::FailWith);
-            let is_expected = |end: &Result<(), Failure>| match end {
-                Ok(()) => !always_fails,
-                Err(failure) => always_fails && matches!(failure, Failure::Error(_)),
-            };
-            assert!(ends.iter().all(is_expected), "{native:?}: {ends:?}");
-        }
-    });
+    for &native in Native::ALL {
+        let ends = run_in_every_mode(&|types, code| call(types, code, native));
+        // These end the handler, so no loop can repeat them.
+        let always_fails = matches!(native, Native::Fail | Native::FailWith);
+        let is_expected = |end: &Result<(), Failure>| match end {
+            Ok(()) => !always_fails,
+            Err(failure) => always_fails && matches!(failure, Failure::Error(_)),
+        };
+        assert!(ends.iter().all(is_expected), "{native:?}: {ends:?}");
+    }
 }

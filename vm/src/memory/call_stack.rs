@@ -26,8 +26,9 @@ pub(crate) struct CallStack {
 /// Copies word by word. Registers have just been written that way, and a wider read would have to wait for those writes.
 #[inline(always)]
 fn copy_registers(places: &mut [u64], words: &[u64]) {
-    for (place, word) in places.iter_mut().zip(words) {
-        *place = opaque(*word);
+    // In some builds `zip` stays a call, which keeps the instruction from ending in a jump.
+    for index in 0..places.len().min(words.len()) {
+        places[index] = opaque(words[index]);
     }
 }
 
