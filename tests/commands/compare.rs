@@ -162,6 +162,7 @@ fn a_step_that_exhausts_the_unoptimised_build_is_noted_and_later_ones_are_compar
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_large_state_is_compared_at_intervals_unless_every_step_is_asked_for() {
     let fill =
         "if large.is_empty() {\nlarge = b\"12345678\"\nfor _ in 0..20 { large = large + large }\n}";

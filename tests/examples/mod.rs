@@ -216,6 +216,7 @@ fn replicas_that_differ_repair_each_other() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn three_servers_elect_a_leader_that_replicates_a_command() {
     let args = "examples/raft/raft.pasc --process raft2=examples/raft/raft.pasc \
         --process raft3=examples/raft/raft.pasc --trace examples/raft/cluster.jsonl \

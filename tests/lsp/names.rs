@@ -112,6 +112,7 @@ fn marked_line(editor: &Editor, location: &Value, main: &str) -> String {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn hover_shows_types_declarations_and_comments() {
     let cases = [
         ("let ‸a = m.tags", "let a: list<text>"),
@@ -324,6 +325,7 @@ fn the_textmate_grammar_has_every_keyword_and_type() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn no_query_fails_while_a_program_is_typed() {
     let mut editor = Editor::start("typed");
     let text = std::fs::read_to_string(root().join("examples/lease/lease.pasc")).unwrap();

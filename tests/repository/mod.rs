@@ -251,7 +251,7 @@ fn every_ignored_test_is_in_the_second_tier() {
             "tests/",
             "vm/checks/",
             "tools/inject/tests/campaigns/",
-            "lang/tests/search/",
+            "lang/tests/",
             "tools/sim/src/",
             "tools/inject/native/src/",
         ];

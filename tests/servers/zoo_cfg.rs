@@ -358,6 +358,7 @@ fn check(folder: &Path, config: &str) -> Result<String, String> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_file_is_read_as_java_reads_it() {
     let folder = folder("zoo_cfg_syntax");
     let own = "server.2=127.0.0.2:2888:3888:participant";

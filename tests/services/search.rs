@@ -86,6 +86,7 @@ fn an_answer_before_the_disk_is_found_and_shrinks_to_its_cause() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_leader_that_counts_its_unsaved_vote_is_found() {
     let mistake = "--set process.shop-paxos.params.counts_unsaved_vote=true";
     let ran = shop(&format!(
@@ -201,6 +202,7 @@ fn acknowledged_volatile_data_is_lost_in_a_crash() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_cluster_file_can_ask_for_faults_below_the_core() {
     let kinds = [
         "restarts",

@@ -184,6 +184,7 @@ fn acknowledged_writes_survive_group_commit_but_not_the_only_disk() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn client_bytes_are_split_at_every_point_and_keep_their_order() {
     let (split, careless) = ("network.split=0.7", "process.s.params.joins_pieces=false");
     let ran = sim(PROBE, &[split], &["--for", "1m", "--log", "-"]);

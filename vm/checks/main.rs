@@ -1,6 +1,6 @@
 //! Checks of the dispatchers: that both mean the same, and that the threaded one jumps.
 //!
-//! `cargo test --release -p pasc-vm --test dispatch`; see docs/how-it-works/testing-pasc.md.
+//! Run them with `cargo test --release -p pasc-vm --test dispatch -- --include-ignored`; see docs/how-it-works/testing-pasc.md.
 
 #![allow(
     clippy::disallowed_methods,

@@ -80,6 +80,7 @@ fn comments(text: &str) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn every_program_of_the_repository_keeps_its_meaning_and_its_comments() {
     let (mut formatted, mut compiling) = (0, 0);
     for (path, text) in programs() {

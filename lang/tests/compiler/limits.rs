@@ -67,6 +67,7 @@ fn shapes() -> Vec<(&'static str, Shape)> {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn trees_up_to_the_depth_limit_compile_and_deeper_ones_are_refused() {
     for (name, shape) in shapes() {
         let limit = MAX_TREE_DEPTH as usize;
@@ -93,6 +94,7 @@ fn trees_far_beyond_the_depth_limit_are_refused_in_the_same_way() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn what_is_long_without_being_deep_has_no_limit_but_the_files() {
     let chain = format!("if on {{ }}{}", " else if not on { }".repeat(10_000));
     assert_eq!(codes(&handler(&chain)), [""; 0]);

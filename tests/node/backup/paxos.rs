@@ -50,6 +50,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
     let mut cluster = cluster("last_disk");
     cluster.launch(ALL, "");

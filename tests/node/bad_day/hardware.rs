@@ -258,6 +258,7 @@ fn lacks_cores() -> bool {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn two_cores_give_the_answers_of_one() {
     for name in ["paxos", "resp", "zookeeper"]
         .into_iter()

@@ -3,6 +3,7 @@
 use crate::common::{Cluster, PATIENCE, connect, file, free_ports, http, pasc, until};
 
 #[test]
+#[ignore = "second tier: slow"]
 fn both_ports_speak_http_but_the_metrics_port_takes_no_messages() {
     let (cluster, port) = (Cluster::of_probes("http", 1), free_ports(1));
     let metrics = format!("127.0.0.1:{port}");

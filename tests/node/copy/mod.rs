@@ -192,6 +192,7 @@ fn a_copy_that_fails_says_why_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_crash_at_any_moment_leaves_the_old_state_or_the_whole_copy() {
     let cluster = Cluster::new("crashes", 2);
     let [source, mut receiver] = cluster.start_both("");

@@ -210,6 +210,7 @@ fn a_running_cluster_switches_to_tls_node_by_node() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn a_running_cluster_changes_its_authority_without_a_restart() {
     let cluster = Cluster::of_relays("rotate", 3);
     for name in ["ca.pem", "node-n3.pem", "node-n3.key"] {

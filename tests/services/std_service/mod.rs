@@ -86,6 +86,7 @@ fn a_project_with_the_same_name_in_another_folder_gets_other_ports() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn simulated_nodes_agree_despite_failing_commands_and_lost_disks() {
     let project = failing_project("service_sim");
     let cluster = file(&project, "sim.toml", [SETTINGS, WORKLOAD].concat());

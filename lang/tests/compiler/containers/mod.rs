@@ -205,6 +205,7 @@ fn lists_of_numbers_do_what_a_deque_does() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn lists_of_records_with_text_do_what_a_deque_does() {
     compare_seeds::<VecDeque<i64>>("OnItems");
 }

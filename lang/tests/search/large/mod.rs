@@ -188,6 +188,7 @@ fn the_generator_uses_every_construct_and_method() {
 }
 
 #[test]
+#[ignore = "second tier: slow"]
 fn most_generated_programs_have_prebuilt_constants() {
     let programs =
         (0..40).flat_map(|seed| pasc_lang::compile_once(&generate(seed, false).source(), false));
