@@ -247,7 +247,8 @@ fn every_path_in_the_guides_for_contributors_exists() {
         }
         let base = root().join(if line.starts_with('|') { folder } else { "" });
         let quoted = line.split('`').skip(1).step_by(2);
-        for path in quoted.filter(|text| text.contains('/')) {
+        let words = quoted.flat_map(str::split_whitespace);
+        for path in words.filter(|word| word.contains('/')) {
             assert!(base.join(path).exists(), "{path} does not exist");
             named += 1;
         }

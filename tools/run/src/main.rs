@@ -1,22 +1,31 @@
 //! `pasc run` as a command of its own. It leaves out the node, so it builds in a fraction of the time.
 
-use clap::Parser;
 use clap::builder::styling::Styles;
-use pasc_console::exit::Failed;
+use clap::{Arg, Parser};
+use pasc_console::exit::{Code, Failed};
 use pasc_console::report;
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState, run};
 use pasc_run::process::Subject;
 use pasc_vm::record::contents::Contents;
+use std::path::Path;
 use std::process::ExitCode;
 
 /// Run a program on recorded messages, and print the messages that it sends
 ///
-/// This is `pasc run` without `--from`, `--two-cores`, the built-in programs and Lua.
+/// This is a quick build of `pasc run`. Saved states, two cores, the built-in programs and Lua need the full `pasc` command.
 #[derive(Parser)]
 #[command(name = "pasc-run", version, styles = Styles::plain(), arg_required_else_help = true)]
+#[command(mut_args = hide_if_missing)]
 struct Cli {
     #[command(flatten)]
     args: RunArgs,
+}
+
+fn hide_if_missing(option: Arg) -> Arg {
+    match option.get_long() {
+        Some("from" | "of" | "force-rollback" | "two-cores") => option.hide(true),
+        _ => option,
+    }
 }
 
 struct NoNode;
@@ -31,14 +40,36 @@ impl NodeSupport for NoNode {
     }
 }
 
-fn needs_pasc(option: &str) -> Failed {
+fn needs_pasc(missing: &str) -> Failed {
     Failed::usage(format!(
-        "`pasc-run` has no `{option}`; install the full command with `cargo install --locked --path .`, and use `pasc run`"
+        "`pasc-run` has no `{missing}`; install the full `pasc` command with `cargo install --locked --path .`"
     ))
+}
+
+/// People type commands of `pasc` here too. `run` is accepted, and any other is refused.
+fn run_arguments() -> Result<Code, Failed> {
+    let mut arguments: Vec<_> = std::env::args_os().collect();
+    let is_command =
+        |word: &&str| word.bytes().all(|it| it.is_ascii_lowercase()) && !Path::new(word).is_file();
+    let is_followed_by_option = arguments
+        .get(2)
+        .is_some_and(|it| it.as_encoded_bytes().starts_with(b"--"));
+    match arguments
+        .get(1)
+        .and_then(|it| it.to_str())
+        .filter(is_command)
+    {
+        Some("run") => drop(arguments.remove(1)),
+        Some("help") => arguments[1] = "--help".into(),
+        Some(command) if !is_followed_by_option => return Err(needs_pasc(command)),
+        _ => {}
+    }
+    run(&Cli::parse_from(arguments).args, &NoNode)
 }
 
 fn main() -> ExitCode {
     report::choose_colours(None);
-    let ended = run(&Cli::parse().args, &NoNode);
-    ended.unwrap_or_else(|failed| failed.report()).into()
+    run_arguments()
+        .unwrap_or_else(|failed| failed.report())
+        .into()
 }

@@ -37,9 +37,25 @@ fn whatever_needs_the_full_command_is_refused_with_that_advice() {
         ("docs/first/counter.pasc --from docs", 2),
         ("docs/first/counter.pasc --two-cores", 2),
         ("builtin:paxos", 5),
+        ("serve docs/first/counter.pasc", 2),
     ] {
         let (code, out, err) = run(&format!("{args} --trace docs/first/trace.jsonl"));
         assert_eq!((code, out.as_str()), (Some(expected), ""), "{err}");
         assert!(err.contains("the full"), "{err}");
     }
+}
+
+#[test]
+fn the_word_run_may_come_first() {
+    let args = "docs/first/counter.pasc --trace docs/first/trace.jsonl";
+    assert_eq!(run(&format!("run {args}")), run(args));
+}
+
+#[test]
+fn the_help_lists_only_options_that_work() {
+    let (code, help, _) = run("help");
+    assert!(
+        code == Some(0) && help.contains("--flip") && !help.contains("--two-cores"),
+        "{help}"
+    );
 }
