@@ -42,11 +42,11 @@ pub(crate) fn opaque(number: u64) -> u64 {
 /// downwards, alike in both lanes. Called where phases begin and where an instruction calls out.
 #[inline(always)]
 pub(crate) fn clear_direction() {
-    // SAFETY: the instruction touches no memory and no stack, and leaves the flag as Rust wants it.
     #[cfg(all(
         target_arch = "x86_64",
         not(any(miri, pasc_probe, pasc_without = "direction"))
     ))]
+    // SAFETY: the instruction touches no memory and no stack, and leaves the flag as Rust wants it.
     unsafe {
         std::arch::asm!("cld", options(nomem, nostack));
     }
