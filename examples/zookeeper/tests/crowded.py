@@ -54,6 +54,22 @@ def begin_large_request(server):
     return client
 
 
+def crowd_with_requests(server, count):
+    """Begins large requests until the server refuses one for lack of room, and returns their connections."""
+    # Requests that arrive together grow in turns and leave gaps, which can fill the state before their bytes do.
+    # The node then closes connections itself, and defragments the state.
+    server.pause()
+    clients = [begin_large_request(server) for _ in range(count)]
+    server.resume()
+
+    def is_another_refused():
+        clients.append(begin_large_request(server))
+        return "requests in progress" in server.log()
+
+    wait_for("a refusal", is_another_refused)
+    return clients
+
+
 def main():
     parser = argument_parser(__doc__)
     add_cluster(parser)
@@ -67,8 +83,7 @@ def main():
         clients = [leak_watches(first, options.words // 25), leak_watches(first, options.words // 100)]
         small = fill(last, "small", 1000)
         assert "its watches take" in first.log() and "R06" not in first.log()
-        clients += [begin_large_request(second) for _ in range(options.words // 20_000)]
-        wait_for("a refusal", lambda: "requests in progress" in second.log())
+        clients += crowd_with_requests(second, options.words // 20_000)
         deletions = [text(path) + number(-1) for i, path in enumerate(small) if i % 5]
         for start in range(0, len(deletions), 100):
             assert set(errors(second, "delete", deletions[start : start + 100])) <= {0, NO_NODE}
