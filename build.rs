@@ -4,7 +4,7 @@ use std::error::Error;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// The examples that `builtin:` can name.
+/// The servers that `builtin:` can name.
 const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -18,9 +18,12 @@ fn main() -> Result<(), Box<dyn Error>> {
 
     let mut sources = Vec::new();
     for server in SERVERS {
-        let folder = root.join("examples").join(server);
-        for (name, path) in [files(&folder, &["toml"])?, programs(&folder)?].concat() {
-            // Watching the folder would rebuild pasc whenever an example saves its state there.
+        let folder = root.join("servers").join(server);
+        let simulated = files(&folder.join("tests"), &["toml"])?.into_iter();
+        let simulated = simulated.map(|(name, path)| (format!("tests/{name}"), path));
+        let own = [files(&folder, &["toml"])?, programs(&folder)?].concat();
+        for (name, path) in own.into_iter().chain(simulated) {
+            // Watching the folder would rebuild pasc whenever a server saves its state there.
             println!("cargo::rerun-if-changed={}", path.display());
             sources.push((format!("{server}/{name}"), path));
         }

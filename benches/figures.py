@@ -24,8 +24,8 @@ from typing import Any
 from harness import ROOT, heading, row
 
 MODES = ["hardened", "plain"]
-SIMPLEKV = "examples/simplekv/tests"
-ZOOKEEPER = "examples/zookeeper/tests"
+SIMPLEKV = "servers/simplekv/tests"
+ZOOKEEPER = "servers/zookeeper/tests"
 
 EXHAUSTED_EXAMPLES = ["acceptor", "gossip", "lww-store", "participant"]
 SAMPLED_EXAMPLE = "lww-store"
@@ -203,7 +203,7 @@ def pipelines(length: int) -> Callable[[int], Message]:
 def hardware() -> None:
     """the cost of checksums, and two cores against one; needs valgrind and an idle machine"""
     heading("program", "instructions with checksums", "µs on one core", "µs on two", "throughput on two")
-    kv = "examples/simplekv/simplekv.pasc"
+    kv = "servers/simplekv/simplekv.pasc"
     for title, source, message, count in [
         ("Paxos acceptor", "examples/acceptor/acceptor.pasc", accept, 200_000),
         ("key-value store", "benches/programs/kv/program.pasc", put_or_get, 200_000),

@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import EXAMPLES, PASC, ROOT, argument_parser, isolate, pasc_json, serving
+from harness import SERVERS, PASC, ROOT, argument_parser, isolate, pasc_json, serving
 from harness.node import built
 from harness.simplekv import SimpleKv, cluster, wait_until_serving
 
@@ -46,7 +46,7 @@ def simulate(size: int, message_us: float, seed: int) -> float:
     takes_us = max(1, round(message_us))
     settings = [f"store.count={size}", f'store.takes="{takes_us}us"', f"load.count={size * CLIENTS_PER_NODE}"]
     settings += [f"load.params.keys={KEYS_PER_CLIENT}", f'load.params.delay="{DELAY_MS}ms"']
-    program = built(PASC, EXAMPLES / "simplekv/simplekv.pasc")
+    program = built(PASC, SERVERS / "simplekv/simplekv.pasc")
     settings += [f'store.program="{program}"', *(f"store.{setting}" for setting in SETTINGS)]
     options = ["--json=-", f"--seed={seed}", f"--for={DELAY_MS + WINDOW_MS}ms", *(f"--set=process.{setting}" for setting in settings)]
     report = json.loads(subprocess.check_output([PASC, "sim", ROOT / "benches/programs/scaling/cluster.toml", *options]))

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from harness import PASC, ROOT, released, sandbox
 
-ZOOKEEPER, SIMPLEKV = "examples/zookeeper/tests", "examples/simplekv/tests"
+ZOOKEEPER, SIMPLEKV = "servers/zookeeper/tests", "servers/simplekv/tests"
 TIMEOUT_SECONDS = 1800
 
 # What every change must pass. The scripts mostly wait, so they run side by side; the longest come first.
@@ -145,7 +145,7 @@ RUN_ELSEWHERE = {
     "examples/ledger/payments.py": "tests/services/payouts.py",
     "examples/ledger/worker.py": "tests/services/payouts.py",
     "benches/scaling.py": "benches/plots.py",
-    "examples/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
+    "servers/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
     "tests/services/std_service/bank/client.py": "the Rust tests of `std.service`",
     **{f"{SIMPLEKV}/queues/{name}.py": f"{SIMPLEKV}/queues.py" for name in ("locks", "rate_limits", "rq_jobs")},
 }

@@ -38,7 +38,7 @@ impl Group {
     /// A group that tolerates one server: three of Paxos or four of PBFT.
     pub fn new(protocol: &str, mode: &str) -> Option<Group> {
         let (file, count) = match protocol {
-            "paxos" => ("examples/paxos/paxos.pasc", 3),
+            "paxos" => ("servers/paxos/paxos.pasc", 3),
             "pbft" => ("examples/pbft/pbft.pasc", 4),
             _ => return None,
         };
@@ -49,7 +49,7 @@ impl Group {
         };
         Some(Group {
             servers: compile_file(file),
-            store: compile_file("examples/paxos/store.pasc"),
+            store: compile_file("servers/paxos/store.pasc"),
             count,
             is_hardened,
             is_pbft: protocol == "pbft",

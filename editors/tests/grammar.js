@@ -75,9 +75,9 @@ test("every declaration of the examples and the standard library starts with a k
   const below = (folder) =>
     fs.readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
       const file = path.join(folder, entry.name);
-      return entry.isDirectory() ? below(file) : [file];
+      return entry.isDirectory() ? below(file) : entry.isFile() ? [file] : [];
     });
-  const files = ["examples", "stdlib"].flatMap((folder) => below(path.join(root, folder)));
+  const files = ["examples", "servers", "stdlib"].flatMap((folder) => below(path.join(root, folder)));
   const programs = files.filter((file) => file.endsWith(".pasc"));
   assert(programs.length > 20);
   for (const file of programs) {

@@ -5,7 +5,7 @@ local PATIENCE_MS = 60000
 local BROKEN = { "", "proc unfinished(a: int, {", "    let b = (a +" }
 
 local api = vim.api
-local files = vim.fn.glob(vim.fn.getcwd() .. "/examples/zookeeper/**/*.pasc", false, true)
+local files = vim.fn.glob(vim.fn.getcwd() .. "/servers/zookeeper/**/*.pasc", false, true)
 local checks
 
 -- Lets Neovim run until `condition` returns a value.

@@ -1,15 +1,16 @@
 //! The programs and cluster files that are embedded in the binary.
 //!
-//! `builtin:zookeeper/cluster.toml` is the file `examples/zookeeper/cluster.toml`. The programs also have short names,
+//! `builtin:zookeeper/cluster.toml` is the file `servers/zookeeper/cluster.toml`. The programs also have short names,
 //! such as `builtin:paxos`.
 
 use super::cache::Entry;
+use super::released;
 use pasc_lang::SourceFile;
 use pasc_run::load::builtin::{Builtins, PREFIX};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use std::hint::black_box;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 include!(concat!(env!("OUT_DIR"), "/sources.rs"));
 
@@ -82,7 +83,15 @@ fn key(path: &Path) -> String {
     let path = path.to_string_lossy();
     let name = path.strip_prefix(PREFIX).unwrap_or(&path);
     let program = PROGRAMS.iter().find(|(short, _)| *short == name);
-    normal(program.map_or(name, |(_, file)| file))
+    let key = normal(program.map_or(name, |(_, file)| file));
+    let moved = released::simulator_file(&key).filter(|it| find(it).is_some());
+    moved.filter(|_| find(&key).is_none()).unwrap_or(key)
+}
+
+/// The full name of an embedded file, if it exists.
+pub(super) fn canonical(path: &Path) -> Option<PathBuf> {
+    let key = key(path);
+    find(&key).map(|_| format!("{PREFIX}{key}").into())
 }
 
 /// Resolves `.` and `..`.

@@ -241,7 +241,7 @@ fn extended(path: &Path, mut table: Table, files: u32) -> Result<Table, Failed> 
     match table.remove(EXTENDS) {
         None => Ok(table),
         Some(Value::String(base)) => {
-            let base_path = beside(path, &base);
+            let base_path = locate(path, &base);
             check_ending(&base_path, &["toml"])?;
             let mut base = self::table(&base_path, files)?;
             if base_path.parent() != path.parent() {
@@ -257,9 +257,11 @@ fn extended(path: &Path, mut table: Table, files: u32) -> Result<Table, Failed> 
 
 /// Makes the paths that a cluster file contains relative to the working directory.
 fn resolve_paths(file: &Path, table: &mut Table) {
-    let resolve = |value: &mut Value| {
+    let resolve = |key: &str, value: &mut Value| {
         if let Value::String(path) = value {
-            *path = beside(file, path).to_string_lossy().into_owned();
+            // Data and secrets stay beside a link, because several links to one file may stand for different clusters.
+            let resolve = if key == "program" { locate } else { beside };
+            *path = resolve(file, path).to_string_lossy().into_owned();
         }
     };
     for (name, value) in table.iter_mut() {
@@ -269,10 +271,10 @@ fn resolve_paths(file: &Path, table: &mut Table) {
             value => std::slice::from_mut(value),
         };
         let entries = items.iter_mut().filter_map(Value::as_table_mut).flatten();
-        for (_, value) in entries.filter(|(key, _)| keys.contains(&key.as_str())) {
+        for (key, value) in entries.filter(|(key, _)| keys.contains(&key.as_str())) {
             match value {
-                Value::Table(files) => files.iter_mut().for_each(|(_, file)| resolve(file)),
-                value => resolve(value),
+                Value::Table(files) => files.iter_mut().for_each(|(_, file)| resolve(key, file)),
+                value => resolve(key, value),
             }
         }
     }
@@ -284,4 +286,19 @@ fn beside(file: &Path, path: &str) -> PathBuf {
         Some(folder) if !is_builtin(path.as_ref()) => folder.join(path),
         _ => path.into(),
     }
+}
+
+/// Finds a program, or the file that a cluster file extends. If the cluster file is a symbolic link, and nothing has that
+/// path beside the link, the path is relative to the link's target.
+fn locate(file: &Path, path: &str) -> PathBuf {
+    let canonical = |path: &Path| match is_builtin(path) {
+        true => builtin::canonical(path),
+        false => path.canonicalize().ok(),
+    };
+    let near = beside(file, path);
+    if canonical(&near).is_some() {
+        return near;
+    }
+    let found = canonical(file).and_then(|target| canonical(&beside(&target, path)));
+    found.unwrap_or(near)
 }

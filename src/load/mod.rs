@@ -6,6 +6,7 @@ mod cache;
 pub(crate) mod cluster;
 mod directory;
 pub(crate) mod folders;
+mod released;
 pub(crate) mod service;
 
 pub(crate) use pasc_run::load::*;

@@ -21,7 +21,7 @@ def main():
     isolate()
     if problems := list(guard.problems()):
         verdict(False, "\n    ".join(["tests/advice/advice.toml is out of date:", *problems]))
-    sys.path.append(str(ROOT / "examples/zookeeper/tests"))
+    sys.path.append(str(ROOT / "servers/zookeeper/tests"))
     for test in chosen:
         print(test, flush=True)
         subject, function = test.split(":")

@@ -6,7 +6,7 @@ const { PASC, newPage, screenshot } = require("./chromium.js");
 
 test("the first screen of a chart explains the disagreement", async (t) => {
   const file = "target/playground/quorum.html";
-  const simulate = (...args) => spawnSync(PASC, ["sim", "examples/paxos/bad/quorum.toml", ...args], { encoding: "utf8" });
+  const simulate = (...args) => spawnSync(PASC, ["sim", "servers/paxos/tests/bad/quorum.toml", ...args], { encoding: "utf8" });
   const search = simulate("--seeds", "1000");
   const [, seed] = (search.stdout + search.stderr).match(/FAIL +seed (\d+)/);
   assert.equal(simulate("--seed", seed, "--chart", file).status, 1);

@@ -32,7 +32,7 @@ fn a_check_shows_the_difference_and_changes_nothing() {
     assert_eq!((ran.code, ran.out.as_str()), (1, ""));
     insta::assert_snapshot!(ran.err.replace(&ugly, "ugly.pasc"));
     assert_eq!(std::fs::read_to_string(&ugly).unwrap(), UGLY);
-    assert_eq!(pasc(&["fmt", "--check", "examples"]).code, 0);
+    assert_eq!(pasc(&["fmt", "--check", "examples", "servers"]).code, 0);
 }
 
 #[test]

@@ -215,8 +215,8 @@ fn an_input_of_millions_of_instructions_is_counted_exactly() {
 fn both_servers_can_be_profiled_without_their_start() {
     for server in ["zookeeper", "simplekv"] {
         let (program, trace) = (
-            format!("examples/{server}/{server}.pasc"),
-            format!("examples/{server}/trace.jsonl"),
+            format!("servers/{server}/{server}.pasc"),
+            format!("servers/{server}/trace.jsonl"),
         );
         let (data, out) = profile(
             "profile_server",

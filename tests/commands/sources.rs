@@ -119,7 +119,7 @@ fn built_in_programs_are_those_of_the_examples() {
         ("gateway", "paxos/gateway"),
         ("zookeeper/store.pasc", "zookeeper/store"),
     ] {
-        let [builtin, example] = [format!("builtin:{name}"), format!("examples/{source}.pasc")]
+        let [builtin, example] = [format!("builtin:{name}"), format!("servers/{source}.pasc")]
             .map(|program| pasc(&["disasm", &program]));
         assert_eq!(builtin.code, 0, "{}", builtin.err);
         let code = |listing: &str| listing.split_once('\n').unwrap().1.to_owned();
@@ -234,12 +234,12 @@ fn a_built_in_program_is_compiled_again_only_if_its_cached_copy_is_damaged() {
             "run",
             "builtin:simplekv/simplekv.pasc",
             "--trace",
-            "examples/simplekv/trace.jsonl",
+            "servers/simplekv/trace.jsonl",
         ]);
         let ran = Ran::of(pasc.env("CACHE_DIRECTORY", &cache).output().unwrap());
         assert_eq!(
             ran.out,
-            content("examples/simplekv/expected.jsonl"),
+            content("servers/simplekv/expected.jsonl"),
             "{}",
             ran.err
         );

@@ -154,6 +154,11 @@ pub(crate) fn copy_example(name: &str, folder: &Path) {
     copy_folder(&root().join("examples").join(name), &folder.join(name));
 }
 
+/// Like [`copy_example`], for a server.
+pub(crate) fn copy_server(name: &str, folder: &Path) {
+    copy_folder(&root().join("servers").join(name), &folder.join(name));
+}
+
 /// A text as `>` writes it in Windows PowerShell: UTF-16 with a byte order mark and `\r\n`.
 pub(crate) fn as_powershell_saves(text: &str) -> Vec<u8> {
     let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));

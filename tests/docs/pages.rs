@@ -27,12 +27,14 @@ fn documents() -> Vec<(String, String)> {
     let mut folders = vec![root(), root().join("docs"), root().join("tests/language")];
     let parts = ["learning", "operating", "reference", "how-it-works"];
     folders.extend(parts.map(|part| root().join("docs").join(part)));
-    let examples = std::fs::read_dir(root().join("examples")).unwrap();
-    folders.extend(examples.map(|entry| entry.unwrap().path()));
+    for programs in ["examples", "servers"] {
+        let entries = std::fs::read_dir(root().join(programs)).unwrap();
+        folders.extend(entries.map(|entry| entry.unwrap().path()));
+    }
     for folder in folders {
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
-            if path.extension().is_some_and(|extension| extension == "md") {
+            if path.extension().is_some_and(|extension| extension == "md") && !path.is_symlink() {
                 let name = text(path.strip_prefix(root()).unwrap());
                 documents.push((name.clone(), content(&name)));
             }

@@ -334,8 +334,8 @@ on Go(m) {
 fn both_servers_can_be_sampled() {
     for server in ["zookeeper", "simplekv"] {
         let (program, trace) = (
-            format!("examples/{server}/{server}.pasc"),
-            format!("examples/{server}/trace.jsonl"),
+            format!("servers/{server}/{server}.pasc"),
+            format!("servers/{server}/trace.jsonl"),
         );
         let ran = pasc(&["inject", &program, "--trace", &trace, "--samples", "30"]);
         assert_eq!(ran.code, 0, "{}", ran.err);

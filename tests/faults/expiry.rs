@@ -4,7 +4,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::common::{content, copy_example, file, folder, pasc};
+use crate::common::{content, copy_server, file, folder, pasc};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
@@ -50,11 +50,11 @@ impl Server {
         } = self;
         let copy = folder(&format!("inject_expiry_{example}_{name}"));
         for example in ["paxos", example] {
-            copy_example(example, &copy);
+            copy_server(example, &copy);
         }
         // This marks the folder within which programs can import files.
         file(&copy, "Cargo.toml", "");
-        let source = content(&format!("examples/{}", self.module));
+        let source = content(&format!("servers/{}", self.module));
         assert_eq!(source.matches(self.decision).count(), 1);
         file(&copy, self.module, source.replace(self.decision, decision));
         let cluster = format!(

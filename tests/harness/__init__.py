@@ -3,7 +3,7 @@
 A script calls `isolate`, builds servers with `harness.zookeeper` or `harness.simplekv`, and runs them with `serving`. Folders with
 scripts have a symbolic link to this package. The variable PASC names the binary to test."""
 
-from .node import EXAMPLES, PASC, Node, pasc_json
+from .node import EXAMPLES, PASC, SERVERS, Node, pasc_json
 from .report import argument_parser, heading, row, timing_verdict, verdict
 from .sandbox import ROOT, free_ports, isolate, new_directory
 from .server import PATIENCE_SECONDS, Server, serving, wait_for
@@ -13,6 +13,7 @@ __all__ = [
     "PASC",
     "PATIENCE_SECONDS",
     "ROOT",
+    "SERVERS",
     "Node",
     "Server",
     "argument_parser",

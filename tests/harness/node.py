@@ -15,7 +15,7 @@ from typing import Any
 from .sandbox import ROOT, new_directory
 from .server import Server, wait_for
 
-EXAMPLES = ROOT / "examples"
+EXAMPLES, SERVERS = ROOT / "examples", ROOT / "servers"
 PASC = os.environ.get("PASC", str(ROOT / "target/release/pasc"))
 PASC = os.path.abspath(shutil.which(PASC) or PASC)
 
@@ -33,7 +33,7 @@ def built(binary: str, source: Path) -> Path:
 
 
 class Node(Server):
-    """Node `number` of a cluster file in `examples/`. It listens for nodes on `ports + number`, and for clients on `ports + 10 * number`.
+    """Node `number` of a cluster file in `servers/`. It listens for nodes on `ports + number`, and for clients on `ports + 10 * number`.
 
     `settings` are keys of the cluster file, as for `--set`."""
 
@@ -43,7 +43,7 @@ class Node(Server):
     def __init__(self, cluster: str, ports: int, number: int, settings: Iterable[str] = ()) -> None:
         super().__init__(f"n{number}", ports + 10 * number)
         self.cluster, self.ports, self.number, self.settings = cluster, ports, number, list(settings)
-        self.binary, self.examples = PASC, EXAMPLES
+        self.binary, self.sources = PASC, SERVERS
         self.peer_host, self.peer_port = self.host, ports + number
         self.data /= self.name
         self.flags: list[str] = []
@@ -60,20 +60,20 @@ class Node(Server):
     def cluster_arguments(self) -> list[str]:
         """Names this node's cluster in a command such as `pasc send`."""
         file = self.directory / "cluster.toml"
-        lines = [f'extends = "{self.examples / self.cluster}"', f'nodes = {{ port = {self.ports + 1}, directory = "{self.data.parent}" }}']
+        lines = [f'extends = "{self.sources / self.cluster}"', f'nodes = {{ port = {self.ports + 1}, directory = "{self.data.parent}" }}']
         for offset, keys in self.listeners.items():
             lines += ["[[port]]", f'process = "{self.client_process}"', f'listen = "{self.listen_address(offset)}"', keys]
         file.write_text("\n".join(lines))
-        sources = self.programs if self.is_prebuilt else {}
-        programs = [f'process.{name}.program="{built(self.binary, self.examples / source)}"' for name, source in sources.items()]
+        prebuilt = self.programs if self.is_prebuilt else {}
+        programs = [f'process.{name}.program="{built(self.binary, self.sources / source)}"' for name, source in prebuilt.items()]
         return [str(file), *(f"--set={setting}" for setting in [*self.settings, *programs])]
 
     def command(self) -> list[str]:
         return [self.binary, "node", *self.cluster_arguments(), "--name", self.name, *self.flags]
 
-    def install(self, binary: str = PASC, examples: Path = EXAMPLES) -> None:
+    def install(self, binary: str = PASC, sources: Path = SERVERS) -> None:
         """Chooses a version. The current one starts from source files; the compiler of an earlier one is not optimised."""
-        self.binary, self.examples, self.is_prebuilt = binary, examples, binary != PASC
+        self.binary, self.sources, self.is_prebuilt = binary, sources, binary != PASC
 
     def page(self, path: str) -> str | None:
         """A page such as `/metrics`, if the node answers with the status 200."""

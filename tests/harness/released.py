@@ -19,7 +19,7 @@ PROFILE, PROFILE_FOLDER = "release", "release"
 
 class Release(NamedTuple):
     binary: str
-    examples: Path
+    servers: Path
 
 
 def add_release(parser: argparse.ArgumentParser) -> None:
@@ -41,6 +41,7 @@ def release(commit: str = LAST_RELEASE) -> Release:
             extract(commit, source)
         if not binary.exists():
             build(source, binary)
+    # Every release has its servers at this path.
     return Release(str(binary), source / "examples")
 
 

@@ -9,7 +9,7 @@ fn a_cluster_answers_a_command_and_stops() {
     let data = format!("nodes.directory={}", text(&folder("node_paxos")));
     let port = format!("nodes.port={}", free_ports(3));
     let settings = ["--set", &data, "--set", &port];
-    let cluster = "examples/paxos/three.toml";
+    let cluster = "servers/paxos/three.toml";
     let up = Running::start(&[&["up", cluster][..], &settings].concat());
     up.wait_for("3 nodes started");
     let send = |message: &str| {

@@ -5,3 +5,4 @@ mod api;
 mod files;
 mod host;
 mod nodes;
+mod paths;

@@ -17,6 +17,9 @@ fn collect(folder: &Path, files: &mut Vec<(String, String)>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
+        if path.is_symlink() {
+            continue;
+        }
         if path.is_dir() {
             // `corpus` and `artifacts` hold what fuzzing left.
             if !["target", "corpus", "artifacts"].contains(&name)

@@ -6,9 +6,9 @@ use pasc_lang::testing::{self, Extras, Joint};
 use std::collections::{BTreeMap, BTreeSet};
 
 const PROGRAMS: [&str; 3] = [
-    "examples/paxos/",
-    "examples/simplekv/",
-    "examples/zookeeper/",
+    "servers/paxos/",
+    "servers/simplekv/",
+    "servers/zookeeper/",
 ];
 const CHANGING_METHODS: [&str; 8] = [
     "add", "clear", "extend", "insert", "pop", "push", "remove", "truncate",
@@ -64,7 +64,7 @@ fn folders_import_in_one_direction() {
             .or_default()
             .extend(others.filter(|it| *it != unit(&path)));
     }
-    assert!(graph["examples/zookeeper/server/base"].contains("examples/zookeeper/tree"));
+    assert!(graph["servers/zookeeper/server/base"].contains("servers/zookeeper/tree"));
     graph.keys().for_each(|unit| assert_no_cycle(&graph, unit));
 }
 
@@ -186,7 +186,7 @@ fn each_way_to_change_another_module_is_found() {
 #[test]
 fn the_test_files_of_a_server_share_one_build_unless_they_add_state() {
     for server in ["zookeeper", "simplekv"] {
-        let folder = crate::common::root().join(format!("examples/{server}/tests"));
+        let folder = crate::common::root().join(format!("servers/{server}/tests"));
         let read = |name: &str| std::fs::read_to_string(folder.join(name)).ok();
         let sources = pasc_run::project::sources(&folder)
             .into_iter()

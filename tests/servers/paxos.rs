@@ -10,7 +10,7 @@ fn sim(args: &str) -> (i32, Value) {
 
 /// Runs clusters up to the first that breaks something; the exit code, and the report.
 fn runs(args: &str) -> (i32, Value) {
-    let args = format!("sim examples/paxos/{args} --json -");
+    let args = format!("sim servers/paxos/{args} --json -");
     let ran = pasc(&args.split(' ').collect::<Vec<_>>());
     let report = serde_json::from_str(&ran.out);
     (
@@ -46,7 +46,7 @@ fn five_servers_keep_what_they_promise_whatever_happens() {
 #[test]
 #[ignore = "second tier: slow"]
 fn leases_and_changes_of_members_keep_it_too() {
-    for file in ["leases.toml", "members.toml"] {
+    for file in ["tests/leases.toml", "tests/members.toml"] {
         let (code, report) = sim(&format!("{file} --seed 1 --set clients.operations=800"));
         assert_eq!((code, kind(&report)), (0, "nothing"), "{file}: {report}");
     }
@@ -55,7 +55,7 @@ fn leases_and_changes_of_members_keep_it_too() {
 #[test]
 #[ignore = "second tier: slow"]
 fn a_leader_may_crash_between_its_proposal_and_its_vote() {
-    let (code, report) = sim("power.toml --seed 1 --seeds 4");
+    let (code, report) = sim("tests/power.toml --seed 1 --seeds 4");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
     assert!(
         report["faults"]["power_cuts"].as_u64() > Some(0),
@@ -66,7 +66,7 @@ fn a_leader_may_crash_between_its_proposal_and_its_vote() {
 #[test]
 #[ignore = "second tier: slow"]
 fn servers_that_lose_their_disks_come_back() {
-    let (code, report) = sim("rejoin.toml --seed 1 --seeds 4 --set clients.operations=500");
+    let (code, report) = sim("tests/rejoin.toml --seed 1 --seeds 4 --set clients.operations=500");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
     assert!(report["sent"]["Hello"].as_u64() > Some(100), "{report}");
 }
@@ -75,7 +75,7 @@ fn servers_that_lose_their_disks_come_back() {
 #[test]
 fn the_timeout_grows_on_slow_disks_and_an_idle_cluster_does_not_sync() {
     let log = text(&folder("paxos_idle").join("log"));
-    let args = "sim examples/paxos/three.toml --seed 1 --set disk.sync=400ms \
+    let args = "sim servers/paxos/three.toml --seed 1 --set disk.sync=400ms \
         --set disk.group_commit=true --set checks.settle=30s --set clients.operations=5 \
         --set faults.crashes=0 --set faults.partitions=0 --set faults.leader=0 --set faults.asc=0 --log";
     let args: Vec<&str> = args.split(' ').chain([log.as_str()]).collect();
@@ -92,7 +92,7 @@ fn the_timeout_grows_on_slow_disks_and_an_idle_cluster_does_not_sync() {
 #[test]
 #[ignore = "second tier: slow"]
 fn an_application_that_errs_is_outvoted_named_and_healed() {
-    let (code, report) = sim("heal.toml --seed 1 --seeds 3 --set clients.operations=500");
+    let (code, report) = sim("tests/heal.toml --seed 1 --seeds 3 --set clients.operations=500");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
     assert_eq!(report["named_wrongly"], 0, "{report}");
     assert!(report["sent"]["Rebuild"].as_u64() > Some(0), "{report}");
@@ -101,7 +101,7 @@ fn an_application_that_errs_is_outvoted_named_and_healed() {
 #[test]
 #[ignore = "second tier: slow"]
 fn stores_copy_each_other_despite_faults_during_the_copies() {
-    let (code, report) = sim("copies.toml --seed 1 --seeds 6");
+    let (code, report) = sim("tests/copies.toml --seed 1 --seeds 6");
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
     assert!(report["faults"]["copies"].as_u64() > Some(10), "{report}");
     assert!(
@@ -116,11 +116,11 @@ fn what_is_wrong_on_purpose_is_noticed() {
     // In plain mode some seeds set a timer that waits for hours of virtual time. With one thread, none of
     // them runs beside the first seed, which fails.
     for name in ["forget", "quorum", "phase1", "order", "plain", "ballot"] {
-        let (code, report) = runs(&format!("bad/{name}.toml --seeds 60 --threads 1"));
+        let (code, report) = runs(&format!("tests/bad/{name}.toml --seeds 60 --threads 1"));
         assert_eq!(code, 1, "{name}: {report}");
         assert_ne!(kind(&report), "nothing", "{name}");
     }
-    let (code, report) = runs("bad/clock.toml --seed 33");
+    let (code, report) = runs("tests/bad/clock.toml --seed 33");
     assert_eq!((code, kind(&report)), (1, "linearizability"), "{report}");
 }
 
@@ -136,31 +136,31 @@ fn what_was_wrong_in_these_runs_is_right() {
     // An application saved the state that had made it stop, so it stopped again after each restart; others deleted a checkpoint
     // that was still needed.
     for run in [
-        "heal.toml --seed 44",
-        "heal.toml --seed 527",
-        "rejoin.toml --seed 509",
+        "tests/heal.toml --seed 44",
+        "tests/heal.toml --seed 527",
+        "tests/rejoin.toml --seed 509",
     ] {
         let (code, report) = sim(run);
         assert_eq!((code, kind(&report)), (0, "nothing"), "{run}: {report}");
     }
 }
 
-const CLUSTER: &str = "run examples/paxos/paxos.pasc \
-    --process paxos2=examples/paxos/paxos.pasc --process paxos3=examples/paxos/paxos.pasc \
-    --process paxos4=examples/paxos/paxos.pasc --process store=examples/paxos/store.pasc \
-    --process store2=examples/paxos/store.pasc --process store3=examples/paxos/store.pasc \
-    --process store4=examples/paxos/store.pasc --process gateway=examples/paxos/gateway.pasc \
+const CLUSTER: &str = "run servers/paxos/paxos.pasc \
+    --process paxos2=servers/paxos/paxos.pasc --process paxos3=servers/paxos/paxos.pasc \
+    --process paxos4=servers/paxos/paxos.pasc --process store=servers/paxos/store.pasc \
+    --process store2=servers/paxos/store.pasc --process store3=servers/paxos/store.pasc \
+    --process store4=servers/paxos/store.pasc --process gateway=servers/paxos/gateway.pasc \
     --param paxos2/id=1 --param paxos3/id=2 --param paxos4/id=3 --param paxos2/store=store2 \
     --param paxos3/store=store3 --param paxos4/store=store4 --param store2/replica=paxos2 \
     --param store3/replica=paxos3 --param store4/replica=paxos4 \
     --param gateway/replicas=[\"paxos\",\"paxos2\",\"paxos3\",\"paxos4\"] \
     --param gateway/stores=[\"store\",\"store2\",\"store3\",\"store4\"] \
-    --trace examples/paxos/cluster.jsonl --timers auto --check";
+    --trace servers/paxos/cluster.jsonl --timers auto --check";
 
 #[test]
 #[ignore = "second tier: slow"]
 fn a_server_joins_three_others() {
-    let expected = content("examples/paxos/cluster_expected.jsonl");
+    let expected = content("servers/paxos/cluster_expected.jsonl");
     for mode in MODES {
         let args = format!("{CLUSTER} --mode {mode}");
         let ran = pasc(&args.split_whitespace().collect::<Vec<_>>());
@@ -179,7 +179,7 @@ fn a_server_joins_three_others() {
 #[test]
 fn applications_and_gateways_pass_their_tests() {
     for file in ["store", "gateway", "membership", "tests/operator_test"] {
-        let ran = pasc(&["test", &format!("examples/paxos/{file}.pasc")]);
+        let ran = pasc(&["test", &format!("servers/paxos/{file}.pasc")]);
         assert_eq!(ran.code, 0, "{}", ran.err);
     }
 }
@@ -188,7 +188,7 @@ fn applications_and_gateways_pass_their_tests() {
 #[ignore = "second tier: slow"]
 fn a_restored_cluster_has_every_acknowledged_command() {
     for seed in 1..=3 {
-        let (code, report) = sim(&format!("restore.toml --seed {seed} --seeds 1"));
+        let (code, report) = sim(&format!("tests/restore.toml --seed {seed} --seeds 1"));
         assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
         assert!(report["faults"]["restores"].as_u64() > Some(0), "{report}");
     }

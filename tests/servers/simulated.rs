@@ -1,10 +1,10 @@
 //! The servers for ZooKeeper and Redis clients in the simulator. Their READMEs describe the longer runs.
 
-use crate::common::{content, copy_example, file, folder, is_full, pasc, text};
+use crate::common::{content, copy_server, file, folder, is_full, pasc, text};
 
 fn simulate(name: &str) {
     let seeds = if is_full() { "6" } else { "2" };
-    let ran = pasc(&["sim", &format!("examples/{name}.toml"), "--seeds", seeds]);
+    let ran = pasc(&["sim", &format!("servers/{name}.toml"), "--seeds", seeds]);
     assert_eq!(ran.code, 0, "{name}: {}", ran.err);
 }
 
@@ -14,9 +14,9 @@ fn the_tests_in_all_their_files_pass() {
     // Naming SimpleKV's folder would compile the whole server once for each of its modules.
     let ran = pasc(&[
         "test",
-        "examples/zookeeper",
-        "examples/simplekv/tests/client.pasc",
-        "examples/simplekv/tests/model",
+        "servers/zookeeper",
+        "servers/simplekv/tests/client.pasc",
+        "servers/simplekv/tests/model",
     ]);
     assert_eq!(ran.code, 0, "{}", ran.err);
 }
@@ -25,20 +25,20 @@ fn the_tests_in_all_their_files_pass() {
 #[ignore = "second tier: slow"]
 fn clusters_keep_their_guarantees_under_faults() {
     for name in [
-        "zookeeper/sim",
-        "zookeeper/sim-external",
+        "zookeeper/tests/sim",
+        "zookeeper/tests/sim-external",
         "zookeeper/tests/sim-reconfig",
         "zookeeper/tests/sim-one",
         "zookeeper/tests/sim-copies",
-        "simplekv/sim",
-        "simplekv/sim-ring",
-        "simplekv/sim-two",
-        "simplekv/sim-apart",
-        "simplekv/sim-calm",
-        "simplekv/sim-clocks",
-        "simplekv/sim-lost-disk",
-        "simplekv/sim-stale-disk",
-        "simplekv/sim-disks",
+        "simplekv/tests/sim",
+        "simplekv/tests/sim-ring",
+        "simplekv/tests/sim-two",
+        "simplekv/tests/sim-apart",
+        "simplekv/tests/sim-calm",
+        "simplekv/tests/sim-clocks",
+        "simplekv/tests/sim-lost-disk",
+        "simplekv/tests/sim-stale-disk",
+        "simplekv/tests/sim-disks",
     ] {
         simulate(name);
     }
@@ -49,9 +49,9 @@ fn clusters_keep_their_guarantees_under_faults() {
 fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
     for name in [
         "zookeeper/tests/sim-files",
-        "simplekv/sim-flush",
-        "simplekv/sim-full",
-        "simplekv/sim-evict",
+        "simplekv/tests/sim-flush",
+        "simplekv/tests/sim-full",
+        "simplekv/tests/sim-evict",
     ] {
         simulate(name);
     }
@@ -61,18 +61,18 @@ fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
 #[ignore = "second tier: slow"]
 fn clusters_keep_serving_while_faults_last() {
     for name in [
-        "paxos/disks",
-        "zookeeper/disks",
-        "paxos/bad-day",
-        "paxos/bad-day-slow",
-        "zookeeper/bad-day",
-        "zookeeper/bad-day-external",
-        "zookeeper/bad-day-slow",
-        "simplekv/bad-day",
-        "simplekv/sim-majority",
-        "simplekv/sim-large",
-        "simplekv/sim-links",
-        "simplekv/sim-busy",
+        "paxos/tests/disks",
+        "zookeeper/tests/disks",
+        "paxos/tests/bad-day",
+        "paxos/tests/bad-day-slow",
+        "zookeeper/tests/bad-day",
+        "zookeeper/tests/bad-day-external",
+        "zookeeper/tests/bad-day-slow",
+        "simplekv/tests/bad-day",
+        "simplekv/tests/sim-majority",
+        "simplekv/tests/sim-large",
+        "simplekv/tests/sim-links",
+        "simplekv/tests/sim-busy",
     ] {
         simulate(name);
     }
@@ -116,18 +116,18 @@ fn the_simulator_finds_bugs_that_are_planted_in_zookeeper() {
     ];
     for (module, correct, bug, report) in bugs {
         let copy = folder("servers_planted");
-        for example in ["paxos", "zookeeper"] {
-            copy_example(example, &copy);
+        for server in ["paxos", "zookeeper"] {
+            copy_server(server, &copy);
         }
         // This marks the folder within which programs can import files.
         file(&copy, "Cargo.toml", "");
         let name = format!("zookeeper/{module}.pasc");
-        let source = content(&format!("examples/{name}"));
+        let source = content(&format!("servers/{name}"));
         assert_eq!(source.matches(correct).count(), 1, "{correct}");
         file(&copy, &name, source.replace(correct, bug));
         let ran = pasc(&[
             "sim",
-            &text(&copy.join("zookeeper/sim.toml")),
+            &text(&copy.join("zookeeper/tests/sim.toml")),
             "--seeds",
             "10",
         ]);

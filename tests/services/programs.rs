@@ -127,7 +127,7 @@ fn the_only_voter_among_three_members_loses_nothing() {
 
 #[test]
 fn the_server_of_a_service_passes_its_tests() {
-    let ran = pasc(&["test", "examples/paxos/tests/service_test.pasc"]);
+    let ran = pasc(&["test", "servers/paxos/tests/service_test.pasc"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
 }
 

@@ -36,7 +36,7 @@ fn right_clusters_hold_whatever_happens() {
 #[test]
 #[ignore = "second tier: slow"]
 fn a_run_that_is_cut_is_not_wrong_for_what_is_still_on_its_way() {
-    let cluster = "examples/paxos/cluster.toml";
+    let cluster = "servers/paxos/cluster.toml";
     for time in ["300ms", "1s", "3s"] {
         let ran = pasc(&["sim", cluster, "--for", time, "--seeds", "4", "--all"]);
         assert_eq!(ran.code, 0, "{time}: {}", ran.err);

@@ -7,9 +7,11 @@ const root = path.join(__dirname, "../../examples");
 const names = fs.readdirSync(root).filter((name) => name !== "simplekv");
 const files = {};
 for (const name of names) {
-  for (const file of fs.readdirSync(path.join(root, name), { recursive: true })) {
+  const server = path.join(root, "../servers", name);
+  const folder = fs.existsSync(server) ? server : path.join(root, name);
+  for (const file of fs.readdirSync(folder, { recursive: true })) {
     const isSource = /\w\.pasc$/.test(file) && !/^tests\/|_test\.pasc$/.test(file);
-    if (isSource || file === "trace.jsonl") files[`${name}/${file}`] = fs.readFileSync(path.join(root, name, file), "utf8");
+    if (isSource || file === "trace.jsonl") files[`${name}/${file}`] = fs.readFileSync(path.join(folder, file), "utf8");
   }
 }
 process.stdout.write(JSON.stringify({ names, files }));

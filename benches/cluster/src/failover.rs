@@ -15,7 +15,7 @@ const MOST_MS: f64 = 400.0;
 
 /// Kills the leader once per round, while `pasc bench` sends commands and checks the answers.
 pub fn run(args: &Args) -> Result<(), Failed> {
-    let mut cluster = Cluster::start("examples/paxos/three.toml", 3, PORT, &args.directory, &[])?;
+    let mut cluster = Cluster::start("servers/paxos/three.toml", 3, PORT, &args.directory, &[])?;
     let mut waits = Vec::new();
     let mut syncs = Vec::new();
     while waits.len() < args.rounds {

@@ -8,7 +8,7 @@ use crate::pasc::Cluster;
 use serde_json::Value;
 use std::time::Duration;
 
-const PAXOS: &str = "examples/paxos/three.toml";
+const PAXOS: &str = "servers/paxos/three.toml";
 const PBFT: &str = "examples/pbft/cluster.toml";
 /// Name, cluster file, nodes and settings.
 const CONTENDERS: [(&str, &str, usize, &[&str]); 3] = [

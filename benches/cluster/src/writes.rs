@@ -60,7 +60,7 @@ impl Contenders {
         let settings = [put.as_str(), &format!("clients.keys={KEYS}")];
         let own = directory.join("pasc");
         let contenders = Contenders {
-            pasc: Cluster::start("examples/paxos/three.toml", 3, PORT, &own, &settings)?,
+            pasc: Cluster::start("servers/paxos/three.toml", 3, PORT, &own, &settings)?,
             etcd: etcd::start(&directory.join("etcd"))?,
             omni: omni::start(&directory.join("omnipaxos"))?,
             runtime: Builder::new_current_thread().enable_all().build()?,

@@ -21,6 +21,7 @@ fn root() -> PathBuf {
 fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).unwrap();
     let mut paths: Vec<PathBuf> = entries.map(|it| it.unwrap().path()).collect();
+    paths.retain(|it| !it.is_symlink());
     paths.sort();
     let found = paths.into_iter().flat_map(|path| match path.is_dir() {
         true => files(&path, ending),
@@ -107,7 +108,7 @@ fn the_tests_of_the_examples_pass_on_the_evaluator() {
     extension::register("lua", || NoScripts);
     let is_full = std::env::var("PASC_FULL").is_ok_and(|value| value == "1");
     let is_server = |it: &SourceFile| it.name.contains("simplekv") || it.name.contains("zookeeper");
-    let examples = programs("examples").filter(|it| is_full || !is_server(it));
+    let examples = programs("examples").chain(programs("servers")).filter(|it| is_full || !is_server(it));
     check(examples, true, 50);
 }
 

@@ -1,4 +1,4 @@
-//! Redis's Lua scripts as the extension `lua`, which `examples/simplekv/clients/scripts.pasc` calls.
+//! Redis's Lua scripts as the extension `lua`, which `servers/simplekv/clients/scripts.pasc` calls.
 //!
 //! The extension knows no commands. When a script calls one, it returns the command to the program, and the program
 //! calls it again with the reply. A request begins with a letter, followed by values in RESP:

@@ -1,4 +1,4 @@
-//! What makes scripts safe to run in two lanes. `examples/simplekv/tests/scripts.py` compares their replies with Redis's.
+//! What makes scripts safe to run in two lanes. `servers/simplekv/tests/scripts.py` compares their replies with Redis's.
 
 use super::*;
 

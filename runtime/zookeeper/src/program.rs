@@ -1,4 +1,4 @@
-//! Exchanges messages with `examples/zookeeper/server/snapshots.pasc`. Each has one field, whose bytes are in Jute.
+//! Exchanges messages with `servers/zookeeper/server/snapshots.pasc`. Each has one field, whose bytes are in Jute.
 
 use crate::files::jute::Encoder;
 use pasc_cluster::Plan;

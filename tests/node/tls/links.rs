@@ -245,7 +245,7 @@ fn a_running_cluster_changes_its_authority_without_a_restart() {
 #[ignore = "second tier: slow"]
 fn bench_measures_a_cluster_with_tls_and_says_why_it_is_refused() {
     let cluster = Cluster::of_relays("bench", 3);
-    let three = crate::common::text(&crate::common::root().join("examples/paxos/three.toml"));
+    let three = crate::common::text(&crate::common::root().join("servers/paxos/three.toml"));
     let text = format!(
         "extends = '{three}'\nnodes = {{ port = {}, directory = 'data' }}\n[tls]\n",
         cluster.port

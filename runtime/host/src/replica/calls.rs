@@ -1,4 +1,4 @@
-//! The messages between a replicated service and a front, such as its HTTP server. `examples/paxos/service/pasc_calls.pasc`
+//! The messages between a replicated service and a front, such as its HTTP server. `servers/paxos/service/pasc_calls.pasc`
 //! declares them.
 
 use super::body::{Fingerprint, Reader, Writer, fingerprint};

@@ -1,4 +1,4 @@
-//! A call as the log holds it: `PascEntry` in `examples/paxos/service/pasc_calls.pasc`.
+//! A call as the log holds it: `PascEntry` in `servers/paxos/service/pasc_calls.pasc`.
 
 use super::body::{Reader, Writer};
 

@@ -19,7 +19,7 @@ use std::hint::black_box;
 /// The fuel for each kind of work in one entry of the log. Another value needs a new revision.
 const BUDGET: u64 = 10_000_000;
 
-// `examples/paxos/service/batches.pasc` declares it.
+// `servers/paxos/service/batches.pasc` declares it.
 static DEFERRED: Fingerprint = Fingerprint::new(|| {
     fingerprint(
         "PascDeferred",

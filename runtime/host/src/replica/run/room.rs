@@ -13,7 +13,7 @@ use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
 use pasc_vm::types::Type::{Bool, Bytes, Int, Text};
 
-// `examples/paxos/service/batches.pasc` declares these.
+// `servers/paxos/service/batches.pasc` declares these.
 pub(super) static SCREEN: Fingerprint =
     Fingerprint::new(|| fingerprint("PascScreen", &[("number", Int), ("entries", Bytes)]));
 static SCREENED: Fingerprint = Fingerprint::new(|| {

@@ -1,4 +1,4 @@
-//! The messages between a gateway and its node during a switch. `examples/paxos/service/switching.pasc` declares them.
+//! The messages between a gateway and its node during a switch. `servers/paxos/service/switching.pasc` declares them.
 
 use super::Rule;
 use crate::control::HOST;

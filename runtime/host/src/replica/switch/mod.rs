@@ -1,4 +1,4 @@
-//! One member's work in switching a service to another version. `examples/paxos/service/switching.pasc` has the protocol.
+//! One member's work in switching a service to another version. `servers/paxos/service/switching.pasc` has the protocol.
 //!
 //! Preparing changes nothing, and gives a digest of the result for the members to compare. Errors are sentences.
 

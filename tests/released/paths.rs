@@ -1,0 +1,53 @@
+//! Releases had the servers in `examples/`, and the simulator's files beside their programs. Those paths are now symbolic links.
+
+use crate::common::{assert_has, file, folder, pasc, root, text};
+
+const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
+
+/// The folders themselves are real. A node keeps its state in `.pasc` beside its cluster file, and git would delete that
+/// state to make room for a link.
+#[test]
+fn the_old_folders_of_the_servers_hold_only_links_that_work() {
+    for server in SERVERS {
+        let old = root().join("examples").join(server);
+        assert!(!old.is_symlink());
+        let entries = old.read_dir().unwrap().map(|it| it.unwrap().path());
+        for link in entries.filter(|it| !it.ends_with(".pasc")) {
+            let target = link.canonicalize().unwrap();
+            let servers = root().join("servers").canonicalize().unwrap();
+            assert!(target.starts_with(servers), "{}", link.display());
+        }
+    }
+}
+
+#[test]
+fn simulator_files_work_under_their_old_names() {
+    let events = |file: &str| {
+        let ran = pasc(&["sim", file, "--for", "50ms", "--log", "-"]);
+        assert!(ran.out.lines().count() > 20, "{file}: {}", ran.err);
+        ran.out
+    };
+    let expected = events("servers/paxos/tests/copies.toml");
+    assert_eq!(events("examples/paxos/copies.toml"), expected);
+    assert_eq!(events("builtin:paxos/copies.toml"), expected);
+    assert_eq!(
+        events("examples/paxos/bad/phase1.toml"),
+        events("servers/paxos/tests/bad/phase1.toml")
+    );
+}
+
+#[test]
+fn a_linked_cluster_file_prefers_a_program_beside_the_link() {
+    let folder = folder("released_linked_cluster");
+    let (near, far) = (folder.join("near"), folder.join("far"));
+    for (folder, program) in [(&near, "near_mistake"), (&far, "far_mistake")] {
+        std::fs::create_dir(folder).unwrap();
+        file(folder, "p.pasc", format!("on start {{ {program}() }}\n"));
+    }
+    let cluster = "name = \"c\"\n[[process]]\nname = \"p\"\nprogram = \"p.pasc\"\n";
+    let link = near.join("cluster.toml");
+    std::os::unix::fs::symlink(file(&far, "cluster.toml", cluster), &link).unwrap();
+    assert_has(&pasc(&["sim", &text(&link)]).err, "near_mistake");
+    std::fs::remove_file(near.join("p.pasc")).unwrap();
+    assert_has(&pasc(&["sim", &text(&link)]).err, "far_mistake");
+}
