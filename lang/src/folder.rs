@@ -74,7 +74,10 @@ fn leave_out_accepted(files: &mut Files, scope_at: impl Fn(Span) -> Scope) {
             {
                 handler.body.statements.clear();
             }
-            !matches!(item.kind, ItemKind::Test(_) | ItemKind::Invariant(_))
+            !matches!(
+                item.kind,
+                ItemKind::Test(_) | ItemKind::Setup(_) | ItemKind::Invariant(_)
+            )
         });
     }
 }

@@ -47,12 +47,20 @@ pub use folder::{Scope, check_scoped};
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
+pub use syntax::dump_tokens;
 #[doc(hidden)]
-pub use syntax::shorthands::FROM_MIGRATION;
-pub use syntax::{Parsed, ast, dump_tokens, dump_tree, parse};
+pub use syntax::released::FROM_MIGRATION;
+pub use syntax::released::{Parsed, ast, dump_tree, parse};
 pub use typed::MAX_REGISTERS;
 
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
+
+/// The compiler's own syntax tree, for pasc's tools. Unlike [`ast`], it changes with the language.
+#[doc(hidden)]
+pub mod tree {
+    pub use crate::syntax::ast::*;
+    pub use crate::syntax::{Parsed, parse};
+}
 
 use codegen::Build;
 use pasc_vm::Program;

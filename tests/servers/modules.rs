@@ -5,11 +5,7 @@ use pasc_lang::SourceFile;
 use pasc_lang::testing::{self, Extras, Joint};
 use std::collections::{BTreeMap, BTreeSet};
 
-const PROGRAMS: [&str; 3] = [
-    "servers/paxos/",
-    "servers/simplekv/",
-    "servers/zookeeper/",
-];
+const PROGRAMS: [&str; 3] = ["servers/paxos/", "servers/simplekv/", "servers/zookeeper/"];
 const CHANGING_METHODS: [&str; 8] = [
     "add", "clear", "extend", "insert", "pop", "push", "remove", "truncate",
 ];

@@ -16,6 +16,7 @@ use crate::typed::*;
 impl<'a> Checker<'a> {
     pub(super) fn program(&mut self) -> Option<Module> {
         self.constants();
+        let mailboxes = self.mailboxes();
         let params = self.params();
         let mut state = self.state();
         let timers = self.timers(&mut state);
@@ -37,7 +38,7 @@ impl<'a> Checker<'a> {
         let (params, state) = (all(params)?, all(state)?);
         let params_record = self.record("params", params.iter().map(|p| (&p.name, p.ty)))?;
         let state_record = self.record("state", state.iter().map(|v| (&v.name, v.ty)))?;
-        self.marks();
+        self.marks(mailboxes);
         self.unused_declarations();
         let mut module = Module {
             params_record,
@@ -70,8 +71,10 @@ impl<'a> Checker<'a> {
         for (module, item) in self.names.items() {
             self.in_module(module, |checker| match &item.kind {
                 ast::ItemKind::Invariant(it) => invariants.push(checker.invariant(it)),
-                ast::ItemKind::Test(test) if checker.names.module(module).is_checked_whole() => {
-                    checker.test_or_setup(test, item.span, &mut tests);
+                ast::ItemKind::Test(_) | ast::ItemKind::Setup(_)
+                    if checker.names.module(module).is_checked_whole() =>
+                {
+                    checker.test_or_setup(item, &mut tests);
                 }
                 _ => {}
             });

@@ -74,10 +74,15 @@ impl<'a> Checker<'a> {
         let (mut start, mut upgrade) = (BTreeMap::new(), BTreeMap::new());
         let mut fired: BTreeMap<(&str, &str), Span> = BTreeMap::new();
         for (module, item) in self.names.items() {
-            let ast::ItemKind::Handler(handler) = &item.kind else {
-                continue;
-            };
             module.clone_into(&mut self.functions.module);
+            let handler = match &item.kind {
+                ast::ItemKind::Handler(handler) => handler,
+                ast::ItemKind::Migration(migration) => {
+                    handlers.push(self.migration(migration, item.span));
+                    continue;
+                }
+                _ => continue,
+            };
             let typed = match &handler.event {
                 ast::Event::Message(names) => {
                     for name in names {
@@ -101,14 +106,15 @@ impl<'a> Checker<'a> {
                     self.is_first("start", start.insert(module, *span), *span);
                     self.start_handler(handler, item.span)
                 }
-                ast::Event::Upgrade(span, old) if handler.migration().is_some() => {
-                    let checked = self.upgrade_handler(handler, old.as_ref(), item.span);
-                    self.migration(handler, checked, *span)
-                }
                 ast::Event::Upgrade(span, old) => {
                     self.warn_of_upgrade_handler(handler, *span);
                     self.is_first("upgrade", upgrade.insert(module, *span), *span);
-                    self.upgrade_handler(handler, old.as_ref(), item.span)
+                    self.upgrade_body(
+                        handler.binding.as_ref(),
+                        old.as_ref(),
+                        &handler.body,
+                        item.span,
+                    )
                 }
             };
             handlers.push(typed);
@@ -155,7 +161,7 @@ impl<'a> Checker<'a> {
         let record = message.and_then(|message| message.1);
         let guard = handler.guard.as_ref().map(|guard| {
             self.scope = Scope::new(Region::Guard);
-            self.bind(handler, record);
+            self.bind(handler.binding.as_ref(), record);
             let bool = self.names.basic.bool;
             let value = self.expr_of(guard, bool);
             if let Some(value) = &value
@@ -168,7 +174,7 @@ impl<'a> Checker<'a> {
             self.finish_value(value)
         });
         self.scope = Scope::new(Region::Handler);
-        let binding = self.bind(handler, record);
+        let binding = self.bind(handler.binding.as_ref(), record);
         let block = self.block(&handler.body);
         let body = self.finish(block, span);
         let guard = match guard {
@@ -213,7 +219,7 @@ impl<'a> Checker<'a> {
         }
         self.no_guard(handler, "a timer handler");
         self.scope = Scope::new(Region::Alone);
-        let binding = self.bind(handler, key);
+        let binding = self.bind(handler.binding.as_ref(), key);
         let block = self.block(&handler.body);
         let body = self.finish(block, span);
         let (id, key, _) = timer?;
@@ -234,7 +240,7 @@ impl<'a> Checker<'a> {
         }
         self.no_guard(handler, "`on start`");
         self.scope = Scope::new(Region::Alone);
-        self.bind(handler, None);
+        self.bind(handler.binding.as_ref(), None);
         let block = self.block(&handler.body);
         let checked = self.finish_startup(Event::Start, None, block, span);
         checked.filter(|_| handler.binding.is_none())
@@ -251,9 +257,8 @@ impl<'a> Checker<'a> {
     }
 
     /// Declares the name that a handler gives to its message or key.
-    pub(super) fn bind(&mut self, handler: &ast::Handler, ty: Option<TypeId>) -> Option<LocalId> {
-        let name = handler.binding.as_ref()?;
-        let local = self.declare(name, ty, false);
+    pub(super) fn bind(&mut self, name: Option<&ast::Name>, ty: Option<TypeId>) -> Option<LocalId> {
+        let local = self.declare(name?, ty, false);
         if let Some(local) = local {
             self.scope.locals[local.0].used = true;
         }
@@ -334,11 +339,12 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// `on upgrade(old: Old)`
-    fn upgrade_handler(
+    /// The body of `on upgrade(binding: old)`, or of a migration.
+    pub(super) fn upgrade_body(
         &mut self,
-        handler: &ast::Handler,
+        binding: Option<&ast::Name>,
         old: Option<&ast::Type>,
+        body: &ast::Block,
         span: Span,
     ) -> Option<Checked> {
         let ty = old.map(|old| (self.names.ty(old), old.span));
@@ -351,8 +357,8 @@ impl<'a> Checker<'a> {
         }
         self.scope = Scope::new(Region::Upgrade);
         let record = ty.and_then(|(ty, _)| ty);
-        let binding = self.bind(handler, record);
-        let block = self.block(&handler.body);
+        let binding = self.bind(binding, record);
+        let block = self.block(body);
         let checked = self.finish_startup(Event::Upgrade, binding.zip(record), block, span);
         checked.filter(|_| ty.is_none() || record.is_some())
     }

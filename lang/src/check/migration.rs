@@ -10,20 +10,16 @@ use super::startup::{Checked, Migration, OLD, combined};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::syntax::shorthands::FROM_MIGRATION;
+use crate::syntax::released::FROM_MIGRATION;
 use crate::typed::*;
 
 const LAST_NUMBER: u64 = 9_999;
 
 impl<'a> Checker<'a> {
-    /// `body` has been checked like that of `on upgrade`.
-    pub(super) fn migration(
-        &mut self,
-        handler: &ast::Handler,
-        body: Option<Checked>,
-        head: Span,
-    ) -> Option<Checked> {
-        let (number, name) = handler.migration()?;
+    pub(super) fn migration(&mut self, declared: &ast::Migration, span: Span) -> Option<Checked> {
+        let (binding, old) = (declared.binding.as_ref(), declared.old.as_ref());
+        let body = self.upgrade_body(binding, old, &declared.body, span);
+        let (number, head) = (declared.number, declared.head);
         if !(1..=LAST_NUMBER).contains(&number) {
             let message = format!("migrations are numbered 1, 2, 3 and so on, up to {LAST_NUMBER}");
             return self.reject(Diagnostic::new(&codes::BAD_MIGRATION, head, message));
@@ -31,12 +27,11 @@ impl<'a> Checker<'a> {
         let Checked::Startup(body) = body? else {
             return None;
         };
-        let has_body = handler.body.span.start < handler.body.span.end;
         Some(Checked::Migration(Migration {
             number,
-            name: name.to_owned(),
+            name: declared.title(),
             head,
-            body: has_body.then_some(body),
+            body: declared.has_body.then_some(body),
         }))
     }
 
@@ -191,6 +186,20 @@ impl<'a> Checker<'a> {
         }
     }
 
+    /// The setting that tells the runner of a test before which migration it starts.
+    pub(super) fn first_migration(&mut self, number: &ast::Expr) -> Option<(String, Value)> {
+        let first = migration_number(number);
+        if self
+            .migrations_from(first)
+            .first()
+            .is_some_and(|it| it.0 == first)
+        {
+            return Some((FROM_MIGRATION.to_owned(), Value::Int(first as i64)));
+        }
+        let message = format!("there is no migration {first}");
+        self.reject(Diagnostic::new(&codes::BAD_MIGRATION, number.span, message))
+    }
+
     /// A setting of a test that starts before a migration, unless it is about a parameter. The old value of a variable gets the
     /// name of that variable after [`FROM_MIGRATION`].
     pub(super) fn old_setting(
@@ -199,25 +208,7 @@ impl<'a> Checker<'a> {
         name: &ast::Name,
         value: &ast::Expr,
     ) -> Option<Option<(String, Value)>> {
-        let (_, first) = test.with.first().filter(|it| it.0.text == FROM_MIGRATION)?;
-        let first = if let ast::ExprKind::Int(number) = first.kind {
-            number
-        } else {
-            0
-        };
-        let due = self.migrations_from(first);
-        if name.text == FROM_MIGRATION {
-            return Some(match due.first() {
-                Some((number, _)) if *number == first => {
-                    Some((name.text.clone(), Value::Int(first as i64)))
-                }
-                _ => self.reject(Diagnostic::new(
-                    &codes::BAD_MIGRATION,
-                    value.span,
-                    format!("there is no migration {first}"),
-                )),
-            });
-        }
+        let due = self.migrations_from(migration_number(&test.from_migration.as_ref()?.1));
         let records = Vec::from_iter(due.into_iter().filter_map(|it| self.names.ty(it.1?)));
         let taken = records
             .iter()
@@ -239,16 +230,19 @@ impl<'a> Checker<'a> {
             .items()
             .into_iter()
             .filter_map(|(_, item)| match &item.kind {
-                ast::ItemKind::Handler(
-                    it @ ast::Handler {
-                        event: ast::Event::Upgrade(_, takes),
-                        ..
-                    },
-                ) => Some((it.migration()?.0, takes.as_ref())),
+                ast::ItemKind::Migration(it) => Some((it.number, it.old.as_ref())),
                 _ => None,
             });
         let mut due = Vec::from_iter(all.filter(|it| it.0 >= first));
         due.sort_by_key(|it| it.0);
         due
+    }
+}
+
+/// 0, which no migration has, if it is no whole number.
+fn migration_number(written: &ast::Expr) -> u64 {
+    match written.kind {
+        ast::ExprKind::Int(number) => number,
+        _ => 0,
     }
 }

@@ -34,7 +34,7 @@ pub(super) fn parts(ty: &ast::Type) -> (&[ast::Type], Option<&ast::Type>) {
 /// The type of a parameter in the type of a function, and whether it is written with `var`.
 fn without_var(ty: &ast::Type) -> (&ast::Type, bool) {
     match &ty.arguments[..] {
-        [inner] if ty.name.text == "var" => (inner, true),
+        [inner] if ty.form == TypeForm::Var => (inner, true),
         _ => (ty, false),
     }
 }

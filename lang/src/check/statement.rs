@@ -14,7 +14,7 @@ use super::place::Change;
 use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
-use crate::syntax::{ast, steps};
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -168,8 +168,8 @@ impl Checker<'_> {
     }
 
     /// `assert condition`: a runtime error if it does not hold.
-    fn assertion(&mut self, condition: &ast::Expr) -> Option<StatementKind> {
-        let (condition, message) = steps::assertion(condition);
+    fn assertion(&mut self, written: &ast::Assertion) -> Option<StatementKind> {
+        let (condition, message) = written.parts();
         let holds = self.expr_of(condition, self.names.basic.bool);
         let message = match message {
             Some(message) => Some(self.expr_of(message, self.names.basic.text)?),

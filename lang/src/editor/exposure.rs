@@ -81,6 +81,7 @@ impl<'a> Exposures<'a> {
                     event: Event::Upgrade(_, old),
                     ..
                 }) => stored.extend(old),
+                ItemKind::Migration(migration) => stored.extend(&migration.old),
                 ItemKind::Message(message) => {
                     messages.push(&*message.name.text);
                     sent.extend(message.fields.iter().map(|it| &it.ty));

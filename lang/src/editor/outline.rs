@@ -7,7 +7,6 @@ use super::symbol::Kind;
 use crate::source::{MAX_SOURCE_BYTES, SourceFile, Span};
 use crate::syntax::ast::{self, Event, ItemKind};
 use crate::syntax::parse;
-use crate::syntax::steps::Setup;
 
 /// A declaration, or a field or variant of one.
 #[derive(Clone, Debug)]
@@ -82,12 +81,13 @@ impl Outliner<'_> {
                 let entry = |it: &ast::Variable| typed(&it.name, Kind::State, &it.ty, &it.value);
                 return variables.iter().map(entry).collect();
             }
-            ItemKind::Handler(it) if let Some((_, name)) = it.migration() => {
-                block("migration", name.trim_start_matches("migration "))
+            ItemKind::Migration(it) => {
+                block("migration", &format!("{} {}", it.number, it.name.text))
             }
+            ItemKind::Mailbox(it) => named(&it.title(), Kind::Constant),
             ItemKind::Handler(it) => block("on", &event(&it.event)),
             ItemKind::Invariant(it) => block("invariant", &format!("{:?}", it.title)),
-            ItemKind::Test(it) if Setup::of(it).is_some() => block("setup", &it.title),
+            ItemKind::Setup(it) => block("setup", &it.name.text),
             ItemKind::Test(it) => block("test", &format!("{:?}", it.title)),
             ItemKind::Use(_) | ItemKind::Drop(_) | ItemKind::Error => return Vec::new(),
         }]

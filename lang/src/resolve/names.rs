@@ -59,17 +59,22 @@ pub(crate) struct Module<'a> {
 impl Module<'_> {
     pub(crate) fn has_handlers(&self) -> bool {
         let mut items = self.program.items.iter();
-        items.any(|item| matches!(item.kind, ast::ItemKind::Handler(_)))
+        items.any(|item| {
+            matches!(
+                item.kind,
+                ast::ItemKind::Handler(_) | ast::ItemKind::Migration(_)
+            )
+        })
     }
 
     /// Whether it adds to the process, and is not just a collection of types, constants and functions.
     pub(crate) fn is_stateful(&self) -> bool {
-        use ast::ItemKind::{Handler, Invariant, Param, State, Timer};
+        use ast::ItemKind::{Handler, Invariant, Migration, Param, State, Timer};
         let mut kinds = self.program.items.iter().map(|item| &item.kind);
         kinds.any(|kind| {
             matches!(
                 kind,
-                Param(_) | State(_) | Timer(_) | Handler(_) | Invariant(_)
+                Param(_) | State(_) | Timer(_) | Handler(_) | Migration(_) | Invariant(_)
             )
         })
     }

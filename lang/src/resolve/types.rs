@@ -36,7 +36,7 @@ impl<'a> Names<'a> {
     /// The type that is written here, within `level` records that are being looked at.
     pub(super) fn ty_within(&mut self, ty: &ast::Type, level: u32) -> Option<TypeId> {
         match ty.form {
-            ast::TypeForm::Named => {}
+            ast::TypeForm::Named | ast::TypeForm::Var => {}
             ast::TypeForm::Sized => return self.sized_type(ty, level),
             ast::TypeForm::Tuple => return self.tuple_type(ty, level),
             ast::TypeForm::Function | ast::TypeForm::FunctionWithResult => {
@@ -285,10 +285,7 @@ impl<'a> Names<'a> {
         // A declaration does not see the type parameters of who uses it.
         let outer = std::mem::take(&mut self.type_arguments);
         let order = match declared {
-            Declared::Record(fields) => fields
-                .byte_order
-                .as_ref()
-                .filter(|_| !self.messages.contains_key(fields.name.text.as_str())),
+            Declared::Record(fields) => fields.byte_order.as_ref(),
             Declared::Enum(_) => None,
         };
         let packed = self.packed.enter(order);

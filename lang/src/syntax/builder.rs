@@ -64,6 +64,30 @@ impl<'s> Builder<'s> {
         }
     }
 
+    pub(crate) fn migration(
+        &mut self,
+        number: Expr,
+        name: Name,
+        old: Option<(Name, Type)>,
+        body: Option<Block>,
+        (start, end): (usize, usize),
+    ) -> ItemKind {
+        let (binding, old) = old.unzip();
+        ItemKind::Migration(Migration {
+            number: if let ExprKind::Int(number) = number.kind {
+                number
+            } else {
+                0
+            },
+            name,
+            head: self.span(start, end),
+            binding,
+            old,
+            has_body: body.is_some(),
+            body: body.unwrap_or_else(|| self.block(Vec::new(), end, end)),
+        })
+    }
+
     pub(crate) fn ty(
         &mut self,
         form: TypeForm,
@@ -354,10 +378,10 @@ fn statement_height(kind: &StatementKind) -> u32 {
             value.depth.max(ty).max(pattern.depth).max(block)
         }
         StatementKind::Assign { place, value, .. } => place.depth.max(value.depth),
-        StatementKind::Expr(value)
-        | StatementKind::Value(value)
-        | StatementKind::Assert(value)
-        | StatementKind::Reply(value) => value.depth,
+        StatementKind::Expr(value) | StatementKind::Value(value) | StatementKind::Reply(value) => {
+            value.depth
+        }
+        StatementKind::Assert(it) => it.first.depth.max(height_of(it.second.as_ref())),
         StatementKind::If(value) => if_height(value),
         StatementKind::Match(value) => match_height(value),
         StatementKind::Return(value) | StatementKind::Fail(value) => height_of(value.as_ref()),

@@ -3,7 +3,7 @@
 //! Any text gives a tree. It holds everything that could be read, and its depth is bounded, so later
 //! stages may recurse.
 
-pub mod ast;
+pub(crate) mod ast;
 mod builder;
 mod contextual;
 mod dump;
@@ -12,12 +12,10 @@ mod lexer;
 pub(crate) mod literals;
 mod parser;
 mod recovery;
-pub(crate) mod shorthands;
-#[doc(hidden)]
-pub mod steps;
+pub(crate) mod released;
 mod token;
 
-pub use dump::{dump_tokens, dump_tree};
+pub use dump::dump_tokens;
 pub(crate) use lexer::lex;
 pub(crate) use parser::parse_part;
 pub use parser::{Parsed, parse};

@@ -88,7 +88,11 @@ fn added_names(file: &Program) -> Option<Vec<&str>> {
     let mut handled = Vec::new();
     for item in &file.items {
         match &item.kind {
-            ItemKind::Use(_) | ItemKind::Const(_) | ItemKind::Function(_) | ItemKind::Test(_) => {}
+            ItemKind::Use(_)
+            | ItemKind::Const(_)
+            | ItemKind::Function(_)
+            | ItemKind::Test(_)
+            | ItemKind::Setup(_) => {}
             ItemKind::Record(it) | ItemKind::Message(it) => names.push(it.name.text.as_str()),
             ItemKind::Enum(it) => names.push(&it.name.text),
             ItemKind::Handler(handler) => match &handler.event {

@@ -6,7 +6,6 @@ use pasc_vm::{Program, Value};
 
 pub use crate::check::Extras;
 pub use crate::codegen::Script;
-pub use crate::syntax::steps;
 use crate::syntax::{Token, lex, literals};
 pub use crate::typed::script::*;
 use crate::{Compiled, Diagnostic, SourceFile, compile_twice};

@@ -108,7 +108,12 @@ fn every_program_of_the_repository_keeps_its_meaning_and_its_comments() {
         compiling += usize::from(before.is_some());
         let is_same = once == text || before == compiled(&path, &once);
         assert!(is_same, "{shown}: other bytecode");
-        for part in ["/../examples/", "/../servers/", "/../stdlib/", "/language/accepted/"] {
+        for part in [
+            "/../examples/",
+            "/../servers/",
+            "/../stdlib/",
+            "/language/accepted/",
+        ] {
             let is_there = path.to_str().unwrap().contains(part);
             assert!(!is_there || before.is_some(), "{shown}: does not compile");
         }
@@ -121,7 +126,10 @@ fn every_program_of_the_repository_keeps_its_meaning_and_its_comments() {
 fn examples_and_standard_library_are_formatted() {
     for (path, text) in programs() {
         let shown = path.to_str().unwrap();
-        if ["/../examples/", "/../servers/", "/../stdlib/"].iter().any(|it| shown.contains(it)) {
+        if ["/../examples/", "/../servers/", "/../stdlib/"]
+            .iter()
+            .any(|it| shown.contains(it))
+        {
             let once = format(&SourceFile::new("p.pasc", text.as_str())).unwrap();
             assert_eq!(once, text, "{}", path.display());
         }

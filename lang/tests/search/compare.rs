@@ -6,8 +6,7 @@
 use std::fmt;
 use std::path::Path;
 
-use pasc_lang::ast::{ItemKind, Test};
-use pasc_lang::testing::steps::Setup;
+use pasc_lang::tree::{ItemKind, Test};
 use pasc_lang::{Diagnostic, SourceFile, Trees};
 use pasc_vm::Program;
 use pasc_vm::process::{Lockstep, Plain, Sequential};
@@ -165,7 +164,7 @@ fn trees(source: &SourceFile) -> Result<Trees, Difference> {
 fn tests(trees: &Trees) -> impl Iterator<Item = &Test> {
     let items = trees.files[0].program.items.iter();
     items.filter_map(|item| match &item.kind {
-        ItemKind::Test(test) if Setup::of(test).is_none() => Some(test),
+        ItemKind::Test(test) => Some(test),
         _ => None,
     })
 }

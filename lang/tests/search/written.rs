@@ -108,7 +108,9 @@ fn the_tests_of_the_examples_pass_on_the_evaluator() {
     extension::register("lua", || NoScripts);
     let is_full = std::env::var("PASC_FULL").is_ok_and(|value| value == "1");
     let is_server = |it: &SourceFile| it.name.contains("simplekv") || it.name.contains("zookeeper");
-    let examples = programs("examples").chain(programs("servers")).filter(|it| is_full || !is_server(it));
+    let examples = programs("examples")
+        .chain(programs("servers"))
+        .filter(|it| is_full || !is_server(it));
     check(examples, true, 50);
 }
 

@@ -2,7 +2,8 @@
 
 use pasc_console::exit::Code;
 use pasc_console::report::{count, say};
-use pasc_lang::{SourceFile, ast};
+use pasc_lang::SourceFile;
+use pasc_lang::tree::{self, Event, ItemKind};
 use pasc_vm::Program;
 use pasc_vm::instructions::Instruction;
 use pasc_vm::peers::unreadable;
@@ -172,23 +173,14 @@ fn describe(name: &str, fate: Fate, plan: &Plan, new: &Program) -> String {
 /// The statements of a program's `on upgrade` handlers or of one migration, without spaces.
 fn statements(program: &Program, step: &Step) -> BTreeSet<String> {
     let source = SourceFile::new("", program.debug.source_text.clone());
-    let is_wanted = |guard: Option<&ast::ExprKind>| match guard {
-        Some(ast::ExprKind::Text(name)) => *name == step.name,
-        _ => step.number == 0,
-    };
-    let bodies = pasc_lang::parse(&source)
-        .program
-        .items
-        .into_iter()
-        .filter_map(|item| match item.kind {
-            ast::ItemKind::Handler(ast::Handler {
-                event: ast::Event::Upgrade(..),
-                guard,
-                body,
-                ..
-            }) if is_wanted(guard.as_ref().map(|it| &it.kind)) => Some(body.statements),
-            _ => None,
-        });
+    let items = tree::parse(&source).program.items.into_iter();
+    let bodies = items.filter_map(|item| match item.kind {
+        ItemKind::Migration(it) if it.title() == step.name => Some(it.body.statements),
+        ItemKind::Handler(it) if matches!(it.event, Event::Upgrade(..)) && step.number == 0 => {
+            Some(it.body.statements)
+        }
+        _ => None,
+    });
     bodies
         .flatten()
         .map(|it| source.slice(it.span).split_whitespace().collect())

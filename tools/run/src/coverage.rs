@@ -2,8 +2,8 @@
 //!
 //! A line counts if a statement or a handler begins on it. The standard library and test files do not count.
 
-use pasc_lang::ast::{Block, ItemKind, StatementKind};
-use pasc_lang::{SourceFile, parse};
+use pasc_lang::SourceFile;
+use pasc_lang::tree::{Block, ItemKind, StatementKind, parse};
 use pasc_vm::Program;
 use pasc_vm::natives::Native;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,8 @@
 //! How the files of a folder use each other: which are programs, and which have to be compiled to cover the others.
 
 use crate::project::{is_named_as_main, is_test_file, neighbours};
-use pasc_lang::ast::ItemKind;
-use pasc_lang::testing::steps::Setup;
-use pasc_lang::{MAX_SOURCE_BYTES, SourceFile, parse, used_files};
+use pasc_lang::tree::{ItemKind, parse};
+use pasc_lang::{MAX_SOURCE_BYTES, SourceFile, used_files};
 use pasc_traces::bounded::read_text;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -136,9 +135,7 @@ fn outline(file: &Path) -> Option<Outline> {
     let uses = uses.filter_map(|key| file.with_file_name(key).canonicalize().ok());
     let has_tests = text.contains("test") && {
         let items = parse(&SourceFile::new("", text.as_str())).program.items;
-        items
-            .iter()
-            .any(|it| matches!(&it.kind, ItemKind::Test(test) if Setup::of(test).is_none()))
+        items.iter().any(|it| matches!(it.kind, ItemKind::Test(_)))
     };
     Some(Outline {
         uses: uses.collect(),

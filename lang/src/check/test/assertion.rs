@@ -3,7 +3,6 @@
 use super::probes::Variable;
 use crate::check::checker::Checker;
 use crate::syntax::ast::{self, BinaryOperator};
-use crate::syntax::steps;
 use crate::typed::script::{Assertion, ProbeId};
 use crate::typed::*;
 
@@ -20,10 +19,10 @@ fn conditions(whole: &ast::Expr) -> Vec<&ast::Expr> {
 impl Checker<'_> {
     pub(super) fn assert_step(
         &mut self,
-        written: &ast::Expr,
+        written: &ast::Assertion,
         variables: &[Variable],
     ) -> Option<Assertion> {
-        let (condition, message) = steps::assertion(written);
+        let (condition, message) = written.parts();
         let draft = self.begin_probe(variables, condition.span)?;
         let holds = self.expr_of(condition, self.names.basic.bool)?;
         Some(Assertion {

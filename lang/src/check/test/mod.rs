@@ -15,7 +15,6 @@ use super::modules::unqualified;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::syntax::steps::Setup;
 use crate::typed::*;
 
 /// What the checker collects about all tests.
@@ -44,20 +43,16 @@ impl Tests {
 
 impl Checker<'_> {
     /// Only the tests of the main file are kept.
-    pub(super) fn test_or_setup(
-        &mut self,
-        test: &ast::Test,
-        span: Span,
-        out: &mut Vec<Option<Test>>,
-    ) {
+    pub(super) fn test_or_setup(&mut self, item: &ast::Item, out: &mut Vec<Option<Test>>) {
         let (count, probes, setups) = (
             out.len(),
             self.tests.probes.len(),
             self.tests.setups.clone(),
         );
-        match Setup::of(test) {
-            Some(setup) => self.declare_setup(&setup),
-            None => out.push(self.test(test, span)),
+        match &item.kind {
+            ast::ItemKind::Setup(setup) => self.declare_setup(setup),
+            ast::ItemKind::Test(test) => out.push(self.test(test, item.span)),
+            _ => {}
         }
         let module = self.names.module(&self.functions.module);
         let is_joined = self.extras.joint && module.is_wanted;
@@ -69,7 +64,8 @@ impl Checker<'_> {
     }
 
     fn test(&mut self, test: &ast::Test, span: Span) -> Option<Test> {
-        let mut with: Vec<Option<(String, Value)>> = Vec::new();
+        let first = test.from_migration.as_ref();
+        let mut with = Vec::from_iter(first.map(|(_, number)| self.first_migration(number)));
         let mut own = None;
         for (index, (name, value)) in test.with.iter().enumerate() {
             self.given_once(name, &test.with[..index]);

@@ -9,8 +9,7 @@ use crate::check::checker::{Checker, all};
 use crate::check::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::declared_twice;
-use crate::syntax::ast;
-use crate::syntax::steps::{Setup, Written, written};
+use crate::syntax::ast::{self, Setup, StepKind};
 use crate::typed::script::{self, Action};
 
 /// How deeply setups can call each other.
@@ -24,10 +23,10 @@ pub(super) struct Checked {
 }
 
 impl<'a> Checker<'a> {
-    fn setups_of(&self, module: &str) -> impl Iterator<Item = Setup<'a>> + use<'a> {
+    fn setups_of(&self, module: &str) -> impl Iterator<Item = &'a Setup> + use<'a> {
         let items = self.names.module(module).program.items.iter();
         items.filter_map(|item| match &item.kind {
-            ast::ItemKind::Test(test) => Setup::of(test),
+            ast::ItemKind::Setup(setup) => Some(setup),
             _ => None,
         })
     }
@@ -49,7 +48,7 @@ impl<'a> Checker<'a> {
     }
 
     /// The setup that an expression calls, and its module.
-    pub(super) fn called_setup(&mut self, call: &ast::Expr) -> Option<(&'a str, Setup<'a>)> {
+    pub(super) fn called_setup(&mut self, call: &ast::Expr) -> Option<(&'a str, &'a Setup)> {
         self.scope = Scope::new(Region::Observer);
         let (module, name) = match &call.kind {
             ast::ExprKind::Call(name, _) => (self.names.module(&self.functions.module).name, name),
@@ -82,7 +81,7 @@ impl<'a> Checker<'a> {
             script,
             parameters,
             result,
-        } = self.in_module(module, |it| it.setup(&setup, name))?;
+        } = self.in_module(module, |it| it.setup(setup, name))?;
         if arguments.len() != parameters.len() {
             self.wrong_count(
                 name,
@@ -125,7 +124,7 @@ impl<'a> Checker<'a> {
         let owner = modules.find(|it| self.setups_of(it).any(|it| it.name.text == name.text));
         let known = Vec::from_iter(
             self.setups_of(&self.functions.module)
-                .map(|it| it.name.text),
+                .map(|it| it.name.text.clone()),
         );
         let hint = owner
             .map(|it| self.how_to_write(it, &name.text))
@@ -165,7 +164,7 @@ impl<'a> Checker<'a> {
         let parameters = all(setup
             .parameters
             .iter()
-            .map(|it| self.names.ty(it.1))
+            .map(|it| self.names.ty(&it.1))
             .collect())?;
         let names = setup.parameters.iter().map(|it| it.0.clone());
         let mut variables = Vec::from_iter(
@@ -174,9 +173,9 @@ impl<'a> Checker<'a> {
                 .zip(&parameters)
                 .map(|(name, ty)| Variable::Held(name, *ty)),
         );
-        let returned = match (setup.result, written(setup.steps).last()) {
+        let returned = match (&setup.result, setup.steps.last().map(|it| &it.kind)) {
             (None, _) => None,
-            (Some(ty), Some((Written::Return(value), _))) => Some((value, self.names.ty(ty)?)),
+            (Some(ty), Some(StepKind::Return(value))) => Some((value, self.names.ty(ty)?)),
             (Some(ty), _) => {
                 return self.reject(Diagnostic::new(
                     &codes::NO_VALUE,

@@ -10,7 +10,6 @@ use crate::check::checker::{Checker, all};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{self, StepKind};
-use crate::syntax::steps::{Written, written};
 use crate::typed::script::{Action, Expected, Operand, Step};
 use crate::typed::*;
 
@@ -22,11 +21,15 @@ impl Checker<'_> {
         variables: &mut Vec<Variable<'t>>,
     ) -> Option<Vec<Step>> {
         let mut checked = Vec::new();
-        for (step, span) in written(steps) {
+        for &ast::Step {
+            kind: ref step,
+            span,
+        } in steps
+        {
             let declared = match step {
-                Written::Plain(StepKind::Let(it)) => self.let_step(it, variables, span),
-                Written::Bind(name, message, to) => {
-                    self.bind_step(name, (message, to), variables, span)
+                StepKind::Let(it) => self.let_step(it, variables, span),
+                StepKind::Bind(name, message, to) => {
+                    self.bind_step(name, (message, to.as_ref()), variables, span)
                 }
                 _ => {
                     checked.push(
@@ -52,39 +55,35 @@ impl Checker<'_> {
 
     fn step<'t>(
         &mut self,
-        step: Written<'t>,
+        step: &'t StepKind,
         variables: &mut Vec<Variable<'t>>,
         span: Span,
     ) -> Option<Action> {
         Some(match step {
-            Written::Plain(StepKind::Start) => Action::Start,
-            Written::Plain(StepKind::Send { message, from }) => {
+            StepKind::Start => Action::Start,
+            StepKind::Send { message, from } => {
                 let sent = self.addressed((message, Some(from)), false, variables, span)?;
                 Action::Send(sent.probe?, sent.to?)
             }
-            Written::Plain(StepKind::Expect { message, to }) => Action::Expect(
+            StepKind::Expect { message, to } => Action::Expect(
                 self.addressed((message, to.as_ref()), true, variables, span)?,
                 None,
             ),
-            Written::Plain(StepKind::ExpectUnordered(messages)) => {
+            StepKind::ExpectUnordered(messages) => {
                 let messages = messages.iter().map(|(message, to)| {
                     self.addressed((message, to.as_ref()), true, variables, span)
                 });
                 Action::ExpectUnordered(all(messages.collect())?)
             }
-            Written::Plain(StepKind::ExpectNothing) => Action::ExpectNothing,
-            Written::Plain(StepKind::Advance(delay)) => {
-                Action::Advance(self.delay(delay, variables)?)
-            }
-            Written::Plain(StepKind::Assert(it)) => {
-                Action::Assert(self.assert_step(it, variables)?)
-            }
-            Written::ExpectError(code, text) => {
+            StepKind::ExpectNothing => Action::ExpectNothing,
+            StepKind::Advance(delay) => Action::Advance(self.delay(delay, variables)?),
+            StepKind::Assert(it) => Action::Assert(self.assert_step(it, variables)?),
+            StepKind::ExpectError { code, text, .. } => {
                 let known = ErrorCode::ALL
                     .iter()
                     .copied()
-                    .find(|it| it.code() == code.text);
-                if known.is_none() && !code.text.is_empty() {
+                    .find(|it| code.as_ref().is_some_and(|code| it.code() == code.text));
+                if let (None, Some(code)) = (known, code) {
                     let message = format!("there is no runtime error `{}`", code.text);
                     let hint = "write a code such as `R03`, or a part of the error in quotes";
                     return self.reject(
@@ -93,8 +92,8 @@ impl Checker<'_> {
                 }
                 Action::ExpectError(known, text.to_string())
             }
-            Written::For(clause, body) => self.for_step(clause, body, variables, span)?,
-            Written::Call(call) => match self.debugged(call) {
+            StepKind::For(clause, body) => self.for_step(clause, body, variables, span)?,
+            StepKind::Call(call) => match self.debugged(call) {
                 Some(values) => {
                     let mut draft = self.begin_probe(variables, span)?;
                     self.debug(values, span, &mut draft.statements)?;
@@ -102,11 +101,11 @@ impl Checker<'_> {
                 }
                 None => self.call_step(call, None, variables)?.0,
             },
-            Written::Return(_) => {
+            StepKind::Return(_) => {
                 let message = "only a setup with a result type, such as `-> int`, can `return`, and only in its last step";
                 return self.reject(Diagnostic::new(&codes::MISMATCH, span, message));
             }
-            Written::Bind(..) | Written::Plain(StepKind::Let(_) | StepKind::Error) => return None,
+            StepKind::Bind(..) | StepKind::Let(_) | StepKind::Error => return None,
         })
     }
 

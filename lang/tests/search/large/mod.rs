@@ -155,7 +155,7 @@ fn the_generator_uses_every_construct_and_method() {
         if number < 60 {
             let tree = format!(
                 "{:?}",
-                pasc_lang::parse(&SourceFile::new("", &text)).program
+                pasc_lang::tree::parse(&SourceFile::new("", &text)).program
             );
             words.extend(
                 tree.split(|it: char| !it.is_alphanumeric())
@@ -164,13 +164,23 @@ fn the_generator_uses_every_construct_and_method() {
         }
         texts += &text;
     }
-    let enums = include_str!("../../../src/syntax/ast.rs")
-        .split("pub enum ")
-        .skip(1);
-    let enums = enums.filter(|it| !it.starts_with("StepKind"));
+    let tree = concat!(
+        include_str!("../../../src/syntax/ast/mod.rs"),
+        include_str!("../../../src/syntax/ast/declarations.rs"),
+        include_str!("../../../src/syntax/ast/code.rs"),
+    );
+    let enums = tree.split("pub enum ").skip(1);
     let variants = enums.flat_map(|it| words_after(it.split("\n}").next().unwrap(), "    "));
-    // Tests are the inputs. `drop` and `on upgrade` need a second version of the program.
-    let unused = ["Error", "Test", "Drop", "Upgrade"];
+    // Tests are the inputs. `drop`, `on upgrade` and migrations need a second version of the program, and mailboxes a service.
+    let unused = [
+        "Error",
+        "Test",
+        "Setup",
+        "Drop",
+        "Upgrade",
+        "Migration",
+        "Mailbox",
+    ];
     let mut missing: Vec<_> = variants
         .filter(|it| !words.contains(*it) && !unused.contains(it))
         .collect();

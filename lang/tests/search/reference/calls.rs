@@ -1,7 +1,7 @@
 //! Calls of declared functions, built-in functions and methods.
 
 use hmac::{Hmac, KeyInit, Mac};
-use pasc_lang::ast::*;
+use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::seeded::SplitMix64;
 use pasc_vm::types::Type as Checked;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use pasc_lang::Trees;
-use pasc_lang::ast::*;
+use pasc_lang::tree::*;
 
 use super::places::{Place, Root};
 use super::process::Evaluator;
@@ -66,7 +66,13 @@ impl<'p> Declarations<'p> {
             ItemKind::State(all) => self.state.extend(all.iter().map(|it| (module, it))),
             ItemKind::Handler(it) => self.handlers.push((module, it)),
             ItemKind::Invariant(it) => self.invariants.push((module, it)),
-            ItemKind::Use(_) | ItemKind::Timer(_) | ItemKind::Drop(_) | ItemKind::Test(_) => {}
+            ItemKind::Use(_)
+            | ItemKind::Timer(_)
+            | ItemKind::Drop(_)
+            | ItemKind::Test(_)
+            | ItemKind::Setup(_)
+            | ItemKind::Migration(_)
+            | ItemKind::Mailbox(_) => {}
             ItemKind::Error => panic!("the tree has an error"),
         }
     }

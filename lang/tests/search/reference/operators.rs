@@ -1,6 +1,6 @@
 //! Operators, applied to values.
 
-use pasc_lang::ast::BinaryOperator::{self, *};
+use pasc_lang::tree::BinaryOperator::{self, *};
 use pasc_vm::error::ErrorCode;
 
 use super::Result;

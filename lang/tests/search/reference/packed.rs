@@ -1,7 +1,7 @@
 //! Packed records: `pack` and `unpack`, by the declared types of the fields. `None` means that a value does not fit, or
 //! that the bytes are not valid.
 
-use pasc_lang::ast::*;
+use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 
 use super::Result;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use pasc_lang::ast::*;
+use pasc_lang::tree::*;
 
 use super::names::Local;
 use super::places::{Place, REPLACED, Step};

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use pasc_lang::ast::*;
+use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 
 use super::names::{Local, Meaning};

@@ -1,7 +1,7 @@
 //! A process: its state, and how it handles one input.
 
 use pasc_lang::Trees;
-use pasc_lang::ast::*;
+use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::seeded::SplitMix64;
 
@@ -109,12 +109,10 @@ impl<'p> Evaluator<'p> {
         }
     }
 
-    /// Gives the parameters and the state their first values. `settings` is what follows `with` in a test.
-    pub(super) fn initialise(&mut self, settings: &'p [(Name, Expr)]) -> Result<()> {
-        if settings
-            .iter()
-            .any(|it| it.0.text == pasc_lang::FROM_MIGRATION)
-        {
+    /// Gives the parameters and the state the values with which a test starts.
+    pub(super) fn initialise(&mut self, test: &'p Test) -> Result<()> {
+        let settings = &test.with;
+        if test.from_migration.is_some() {
             return Err(Stop::Unspecified("the state of an older version"));
         }
         let setting = |name: &str| {

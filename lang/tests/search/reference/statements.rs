@@ -1,7 +1,6 @@
 //! Blocks and statements.
 
-use pasc_lang::ast::*;
-use pasc_lang::testing::steps;
+use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 
 use super::operators::binary;
@@ -89,7 +88,7 @@ impl<'p> Evaluator<'p> {
                 while loop_continues(self.guarded(conditions, body).map(|it| it.is_some()))? {}
             }
             StatementKind::Assert(written) => {
-                let (condition, message) = steps::assertion(written);
+                let (condition, message) = written.parts();
                 if !self.holds(Some(condition))? {
                     self.optional(message)?;
                     return Err(ErrorCode::Assertion.into());

@@ -1,8 +1,7 @@
 //! Runs the steps of a test, and writes down what each input did.
 
 use pasc_lang::Trees;
-use pasc_lang::ast::*;
-use pasc_lang::testing::steps::{Setup, Written, assertion, written};
+use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 
 use super::names::Local;
@@ -76,7 +75,7 @@ pub(crate) fn run_test(trees: &Trees, test: &Test, own_address: &str, budget: us
 impl<'p> Runner<'p> {
     fn run(&mut self, test: &'p Test) -> Result<()> {
         let (evaluator, transcript) = (&mut self.evaluator, &mut self.transcript);
-        let started = evaluator.initialise(&test.with);
+        let started = evaluator.initialise(test);
         let name = |it: &(usize, &Variable)| it.1.name.text.clone();
         let params = evaluator.declared.params.iter().map(name);
         transcript.params = params.zip(evaluator.params.clone()).collect();
@@ -97,16 +96,16 @@ impl<'p> Runner<'p> {
 
     /// The steps in a loop or setup count as the `outer` step of the test.
     fn steps(&mut self, steps: &'p [Step], outer: Option<usize>) -> Result<()> {
-        for (number, (step, _)) in written(steps).enumerate() {
+        for (number, step) in steps.iter().map(|it| &it.kind).enumerate() {
             let number = outer.unwrap_or(number);
-            if !matches!(step, Written::ExpectError(..)) {
+            if !matches!(step, StepKind::ExpectError { .. }) {
                 self.fail_on_errors();
             }
             self.evaluator.steps_left = self.budget;
-            match self.written_step(number, &step) {
+            match self.step(number, step) {
                 Ok(true) => {}
                 // Later steps cannot run without the variable.
-                Err(Stop::Error(_)) if matches!(step, Written::Plain(StepKind::Let(_))) => {
+                Err(Stop::Error(_)) if matches!(step, StepKind::Let(_)) => {
                     self.transcript.failed_step.get_or_insert(number);
                     return Err(Stop::Break);
                 }
@@ -115,8 +114,15 @@ impl<'p> Runner<'p> {
                     self.transcript.failed_step.get_or_insert(number);
                 }
                 Err(Stop::Unspecified(reason))
-                    if let Written::Plain(it) = step
-                        && !matches!(it, StepKind::Advance(_) | StepKind::Let(_)) =>
+                    if matches!(
+                        step,
+                        StepKind::Start
+                            | StepKind::Send { .. }
+                            | StepKind::Assert(_)
+                            | StepKind::Expect { .. }
+                            | StepKind::ExpectUnordered(_)
+                            | StepKind::ExpectNothing
+                    ) =>
                 {
                     self.transcript.unspecified.push(reason);
                 }
@@ -127,13 +133,12 @@ impl<'p> Runner<'p> {
     }
 
     /// Whether the step succeeds.
-    fn written_step(&mut self, number: usize, step: &Written<'p>) -> Result<bool> {
-        match *step {
-            Written::Plain(step) => return self.step(number, step),
-            Written::Bind(name, message, to) => {
+    fn step(&mut self, number: usize, step: &'p StepKind) -> Result<bool> {
+        match step {
+            StepKind::Bind(name, message, to) => {
                 let next = self.unchecked.first().map(|it| it.1.received());
                 // Later steps cannot run without the variable.
-                if !self.expect(&[(message, to)])? {
+                if !self.expect(&[(message, to.as_ref())])? {
                     self.transcript.failed_step.get_or_insert(number);
                     return Err(Stop::Break);
                 }
@@ -142,13 +147,13 @@ impl<'p> Runner<'p> {
                     .push((&name.text, Local::Value(next.unwrap())));
             }
             // The evaluator knows only the codes of errors.
-            Written::ExpectError(code, _) => {
+            StepKind::ExpectError { code, .. } => {
                 return Ok(self
                     .errors
                     .pop()
-                    .is_some_and(|it| code.text.is_empty() || it.1.code() == code.text));
+                    .is_some_and(|it| code.as_ref().is_none_or(|code| it.1.code() == code.text)));
             }
-            Written::For(clause, body) => {
+            StepKind::For(clause, body) => {
                 let (outer, mut turns) = (self.evaluator.locals.len(), Vec::new());
                 self.evaluator.each(clause, |it| {
                     turns.push(it.locals[outer..].to_vec());
@@ -160,14 +165,15 @@ impl<'p> Runner<'p> {
                     self.evaluator.locals.truncate(outer);
                 }
             }
-            Written::Call(call) => _ = self.value(number, call)?,
-            Written::Return(value) => self.returned = self.evaluator.expr(value)?.received(),
+            StepKind::Call(call) => _ = self.value(number, call)?,
+            StepKind::Return(value) => self.returned = self.evaluator.expr(value)?.received(),
+            _ => return self.simple_step(number, step),
         }
         Ok(true)
     }
 
     /// The setup that an expression calls, with its module and the arguments.
-    fn setup(&self, call: &'p Expr) -> Option<(usize, Setup<'p>, &'p [Expr])> {
+    fn setup(&self, call: &'p Expr) -> Option<(usize, &'p Setup, &'p [Expr])> {
         let (module, name, arguments) = match &call.kind {
             ExprKind::Call(name, arguments) => (self.evaluator.module, name, arguments),
             ExprKind::Method(base, name, arguments) => {
@@ -180,8 +186,8 @@ impl<'p> Runner<'p> {
             .items
             .iter()
             .find_map(|item| match &item.kind {
-                ItemKind::Test(test) if test.title == name.text => {
-                    Some((module, Setup::of(test)?, &arguments[..]))
+                ItemKind::Setup(setup) if setup.name.text == name.text => {
+                    Some((module, setup, &arguments[..]))
                 }
                 _ => None,
             })
@@ -199,12 +205,12 @@ impl<'p> Runner<'p> {
             std::mem::replace(&mut self.evaluator.locals, locals.collect()),
             std::mem::replace(&mut self.evaluator.module, module),
         );
-        self.steps(setup.steps, Some(number))?;
+        self.steps(&setup.steps, Some(number))?;
         (self.evaluator.locals, self.evaluator.module) = outer;
         Ok(self.returned.clone())
     }
 
-    fn step(&mut self, number: usize, step: &'p StepKind) -> Result<bool> {
+    fn simple_step(&mut self, number: usize, step: &'p StepKind) -> Result<bool> {
         let evaluator = &mut self.evaluator;
         match step {
             StepKind::Start => self.input(number, Input::Start),
@@ -221,7 +227,7 @@ impl<'p> Runner<'p> {
                 self.evaluator.locals.push((&binding.name.text, value));
                 Ok(true)
             }
-            StepKind::Assert(condition) => evaluator.holds(Some(assertion(condition).0)),
+            StepKind::Assert(condition) => evaluator.holds(Some(condition.parts().0)),
             StepKind::ExpectNothing => Ok(self.unchecked.is_empty()),
             StepKind::Expect { message, to } => self.expect(&[(message, to.as_ref())]),
             StepKind::ExpectUnordered(all) => self.expect(
@@ -229,7 +235,7 @@ impl<'p> Runner<'p> {
                     .map(|it| (&it.0, it.1.as_ref()))
                     .collect::<Vec<_>>(),
             ),
-            StepKind::Error => panic!("the tree has an error"),
+            _ => panic!("unexpected step: {step:?}"),
         }
     }
 

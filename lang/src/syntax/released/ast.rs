@@ -1,22 +1,10 @@
-//! The tree that the parser makes: names as they were written, a span on
-//! everything, no types.
+//! The syntax tree that [`parse`](crate::parse) returns: names as they were written, a span on everything, no types.
 //!
-//! Every node that can hold others of its kind knows how high it is; the parser
-//! keeps that below [`MAX_TREE_DEPTH`], so that later stages may recurse.
+//! These types never change. Later constructs, such as migrations and setups, appear as older ones with names that no program
+//! can write. Every node that can hold others of its kind knows its height, which is at most [`MAX_TREE_DEPTH`].
 
 use crate::source::Span;
-
-/// The highest tree of expressions, blocks and types that the parser builds.
-pub const MAX_TREE_DEPTH: u32 = 100;
-
-/// A name where it stands.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Name {
-    /// The name.
-    pub text: String,
-    /// Its place.
-    pub span: Span,
-}
+pub use crate::syntax::ast::{BinaryOperator, MAX_TREE_DEPTH, Name, UnaryOperator};
 
 /// A whole file.
 #[derive(Clone, Debug)]
@@ -598,73 +586,6 @@ pub enum ExprKind {
     Match(Box<Match>),
     /// Something that could not be parsed.
     Error,
-}
-
-/// An operator with one operand.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UnaryOperator {
-    /// `-`
-    Negate,
-    /// `not`
-    Not,
-}
-
-/// An operator with two operands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BinaryOperator {
-    /// `+`
-    Add,
-    /// `-`
-    Sub,
-    /// `*`
-    Mul,
-    /// `/`
-    Div,
-    /// `%`
-    Rem,
-    /// `==`
-    Equal,
-    /// `!=`
-    NotEqual,
-    /// `<`
-    Less,
-    /// `<=`
-    LessEqual,
-    /// `>`
-    Greater,
-    /// `>=`
-    GreaterEqual,
-    /// `in`
-    In,
-    /// `not in`
-    NotIn,
-    /// `and`
-    And,
-    /// `or`
-    Or,
-}
-
-impl BinaryOperator {
-    /// As it is written.
-    pub fn sign(self) -> &'static str {
-        match self {
-            BinaryOperator::Add => "+",
-            BinaryOperator::Sub => "-",
-            BinaryOperator::Mul => "*",
-            BinaryOperator::Div => "/",
-            BinaryOperator::Rem => "%",
-            BinaryOperator::Equal => "==",
-            BinaryOperator::NotEqual => "!=",
-            BinaryOperator::Less => "<",
-            BinaryOperator::LessEqual => "<=",
-            BinaryOperator::Greater => ">",
-            BinaryOperator::GreaterEqual => ">=",
-            BinaryOperator::In => "in",
-            BinaryOperator::NotIn => "not in",
-            BinaryOperator::And => "and",
-            BinaryOperator::Or => "or",
-        }
-    }
 }
 
 /// `attempt { … } else { … }`

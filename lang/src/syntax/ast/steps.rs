@@ -1,0 +1,99 @@
+//! Tests, setups and their steps.
+
+use super::*;
+
+/// A test.
+#[derive(Clone, Debug)]
+pub struct Test {
+    /// What it shows.
+    pub title: String,
+    /// `from migration number`: the place of the two keywords, and the number.
+    pub from_migration: Option<(Span, Expr)>,
+    /// Values of parameters, and of variables before that migration.
+    pub with: Vec<(Name, Expr)>,
+    /// What happens, in order.
+    pub steps: Vec<Step>,
+}
+
+/// Steps that tests share.
+#[derive(Clone, Debug)]
+pub struct Setup {
+    /// Its name.
+    pub name: Name,
+    /// Parameters in order.
+    pub parameters: Vec<(Name, Type)>,
+    /// The type of its value, if it has one.
+    pub result: Option<Type>,
+    /// What happens, in order.
+    pub steps: Vec<Step>,
+}
+
+/// A step of a test or setup.
+#[derive(Clone, Debug)]
+pub struct Step {
+    /// What it does.
+    pub kind: StepKind,
+    /// All of it.
+    pub span: Span,
+}
+
+/// `let name: type = value` in a test.
+#[derive(Clone, Debug)]
+pub struct TestLet {
+    /// The name.
+    pub name: Name,
+    /// The type of the value, if written.
+    pub ty: Option<Type>,
+    /// The value.
+    pub value: Expr,
+}
+
+/// What a step of a test does.
+#[derive(Clone, Debug)]
+pub enum StepKind {
+    /// `start`
+    Start,
+    /// `send Message { … } from address`
+    Send {
+        /// The message.
+        message: Literal,
+        /// Who sends it.
+        from: Expr,
+    },
+    /// `expect Message { some fields } to address`
+    Expect {
+        /// The message with the fields that matter.
+        message: Literal,
+        /// Whom it goes to.
+        to: Option<Expr>,
+    },
+    /// `expect unordered { Message { … } to address … }`
+    ExpectUnordered(Vec<(Literal, Option<Expr>)>),
+    /// `expect nothing`
+    ExpectNothing,
+    /// `let name: type = value`
+    Let(TestLet),
+    /// `advance duration`
+    Advance(Expr),
+    /// `assert condition, message`
+    Assert(Assertion),
+    /// `let name = expect Message { some fields } to address`
+    Bind(Name, Literal, Option<Expr>),
+    /// `expect error CODE "text"`
+    ExpectError {
+        /// The place of the two keywords.
+        head: Span,
+        /// The code of the error.
+        code: Option<Name>,
+        /// A part of its text; empty if none is written.
+        text: String,
+    },
+    /// `for first, second in source { steps }`. The span of the step ends before the brace.
+    For(Box<ForClause>, Vec<Step>),
+    /// `debug(…)`, or the call of a setup
+    Call(Expr),
+    /// `return value`
+    Return(Expr),
+    /// Something that could not be parsed.
+    Error,
+}

@@ -1,0 +1,188 @@
+//! Encodes the constructs that the released tree has no types for. Each becomes an older construct with a name that contains a
+//! space, which no program can write.
+
+use super::ast::*;
+use super::convert::Convert;
+use crate::source::Span;
+use crate::syntax::ast as own;
+
+/// The first setting of a test that starts before a migration. Its value is the number.
+pub const FROM_MIGRATION: &str = "from migration";
+
+fn name(text: &str, span: Span) -> Name {
+    let text = text.to_owned();
+    Name { text, span }
+}
+
+fn leaf(kind: ExprKind, span: Span) -> Expr {
+    let depth = 1;
+    Expr { kind, span, depth }
+}
+
+fn call(name: Name, arguments: Vec<Expr>) -> Expr {
+    Expr {
+        span: name.span,
+        depth: arguments.iter().map(|it| it.depth).max().unwrap_or(1),
+        kind: ExprKind::Call(name, arguments),
+    }
+}
+
+fn let_step(name: Name, ty: Option<Type>, value: Expr) -> StepKind {
+    StepKind::Let(TestLet { name, ty, value })
+}
+
+/// An `on upgrade` whose guard is the migration's title.
+impl Convert for own::Migration {
+    type Released = Handler;
+
+    fn convert(self) -> Handler {
+        Handler {
+            guard: Some(leaf(ExprKind::Text(self.title()), self.head)),
+            event: Event::Upgrade(self.head, self.old.convert()),
+            binding: self.binding,
+            body: self.body.convert(),
+        }
+    }
+}
+
+/// A constant with the mailbox's size.
+impl Convert for own::Mailbox {
+    type Released = Variable;
+
+    fn convert(self) -> Variable {
+        let end = self.owner.span.end as usize;
+        let span = Span::new(end, end);
+        let default = || leaf(ExprKind::Int(own::Mailbox::DEFAULT_SIZE), span);
+        Variable {
+            volatile: false,
+            name: self.title(),
+            ty: Type {
+                form: TypeForm::Named,
+                name: name("int", span),
+                arguments: Vec::new(),
+                span,
+                depth: 1,
+            },
+            value: Some(self.size.convert().unwrap_or_else(default)),
+        }
+    }
+}
+
+/// The mark of a message takes the place of the byte order.
+impl Convert for own::Fields {
+    type Released = Fields;
+
+    fn convert(self) -> Fields {
+        let mark = self.mark.map(|mark| match mark.number {
+            Some(number) => name(&format!("{} {number}", mark.word), mark.span),
+            None => name(&mark.word, mark.span),
+        });
+        Fields {
+            name: self.name,
+            type_parameters: self.type_parameters.convert(),
+            byte_order: self.byte_order.or(mark),
+            fields: self.fields.convert(),
+        }
+    }
+}
+
+impl Convert for own::Assertion {
+    type Released = Expr;
+
+    fn convert(self) -> Expr {
+        let condition = self.first.convert();
+        match self.second.convert() {
+            Some(message) => {
+                let tag = name("with message", condition.span.to(message.span));
+                call(tag, vec![condition, message])
+            }
+            None => condition,
+        }
+    }
+}
+
+impl Convert for own::Test {
+    type Released = Test;
+
+    fn convert(self) -> Test {
+        let first = self.from_migration.convert();
+        let first = first.map(|(span, number)| (name(FROM_MIGRATION, span), number));
+        Test {
+            title: self.title,
+            with: first.into_iter().chain(self.with.convert()).collect(),
+            steps: steps(self.steps),
+        }
+    }
+}
+
+/// A test whose first steps declare the setup's name and its parameters.
+impl Convert for own::Setup {
+    type Released = Test;
+
+    fn convert(self) -> Test {
+        let declare = |tag, declared: Name, ty| {
+            let span = declared.span;
+            let kind = let_step(declared, ty, call(name(tag, span), Vec::new()));
+            Step { kind, span }
+        };
+        let title = self.name.text.clone();
+        let mut all = vec![declare("setup of tests", self.name, self.result.convert())];
+        for (name, ty) in self.parameters.convert() {
+            all.push(declare("parameter of setup", name, Some(ty)));
+        }
+        all.extend(steps(self.steps));
+        Test {
+            title,
+            with: Vec::new(),
+            steps: all,
+        }
+    }
+}
+
+fn steps(steps: Vec<own::Step>) -> Vec<Step> {
+    steps.into_iter().flat_map(step).collect()
+}
+
+/// Later kinds of steps become a `let`. That of a loop counts the steps of the body, which follow it.
+fn step(own::Step { kind, span }: own::Step) -> Vec<Step> {
+    let tagged = |tag, value: Expr| let_step(name(tag, value.span), None, value);
+    let mut body = Vec::new();
+    let kind = match kind {
+        own::StepKind::Start => StepKind::Start,
+        own::StepKind::Send { message, from } => StepKind::Send {
+            message: message.convert(),
+            from: from.convert(),
+        },
+        own::StepKind::Expect { message, to } => StepKind::Expect {
+            message: message.convert(),
+            to: to.convert(),
+        },
+        own::StepKind::ExpectUnordered(all) => StepKind::ExpectUnordered(all.convert()),
+        own::StepKind::ExpectNothing => StepKind::ExpectNothing,
+        own::StepKind::Let(it) => StepKind::Let(it.convert()),
+        own::StepKind::Advance(delay) => StepKind::Advance(delay.convert()),
+        own::StepKind::Assert(it) => StepKind::Assert(it.convert()),
+        own::StepKind::Error => StepKind::Error,
+        own::StepKind::Bind(bound, message, to) => {
+            let span = message.span;
+            let mut parts = vec![leaf(ExprKind::Literal(message.convert()), span)];
+            parts.extend(to.convert());
+            let_step(bound, None, call(name("expected message", span), parts))
+        }
+        own::StepKind::ExpectError { head, code, text } => {
+            let text = leaf(ExprKind::Text(text), head);
+            let error = call(code.unwrap_or(name("", head)), vec![text]);
+            tagged("expected error", error)
+        }
+        own::StepKind::For(clause, inner) => {
+            body = steps(inner);
+            let count = leaf(ExprKind::Int(body.len() as u64), span);
+            let head = ExprKind::ListComprehension(count.into(), clause.convert());
+            tagged("loop of steps", leaf(head, span))
+        }
+        own::StepKind::Call(it) => tagged("call as step", it.convert()),
+        own::StepKind::Return(value) => tagged("result of setup", value.convert()),
+    };
+    body.insert(0, Step { kind, span });
+    body
+}
