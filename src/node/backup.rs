@@ -2,8 +2,8 @@
 
 use crate::load::cluster;
 use clap::Args;
-use pasc_backup::{Archive, Figures, Restore, Restored, Take, data};
-use pasc_cluster::Plan;
+use pasc_backup::commands::{self, RestoreRequest};
+use pasc_backup::{Archive, Figures, Restored, Take};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{grouped, say};
@@ -104,19 +104,8 @@ pub(crate) struct DumpArgs {
 
 /// Writes the data of a process as JSON Lines.
 pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
-    if args.output.is_file() && data::is_source(&args.output) {
-        return Err(Failed::in_file(
-            &args.output,
-            "this is a backup, which a dump must not replace",
-        ));
-    } else if args.output.is_file() && !args.replace {
-        return Err(Failed::in_file(
-            &args.output,
-            "the file exists; add `--replace`",
-        ));
-    }
-    let source = data::Source::open(&args.source, args.of.as_deref())?;
-    let lines = data::dump(&source, &args.output)?;
+    let (source, lines) =
+        commands::dump(&args.source, args.of.as_deref(), &args.output, args.replace)?;
     warn_of_gaps(&source.gaps);
     if args.output != Path::new("-") {
         say(format!(
@@ -129,33 +118,12 @@ pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
     Ok(Code::Done)
 }
 
-fn restore_dump(plan: &Plan, nodes: &[usize], args: &RestoreArgs) -> Result<Code, Failed> {
-    if args.rejoin || args.salvage {
-        return Err(Failed::in_file(
-            &args.backup,
-            "a dump founds a new cluster; `--rejoin` and `--salvage` need a backup",
-        ));
-    }
-    data::restore(plan, &args.backup, nodes, args.replace, report)?;
-    if nodes.len() < plan.members.nodes.len() {
-        say(
-            "this is a new cluster: restore the other nodes with the same dump, program and settings, then start all",
-        );
-    }
-    Ok(Code::Done)
-}
-
 /// Takes or checks a backup.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
     let plan = &cluster::plan(&args.cluster, &args.set)?;
     let (archive, figures) = if args.check {
-        let archive = Archive::open(plan, &args.file)?;
-        let check = |saved| pasc_backup::check(plan, &archive, saved);
-        let figures = archive.parts.iter().map(check).collect::<Result<_, _>>()?;
-        data::check_services(plan, &archive)?;
-        (archive, figures)
+        commands::check(plan, &args.file)?
     } else {
-        check_target(&args.file, args.replace)?;
         let chosen = args.name.as_deref().map(|name| plan.choose(Some(name)));
         let take = Take {
             plan,
@@ -164,23 +132,13 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
             forces: args.force,
             loads: !args.no_load,
         };
-        take.run(&args.file)?
+        commands::take(&take, &args.file, args.replace)?
     };
     let mut out = Standard::new();
     out.write(describe(&args.file, &archive, &figures).as_bytes())?;
     out.flush()?;
     warn_of_gaps(&archive.gaps);
     Ok(Code::Done)
-}
-
-fn check_target(file: &Path, replaces: bool) -> Result<(), Failed> {
-    let problem = match file.metadata() {
-        Ok(found) if !found.is_file() => "a backup must be a regular file",
-        Ok(_) if !replaces => "the file exists; add `--check` to check it, or `--replace`",
-        _ if file == Path::new("-") => "a backup cannot be written to stdout",
-        _ => return Ok(()),
-    };
-    Err(Failed::in_file(file, problem))
 }
 
 fn describe(file: &Path, archive: &Archive, figures: &[Vec<Figures>]) -> String {
@@ -224,44 +182,30 @@ fn warn_of_gaps(gaps: &[String]) {
 /// Writes the directories of nodes.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Code, Failed> {
     let plan = &cluster::plan(&args.cluster, &args.set)?;
-    let nodes = &chosen_nodes(plan, args)?;
-    if data::is_dump(&args.backup) {
-        return restore_dump(plan, nodes, args);
-    }
-    let archive = &match args.salvage {
-        true => Archive::salvage(plan, &args.backup)?,
-        false => Archive::open(plan, &args.backup)?,
-    };
-    let restore = Restore {
-        plan,
-        archive,
-        nodes,
+    let request = RestoreRequest {
+        source: &args.backup,
+        names: &args.name,
         rejoins: args.rejoin,
+        salvages: args.salvage,
         replaces: args.replace,
     };
-    restore.run(report)?;
+    let summary = commands::restore(plan, &request, report)?;
     if args.rejoin {
         say("start the node now; it catches up with the others before it votes");
         return Ok(Code::Done);
     }
-    warn_of_gaps(&archive.gaps);
-    if nodes.len() < plan.members.nodes.len() {
-        say("this is a new cluster: restore the other nodes from the same backup, then start all");
+    warn_of_gaps(&summary.gaps);
+    if summary.has_other_nodes {
+        say(match summary.is_dump {
+            true => {
+                "this is a new cluster: restore the other nodes with the same dump, program and settings, then start all"
+            }
+            false => {
+                "this is a new cluster: restore the other nodes from the same backup, then start all"
+            }
+        });
     }
     Ok(Code::Done)
-}
-
-fn chosen_nodes(plan: &Plan, args: &RestoreArgs) -> Result<Vec<usize>, Failed> {
-    let is_local = plan.config.nodes.listen.is_empty();
-    match args.name.as_slice() {
-        [] if is_local && !args.rejoin => Ok((0..plan.members.nodes.len()).collect()),
-        [] => Ok(vec![plan.choose(None)?]),
-        names => {
-            let nodes = names.iter().map(|name| plan.choose(Some(name)));
-            let nodes: std::collections::BTreeSet<_> = nodes.collect::<Result<_, _>>()?;
-            Ok(Vec::from_iter(nodes))
-        }
-    }
 }
 
 fn report(restored: Restored) {

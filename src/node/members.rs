@@ -9,7 +9,7 @@ use pasc_console::report::say;
 use pasc_host::Span;
 use pasc_host::config::check_socket;
 use pasc_host::members::Member;
-use pasc_host::replica::is_replicated;
+use pasc_service::is_replicated;
 use pasc_vm::frame::Frame;
 use serde_json::json;
 use std::path::PathBuf;

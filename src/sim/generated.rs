@@ -3,7 +3,6 @@
 use crate::run::explore::{INPUTS_BEFORE_TRACE, subject};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
-use pasc_host::replica;
 use pasc_run::explore::{Explorer, Scope, Walk};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -22,7 +21,7 @@ pub(super) fn calls(
     params.retain(|(name, _)| program.params.iter().any(|it| it.name == *name));
     let subject = subject(path, Some(own), &params)?;
     let scope = Scope {
-        messages: replica::routes(program),
+        messages: pasc_service::routes(program),
         senders: Vec::new(),
         pauses: false,
         seed: 0,

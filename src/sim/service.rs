@@ -7,7 +7,6 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use pasc_console::exit::Failed;
 use pasc_console::report::{count, quoted, say};
-use pasc_host::replica;
 use pasc_lang::SourceFile;
 use pasc_run::cli::assignment;
 use pasc_sim::Cluster;
@@ -312,7 +311,7 @@ fn extended(source: &SourceFile, addition: &str) -> SourceFile {
 /// The calls in a trace, and the number of its other inputs, such as timers.
 fn read_calls(trace: &Path, program: &Program, own: &str) -> Result<(Vec<Vec<u8>>, usize), Failed> {
     let mut reader = Reader::open(trace, Whose { program, own })?.kept_in_memory();
-    let (routes, mut calls, mut others) = (replica::routes(program), Vec::new(), 0);
+    let (routes, mut calls, mut others) = (pasc_service::routes(program), Vec::new(), 0);
     let is_call = |frame: Frame| {
         !frame.sender.starts_with('#')
             && program

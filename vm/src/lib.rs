@@ -91,5 +91,5 @@ pub use {
     program::{
         assemble, disassemble, instructions, isa, native, natives, packing, signature, verify,
     },
-    storage::legacy,
+    storage::released as legacy,
 };

@@ -6,6 +6,8 @@
 
 mod archive;
 #[doc(hidden)]
+pub mod commands;
+#[doc(hidden)]
 pub mod data;
 mod load;
 mod pending;

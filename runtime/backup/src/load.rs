@@ -3,11 +3,12 @@
 use crate::archive::{Archive, Saved};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
+use pasc_core::recovery::Offline;
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
 use pasc_host::members::Member;
-use pasc_node::Offline;
+use pasc_node::{core_residents, offline_system};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Outputs;
 use std::collections::BTreeMap;
@@ -31,9 +32,12 @@ pub(crate) fn is_subset(some: &BTreeMap<String, String>, all: &BTreeMap<String, 
 }
 
 /// Loads each node of a backup file, or the node of a directory, under its own addresses.
-pub fn load(plan: &Plan, path: &Path) -> Result<Vec<Offline>, Failed> {
+pub fn load(plan: &Plan, path: &Path) -> Result<Vec<pasc_node::Offline>, Failed> {
     let archive = Archive::open(plan, path)?;
-    let loaded = archive.parts.iter().map(|saved| load_part(plan, saved));
+    let loaded = archive
+        .parts
+        .iter()
+        .map(|saved| load_part(plan, saved).map(Into::into));
     loaded
         .collect::<io::Result<_>>()
         .map_err(|error| archive.error(error))
@@ -66,6 +70,11 @@ pub fn check(plan: &Plan, archive: &Archive, saved: &Saved) -> Result<Vec<Figure
     figures().map_err(|error: io::Error| archive.error(error))
 }
 
+/// Starts the processes of a node with empty state.
+pub(crate) fn start_empty(plan: &Plan, node: usize) -> io::Result<Offline> {
+    Offline::start(&offline_system(), &core_residents(&plan.residents(node)))
+}
+
 pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> io::Result<Offline> {
     load_with_loss(plan, saved).map(|(offline, _)| offline)
 }
@@ -90,8 +99,11 @@ pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> io::Result<(Offline,
 pub(crate) fn load_heirs(saved: &Saved, heirs: &[(&str, Origin)]) -> io::Result<(Offline, String)> {
     let (files, node) = (&saved.files, &saved.part.node);
     match saved.salvages {
-        true => Offline::salvage(files, node, heirs),
-        false => Ok((Offline::load(files, node, heirs)?, String::new())),
+        true => Offline::salvage(&offline_system(), files, node, heirs),
+        false => Ok((
+            Offline::load(&offline_system(), files, node, heirs)?,
+            String::new(),
+        )),
     }
 }
 

@@ -1,11 +1,12 @@
 //! Writes the data directories of nodes from a backup. State that is already there is never deleted, only moved aside.
 
 use crate::archive::{Archive, Saved};
-use crate::load::{is_subset, kinds_on, load_heirs, load_part};
+use crate::load::{is_subset, kinds_on, load_heirs, load_part, start_empty};
 use crate::pending::restore_each;
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
-use pasc_node::{Lineage, Offline, has_state};
+use pasc_core::recovery::{Lineage, Offline};
+use pasc_node::has_state;
 use std::fs::{File, TryLockError};
 use std::io;
 use std::path::PathBuf;
@@ -147,7 +148,7 @@ impl<'r> Restore<'r> {
         let source = self.source(node);
         let offline = match source {
             Some(saved) => self.take_over(node, saved),
-            None => Offline::start(&self.plan.residents(node)),
+            None => start_empty(self.plan, node),
         };
         let offline = offline.map_err(|error| self.archive.error(error))?;
         let failed = |error| Failed::write(directory.display(), &error);
@@ -156,7 +157,7 @@ impl<'r> Restore<'r> {
             true => Lineage::Same,
             false => Lineage::Restored(backup),
         };
-        let saved = offline.save_over(
+        let saved = offline.save(
             &directory,
             &self.plan.config.name,
             name,

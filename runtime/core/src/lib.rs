@@ -15,11 +15,11 @@
 //! | `storage/` | files are private, a directory changes in one step, and there is room to do so |
 #![doc(hidden)]
 
-pub mod clock;
 pub mod copy;
 pub mod error;
 pub mod header;
 pub mod identity;
+pub mod instance;
 pub mod journal;
 pub mod logbook;
 pub mod membership;
@@ -31,3 +31,4 @@ pub mod routes;
 pub mod settings;
 pub mod storage;
 pub mod system;
+pub mod time;

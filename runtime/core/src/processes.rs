@@ -1,8 +1,8 @@
 //! The processes of a node, and the inputs that are queued for them.
 
-use crate::clock::Clock;
 use crate::error::{Failed, Halt};
 use crate::header;
+use crate::instance::Instance;
 use crate::journal::Snapshots;
 use crate::logbook::Logbook;
 use crate::settings::Resident;
@@ -10,11 +10,11 @@ use crate::storage::change::{Change, Pace};
 use crate::storage::volume::Volume;
 use crate::system::Level;
 use crate::system::System;
+use crate::time::Clock;
 use pasc_host::config::Durability;
 use pasc_host::control::Control;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::{End, Machine};
-use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
 use pasc_vm::Program;
 use pasc_vm::error::ErrorCode;
@@ -36,7 +36,7 @@ pub struct Input {
 }
 
 pub struct Process {
-    hosted: Hosted,
+    hosted: Instance,
     address: String,
     durability: Guarded<Durability>,
     program: Program,
@@ -46,7 +46,7 @@ pub struct Process {
 }
 
 impl Process {
-    pub fn hosted(&self) -> &Hosted {
+    pub fn hosted(&self) -> &Instance {
         &self.hosted
     }
 
@@ -97,7 +97,7 @@ impl Hash for Processes {
 impl Processes {
     /// Takes over the processes of these residents, and queues the inputs that they get at a start.
     pub fn new(
-        hosted: Vec<Hosted>,
+        hosted: Vec<Instance>,
         residents: &[Resident],
         system: &Arc<dyn System>,
         clock: &Clock,
@@ -118,7 +118,7 @@ impl Processes {
         Ok(processes)
     }
 
-    fn add(&mut self, mut hosted: Hosted, resident: &Resident, clock_offset: i64) {
+    fn add(&mut self, mut hosted: Instance, resident: &Resident, clock_offset: i64) {
         let (address, program) = (resident.address(), resident.origin.program.clone());
         let control = Control::of(&program);
         if pasc_traces::jsonl::starts(&program) && !hosted.machine().has_started() {
@@ -170,7 +170,7 @@ impl Processes {
         &mut self,
         process: usize,
         clock: &Clock,
-        execute: impl FnOnce(&mut Hosted, u64) -> Result<End, Halt>,
+        execute: impl FnOnce(&mut Instance, u64) -> Result<End, Halt>,
     ) -> Result<bool, Halt> {
         let Process {
             hosted, address, ..
@@ -232,7 +232,7 @@ impl Processes {
     }
 
     /// Lets another machine continue under the address of a process, and returns the old one.
-    pub fn replace(&mut self, process: usize, mut hosted: Hosted) -> Hosted {
+    pub fn replace(&mut self, process: usize, mut hosted: Instance) -> Instance {
         let process = &mut self.all[process];
         process.outputs = hosted.machine().sent();
         std::mem::replace(&mut process.hosted, hosted)
@@ -261,12 +261,12 @@ impl Processes {
 
     /// Removes a timer that is due, and returns the input that fires it.
     pub fn take_due_timer(&mut self, process: usize, now: u64) -> Option<Vec<u8>> {
-        self.all[process].hosted.due(now)
+        self.all[process].hosted.take_due_timer(now)
     }
 
     /// Checks all timers, and returns how many there are.
     pub fn audit_timers(&self) -> Result<usize, Damaged> {
-        let audit = |process: &Process| process.hosted.timers().audit();
+        let audit = |process: &Process| process.hosted.timers().map_or(Ok(0), Timers::audit);
         self.iter().map(audit).sum()
     }
 
@@ -296,7 +296,7 @@ impl Processes {
         kept.map(|process| saved_bytes(&mut process.hosted)).sum()
     }
 
-    pub(crate) fn hosted(&mut self, process: usize) -> &mut Hosted {
+    pub(crate) fn hosted(&mut self, process: usize) -> &mut Instance {
         &mut self.all[process].hosted
     }
 
@@ -306,7 +306,7 @@ impl Processes {
     }
 }
 
-pub(crate) fn saved_bytes(process: &mut Hosted) -> u64 {
+pub(crate) fn saved_bytes(process: &mut Instance) -> u64 {
     // A flipped bit in the first copy must not make the reserve take the whole disk.
     8 * process
         .machine()

@@ -249,7 +249,8 @@ fn is_intact(bytes: &[u8]) -> bool {
     parts.is_some_and(|(content, crc)| crc32fast::hash(content) == u32::from_le_bytes(*crc))
 }
 
-pub(crate) fn word(bytes: &[u8], at: usize) -> Option<u64> {
+#[doc(hidden)]
+pub fn word(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 

@@ -22,19 +22,23 @@ use std::ops::Range;
 /// What names of snapshots begin with.
 const SNAPSHOT: &str = "snapshot-";
 /// The CRC-32 of any bytes that end with their own CRC-32.
-pub(crate) const RESIDUE: u32 = 0x2144_df1c;
+#[doc(hidden)]
+pub const RESIDUE: u32 = 0x2144_df1c;
 
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
-pub(crate) const EPOCH_AT: usize = 32;
+#[doc(hidden)]
+pub const EPOCH_AT: usize = 32;
 /// The word of the state that holds the epoch.
-pub(crate) const EPOCH: usize = 1;
+#[doc(hidden)]
+pub const EPOCH: usize = 1;
 
 /// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
 /// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.
 pub const EPOCH_GAP: u64 = 1 << 36;
 
 /// The words of the state that hold the random generator.
-pub(crate) const RANDOM: Range<usize> = 8..12;
+#[doc(hidden)]
+pub const RANDOM: Range<usize> = 8..12;
 
 /// What a process is made from.
 #[derive(Clone, Debug)]

@@ -245,7 +245,8 @@ impl Control {
     }
 
     /// The fingerprints of the inputs that differ from node to node.
-    pub(crate) fn local_inputs(&self) -> impl Iterator<Item = u64> {
+    #[doc(hidden)]
+    pub fn local_inputs(&self) -> impl Iterator<Item = u64> {
         let disk = [
             self.backup_wanted,
             self.restored,
@@ -258,7 +259,8 @@ impl Control {
     }
 
     /// The fingerprints of `WallClock` and `Observe`, which are harmless in a replicated program.
-    pub(crate) fn harmless_inputs(&self) -> [Option<u64>; 2] {
+    #[doc(hidden)]
+    pub fn harmless_inputs(&self) -> [Option<u64>; 2] {
         [self.wall_clock, self.observe]
     }
 
@@ -273,7 +275,8 @@ impl Control {
 }
 
 /// The fingerprint of a message, if the program declares it with exactly these fields.
-pub(crate) fn find_message(
+#[doc(hidden)]
+pub fn find_message(
     program: &Program,
     name: &str,
     wanted: &[(&str, Option<&Type>)],
@@ -286,7 +289,8 @@ pub(crate) fn find_message(
     matches.then(|| types.fingerprint(record))
 }
 
-pub(crate) fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>> {
+#[doc(hidden)]
+pub fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>> {
     let header = Header {
         fingerprint: fingerprint?,
         incarnation: 0,

@@ -30,10 +30,10 @@ pub mod commit;
 pub mod compact;
 pub mod config;
 pub mod control;
-#[doc(hidden)]
-pub mod copy;
 pub mod deferred;
 pub mod disk;
+#[doc(hidden)]
+pub mod extract;
 pub mod guard;
 #[doc(hidden)]
 pub mod known;
@@ -50,8 +50,7 @@ pub mod process;
 #[doc(hidden)]
 pub mod records;
 #[doc(hidden)]
-pub mod replica;
-mod revision;
+pub mod revision;
 pub mod salvage;
 mod segment;
 mod span;
@@ -60,6 +59,7 @@ pub mod timers;
 pub mod trace;
 pub mod values;
 pub mod verify;
-mod version;
+#[doc(hidden)]
+pub mod version;
 
 pub use span::Span;

@@ -268,7 +268,7 @@ impl Machine {
         each!(Machine, self, process => process.shift_time(micros))
     }
 
-    pub(crate) fn unsent(&self, side: usize) -> Vec<&[u8]> {
+    pub fn unsent(&self, side: usize) -> Vec<&[u8]> {
         each!(Machine, self, process => process.unsent(side))
     }
 
@@ -276,7 +276,7 @@ impl Machine {
         each!(Machine, self, process => process.fuel_left(side))
     }
 
-    pub(crate) fn usage_after_query(&self) -> Usage {
+    pub fn usage_after_query(&self) -> Usage {
         each!(Machine, self, process => process.usage_after_query())
     }
 
@@ -289,7 +289,7 @@ impl Machine {
         each!(Machine, self, process => process.defragment(least_words))
     }
 
-    pub(crate) fn shrink_buffers(&mut self, most_bytes: usize) {
+    pub fn shrink_buffers(&mut self, most_bytes: usize) {
         each!(Machine, self, process => process.shrink_buffers(most_bytes));
     }
 
@@ -297,7 +297,7 @@ impl Machine {
         each!(Machine, self, process => process.snapshot_parts())
     }
 
-    pub(crate) fn start_with_room(
+    pub fn start_with_room(
         mode: ModeName,
         program: Verified,
         options: &Options,
@@ -305,7 +305,7 @@ impl Machine {
         Ok(in_mode!(mode, Process::start_with_room(program, options)?))
     }
 
-    pub(crate) fn rebuild(
+    pub fn rebuild(
         mode: ModeName,
         program: Verified,
         options: &Options,
@@ -318,7 +318,7 @@ impl Machine {
         ))
     }
 
-    pub(crate) fn prepare_switch(
+    pub fn prepare_switch(
         &mut self,
         program: Verified,
         options: &Options,
@@ -326,7 +326,7 @@ impl Machine {
         each!(Machine, self, process => process.prepare_switch(program, options))
     }
 
-    pub(crate) fn switch(
+    pub fn switch(
         &mut self,
         program: Verified,
         options: &Options,
@@ -335,7 +335,7 @@ impl Machine {
         each!(Machine, self, process => process.switch(program, options, record))
     }
 
-    pub(crate) fn descend_from(&mut self, programs: &[&Program]) {
+    pub fn descend_from(&mut self, programs: &[&Program]) {
         each!(Machine, self, process => process.descend_from(programs));
     }
 
@@ -349,7 +349,8 @@ impl Machine {
 }
 
 /// A saved state.
-pub(crate) enum Saved<'s> {
+#[doc(hidden)]
+pub enum Saved<'s> {
     Bytes(&'s [u8]),
     Image(Image),
 }
@@ -406,7 +407,8 @@ impl Restoring {
         Restoring::of_saved(mode, program, options, saved)
     }
 
-    pub(crate) fn of_saved(
+    #[doc(hidden)]
+    pub fn of_saved(
         mode: ModeName,
         program: Verified,
         options: &Options,
@@ -430,7 +432,8 @@ impl Restoring {
         Restoring::exactly(mode, verified(&program)?, &options.sealed(), saved)
     }
 
-    pub(crate) fn of_version(
+    #[doc(hidden)]
+    pub fn of_version(
         mode: ModeName,
         version: &Version,
         saved: Saved,
@@ -481,6 +484,7 @@ impl Restoring {
     }
 }
 
-pub(crate) fn verified(program: &Program) -> Result<Verified<'_>, RecoverError> {
+#[doc(hidden)]
+pub fn verified(program: &Program) -> Result<Verified<'_>, RecoverError> {
     known::verify(program).map_err(|fault| RecoverError::Start(StartError::Program(fault)))
 }

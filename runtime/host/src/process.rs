@@ -2,12 +2,9 @@
 //!
 //! In: frames and the time. Out: frames and redo records.
 
-use crate::compact::Origin;
 use crate::guard::Guarded;
 use crate::machine::{End, Machine};
 use crate::outputs;
-use crate::replica::switch::InPlace;
-use crate::replica::{Allowance, Replica, Step, is_replicated};
 use crate::timers::Timers;
 use pasc_vm::process::{Batch, Failure, Input};
 use pasc_vm::trap::Trap;
@@ -22,8 +19,6 @@ pub struct Hosted {
     /// Ordinal and time of the last input.
     last: Guarded<(u64, u64)>,
     refused: u32,
-    /// Present if the process is a member of a replicated service, whose time and timers come from the log.
-    replica: Option<Box<Replica>>,
 }
 
 fn armed_timers(machine: &mut Machine) -> Result<Timers, Failure> {
@@ -43,65 +38,7 @@ impl Hosted {
             timers,
             last,
             refused: 0,
-            replica: None,
         })
-    }
-
-    /// Like [`Hosted::new`], but also for a member of a replicated service. The error is a sentence.
-    #[doc(hidden)]
-    pub fn of(mut machine: Machine, origin: &Origin) -> Result<Hosted, String> {
-        if !is_replicated(&origin.program) {
-            return Hosted::new(machine).map_err(|failure| failure.to_string());
-        }
-        Ok(Hosted {
-            replica: Some(Box::new(Replica::new(&mut machine, origin)?)),
-            machine,
-            timers: Timers::default(),
-            last: Guarded::new("the time or number of the last input", (0, 0)),
-            refused: 0,
-        })
-    }
-
-    /// Whether it is a member of a replicated service. One input can then give any number of records.
-    #[doc(hidden)]
-    pub fn is_replica(&self) -> bool {
-        self.replica.is_some()
-    }
-
-    /// Tells a member of a replicated service how much room it has.
-    #[doc(hidden)]
-    pub fn allow(&mut self, allowance: Option<Allowance>) {
-        if let Some(replica) = &mut self.replica {
-            replica.allowance = allowance;
-        }
-    }
-
-    /// Commits a switch of a replicated service, and returns its redo records. After an error, the process must not go on.
-    #[doc(hidden)]
-    pub fn switch(&mut self, change: InPlace) -> Result<Vec<u8>, String> {
-        let old = self.machine.program().clone();
-        let records = change.commit(&mut self.machine)?;
-        self.replica
-            .as_mut()
-            .map_or(Ok(()), |it| it.follow_switch(&mut self.machine, &old))
-            .map(|()| records)
-    }
-
-    /// Returns the memory that an unusually large record has taken.
-    #[doc(hidden)]
-    pub fn shrink_buffers(&mut self, most_bytes: usize) {
-        self.machine.shrink_buffers(most_bytes);
-        if let Some(replica) = &mut self.replica {
-            replica.shrink_buffers(most_bytes);
-        }
-    }
-
-    /// The handlers of a replicated program that have run since the last call. The first call starts to collect them.
-    #[doc(hidden)]
-    pub fn take_steps(&mut self) -> Vec<Step> {
-        self.replica
-            .as_mut()
-            .map_or_else(Vec::new, |it| it.take_steps())
     }
 
     /// Handles an input at a time in microseconds since the epoch. Orders about timers stay here; they are still
@@ -110,7 +47,7 @@ impl Hosted {
         self.handle_with(bytes, now, given, Machine::handle)
     }
 
-    /// Like [`Hosted::handle`], but `run` calls the machine, unless this is a replica. The simulator injects faults there.
+    /// Like [`Hosted::handle`], but `run` calls the machine. The simulator injects faults there.
     #[doc(hidden)]
     pub fn handle_with(
         &mut self,
@@ -127,9 +64,6 @@ impl Hosted {
             Ok(input) => input,
             Err(damaged) => return End::Stopped(damaged.to_string()),
         };
-        if let Some(replica) = &mut self.replica {
-            return replica.handle(&mut self.machine, bytes, given);
-        }
         let end = run(&mut self.machine, input, given);
         if end == End::Done {
             self.refused = 0;

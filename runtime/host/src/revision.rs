@@ -9,7 +9,7 @@
 
 /// Its number also names the format of a stored version.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) enum Revision {
+pub enum Revision {
     /// The service's module has each call run by itself.
     SingleCalls = 1,
     /// The host runs a batch of calls, and answers them. The log decides on a switch. The budgets of fuel, the order of
@@ -19,7 +19,7 @@ pub(crate) enum Revision {
 }
 
 impl Revision {
-    pub(crate) const LATEST: Revision = Revision::Batches;
+    pub const LATEST: Revision = Revision::Batches;
 
     pub(crate) fn from_number(number: u32) -> Option<Revision> {
         let all = [Revision::SingleCalls, Revision::Batches];

@@ -8,7 +8,8 @@ use pasc_vm::timer::{self, Order, Setting};
 use std::collections::BTreeMap;
 
 /// The pause before a failed timer fires again. It doubles with each failure, up to the second value.
-pub(crate) const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
+#[doc(hidden)]
+pub const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
 /// A timer counts as stuck after this many failures in a row.
 const STUCK_AFTER: u32 = 3;
 
@@ -93,7 +94,8 @@ impl Timers {
     }
 
     /// Moves the order that is due first to a later time.
-    pub(crate) fn postpone_first(&mut self, deadline: u64) {
+    #[doc(hidden)]
+    pub fn postpone_first(&mut self, deadline: u64) {
         if let Some(first) = self.first().map(|(setting, _)| setting)
             && let Some(order) = self.fire(first)
         {
@@ -106,7 +108,8 @@ impl Timers {
     }
 
     /// The order that is due first, with the key under which it waits.
-    pub(crate) fn first(&self) -> Option<(Setting, &[u8])> {
+    #[doc(hidden)]
+    pub fn first(&self) -> Option<(Setting, &[u8])> {
         let (setting, order) = self.orders.first_key_value()?;
         Some((*setting, order))
     }

@@ -7,7 +7,7 @@ use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::{Program, Value, file};
 
 /// The variable that holds the active [`Version`].
-pub(crate) const VERSION: &str = "pasc_version";
+pub const VERSION: &str = "pasc_version";
 
 /// The revision, the id, the name, the built program, the parameters, the limits, the hash key and the seed.
 type Stored<'b> = (
@@ -27,22 +27,22 @@ type Params = Vec<(String, Value)>;
 pub struct Version {
     /// A hash of the program, the name, the parameters, the limits and the revision. Never 0.
     pub id: u64,
-    pub(crate) revision: Revision,
+    pub revision: Revision,
     /// What the program knows as `self`.
     pub name: String,
     /// The program, together with the service's own module.
     pub program: Program,
-    pub(crate) params: Params,
+    pub params: Params,
     /// Those of the program's own handlers.
     pub limits: Limits,
     /// These two count only in the first version.
-    pub(crate) hash_key: [u64; 2],
-    pub(crate) random_seed: u64,
+    pub hash_key: [u64; 2],
+    pub random_seed: u64,
 }
 
 /// The limits under which the service's own handlers run. They bound their work themselves, and must not fail because the program
 /// has used up its share.
-pub(crate) fn unlimited() -> Limits {
+pub fn unlimited() -> Limits {
     let mut limits = Limits::default();
     for (name, _, most, _) in Limits::TABLE {
         let _ = limits.set(name, *most);

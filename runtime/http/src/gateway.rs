@@ -6,7 +6,7 @@ use crate::catalog::Catalog;
 use crate::health::Health;
 use crate::problem::Problem;
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_host::replica::calls::{Answer, Call, DESCRIBE, MAILBOX, Outcome};
+use pasc_service::calls::{Answer, Call, DESCRIBE, MAILBOX, Outcome};
 use pasc_vm::process::Outputs;
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;

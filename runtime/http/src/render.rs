@@ -3,7 +3,7 @@
 use crate::catalog::Catalog;
 use crate::problem::{Page, Problem};
 use hyper::StatusCode;
-use pasc_host::replica::calls::{Answer, Mail, Outcome};
+use pasc_service::calls::{Answer, Mail, Outcome};
 
 /// The response to a call.
 pub(crate) fn reply(catalog: &Catalog, answer: &Answer, quotes_integers: bool) -> Page {

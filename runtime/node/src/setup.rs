@@ -207,7 +207,7 @@ pub enum Level {
 pub type Report = Box<dyn Fn(Level, &str) + Send + Sync>;
 
 /// The core has types of its own, because the released ones can never gain a field.
-pub(crate) fn core_residents(residents: &[Resident]) -> Vec<pasc_core::settings::Resident> {
+pub fn core_residents(residents: &[Resident]) -> Vec<pasc_core::settings::Resident> {
     let convert = |it: &Resident| pasc_core::settings::Resident {
         origin: it.origin.clone(),
         durability: it.durability,

@@ -8,7 +8,7 @@ use crate::cluster::template::{Path, Received};
 use crate::cluster::{ClientsOf, Cluster, OperationOf};
 use crate::config::{Ask, Draw, Meaning};
 use crate::random::Random;
-use pasc_host::replica::calls::{Answer, Call, Outcome};
+use pasc_service::calls::{Answer, Call, Outcome};
 use pasc_vm::frame::Frame;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, VecDeque};

@@ -13,11 +13,11 @@ use crate::memory::state::HASH_KEY;
 use crate::program::Program;
 use crate::program::verify::Verified;
 pub use crate::storage::RecoveryError;
-use crate::storage::legacy::state::LayoutCheck;
+use crate::storage::released::state::LayoutCheck;
 use crate::storage::schema::types_of;
 use crate::storage::snapshot;
 use crate::storage::stream::{Image, in_memory, is_sparse};
-use crate::storage::{legacy, redo};
+use crate::storage::{redo, released};
 
 /// What the host knows of the outputs that left before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -39,7 +39,7 @@ pub struct Recovery<M: Mode> {
     is_upgrade: bool,
     has_version_record: bool,
     /// Present if the snapshot has format 1.
-    legacy: Option<LayoutCheck>,
+    old_layout: Option<LayoutCheck>,
     failed: bool,
 }
 
@@ -61,13 +61,13 @@ impl<M: Mode> Recovery<M> {
         options: &Options,
         snapshot: &[u8],
     ) -> Result<Recovery<M>, RecoverError> {
-        if legacy::state::is_snapshot(snapshot) {
-            let converted = legacy::state::snapshot(program.program(), snapshot);
+        if released::state::is_snapshot(snapshot) {
+            let converted = released::state::snapshot(program.program(), snapshot);
             let converted = converted.map_err(RecoverError::Data)?;
             let mut recovery = Recovery::of_verified(program, options, &converted)?;
             let check = LayoutCheck::new(program.program(), options);
             let check = check.map_err(|stop| RecoverError::Failure(recovery.process.fail(stop)))?;
-            recovery.legacy = Some(check);
+            recovery.old_layout = Some(check);
             return Ok(recovery);
         }
         if is_sparse(snapshot) {
@@ -111,7 +111,7 @@ impl<M: Mode> Recovery<M> {
             schema: 0,
             is_upgrade: false,
             has_version_record: false,
-            legacy: None,
+            old_layout: None,
             failed: false,
         };
         recovery.plan().map(|()| recovery)
@@ -165,8 +165,8 @@ impl<M: Mode> Recovery<M> {
         if self.failed {
             return Err(RecoverError::Data(RecoveryError::Damaged));
         }
-        let old = self.legacy.as_ref();
-        let converted = old.and_then(|_| legacy::state::record(record, self.schema));
+        let old = self.old_layout.as_ref();
+        let converted = old.and_then(|_| released::state::record(record, self.schema));
         let record = converted.as_deref().unwrap_or(record);
         match redo::replay(&mut self.process.gate, record, self.schema) {
             Ok(()) => {
@@ -201,7 +201,7 @@ impl<M: Mode> Recovery<M> {
         let compared = process.gate.compare_copies();
         compared.map_err(|stop| RecoverError::Failure(process.fail(stop)))?;
         if self
-            .legacy
+            .old_layout
             .is_some_and(|check| !check.passes(process.gate.first().1))
         {
             return Err(RecoverError::Data(RecoveryError::Program));

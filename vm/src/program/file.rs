@@ -10,7 +10,7 @@
 //! A file that reads without an error may still hold a program that no compiler made;
 //! [`crate::program::verify`] judges that.
 
-use super::{Program, legacy};
+use super::{Program, released};
 
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
@@ -47,7 +47,7 @@ impl std::fmt::Display for FileError {
                 f,
                 "the program file has version {version} of the format, this machine reads \
                  versions {} and {SAME_TABLES} to {VERSION}; build it again from its source",
-                legacy::VERSION
+                released::VERSION
             ),
             FileError::Crc => f.write_str("the program file is damaged: its CRC does not match"),
             FileError::Tables => {
@@ -101,7 +101,7 @@ pub fn read(bytes: &[u8]) -> Result<Program, FileError> {
     }
     match u32::from_le_bytes(*version) {
         SAME_TABLES..=VERSION => {}
-        legacy::VERSION => return legacy::read(tables).ok_or(FileError::Tables),
+        released::VERSION => return released::read(tables).ok_or(FileError::Tables),
         version => return Err(FileError::Version(version)),
     }
     match postcard::take_from_bytes(tables) {

@@ -15,7 +15,6 @@ pub mod float;
 pub mod host_value;
 #[doc(hidden)]
 pub mod instructions;
-mod legacy;
 #[doc(hidden)]
 pub mod marks;
 #[doc(hidden)]
@@ -24,6 +23,7 @@ pub mod migrations;
 pub mod natives;
 pub mod packing;
 mod prebuilt;
+mod released;
 pub mod signature;
 pub mod types;
 pub mod verify;

@@ -124,7 +124,7 @@ macro_rules! released_rows {
             // And all higher numbers; see `FIRST_EXTENSION`.
             65536 Extension(Text, Bytes) -> Bytes = extension::extension, "what the host's extension of this name gives for the bytes";
 
-            // Only converted programs of format 2 call these; see `legacy/program.rs`.
+            // Only converted programs of format 2 call these; see `released.rs`.
             96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";
             97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the number that the text is, 0 if it is none";
             98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first begins with the second";

@@ -6,10 +6,10 @@
 pub mod contents;
 pub(crate) mod convert;
 pub(crate) mod defragment;
-pub mod legacy;
 mod lineage;
 pub(crate) mod merge;
 pub(crate) mod redo;
+pub mod released;
 pub(crate) mod schema;
 pub(crate) mod snapshot;
 #[doc(hidden)]

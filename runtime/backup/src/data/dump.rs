@@ -134,8 +134,7 @@ fn items<'c>(
 ) -> impl Iterator<Item = Result<Item, pasc_vm::recovery::RecoveryError>> {
     let active = (part.name == "pasc_earlier")
         .then(|| {
-            active_version(contents)?
-                .retired(&mut Default::default())?
+            pasc_service::switch::retired(&active_version(contents)?, &mut Default::default())?
                 .to_bytes()
         })
         .flatten();

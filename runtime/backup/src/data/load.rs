@@ -7,18 +7,18 @@ use super::dump::{CLUSTER_VARIABLES, uses_std_service};
 use super::line::{self, END, FORMAT, HEADER};
 use super::rehearse::broken_invariants;
 use super::source::is_source;
-use crate::load::kinds_on;
+use crate::load::{kinds_on, start_empty};
 use crate::pending::restore_each;
 use crate::restore::{Restored, check_directory};
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
+use pasc_core::recovery::Lineage;
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::guard::checksum;
 use pasc_host::machine::Machine;
-use pasc_host::replica::{Version, is_replicated, switch};
-use pasc_node::{Lineage, Offline};
+use pasc_service::{is_replicated, switch};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{Objects, brief};
 use pasc_vm::process::loader::Loader;
@@ -107,7 +107,7 @@ pub fn restore<'p>(
                 Failed::file(path.display(), error)
             });
         let (mut offline, directory) = (
-            Offline::start(&residents).map_err(failed)?,
+            start_empty(plan, node).map_err(failed)?,
             plan.directory().join(name),
         );
         for origin in residents
@@ -120,7 +120,7 @@ pub fn restore<'p>(
                 .map_err(failed)?;
         }
         offline.restore(true).map_err(failed)?;
-        let saved = offline.save_over(
+        let saved = offline.save(
             &directory,
             &plan.config.name,
             name,
@@ -290,7 +290,7 @@ impl<'d> Dump<'d> {
 
     fn build(&self, origin: &Origin) -> Result<Image, Failed> {
         let (program, mut timers_set) = (&origin.program, 0);
-        let mut options = Version::of(origin)
+        let mut options = pasc_service::offered_version(origin)
             .filter(|_| is_replicated(program))
             .map_or(origin.options.clone(), |it| it.options());
         options.limits.state_words = origin.options.limits.state_words;

@@ -9,7 +9,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::grouped;
 use pasc_host::compact::Origin;
 use pasc_host::machine::Machine;
-use pasc_host::replica::{is_replicated, switch};
+use pasc_service::{is_replicated, switch};
 use pasc_vm::limits::Limits;
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::contents::{Contents, Item, Part};

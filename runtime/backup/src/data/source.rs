@@ -2,9 +2,10 @@
 
 use crate::archive::{Files, open_file};
 use pasc_console::exit::Failed;
+use pasc_core::recovery::{saved_contents, saved_processes};
 use pasc_host::log::MARK;
-use pasc_host::replica::Version;
-use pasc_node::backup::{format, saved_contents, saved_processes};
+use pasc_node::backup::format;
+use pasc_service::Version;
 use pasc_vm::Program;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, drop_variables, is_own_variable};

@@ -6,7 +6,6 @@ use pasc_console::exit::Failed;
 use pasc_host::cluster_file::Http;
 use pasc_host::config::ClientCertificates;
 use pasc_host::members::numbered;
-use pasc_host::replica;
 use pasc_http::{Settings, Sites};
 use pasc_node::PortTls;
 use pasc_traces::near::did_you_mean;
@@ -64,7 +63,7 @@ impl Plan {
         let error = |text: &str| self.error(format!("[http]: {text}"));
         let kinds = (0..self.programs.len()).filter(|&kind| {
             let name = &self.config.process[kind].name;
-            replica::is_replicated(&self.programs[kind])
+            pasc_service::is_replicated(&self.programs[kind])
                 && http.process.as_ref().is_none_or(|it| it == name)
         });
         let kind = match (&Vec::from_iter(kinds)[..], &http.process) {
@@ -110,8 +109,8 @@ impl HttpPort {
 }
 
 fn warn_of_open_routes(program: &Program, expose: Option<&[String]>) {
-    let sent = replica::sent_messages(program);
-    for route in replica::routes(program)
+    let sent = pasc_service::sent_messages(program);
+    for route in pasc_service::routes(program)
         .into_iter()
         .filter(|it| sent.contains(&(*it, true)))
     {
@@ -136,7 +135,7 @@ pub fn check_http_is_local(listen: SocketAddr) -> Result<(), Failed> {
 
 /// Checks that callers can send each of these messages. The error is a sentence.
 pub fn check_exposed(program: &Program, names: &[String]) -> Result<(), String> {
-    let routes = replica::routes(program).into_iter();
+    let routes = pasc_service::routes(program).into_iter();
     let routes = Vec::from_iter(routes.map(|message| program.message_name(message)));
     match names.iter().find(|name| !routes.contains(name)) {
         Some(name) => {

@@ -1,17 +1,18 @@
 //! Fetches a copy, in a job of its own: receives it, prepares it, and makes it the snapshot on the disk.
 
+use super::messages::{CopyFailure, CopyRequest};
 use super::rebuild::Rebuilding;
+use super::receiver::{Receiver, SourceState};
 use super::wire::{self, Answer, Ask, PieceReader};
 use crate::header::closed;
 use crate::identity::Identity;
+use crate::instance::Instance;
 use crate::journal::Adopter;
 use crate::storage::change::Change;
 use crate::system::System;
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
-use pasc_host::copy::{CopyFailure, CopyRequest, Receiver, SourceState};
-use pasc_host::process::Hosted;
-use pasc_host::replica::most_state_words;
+use pasc_service::most_state_words;
 use pasc_vm::record::stream::{Image, MOST_TYPE_BYTES, Reader};
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -48,7 +49,7 @@ pub(super) struct Fetch {
 /// How an attempt has ended.
 pub(crate) enum Outcome {
     /// The disk holds this process, which must now replace the old one.
-    Adopted { hosted: Box<Hosted>, bytes: usize },
+    Adopted { hosted: Box<Instance>, bytes: usize },
     /// Nothing has changed.
     Failed(CopyFailure),
     /// A rebuilt state has been discarded.
@@ -80,7 +81,7 @@ impl Fetch {
     }
 
     /// Returns the process as it was loaded from its new file, and the change that holds that file.
-    fn stage(&self, address: &str, path: Path) -> Result<(Box<Hosted>, Change), CopyFailure> {
+    fn stage(&self, address: &str, path: Path) -> Result<(Box<Instance>, Change), CopyFailure> {
         let receiver = Receiver {
             mode: self.origin.mode,
             program: pasc_host::known::verify(&self.origin.program)?,
@@ -104,7 +105,7 @@ impl Fetch {
         if self.repairs {
             machine.enable_repair();
         }
-        Ok((Box::new(Hosted::of(machine, &self.origin)?), change))
+        Ok((Box::new(Instance::new(machine, &self.origin)?), change))
     }
 
     fn receive(&self, address: &str, path: Path) -> Result<SourceState, CopyFailure> {

@@ -1,30 +1,36 @@
-//! Copies of a process's state between nodes. [`pasc_host::copy`] has the rules.
+//! Copies of a process's state between nodes. `receiver.rs` has the rules.
 //!
 //! Jobs do all work that grows with the state. The loop only starts them, and swaps the process at the end.
 
 mod fetch;
+mod messages;
 mod rebuild;
+mod receiver;
+mod released;
 mod send;
 pub mod wire;
 
 pub use fetch::Connect;
 pub(crate) use fetch::{Outcome, Path, Source};
+pub use messages::CopyFailure;
+pub(crate) use messages::{CopyMessages, CopyRequest};
 pub(crate) use rebuild::{Rebuilder, Rebuilding};
+pub use receiver::{TIME, epoch_of};
 pub use send::{Decision, Grant, Inquiry, respond};
 
-use crate::clock::Clock;
 use crate::header;
+use crate::instance::Instance;
 use crate::journal::Adopter;
 use crate::settings::Resident;
 use crate::system::{Pending, System, Task};
+use crate::time::Clock;
 use fetch::Fetch;
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
-use pasc_host::copy::{CopyFailure, CopyMessages, CopyRequest, pause_after};
 use pasc_host::guard::Damaged;
-use pasc_host::process::Hosted;
 use pasc_vm::frame::Frame;
 use pasc_vm::peers::INTRODUCTION;
+use receiver::pause_after;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -206,7 +212,7 @@ impl Copies {
 }
 
 /// Frees a process that has been replaced. Unmapping a large state would hold up the loop.
-pub(crate) fn dispose(system: &Arc<dyn System>, old: Hosted) {
+pub(crate) fn dispose(system: &Arc<dyn System>, old: Instance) {
     // If no job can start, it is freed here.
     let _ = Pending::spawn(system, Task::Copy, move || drop(old));
 }

@@ -2,10 +2,10 @@
 //! decided, and is then adopted like a copy.
 
 use super::fetch::Fetch;
+use crate::instance::Instance;
 use crate::storage::change::Change;
 use crate::system::{Pending, Promise};
-use pasc_host::process::Hosted;
-use pasc_host::replica::switch::Rebuild;
+use pasc_service::switch::Rebuild;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ impl Rebuilding {
     }
 
     /// Returns the new process and the change with its file, if the switch is committed.
-    pub(super) fn run(self, fetch: &Fetch) -> Option<(Box<Hosted>, Change)> {
+    pub(super) fn run(self, fetch: &Fetch) -> Option<(Box<Instance>, Change)> {
         let staged = stage(self.work, fetch);
         let digest = staged.as_ref().map(|it| it.2).map_err(String::clone);
         if !self.result.deliver(digest) {
@@ -62,9 +62,9 @@ impl Rebuilding {
     }
 }
 
-fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Hosted>, Change, u64), String> {
+fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Instance>, Change, u64), String> {
     let mut machine = work.run(fetch.origin.mode)?;
-    if machine.epoch() != fetch.epoch + pasc_host::copy::EPOCH_GAP {
+    if machine.epoch() != fetch.epoch + pasc_host::compact::EPOCH_GAP {
         return Err("the new state was damaged in memory".to_owned());
     }
     if fetch.repairs {
@@ -76,7 +76,7 @@ fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Hosted>, Change, u64), Str
         .map_err(|error| format!("the new state cannot be saved: {error}"))?;
     let digest = machine.digest().map_err(|it| it.to_string())? | 1;
     Ok((
-        Box::new(Hosted::of(machine, &fetch.origin)?),
+        Box::new(Instance::new(machine, &fetch.origin)?),
         change,
         digest,
     ))

@@ -3,15 +3,14 @@
 //! The loop checks who is asking, asks the process, and opens the files as for a backup. A job of the driver then sends the
 //! snapshot and the records of that one process, so nothing of the others leaves the node.
 
-use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES, PieceWriter};
+use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES};
+use super::{CopyFailure, released};
 use crate::journal::Adopter;
-use crate::storage::cut::{Content, Cut};
+use crate::storage::cut::Cut;
 use crate::storage::view::RESIDUE;
 use pasc_host::compact::snapshot_name;
-use pasc_host::copy::{CopyFailure, each_record};
+use pasc_host::extract::each_record;
 use pasc_host::log::Unusable;
-use pasc_host::records::for_earlier_release;
-use pasc_vm::record::stream::Reader;
 use std::io::{self, Read, Write};
 
 pub type Decision = Result<Grant, CopyFailure>;
@@ -78,7 +77,7 @@ fn send(
     let snapshot_bytes = if takes_sparse {
         *length
     } else {
-        expanded_length(snapshot).map_err(|error| Unusable::Io(name.clone(), error))?
+        released::snapshot_length(snapshot).map_err(|error| Unusable::Io(name.clone(), error))?
     };
     wire::write_json(
         &Answer::Offer {
@@ -90,33 +89,19 @@ fn send(
     .map_err(Broken::Connection)?;
     match takes_sparse {
         true => send_file(&name, snapshot, *length, out)?,
-        false => Reader::new(snapshot)
-            .and_then(|reader| reader.expand(&mut PieceWriter(out)))
-            .map_err(Broken::Connection)?,
+        false => released::send_snapshot(snapshot, out).map_err(Broken::Connection)?,
     }
     let files = files
         .into_iter()
         .map(|(name, length, file)| (name, file.take(length)));
-    let mut send_record = |record: &[u8]| {
-        let expanded = if takes_sparse {
-            None
-        } else {
-            for_earlier_release(record)?
-        };
-        wire::write_piece(expanded.as_deref().unwrap_or(record), out)
+    let mut send_record = |record: &[u8]| match takes_sparse {
+        true => wire::write_piece(record, out),
+        false => released::send_record(record, out),
     };
     each_record(files, source, |record| {
         send_record(record).map_err(Broken::Connection)
     })?;
     wire::write_piece(&[], out).map_err(Broken::Connection)
-}
-
-/// Checks a snapshot, and returns its length in the format of earlier releases.
-fn expanded_length(snapshot: &mut Box<dyn Content>) -> io::Result<u64> {
-    const HEADER_AND_CRC_BYTES: usize = 28;
-    let reader = Reader::new(snapshot)?;
-    let length = HEADER_AND_CRC_BYTES + 8 * reader.head.words + reader.finish()?.types.len();
-    snapshot.rewind().map(|()| length as u64)
 }
 
 fn send_file(

@@ -8,8 +8,8 @@
 //! | the receiver | [`Ask`] as JSON |
 //! | the source | [`Answer`] as JSON; after an offer, the snapshot, then one redo record each, and an empty one |
 
+use crate::copy::CopyFailure;
 use crate::identity::Identity;
-use pasc_host::copy::CopyFailure;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::io::{self, Cursor, ErrorKind, Read, Write};

@@ -3,13 +3,13 @@
 use super::Occurrence;
 use super::{Core, Driver};
 use crate::copy::wire::Offer;
+use crate::copy::{CopyFailure, CopyRequest};
 use crate::copy::{Finished, Grant, Inquiry, Outcome, Path, Source, dispose};
 use crate::error::{Failed, Halt};
+use crate::instance::Instance;
 use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
-use pasc_host::copy::{CopyFailure, CopyRequest};
-use pasc_host::process::Hosted;
 
 /// The receiving end.
 impl Core {
@@ -92,7 +92,7 @@ impl Core {
         &mut self,
         driver: &mut impl Driver,
         process: usize,
-        copy: Hosted,
+        copy: Instance,
         how: Occurrence,
     ) -> Result<(), Halt> {
         for client in driver.clients_of(process) {

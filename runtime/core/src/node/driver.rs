@@ -1,17 +1,17 @@
 //! What the core asks of whoever carries its messages. No call may block.
 
 use super::backups::BackupRequest;
+use crate::copy::CopyFailure;
 use crate::copy::{Connect, Inquiry};
 use crate::error::Halt;
+use crate::instance::Instance;
 use crate::membership::Membership;
 use crate::processes::{Input, Processes};
 use crate::routes::{Route, Routes};
 use crate::settings::Peer;
 use pasc_host::control::Event;
-use pasc_host::copy::CopyFailure;
 use pasc_host::guard::Damaged;
 use pasc_host::machine::{End, Machine};
-use pasc_host::process::Hosted;
 use pasc_vm::process::Batch;
 
 /// A message that a handler has just produced.
@@ -37,11 +37,11 @@ pub enum Occurrence<'o> {
 }
 
 pub trait Driver {
-    /// Calls [`Hosted::handle`], under the driver's supervision.
+    /// Calls [`Instance::handle`], under the driver's supervision.
     fn execute(
         &mut self,
         process: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         input: &[u8],
         now: u64,
         results: &mut Batch,

@@ -4,13 +4,13 @@
 //! of a replicated service must all have the same limits, so each of them gets an allowance for the calls that it proposes instead.
 
 use super::{Core, Driver, TICK};
+use crate::copy::CopyMessages;
 use crate::error::Halt;
 use crate::settings::{Resident, Settings};
 use crate::system::{Level, System};
 use pasc_host::config::ModeName;
-use pasc_host::copy::CopyMessages;
 use pasc_host::guard::Guarded;
-use pasc_host::replica::{Allowance, is_replicated};
+use pasc_service::{Allowance, is_replicated};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
 use std::hash::{Hash, Hasher};

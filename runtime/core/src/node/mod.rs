@@ -23,7 +23,6 @@ pub use driver::{Driver, Occurrence, Output};
 pub use status::{ProcessStatus, Reach};
 pub use stop::{Phase, STOP_PAUSE};
 
-use crate::clock::Clock;
 use crate::copy::Copies;
 use crate::error::{Failed, Halt};
 use crate::journal::{FileChecker, Journal};
@@ -31,6 +30,7 @@ use crate::logbook::Logbook;
 use crate::membership::Membership;
 use crate::processes::Processes;
 use crate::system::{Level, System};
+use crate::time::Clock;
 use pasc_host::guard::checksum;
 use pasc_vm::process::Batch;
 use std::collections::BTreeMap;

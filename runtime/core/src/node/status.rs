@@ -115,7 +115,7 @@ impl ProcessStatus {
             refused: statistics.refused,
             failed: statistics.failed,
             sent: statistics.sent,
-            has_stuck_timer: process.hosted().timers().is_stuck(),
+            has_stuck_timer: process.hosted().timers().is_some_and(|it| it.is_stuck()),
             ..ProcessStatus::default()
         };
         for output in Outputs::new(outputs) {

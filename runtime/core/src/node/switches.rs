@@ -1,13 +1,13 @@
 //! The loop's share of switching a service to another version. The gateway says what to do, and repeats that until it is done.
 
 use super::{Core, Driver, Occurrence};
+use crate::copy::CopyRequest;
 use crate::copy::{Rebuilder, Rebuilding, Source};
 use crate::error::Halt;
 use crate::routes::Route;
 use crate::system::Level;
-use pasc_host::copy::CopyRequest;
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_host::replica::switch::{self, Action, InPlace, Order, Prepared, Subject};
+use pasc_service::switch::{self, Action, InPlace, Order, Prepared, Subject};
 use std::hint::black_box;
 
 pub(super) struct Switch {

@@ -3,7 +3,7 @@
 mod heal;
 mod offline;
 mod open;
-mod salvage;
+mod partial;
 
 pub use heal::{Peers, empty_process};
 pub use offline::{Lineage, Offline, saved_contents, saved_node, saved_processes};

@@ -4,6 +4,7 @@
 
 use crate::header::closed;
 use crate::identity::{Holdings, Identity};
+use crate::instance::Instance;
 use crate::settings::Resident;
 use crate::storage::aside::{self, Reason};
 use crate::storage::change::{Change, Pace};
@@ -20,7 +21,6 @@ use pasc_host::control::{Control, Verdict, executed};
 use pasc_host::disk::Disk;
 use pasc_host::log::{Log, MARK};
 use pasc_host::machine::{End, Machine};
-use pasc_host::process::Hosted;
 use pasc_vm::Value;
 use pasc_vm::process::Batch;
 use pasc_vm::record::contents::Contents;
@@ -53,7 +53,7 @@ pub struct Offline {
 
 struct Process {
     origin: Origin,
-    hosted: Hosted,
+    hosted: Instance,
     /// The addresses of the connections that it believes to be open.
     connections: Vec<String>,
 }
@@ -202,7 +202,7 @@ impl Offline {
         machine: Machine,
         connections: Vec<String>,
     ) -> io::Result<()> {
-        let hosted = Hosted::of(machine, &origin);
+        let hosted = Instance::new(machine, &origin);
         self.processes.push(Process {
             hosted: hosted.map_err(|error| about(&origin.options.own_address, error))?,
             origin,

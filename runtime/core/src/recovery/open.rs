@@ -4,9 +4,9 @@
 //! writes, converted states included, is one change.
 
 use super::heal::{Peers, may_start_empty, start_after};
-use crate::clock::Clock;
 use crate::error::{Failed, into_io};
 use crate::identity::{Holdings, Identity};
+use crate::instance::Instance;
 use crate::journal::{Needs, OpenDisk};
 use crate::logbook::Logbook;
 use crate::processes::saved_bytes;
@@ -20,6 +20,7 @@ use crate::storage::notes::{self, CLOCK, IDENTITY};
 use crate::storage::view::View;
 use crate::storage::volume::Volume;
 use crate::system::Level;
+use crate::time::Clock;
 use pasc_host::clock::{Anchor, follows_wall};
 use pasc_host::compact::{Lost, Origin, check_snapshot, load, snapshot_name};
 use pasc_host::config::Durability;
@@ -27,7 +28,6 @@ use pasc_host::guard::checksum;
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
 use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
-use pasc_host::process::Hosted;
 use pasc_host::salvage::is_damage;
 use pasc_host::store::{Run, Store};
 use std::io;
@@ -39,7 +39,7 @@ pub(super) const DIRECTORY: &str = ".";
 /// What a node begins with.
 pub(crate) struct Opened {
     /// The processes, in the order of the residents.
-    pub(crate) processes: Vec<Hosted>,
+    pub(crate) processes: Vec<Instance>,
     /// The log, if any process keeps something.
     pub(crate) disk: Option<OpenDisk>,
     /// Connections of which processes do not know yet that they are closed: process and number.
@@ -67,7 +67,7 @@ pub(super) struct Loaded {
     log: Log,
     identity: Option<Identity>,
     /// Each with whether it needs a new snapshot.
-    processes: Vec<(Hosted, bool)>,
+    processes: Vec<(Instance, bool)>,
     is_new: bool,
     /// The processes that start empty because their snapshots are damaged.
     pub(super) emptied: Vec<String>,
@@ -352,7 +352,7 @@ impl Opener<'_> {
         Ok(log)
     }
 
-    fn clock(&self, anchor: Option<Anchor>, processes: &[(Hosted, bool)]) -> Clock {
+    fn clock(&self, anchor: Option<Anchor>, processes: &[(Instance, bool)]) -> Clock {
         let saved = processes
             .iter()
             .map(|(process, _)| process.last_input().1)
@@ -407,6 +407,6 @@ pub(super) fn start(origin: &Origin) -> Result<Machine, Failed> {
     machine.map_err(|error| Failed::Setup(format!("{}: {error}", origin.options.own_address)))
 }
 
-fn hosted(machine: Machine, resident: &Resident) -> Result<Hosted, Failed> {
-    Hosted::of(machine, &resident.origin).map_err(Failed::Setup)
+fn hosted(machine: Machine, resident: &Resident) -> Result<Instance, Failed> {
+    Instance::new(machine, &resident.origin).map_err(Failed::Setup)
 }

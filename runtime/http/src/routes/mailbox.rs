@@ -7,7 +7,7 @@ use crate::gateway::{CALL_TIME, Received, built_in};
 use crate::problem::Problem;
 use crate::render;
 use hyper::http::request::Parts;
-use pasc_host::replica::calls::{ACKNOWLEDGE, Answer, MAILBOX};
+use pasc_service::calls::{ACKNOWLEDGE, Answer, MAILBOX};
 use pasc_traces::brief;
 use std::hint::black_box;
 use std::time::Duration;

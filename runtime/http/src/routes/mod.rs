@@ -18,7 +18,7 @@ use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::Damaged;
-use pasc_host::replica::calls::{Answer, Outcome};
+use pasc_service::calls::{Answer, Outcome};
 use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,10 +2,10 @@
 
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
-use pasc_host::replica::Version;
-use pasc_host::replica::calls::{Call, DESCRIBE, Outcome};
 use pasc_http::{Server, Settings};
 use pasc_lang::SourceFile;
+use pasc_service::Version;
+use pasc_service::calls::{Call, DESCRIBE, Outcome};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::Outputs;
 use pasc_vm::{Options, Program, Value, wire};
@@ -32,7 +32,7 @@ pub(crate) fn version(source: &str) -> Version {
         mode: ModeName::Plain,
         options: Options::reproducible("shop1"),
     };
-    Version::of(&origin).unwrap()
+    pasc_service::offered_version(&origin).unwrap()
 }
 
 pub(crate) fn prefixed(bytes: &[u8]) -> Vec<u8> {

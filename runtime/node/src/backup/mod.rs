@@ -7,6 +7,3 @@ mod offline;
 pub(crate) use desk::Desk;
 pub use desk::TARGET;
 pub use offline::{Lineage, Offline, saved_node};
-
-#[doc(hidden)]
-pub use pasc_core::recovery::{saved_contents, saved_processes};

@@ -1,6 +1,6 @@
-//! The processes of one node, without the node: loaded from saved files or newly started, and written to a new directory.
+//! The public interface to the processes of a stopped node. It wraps `pasc_core::recovery::Offline`, which `pasc-backup` uses directly.
 //!
-//! Their outputs go nowhere, as if the node had crashed before it sent them.
+//! The outputs of the processes go nowhere, as if the node had crashed before it sent them.
 
 use crate::setup::{Resident, core_residents};
 use crate::system::offline;
@@ -10,7 +10,7 @@ use pasc_host::disk::Disk;
 use pasc_host::machine::Machine;
 use std::io;
 use std::panic::{RefUnwindSafe, UnwindSafe};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Which cluster a new directory belongs to.
 #[derive(Clone, Copy)]
@@ -36,6 +36,13 @@ impl Default for Offline {
     }
 }
 
+#[doc(hidden)]
+impl From<recovery::Offline> for Offline {
+    fn from(processes: recovery::Offline) -> Offline {
+        Offline(processes)
+    }
+}
+
 /// The name of the node that saved these files. The first release with nodes did not record it.
 pub fn saved_node(disk: &impl Disk) -> io::Result<Option<String>> {
     recovery::saved_node(disk)
@@ -50,24 +57,6 @@ impl Offline {
     /// Recovers processes from the files of `node`. Each takes over the state that was saved under the given address.
     pub fn load(disk: &impl Disk, node: &str, heirs: &[(&str, Origin)]) -> io::Result<Offline> {
         recovery::Offline::load(&offline(), disk, node, heirs).map(Offline)
-    }
-
-    /// Like [`Offline::load`], but stops at the first damage. Also returns sentences that say what is lost. If nothing is left,
-    /// the error has the kind `InvalidData`.
-    #[doc(hidden)]
-    pub fn salvage(
-        disk: &impl Disk,
-        node: &str,
-        heirs: &[(&str, Origin)],
-    ) -> io::Result<(Offline, String)> {
-        let (salvaged, loss) = recovery::Offline::salvage(&offline(), disk, node, heirs)?;
-        Ok((Offline(salvaged), loss))
-    }
-
-    /// Gives a process the state from a dump. `id` tells dumps apart.
-    #[doc(hidden)]
-    pub fn replace(&mut self, origin: Origin, machine: Machine, id: u64) -> io::Result<()> {
-        self.0.replace(origin, machine, id)
     }
 
     /// Tells loaded states apart. Batches are numbered from a random start, and each backup ends with a new one.
@@ -113,25 +102,13 @@ impl Offline {
         node: &str,
         lineage: Lineage,
     ) -> io::Result<()> {
-        self.save_over(directory, cluster, node, lineage, false)
-            .map(drop)
-    }
-
-    /// Like [`Offline::save`]. With `replaces`, any state in the directory is set aside, and this returns where.
-    #[doc(hidden)]
-    pub fn save_over(
-        self,
-        directory: &Path,
-        cluster: &str,
-        node: &str,
-        lineage: Lineage,
-        replaces: bool,
-    ) -> io::Result<Option<PathBuf>> {
         let lineage = match lineage {
             Lineage::New => recovery::Lineage::New,
             Lineage::Restored(backup) => recovery::Lineage::Restored(backup),
             Lineage::Same => recovery::Lineage::Same,
         };
-        self.0.save(directory, cluster, node, lineage, replaces)
+        self.0
+            .save(directory, cluster, node, lineage, false)
+            .map(drop)
     }
 }

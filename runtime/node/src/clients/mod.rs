@@ -19,11 +19,11 @@ use crate::net::{
 use crate::system::{connection_address, processor_time};
 use client::{Client, Flow};
 use mio::event::Event;
-use pasc_core::clock::Clock;
 use pasc_core::error::Halt;
 use pasc_core::logbook::Logbook;
 use pasc_core::processes::{Input, Processes};
 use pasc_core::system::Level;
+use pasc_core::time::Clock;
 use pasc_host::guard::{Damaged, Guarded};
 use protocol::{PREFIX_BYTES, SUFFIX_BYTES};
 use share::{CREDIT, Share, Shares};

@@ -7,8 +7,8 @@ pub(crate) use desk::CopyDesk;
 
 use crate::endpoint::Endpoint;
 use paced::{PATIENCE, Paced};
+use pasc_core::copy::CopyFailure;
 use pasc_core::copy::wire::{self, Ask, PIECE_BYTES};
-use pasc_host::copy::CopyFailure;
 use std::io::{BufRead, BufReader, Read, Write};
 
 /// The target of the request. Another format gets another target.

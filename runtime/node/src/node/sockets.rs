@@ -10,17 +10,17 @@ use crate::peers::{Link, Peers};
 use crate::recorder::Recorder;
 use crate::status::Monitor;
 use crate::{copy, setup, watchdog};
+use pasc_core::copy::CopyFailure;
 use pasc_core::copy::{Connect, Inquiry};
 use pasc_core::error::{Failed, Halt};
+use pasc_core::instance::Instance;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
 use pasc_core::node::{Audit, BackupRequest, Driver, Occurrence, Output};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::settings::Peer;
-use pasc_host::copy::CopyFailure;
 use pasc_host::guard::{Damaged, checksum};
 use pasc_host::machine::{End, Machine};
-use pasc_host::process::Hosted;
 use pasc_vm::process::Batch;
 use pasc_vm::trap::Trap;
 use std::net::SocketAddr;
@@ -57,7 +57,7 @@ impl Driver for Sockets {
     fn execute(
         &mut self,
         process: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         input: &[u8],
         now: u64,
         results: &mut Batch,

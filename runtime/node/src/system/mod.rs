@@ -29,7 +29,7 @@ pub(crate) struct Os {
 }
 
 /// For work on files while no node is running.
-pub(crate) fn offline() -> Arc<dyn System> {
+pub fn offline() -> Arc<dyn System> {
     Arc::new(Os::default())
 }
 

@@ -72,7 +72,7 @@ impl Cluster {
             .map(|(index, handler)| (HandlerId(index as u32), handler.name.clone()));
         let faults = &self.config.faults;
         let named = |names: &[String]| names.contains(&kind.name);
-        let is_replicated = pasc_host::replica::is_replicated(&program);
+        let is_replicated = pasc_service::is_replicated(&program);
         self.kinds.push(KindOf {
             is_replicated,
             name: kind.name.clone(),

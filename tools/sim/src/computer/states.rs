@@ -1,7 +1,7 @@
 //! Remembers every state that a process has had, to notice when a start puts together one that never existed.
 
 use pasc_host::machine::Machine;
-use pasc_host::replica::is_replicated;
+use pasc_service::is_replicated;
 use std::collections::HashMap;
 
 #[derive(Default)]

@@ -4,7 +4,7 @@
 
 use super::Service;
 use pasc_host::machine::Machine;
-use pasc_host::replica::{Step, Version};
+use pasc_service::{Step, Version};
 use pasc_vm::Value;
 use std::collections::HashMap;
 
@@ -112,7 +112,7 @@ impl History {
         let position = position(machine)?;
         // Only a switch makes a state that no entry of the log has led to.
         let (parent, time) = self.by_position.remove(&position)?;
-        let active = Version::active(machine).ok()??;
+        let active = pasc_service::active_version(machine).ok()??;
         let version = service
             .versions
             .iter()

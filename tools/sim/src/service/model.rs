@@ -3,10 +3,10 @@
 use super::Service;
 use super::history::{Change, History, ROOT};
 use crate::config::ModeName;
-use pasc_host::copy::TIME;
+use pasc_core::copy::TIME;
 use pasc_host::machine::{End, Machine, Restoring};
-use pasc_host::replica::calls::Outcome;
-use pasc_host::replica::{Step, Version};
+use pasc_service::calls::Outcome;
+use pasc_service::{Step, Version};
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input, Outputs};
 use pasc_vm::program::marks::Marks;

@@ -4,19 +4,19 @@ use super::World;
 use crate::check::history::Wrong;
 use crate::cluster::{Cluster, MAX_ENDPOINTS};
 use crate::log::{Entry, Sort};
+use pasc_core::copy::CopyFailure;
 use pasc_core::copy::{Connect, Inquiry};
 use pasc_core::error::Halt;
 use pasc_core::header;
+use pasc_core::instance::Instance;
 use pasc_core::membership::Membership;
 use pasc_core::node::{BackupRequest, Driver, Occurrence, Output};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::routes::{Route, Routes};
 use pasc_core::settings::{Peer, Resident, Settings};
 use pasc_host::control::Event;
-use pasc_host::copy::CopyFailure;
 use pasc_host::guard::Damaged;
 use pasc_host::machine::End;
-use pasc_host::process::Hosted;
 use pasc_vm::process::Batch;
 
 /// What the driver keeps for one run of a node.
@@ -58,7 +58,7 @@ impl Ports {
         }
         for resident in residents
             .iter()
-            .filter(|it| pasc_host::replica::is_replicated(&it.origin.program))
+            .filter(|it| pasc_service::is_replicated(&it.origin.program))
         {
             routes.insert(front_of(&resident.address()).as_bytes(), Route::Front);
         }
@@ -84,7 +84,7 @@ impl Driver for Wires<'_, '_> {
     fn execute(
         &mut self,
         process: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         input: &[u8],
         now: u64,
         results: &mut Batch,

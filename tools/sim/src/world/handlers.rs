@@ -11,9 +11,9 @@ use crate::process::fault::{Effect, Injected, frames};
 use crate::random::{Random, mix};
 use pasc_core::error::Halt;
 use pasc_core::header;
+use pasc_core::instance::Instance;
 use pasc_host::control::HOST;
 use pasc_host::machine::End;
-use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
 use pasc_inject::catch_quietly;
 use pasc_vm::process::Batch;
@@ -25,7 +25,7 @@ impl World<'_> {
     pub(super) fn execute(
         &mut self,
         member: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         input: &[u8],
         now: u64,
         results: &mut Batch,
@@ -109,7 +109,7 @@ impl World<'_> {
     }
 
     /// Nobody would repeat an input from the host, so a planned fault waits for the next one.
-    fn take_hit(&mut self, member: usize, hosted: &mut Hosted, input: &[u8]) -> Option<u64> {
+    fn take_hit(&mut self, member: usize, hosted: &mut Instance, input: &[u8]) -> Option<u64> {
         let draw = self.hosts[member]
             .hit
             .filter(|_| !self.is_from_host(member, input))?;
@@ -131,7 +131,14 @@ impl World<'_> {
         None
     }
 
-    fn record(&mut self, member: usize, hosted: &Hosted, input: &[u8], end: &End, results: &Batch) {
+    fn record(
+        &mut self,
+        member: usize,
+        hosted: &Instance,
+        input: &[u8],
+        end: &End,
+        results: &Batch,
+    ) {
         if self.settings.records == Some(member)
             && (*end == End::Done
                 || !self.hosts[member].is_touched() && !matches!(end, End::Refused(_)))
@@ -179,7 +186,7 @@ impl World<'_> {
     fn check_commit(
         &mut self,
         member: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         results: &Batch,
     ) -> Result<(), Halt> {
         let host = &mut self.hosts[member];

@@ -8,9 +8,11 @@ mod space;
 
 use super::{Computer, Disk, Jobs, Os, Site, lock};
 use crate::random::Random;
+use pasc_core::copy::CopyFailure;
 use pasc_core::copy::wire::Ask;
 use pasc_core::copy::{Connect, Inquiry, respond};
 use pasc_core::error::{Failed, Halt};
+use pasc_core::instance::Instance;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
 use pasc_core::node::{BackupRequest, Core, Driver, Occurrence, Output, Phase};
@@ -21,11 +23,9 @@ use pasc_core::settings::{LOG_BYTES, Peer, Resident, Settings};
 use pasc_core::storage::files::Files;
 use pasc_host::compact::Origin;
 use pasc_host::config::{Durability, ModeName};
-use pasc_host::copy::CopyFailure;
 use pasc_host::disk::Disk as _;
 use pasc_host::guard::Damaged;
 use pasc_host::machine::End;
-use pasc_host::process::Hosted;
 use pasc_vm::frame::{self, Header};
 use pasc_vm::{Batch, Options, Value};
 use std::collections::BTreeMap;
@@ -349,7 +349,7 @@ impl Driver for Wires {
     fn execute(
         &mut self,
         _: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         input: &[u8],
         now: u64,
         results: &mut Batch,

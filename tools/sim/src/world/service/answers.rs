@@ -11,10 +11,10 @@ use crate::service::model::{Expected, Flaw};
 use crate::world::backup::Backup;
 use crate::world::start::DIRECTORY;
 use pasc_core::header::{self, build_frame};
+use pasc_core::instance::Instance;
 use pasc_host::control::{Control, HOST};
-use pasc_host::process::Hosted;
-use pasc_host::replica::Step;
-use pasc_host::replica::calls::{Answer, Outcome};
+use pasc_service::Step;
+use pasc_service::calls::{Answer, Outcome};
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Outputs};
 
@@ -27,7 +27,7 @@ type Verdict = Result<(), (Wrong, String)>;
 
 impl World<'_> {
     /// Finds the place of a member in the history, if it has loaded a state.
-    pub(in crate::world) fn locate_replica(&mut self, node: usize, hosted: &mut Hosted) {
+    pub(in crate::world) fn locate_replica(&mut self, node: usize, hosted: &mut Instance) {
         let Some(served) = self
             .service
             .as_mut()
@@ -70,7 +70,7 @@ impl World<'_> {
     pub(in crate::world) fn follow_replica(
         &mut self,
         node: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         results: &Batch,
     ) {
         let Some(served) = &mut self.service else {
@@ -221,7 +221,7 @@ impl World<'_> {
     pub(in crate::world) fn check_founding(
         &mut self,
         process: usize,
-        hosted: &mut Hosted,
+        hosted: &mut Instance,
         input: &[u8],
     ) {
         let Some(served) = &self.service else { return };

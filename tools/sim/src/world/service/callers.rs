@@ -6,8 +6,8 @@ use super::{Served, World};
 use crate::cluster::label;
 use crate::log::Sort;
 use crate::world::driver::front_of;
-use pasc_host::replica::bundle;
-use pasc_host::replica::calls::Call;
+use pasc_service::bundle;
+use pasc_service::calls::Call;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Outputs;
 

@@ -15,7 +15,7 @@ use crate::service::ledger::{Ledger, Nodes};
 use crate::service::model::Model;
 use crate::service::{MOST_CALLS, MOST_MEMBERS, Service};
 use crate::story::Story;
-use pasc_host::replica::Step;
+use pasc_service::Step;
 use pasc_vm::Program;
 use std::collections::BTreeMap;
 

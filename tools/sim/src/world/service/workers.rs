@@ -5,7 +5,7 @@
 use super::recovery::Stage;
 use super::{Served, World};
 use crate::check::history::Wrong;
-use pasc_host::replica::calls::{ACKNOWLEDGE, Answer, Call, MAILBOX, Mail};
+use pasc_service::calls::{ACKNOWLEDGE, Answer, Call, MAILBOX, Mail};
 use pasc_vm::program::marks::Marks;
 use std::collections::HashSet;
 

@@ -3,7 +3,7 @@
 use super::body::{Fingerprint, Reader, Writer, fingerprint};
 use super::calls::CALL;
 use super::entry::Entry;
-use crate::guard::Damaged;
+use pasc_host::guard::Damaged;
 use pasc_vm::frame::{self, Frame, Header, MAX_ADDRESS_BYTES};
 use pasc_vm::process::Outputs;
 use pasc_vm::types::Type::{Bool, Bytes, Int};

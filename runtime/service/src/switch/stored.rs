@@ -3,10 +3,10 @@
 //! Those to `self` are converted, because the new program must handle them. Replies and letters keep their bytes, so the state keeps the
 //! type of every message that the active version lacks.
 
-use crate::machine::Machine;
-use crate::replica::body::Writer;
-use crate::replica::check::{fingerprint_of, is_reserved};
-use crate::version::Version;
+use crate::body::Writer;
+use crate::check::{fingerprint_of, is_reserved};
+use pasc_host::machine::Machine;
+use pasc_host::version::Version;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerKind, MessageId};
 use pasc_vm::upgrade::forces_rollback;
@@ -68,24 +68,21 @@ pub(super) fn earlier_versions(machine: &mut Machine) -> Result<Vec<Version>, St
         .collect())
 }
 
-impl Version {
-    /// Only what it takes to read the messages whose fingerprints are not `known` yet. Adds those.
-    #[doc(hidden)]
-    pub fn retired(&self, known: &mut BTreeSet<u64>) -> Option<Version> {
-        let types = &self.program.types;
-        let program = only_messages(&self.program, |it| {
-            !is_reserved(&types.name(it)) && !known.contains(&types.fingerprint(it))
-        })?;
-        known.extend(fingerprints(&program));
-        Some(Version {
-            program,
-            name: self.name.clone(),
-            params: Vec::new(),
-            hash_key: [0; 2],
-            random_seed: 0,
-            ..*self
-        })
-    }
+/// Only what it takes to read the messages whose fingerprints are not `known` yet. Adds those.
+pub fn retired(version: &Version, known: &mut BTreeSet<u64>) -> Option<Version> {
+    let types = &version.program.types;
+    let program = only_messages(&version.program, |it| {
+        !is_reserved(&types.name(it)) && !known.contains(&types.fingerprint(it))
+    })?;
+    known.extend(fingerprints(&program));
+    Some(Version {
+        program,
+        name: version.name.clone(),
+        params: Vec::new(),
+        hash_key: [0; 2],
+        random_seed: 0,
+        ..*version
+    })
 }
 
 fn fingerprints(program: &Program) -> impl Iterator<Item = u64> {
@@ -105,7 +102,7 @@ pub(super) fn inheritance(
     let mut known = fingerprints(next).collect();
     let retired = before
         .iter()
-        .filter_map(|it| it.retired(&mut known))
+        .filter_map(|it| retired(it, &mut known))
         .enumerate();
     let kept = Vec::from_iter(
         retired

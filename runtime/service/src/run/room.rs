@@ -3,10 +3,10 @@
 
 use super::budget::Work;
 use super::{DAMAGED, Stop, Turn, is_local};
-use crate::machine::End;
-use crate::replica::body::{Fingerprint, Reader, Writer, fingerprint};
-use crate::replica::entry::Entry;
-use crate::revision::Revision;
+use crate::body::{Fingerprint, Reader, Writer, fingerprint};
+use crate::entry::Entry;
+use pasc_host::machine::End;
+use pasc_host::revision::Revision;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::limits::Limits;

@@ -2,11 +2,11 @@
 
 use super::budget::Work;
 use super::{DAMAGED, OWN, Ran, Replica, Step, Stop, Turn, derive};
-use crate::machine::Machine;
-use crate::replica::body::{Reader, Writer};
-use crate::replica::calls::Outcome;
-use crate::replica::schedule::{Backlog, Schedule, Setback, released};
-use crate::revision::Revision;
+use crate::body::{Reader, Writer};
+use crate::calls::Outcome;
+use crate::schedule::{Backlog, Schedule, Setback, released};
+use pasc_host::machine::Machine;
+use pasc_host::revision::Revision;
 use pasc_vm::timer::Setting;
 use pasc_vm::{Program, Value};
 
@@ -58,7 +58,7 @@ impl Replica {
                 Agenda::Current(Schedule::new(&armed, [&failures()?, &failures()?]))
             }
         };
-        crate::outputs::verify(&armed)
+        pasc_host::outputs::verify(&armed)
             .map(drop)
             .map_err(|it| it.to_string())
     }

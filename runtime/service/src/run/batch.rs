@@ -7,9 +7,9 @@
 
 use super::budget::Work;
 use super::{DAMAGED, NEEDS_LOG, OWN, Ran, Stop, Turn};
-use crate::replica::body::{Reader, Writer};
-use crate::replica::calls::{ACKNOWLEDGE, ANSWER, DESCRIBE, MAILBOX, Outcome};
-use crate::replica::entry::Entry;
+use crate::body::{Reader, Writer};
+use crate::calls::{ACKNOWLEDGE, ANSWER, DESCRIBE, MAILBOX, Outcome};
+use crate::entry::Entry;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::timer::Setting;
 use std::collections::BTreeSet;

@@ -2,16 +2,18 @@
 //!
 //! The new ones get new CRCs. So each rewrite runs twice, and checks its input after the first run.
 
+pub mod released;
+
 use crate::batch::{Batch, Entry, Sealed, word};
-use crate::compact::{EPOCH, RESIDUE};
+use crate::compact::EPOCH;
 use crate::guard::Damaged;
 use pasc_vm::record::{each_run, epoch_after, needs_sync, pages_start};
 use std::collections::BTreeMap;
 use std::hint::black_box;
 
-pub(crate) const RECORD_HEADER: usize = 40;
+pub const RECORD_HEADER: usize = 40;
 const PAGE_HEADER: usize = 16;
-pub(crate) const CRC_BYTES: usize = 4;
+pub const CRC_BYTES: usize = 4;
 const DAMAGED: Damaged = Damaged("a redo record");
 
 /// What a record writes to one page of the state.
@@ -105,21 +107,6 @@ fn combine(records: &[&[u8]]) -> Option<Vec<u8>> {
     combined[4..8].copy_from_slice(&length.to_le_bytes());
     combined.extend(crc32fast::hash(&combined).to_le_bytes());
     Some(combined)
-}
-
-/// Rewrites a record so that earlier releases can replay it. Returns `None` if they already can.
-pub fn for_earlier_release(record: &[u8]) -> Result<Option<Vec<u8>>, Damaged> {
-    if pages_start(record) == RECORD_HEADER && !pages(record).any(|page| page.clears()) {
-        return Ok(None);
-    }
-    match (
-        combine(&[record]),
-        crc32fast::hash(black_box(record)),
-        combine(black_box(&[record])),
-    ) {
-        (Some(first), RESIDUE, Some(second)) if first == second => Ok(Some(first)),
-        _ => Err(DAMAGED),
-    }
 }
 
 /// Combines the consecutive records of each process that need no sync. A batch is saved whole or not at all, so recovery cannot tell.

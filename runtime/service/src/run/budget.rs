@@ -3,12 +3,12 @@
 //! Fuel is checked only between handlers, so it never makes one fail. All members use the same fuel, and so defer the same work.
 
 use super::{DAMAGED, Stop, Turn, derive, is_local};
-use crate::guard::{Damaged, Guarded};
-use crate::machine::End;
-use crate::replica::body::{Fingerprint, Reader, Writer, fingerprint};
-use crate::replica::entry::Entry;
-use crate::revision::Revision;
-use crate::timers::Timers;
+use crate::body::{Fingerprint, Reader, Writer, fingerprint};
+use crate::entry::Entry;
+use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::machine::End;
+use pasc_host::revision::Revision;
+use pasc_host::timers::Timers;
 use pasc_vm::Value;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::{Frame, HEADER_BYTES};

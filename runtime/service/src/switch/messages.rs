@@ -1,8 +1,8 @@
 //! The messages between a gateway and its node during a switch. `servers/paxos/service/switching.pasc` declares them.
 
 use super::Rule;
-use crate::control::HOST;
-use crate::replica::body::{Fingerprint, Reader, Writer, fingerprint};
+use crate::body::{Fingerprint, Reader, Writer, fingerprint};
+use pasc_host::control::HOST;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type::{Int, Text};
 

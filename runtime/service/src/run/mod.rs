@@ -13,13 +13,13 @@ pub use room::Allowance;
 
 use super::body::{Reader, Writer};
 use super::check::fingerprint_of;
-use crate::compact::Origin;
-use crate::control::{Control, HOST};
-use crate::guard::{Damaged, Guarded};
-use crate::machine::{End, Machine, verified};
-use crate::revision::Revision;
-use crate::version::{Version, unlimited};
 use budget::Work;
+use pasc_host::compact::Origin;
+use pasc_host::control::{Control, HOST};
+use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::machine::{End, Machine, verified};
+use pasc_host::revision::Revision;
+use pasc_host::version::{Version, unlimited};
 use pasc_vm::Program;
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::frame::{self, Frame, Header};
@@ -91,7 +91,7 @@ pub struct Replica {
     step: Batch,
     steps: Option<Vec<Step>>,
     /// `None` while this member has plenty of room.
-    pub(crate) allowance: Option<Allowance>,
+    pub allowance: Option<Allowance>,
 }
 
 /// One input that the program itself has got.
@@ -192,8 +192,9 @@ impl Replica {
     pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, String> {
         let mut replica =
             Replica::of_active(machine, &origin.options.own_address, origin.options.limits)?;
-        let candidate =
-            || Version::of(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)));
+        let candidate = || {
+            crate::offered_version(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)))
+        };
         let is_sound = |bytes: &[u8]| {
             Version::from_bytes(bytes)
                 .is_some_and(|it| it.program.is_intact() && verified(&it.program).is_ok())
@@ -206,11 +207,7 @@ impl Replica {
     }
 
     /// Goes on after the machine has switched from the program `old` in place.
-    pub(crate) fn follow_switch(
-        &mut self,
-        machine: &mut Machine,
-        old: &Program,
-    ) -> Result<(), String> {
+    pub fn follow_switch(&mut self, machine: &mut Machine, old: &Program) -> Result<(), String> {
         let Replica {
             names,
             limits,
@@ -233,7 +230,7 @@ impl Replica {
 
     /// `limits` apply until there is an active version.
     fn of_active(machine: &mut Machine, address: &str, limits: Limits) -> Result<Replica, String> {
-        Ok(match Version::active(machine)? {
+        Ok(match crate::active_version(machine)? {
             Some(active) => Replica::running(
                 machine,
                 address,
@@ -311,7 +308,7 @@ impl Replica {
         }
     }
 
-    pub(crate) fn take_steps(&mut self) -> Vec<Step> {
+    pub fn take_steps(&mut self) -> Vec<Step> {
         self.steps.replace(Vec::new()).unwrap_or_default()
     }
 
@@ -393,7 +390,7 @@ impl Replica {
         }
     }
 
-    pub(crate) fn shrink_buffers(&mut self, most_bytes: usize) {
+    pub fn shrink_buffers(&mut self, most_bytes: usize) {
         self.step.clear();
         self.step.records.shrink_to(most_bytes);
     }

@@ -2,14 +2,14 @@
 
 use super::budget::Work;
 use super::{DAMAGED, NEEDS_LOG, OWN, Ran, Step, Stop, Turn, derive};
-use crate::compact::RESIDUE;
-use crate::control::Event;
-use crate::guard::Damaged;
-use crate::machine::End;
-use crate::replica::body::{Reader, Writer};
-use crate::replica::calls::Outcome;
-use crate::revision::Revision;
-use crate::timers::Timers;
+use crate::body::{Reader, Writer};
+use crate::calls::Outcome;
+use pasc_host::compact::RESIDUE;
+use pasc_host::control::Event;
+use pasc_host::guard::Damaged;
+use pasc_host::machine::End;
+use pasc_host::revision::Revision;
+use pasc_host::timers::Timers;
 use pasc_vm::error::RuntimeError;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Outputs;

@@ -6,16 +6,17 @@ mod messages;
 mod stored;
 
 pub use messages::{Action, Order, Subject};
+pub use stored::retired;
 
 use super::body::Writer;
 use super::run::tell_module;
-use crate::compact::{EPOCH, EPOCH_GAP, Origin, RESIDUE};
-use crate::config::ModeName;
-use crate::guard::{Damaged, Guarded, checksum};
-use crate::machine::{Machine, Restoring, Saved, verified};
-use crate::records::{CRC_BYTES, RECORD_HEADER};
-use crate::revision::Revision;
-use crate::version::{VERSION, Version};
+use pasc_host::compact::{EPOCH, EPOCH_GAP, Origin, RESIDUE};
+use pasc_host::config::ModeName;
+use pasc_host::guard::{Damaged, Guarded, checksum};
+use pasc_host::machine::{Machine, Restoring, Saved, verified};
+use pasc_host::records::{CRC_BYTES, RECORD_HEADER};
+use pasc_host::revision::Revision;
+use pasc_host::version::{VERSION, Version};
 use pasc_vm::Value;
 use pasc_vm::process::Failure;
 use pasc_vm::record::stream::Image;
@@ -149,7 +150,7 @@ fn verdict(
 
 /// Lets the old version go on. Returns the redo records.
 pub fn abort(machine: &mut Machine, address: &str, problem: &str) -> Result<Vec<u8>, String> {
-    let name = Version::active(machine)?.map_or(address.to_owned(), |it| it.name);
+    let name = crate::active_version(machine)?.map_or(address.to_owned(), |it| it.name);
     let message = verdict(machine, 0, &[], problem)?;
     let records = tell_module(machine, &name, std::slice::from_ref(&message))?;
     (message == verdict(machine, 0, &[], problem)?)
@@ -176,7 +177,7 @@ fn prepare_for(
         Activation::new(machine, logged)?,
         machine.epoch(),
     );
-    let Some(active) = Version::active(machine)? else {
+    let Some(active) = crate::active_version(machine)? else {
         return Ok(Prepared::Rebuild(Rebuild {
             activation,
             old: None,
@@ -231,7 +232,7 @@ impl Activation {
             let mut messages = vec![verdict(machine, next.id, logged, "")?];
             if next.revision >= Revision::Batches {
                 let before = Vec::from_iter(
-                    Version::active(machine)?
+                    crate::active_version(machine)?
                         .into_iter()
                         .chain(stored::earlier_versions(machine)?),
                 );
@@ -302,7 +303,7 @@ impl Rebuild {
 }
 
 fn encode(origin: &Origin) -> Result<Vec<u8>, String> {
-    Version::of(origin)
+    crate::offered_version(origin)
         .and_then(|it| it.to_bytes())
         .ok_or(DAMAGED.to_string())
 }

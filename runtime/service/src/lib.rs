@@ -5,19 +5,22 @@
 //! address with one hash key, so their states are equal word for word. The state also holds the active program, so every snapshot,
 //! backup and copy brings it along.
 
+#![doc(hidden)]
+
 mod active;
 mod body;
 mod bundle;
 pub mod calls;
 mod check;
+pub mod cluster_file;
 mod entry;
+pub mod module;
 mod run;
 mod schedule;
-#[doc(hidden)]
 pub mod switch;
 
-pub use crate::version::{Version, is_replicated, most_state_words};
-#[doc(hidden)]
+pub use active::{active_version, offered_version};
 pub use bundle::bundle;
 pub use check::{is_reserved, refusals, routes, sent_messages};
+pub use pasc_host::version::{Version, is_replicated, most_state_words};
 pub use run::{Allowance, Replica, Step};

@@ -1,6 +1,6 @@
 //! The messages about copies between a process and its host.
 
-use crate::control::{HOST, find_message, input};
+use pasc_host::control::{HOST, find_message, input};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Outputs;
@@ -8,13 +8,13 @@ use pasc_vm::types::Type;
 
 /// The content of `CopyState`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct CopyRequest {
+pub(crate) struct CopyRequest {
     /// The process whose state is wanted.
-    pub source: String,
+    pub(crate) source: String,
     /// The source gets this with `CopyWanted`, and the copy with `Copied`.
-    pub note: Vec<u8>,
+    pub(crate) note: Vec<u8>,
     /// Whether the copy must not draw the same random numbers as its source.
-    pub reseeds: bool,
+    pub(crate) reseeds: bool,
 }
 
 /// The content of `CopyFailed`.
@@ -48,7 +48,7 @@ impl<T: std::fmt::Display> From<T> for CopyFailure {
 
 /// The fingerprints of those messages that a program declares.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct CopyMessages {
+pub(crate) struct CopyMessages {
     request: Option<u64>,
     wanted: Option<u64>,
     verdict: Option<u64>,
@@ -58,7 +58,7 @@ pub struct CopyMessages {
 
 impl CopyMessages {
     /// Looks for the messages in a program.
-    pub fn of(program: &Program) -> CopyMessages {
+    pub(crate) fn of(program: &Program) -> CopyMessages {
         let source = ("source", Some(&Type::Address));
         let note = ("note", Some(&Type::Bytes));
         let problem = ("problem", Some(&Type::Text));
@@ -75,12 +75,12 @@ impl CopyMessages {
     }
 
     /// Whether the program can ask for a copy.
-    pub fn can_request(&self) -> bool {
+    pub(crate) fn can_request(&self) -> bool {
         self.request.is_some()
     }
 
     /// Reads an output if it asks the host for a copy.
-    pub fn request(&self, output: &[u8]) -> Option<CopyRequest> {
+    pub(crate) fn request(&self, output: &[u8]) -> Option<CopyRequest> {
         let mut body = body_for_host(output, self.request?)?;
         Some(CopyRequest {
             source: String::from_utf8(take_field(&mut body)?.to_vec()).ok()?,
@@ -91,13 +91,18 @@ impl CopyMessages {
 
     /// The input that asks a source whether its state may be copied. A program that lacks this message is never copied,
     /// which keeps promises and votes where they belong.
-    pub fn wanted(&self, to: &str, receiver: &str, note: &[u8]) -> Result<Vec<u8>, CopyFailure> {
+    pub(crate) fn wanted(
+        &self,
+        to: &str,
+        receiver: &str,
+        note: &[u8],
+    ) -> Result<Vec<u8>, CopyFailure> {
         let frame = input(self.wanted, to, &fields([receiver.as_bytes(), note]));
         frame.ok_or_else(|| CopyFailure::unsupported("its program does not declare `CopyWanted`"))
     }
 
     /// Checks that the outputs for `CopyWanted` or `Copied` agree to the copy. The error is a sentence.
-    pub fn verdict(&self, outputs: &[u8]) -> Result<(), String> {
+    pub(crate) fn verdict(&self, outputs: &[u8]) -> Result<(), String> {
         let body = Outputs::new(outputs).find_map(|output| body_for_host(output, self.verdict?));
         match body.and_then(|mut body| take_field(&mut body)) {
             Some([]) => Ok(()),
@@ -112,7 +117,7 @@ impl CopyMessages {
     }
 
     /// The input that tells a process that it keeps its state.
-    pub fn failed(&self, to: &str, source: &str, failure: &CopyFailure) -> Option<Vec<u8>> {
+    pub(crate) fn failed(&self, to: &str, source: &str, failure: &CopyFailure) -> Option<Vec<u8>> {
         let mut body = fields([source.as_bytes(), failure.problem.as_bytes()]);
         body.push(failure.is_unsupported.into());
         input(self.failed, to, &body)

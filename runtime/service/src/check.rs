@@ -1,6 +1,6 @@
 //! What keeps a program from being replicated, and which of its messages callers may send.
 
-use crate::control::Control;
+use pasc_host::control::Control;
 use pasc_vm::Program;
 use pasc_vm::instructions::{Instruction, Kind, Word};
 use pasc_vm::natives::FIRST_EXTENSION;

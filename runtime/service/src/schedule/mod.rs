@@ -6,8 +6,8 @@
 
 pub(super) mod released;
 
-use crate::guard::Damaged;
-use crate::timers::RETRY_MICROS;
+use pasc_host::guard::Damaged;
+use pasc_host::timers::RETRY_MICROS;
 use pasc_vm::Program;
 use pasc_vm::process::Outputs;
 use pasc_vm::timer::{Order, Setting};

@@ -2,7 +2,7 @@
 //! declares them.
 
 use super::body::{Fingerprint, Reader, Writer, fingerprint};
-use crate::version::Version;
+use pasc_host::version::Version;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::types::Type::{Address, Bytes, Int};
 

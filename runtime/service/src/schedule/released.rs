@@ -3,8 +3,8 @@
 //! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
 //! only the last attempt that failed: whatever is still set and was due before that has failed too.
 
-use crate::guard::Damaged;
-use crate::timers::{RETRY_MICROS, Timers};
+use pasc_host::guard::Damaged;
+use pasc_host::timers::{RETRY_MICROS, Timers};
 use pasc_vm::timer::{Order, Setting};
 
 /// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.

@@ -3,19 +3,12 @@
 //! The source must agree to each copy. The copy is then loaded apart from the running process, and gets `Copied` there, so
 //! that it can check itself and forget what belonged to the source. Only then may the host adopt it.
 
-mod messages;
-mod records;
-
-pub use messages::{CopyFailure, CopyMessages, CopyRequest};
-pub use records::each_record;
-
-use crate::batch::word;
-pub use crate::compact::EPOCH_GAP;
-use crate::compact::{EPOCH_AT, RANDOM};
-use crate::config::ModeName;
-use crate::control::Control;
-use crate::machine::{End, Machine, Restoring, Saved};
-use crate::replica;
+use super::messages::{CopyMessages, CopyRequest};
+use pasc_host::batch::word;
+use pasc_host::compact::{EPOCH, EPOCH_AT, EPOCH_GAP, RANDOM};
+use pasc_host::config::ModeName;
+use pasc_host::control::Control;
+use pasc_host::machine::{End, Machine, Restoring, Saved};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Batch, Input, Options};
 use pasc_vm::record::stream::Image;
@@ -23,8 +16,7 @@ use pasc_vm::verify::Verified;
 use std::hint::black_box;
 use std::io;
 
-/// Words of the state; see [`pasc_vm::record`].
-pub const EPOCH: usize = crate::compact::EPOCH;
+/// The word of the state with the time of the last input; see [`pasc_vm::record`].
 pub const TIME: usize = 6;
 
 /// `Copied` may have to check the whole state, so its limits grow by this much for each word.
@@ -36,7 +28,7 @@ const MOST_TEMPORARY_WORDS: u64 = 1 << 31;
 const PAUSE: [u64; 2] = [25_000, 5_000_000];
 
 /// How long to hold back `CopyFailed` after this many earlier failures in a row, so that a process may retry at once.
-pub fn pause_after(failures: u32) -> u64 {
+pub(super) fn pause_after(failures: u32) -> u64 {
     (PAUSE[0].saturating_mul(2u64.saturating_pow(failures))).min(PAUSE[1])
 }
 
@@ -46,40 +38,40 @@ pub fn epoch_of(snapshot: &[u8]) -> Option<u64> {
 }
 
 /// The state of the source, as it was when it agreed.
-pub struct SourceState {
+pub(super) struct SourceState {
     /// A snapshot of that state, or of an earlier one.
-    pub snapshot: Image,
+    pub(super) snapshot: Image,
     /// The redo records that follow.
-    pub records: Box<dyn Iterator<Item = io::Result<Vec<u8>>>>,
+    pub(super) records: Box<dyn Iterator<Item = io::Result<Vec<u8>>>>,
     /// The epoch that they lead to.
-    pub epoch: u64,
+    pub(super) epoch: u64,
     /// `Closed` for each of the source's connections.
-    pub closings: Vec<Vec<u8>>,
+    pub(super) closings: Vec<Vec<u8>>,
 }
 
 /// The process that has asked for a copy, as it was when it asked.
-pub struct Receiver<'r> {
+pub(super) struct Receiver<'r> {
     /// Its mode.
-    pub mode: ModeName,
+    pub(super) mode: ModeName,
     /// Its program, which may be newer than that of the source.
-    pub program: Verified<'r>,
+    pub(super) program: Verified<'r>,
     /// Its options.
-    pub options: &'r Options,
+    pub(super) options: &'r Options,
     /// What it has asked for.
-    pub request: &'r CopyRequest,
+    pub(super) request: &'r CopyRequest,
     /// Its epoch.
-    pub epoch: u64,
+    pub(super) epoch: u64,
     /// The time of its node, which has nothing to do with that of the source.
-    pub now: u64,
+    pub(super) now: u64,
     /// How far wall time is ahead of that.
-    pub wall_offset: i64,
+    pub(super) wall_offset: i64,
     /// Fresh random numbers.
-    pub entropy: [u64; 4],
+    pub(super) entropy: [u64; 4],
 }
 
 impl Receiver<'_> {
     /// Turns the state of the source into one for this process. The error is a sentence.
-    pub fn prepare(&self, source: SourceState) -> Result<Machine, String> {
+    pub(super) fn prepare(&self, source: SourceState) -> Result<Machine, String> {
         let restoring = Restoring::of_saved(
             self.mode,
             self.program,
@@ -114,7 +106,7 @@ impl Receiver<'_> {
     }
 
     /// Loads the snapshot of what [`Receiver::prepare`] has returned. The error is a sentence.
-    pub fn load(&self, snapshot: Image) -> Result<Machine, String> {
+    pub(super) fn load(&self, snapshot: Image) -> Result<Machine, String> {
         let restoring = Restoring::of_saved(
             self.mode,
             self.program,
@@ -132,7 +124,7 @@ impl Receiver<'_> {
 
     /// A member of a replicated service has the time of its log, and nothing of its own to reset.
     fn is_replica(&self) -> bool {
-        replica::is_replicated(self.program.program())
+        pasc_service::is_replicated(self.program.program())
     }
 
     fn roomy_limits(&self, words: u64) -> Limits {

@@ -1,0 +1,161 @@
+//! A running process: an ordinary one with its timers, or a member of a replicated service, whose time and timers come from the log.
+
+use pasc_host::compact::Origin;
+use pasc_host::guard::Guarded;
+use pasc_host::machine::{End, Machine};
+use pasc_host::process::Hosted;
+use pasc_host::timers::Timers;
+use pasc_service::switch::InPlace;
+use pasc_service::{Allowance, Replica, Step, is_replicated};
+use pasc_vm::process::{Batch, Input};
+
+pub enum Instance {
+    Ordinary(Hosted),
+    Replica {
+        machine: Machine,
+        replica: Box<Replica>,
+        /// The number of the last input, and the node's time at it.
+        last: Guarded<(u64, u64)>,
+    },
+}
+
+impl Instance {
+    /// For a machine that has just started or recovered.
+    pub fn new(mut machine: Machine, origin: &Origin) -> Result<Instance, String> {
+        if !is_replicated(&origin.program) {
+            return Hosted::new(machine)
+                .map(Instance::Ordinary)
+                .map_err(|it| it.to_string());
+        }
+        Ok(Instance::Replica {
+            replica: Box::new(Replica::new(&mut machine, origin)?),
+            machine,
+            last: Guarded::new("the time or number of the last input", (0, 0)),
+        })
+    }
+
+    /// Whether it is a member of a replicated service. One input can then give any number of records.
+    pub fn is_replica(&self) -> bool {
+        matches!(self, Instance::Replica { .. })
+    }
+
+    /// Handles an input at a time in microseconds.
+    pub fn handle(&mut self, input: &[u8], now: u64, results: &mut Batch) -> End {
+        self.handle_with(input, now, results, Machine::handle)
+    }
+
+    /// Like [`Instance::handle`], but `run` calls the machine of an ordinary process. The simulator injects faults there.
+    pub fn handle_with(
+        &mut self,
+        input: &[u8],
+        now: u64,
+        results: &mut Batch,
+        run: impl FnOnce(&mut Machine, Input, &mut Batch) -> End,
+    ) -> End {
+        match self {
+            Instance::Ordinary(hosted) => hosted.handle_with(input, now, results, run),
+            Instance::Replica {
+                machine,
+                replica,
+                last,
+            } => {
+                match last.update(|(number, time)| (*number, *time) = (*number + 1, now.max(*time)))
+                {
+                    Ok(()) => replica.handle(machine, input, results),
+                    Err(damaged) => End::Stopped(damaged.to_string()),
+                }
+            }
+        }
+    }
+
+    /// The number and time of the last input.
+    pub fn last_input(&self) -> (u64, u64) {
+        match self {
+            Instance::Ordinary(hosted) => hosted.last_input(),
+            Instance::Replica { last, .. } => *last.unchecked(),
+        }
+    }
+
+    /// How many inputs its handlers have completed since it started.
+    pub fn handled(&self) -> u64 {
+        match self {
+            Instance::Ordinary(hosted) => hosted.handled(),
+            Instance::Replica { machine, .. } => machine.statistics().handled,
+        }
+    }
+
+    pub fn machine(&mut self) -> &mut Machine {
+        match self {
+            Instance::Ordinary(hosted) => hosted.machine(),
+            Instance::Replica { machine, .. } => machine,
+        }
+    }
+
+    pub fn into_machine(self) -> Machine {
+        match self {
+            Instance::Ordinary(hosted) => hosted.into_machine(),
+            Instance::Replica { machine, .. } => machine,
+        }
+    }
+
+    /// Returns the memory that an unusually large record has taken.
+    pub fn shrink_buffers(&mut self, max_bytes: usize) {
+        self.machine().shrink_buffers(max_bytes);
+        if let Instance::Replica { replica, .. } = self {
+            replica.shrink_buffers(max_bytes);
+        }
+    }
+}
+
+/// The timers that the node fires. A replica has none.
+impl Instance {
+    pub fn timers(&self) -> Option<&Timers> {
+        match self {
+            Instance::Ordinary(hosted) => Some(hosted.timers()),
+            Instance::Replica { .. } => None,
+        }
+    }
+
+    pub fn next_timer(&self) -> Option<u64> {
+        self.timers()?.due(u64::MAX).map(|(deadline, _)| deadline)
+    }
+
+    /// Removes a timer that is due, and returns the input that fires it.
+    pub fn take_due_timer(&mut self, now: u64) -> Option<Vec<u8>> {
+        match self {
+            Instance::Ordinary(hosted) => hosted.due(now),
+            Instance::Replica { .. } => None,
+        }
+    }
+}
+
+/// These do nothing for an ordinary process.
+impl Instance {
+    /// Tells a replica how much room it has.
+    pub fn allow(&mut self, allowance: Option<Allowance>) {
+        if let Instance::Replica { replica, .. } = self {
+            replica.allowance = allowance;
+        }
+    }
+
+    /// Commits a switch, and returns its redo records. After an error, the process must not go on.
+    pub fn switch(&mut self, change: InPlace) -> Result<Vec<u8>, String> {
+        let Instance::Replica {
+            machine, replica, ..
+        } = self
+        else {
+            return Ok(Vec::new());
+        };
+        let old = machine.program().clone();
+        let records = change.commit(machine)?;
+        replica.follow_switch(machine, &old).map(|()| records)
+    }
+
+    /// The program's handlers that have run since the last call. The first call starts to collect them.
+    pub fn take_steps(&mut self) -> Vec<Step> {
+        match self {
+            Instance::Ordinary(_) => Vec::new(),
+            Instance::Replica { replica, .. } => replica.take_steps(),
+        }
+    }
+}
