@@ -143,7 +143,8 @@ fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, F
     // A setting can also name a process that exists only once the replicated ones are expanded.
     let mut later = settings.to_vec();
     later.retain(|assignment| set(&mut table, assignment).is_err());
-    let replicated = pasc_service::cluster_file::expand(&mut table).map_err(invalid)?;
+    let replicated = pasc_service::cluster_file::expand(&mut table)
+        .map_err(|error| Failed::in_file(path, error))?;
     for assignment in later {
         set(&mut table, &assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
     }

@@ -29,21 +29,11 @@ pub(crate) fn build_both(
     shows_warnings: bool,
 ) -> Result<(Program, Program), Failed> {
     let (ordinary, _) = load::compiled(path, source.clone(), build, shows_warnings)?;
-    let refusals = pasc_service::refusals(&ordinary)
-        .into_iter()
-        .map(|(position, why)| {
-            let (debug, byte) = (
-                &ordinary.debug,
-                ordinary.debug.span_at(position).map_or(0, |span| span.0),
-            );
-            let (line, _) = debug.line_and_column(byte);
-            format!(
-                "{}:{line}: {why}\n   | {}",
-                debug.file_at(byte),
-                debug.line_at(byte).trim()
-            )
-        });
-    let refusals: Vec<String> = refusals.collect();
+    let refusals = Vec::from_iter(
+        pasc_service::refusals(&ordinary)
+            .iter()
+            .map(ToString::to_string),
+    );
     if !refusals.is_empty() {
         return Err(Failed::new(Code::Found, refusals.join("\n")));
     }

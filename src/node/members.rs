@@ -127,7 +127,7 @@ fn order(plan: &Plan, except: Option<u32>, message: &str, wait: Span) -> Result<
     let others = services.filter(|it| Some(it.number) != except);
     let gateway_of = |service: &Member| {
         all.iter()
-            .find(|it| it.address == format!("{}-gateway", service.address))
+            .find(|it| it.address == pasc_service::addresses::gateway_of(&service.address))
     };
     let gateways: Vec<&Member> = others.filter_map(gateway_of).collect();
     if gateways.is_empty() {

@@ -9,6 +9,7 @@ mod code_bits;
 mod damage;
 mod errors;
 mod fuel;
+mod layout;
 mod migrations;
 mod modes;
 mod recovery;

@@ -1,6 +1,6 @@
 //! Nodes of a cluster: what they answer together, and what they tell of themselves.
 
-use crate::common::{Running, assert_answer, connect, file, folder, free_ports, pasc, text};
+use crate::common::{Running, assert_answer, connect, file, folder, free_ports, pasc, text, until};
 use std::io::{Read, Write};
 
 #[test]
@@ -44,6 +44,39 @@ fn a_cluster_answers_a_command_and_stops() {
         ran.err
     );
     assert_eq!(up.stop(), Some(0));
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn a_server_with_a_deliberate_mistake_logs_an_error_and_shows_it_in_its_status() {
+    let data = format!("nodes.directory={}", text(&folder("node_mistake")));
+    let port = format!("nodes.port={}", free_ports(3));
+    let mistakes = [
+        "process.replica.params.skips_phase_1=true",
+        "process.store.params.skips=true",
+    ];
+    let mut args = vec!["servers/paxos/three.toml"];
+    args.extend(
+        [&data, &port, mistakes[0], mistakes[1]]
+            .into_iter()
+            .flat_map(|it| ["--set", it]),
+    );
+    // The second start finds saved state.
+    for _ in 0..2 {
+        let node = Running::start(&[&["node", "--name", "n1"][..], &args].concat());
+        for process in ["r1", "k1"] {
+            let line = node.wait_for(&format!("{process}: runs with a deliberate mistake"));
+            assert!(line.starts_with("error: "), "{line}");
+        }
+        until("both warnings", || {
+            let status = pasc(&[&["status"][..], &args].concat()).out;
+            let warnings = Vec::from_iter(status.lines().filter(|it| it.starts_with("n1 warns: ")));
+            ["`skips_phase_1`", "`skips`"]
+                .iter()
+                .all(|name| warnings.iter().any(|it| it.contains(name)))
+        });
+        assert_eq!(node.stop(), Some(0));
+    }
 }
 
 #[test]

@@ -296,3 +296,33 @@ fn every_file_with_tests_is_a_module() {
         );
     }
 }
+
+#[test]
+fn the_core_the_service_and_backups_return_typed_errors() {
+    let applies = |name: &str| {
+        let folders = [
+            "runtime/core/src/",
+            "runtime/service/src/",
+            "runtime/backup/src/",
+        ];
+        folders.iter().any(|it| name.starts_with(it))
+    };
+    let returns_text = |line: &str| {
+        line.contains("Result<") && line.contains(", String>") && !line.contains("Map<")
+    };
+    assert_eq!(offences(applies, returns_text), [""; 0]);
+}
+
+/// ARCHITECTURE.md says which of the two a new module belongs in.
+#[test]
+fn the_host_and_the_core_have_no_module_of_the_same_name() {
+    let files = files();
+    let modules = |package| {
+        let tops = files.iter().filter_map(|(name, _)| top_module(name));
+        BTreeSet::from_iter(tops.filter(|it| it.0 == package).map(|it| it.1))
+    };
+    assert_eq!(
+        &modules("runtime/host/") & &modules("runtime/core/"),
+        ["lib"].into()
+    );
+}

@@ -1,18 +1,22 @@
 #!/usr/bin/env python3
 """Upgrades the three members of a service from an earlier release of pasc, one at a time, under writes with idempotency keys.
 
-The members must stay equal in each mix of releases, and change their rules only once all are upgraded. Old keys must keep their answers."""
+The members must stay equal in each mix of releases, and change their rules only once all are upgraded. Old keys must keep their answers.
+Some calls fail inside the standard library, because the state keeps the text of such a failure."""
 
 import itertools
+import random
 import time
 from typing import Any
 
 from harness import PASC, argument_parser, isolate, new_directory, serving, verdict, wait_for
 from harness.released import add_release, release
-from members import Service, working
+from members import Service, request, token_of, working
 
 PROGRAM = """
+use std.date
 message Add   {}
+message Fail  {}
 message Read  {}
 message Total { total: int, upgrades: int }
 state { total: int = 0, upgrades: int = 0, short_lists: list<list<int>> = [[0]] }
@@ -21,6 +25,7 @@ on Add {
     short_lists.push([total])
     reply Total { total, upgrades }
 }
+on Fail { total = date.days_in_month(2000, total + 13) }
 on Read { reply Total { total, upgrades } }
 on upgrade { upgrades += 1 }
 """
@@ -39,6 +44,7 @@ def main() -> None:
         latest = wait_for("the version that this pasc builds", lambda: fresh.metric("program_version"))
     service, numbers = Service(program), itertools.count()
     totals: dict[str, int] = {}
+    failures: list[int] = []
 
     def add(key: str) -> int:
         return int(service.ask("POST", "/Add", "{}", key=key)["body"]["total"])
@@ -46,6 +52,13 @@ def main() -> None:
     def write() -> None:
         key = f"key{next(numbers)}"
         totals[key] = add(key)
+
+    def fail() -> None:
+        headers = {"Authorization": f"Bearer {token_of('ann')}", "Content-Type": "application/json", "Idempotency-Key": f"f{next(numbers)}"}
+        status, text = request(random.choice(service.members).port, "POST", "/Fail", "{}", headers)
+        if status != 503:
+            assert "there is no month" in str(text), f"{status} {text}"
+            failures.append(status)
 
     def versions() -> set[int]:
         return {member.metric("program_version") for member in service.members} - {0}
@@ -63,7 +76,7 @@ def main() -> None:
         member.binary = old.binary
     with serving(service.members):
         first = wait_for("the first version", versions)
-        with working(*[write] * 6):
+        with working(fail, *[write] * 6):
             for member in service.members:
                 assert versions() == first, "the switch has not waited for the last member"
                 member.binary = PASC
@@ -72,6 +85,7 @@ def main() -> None:
                 restart(service.members[0], wipes=True)
             wait_for("the switch", lambda: versions() == {latest})
             restart(service.members[1], wipes=False)
+        assert failures, "no call has failed"
         assert sorted(totals.values()) == list(range(1, len(totals) + 1)), "a write was lost or repeated"
         assert all(add(key) == total for key, total in list(totals.items())[::10]), "a key has lost its answer"
         for member in service.members:

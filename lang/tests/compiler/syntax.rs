@@ -256,3 +256,27 @@ fn the_value_of_a_block_ignores_errors_that_were_reported() {
     let text = "message Ask {}\nstate { n: int = 0 }\non Ask {\n    n = if true { unknown } else { 2 }\n}\n";
     assert_eq!(refused(text), [("E0100", 4)]);
 }
+
+/// `7fa589d` gives the same tree.
+#[test]
+fn the_released_tree_holds_later_constructs_as_earlier_ones() {
+    let text = r#"message Ask internal {}
+message Gone status 404 {}
+reliable mailbox "worker" for 10
+reliable mailbox "audit"
+migration 1 cents(old: Old) { price = old.price * 100 }
+migration 2 done
+fn apply(change: fn(var int)) { assert true, "never" }
+setup opened(n: int) -> int {
+    for i in 0..n { for j in 0..i { debug(j) } }
+    let answer = expect Gone to "ann"
+    expect error R03 "key"
+    expect error
+    return n
+}
+test "old" from migration 1 with price = 5 { assert (true, "both") }
+"#;
+    let parsed = pasc_lang::parse(&SourceFile::new("later.pasc", text));
+    assert_eq!(parsed.diagnostics, []);
+    insta::assert_snapshot!("released_tree", pasc_lang::dump_tree(&parsed.program));
+}

@@ -3,7 +3,7 @@
 use crate::archive::{Archive, Saved};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_core::recovery::Offline;
+use pasc_core::recovery::{Error, Offline};
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
@@ -39,7 +39,7 @@ pub fn load(plan: &Plan, path: &Path) -> Result<Vec<pasc_node::Offline>, Failed>
         .iter()
         .map(|saved| load_part(plan, saved).map(Into::into));
     loaded
-        .collect::<io::Result<_>>()
+        .collect::<Result<_, _>>()
         .map_err(|error| archive.error(error))
 }
 
@@ -71,16 +71,16 @@ pub fn check(plan: &Plan, archive: &Archive, saved: &Saved) -> Result<Vec<Figure
 }
 
 /// Starts the processes of a node with empty state.
-pub(crate) fn start_empty(plan: &Plan, node: usize) -> io::Result<Offline> {
+pub(crate) fn start_empty(plan: &Plan, node: usize) -> Result<Offline, Error> {
     Offline::start(&offline_system(), &core_residents(&plan.residents(node)))
 }
 
-pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> io::Result<Offline> {
+pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> Result<Offline, Error> {
     load_with_loss(plan, saved).map(|(offline, _)| offline)
 }
 
 /// Also returns what is lost, if the part is salvaged.
-pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> io::Result<(Offline, String)> {
+pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> Result<(Offline, String), Error> {
     let mut heirs = Vec::new();
     for (address, kind) in &saved.part.kinds {
         let member = member_for(plan, address, kind)?;
@@ -96,7 +96,10 @@ pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> io::Result<(Offline,
     load_heirs(saved, &heirs)
 }
 
-pub(crate) fn load_heirs(saved: &Saved, heirs: &[(&str, Origin)]) -> io::Result<(Offline, String)> {
+pub(crate) fn load_heirs(
+    saved: &Saved,
+    heirs: &[(&str, Origin)],
+) -> Result<(Offline, String), Error> {
     let (files, node) = (&saved.files, &saved.part.node);
     match saved.salvages {
         true => Offline::salvage(&offline_system(), files, node, heirs),

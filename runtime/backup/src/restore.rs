@@ -5,10 +5,9 @@ use crate::load::{is_subset, kinds_on, load_heirs, load_part, start_empty};
 use crate::pending::restore_each;
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
-use pasc_core::recovery::{Lineage, Offline};
+use pasc_core::recovery::{Error, Lineage, Offline};
 use pasc_node::has_state;
 use std::fs::{File, TryLockError};
-use std::io;
 use std::path::PathBuf;
 
 /// What to restore, and how.
@@ -84,7 +83,10 @@ impl<'r> Restore<'r> {
                 if fits {
                     continue;
                 }
-                let service = part.kinds.values().find_map(|it| it.strip_suffix("-paxos"));
+                let service = part
+                    .kinds
+                    .values()
+                    .find_map(|it| pasc_service::addresses::replica_of_server(it));
                 let kinds = &self.plan.config.process;
                 let other = service.filter(|name| kinds.iter().all(|kind| kind.name != *name));
                 return Err(self.archive.error(match other {
@@ -164,7 +166,7 @@ impl<'r> Restore<'r> {
             lineage,
             self.replaces,
         );
-        let aside = saved.map_err(failed)?;
+        let aside = saved.map_err(|error| failed(error.into()))?;
         Ok(Restored {
             node: name,
             source: source.map(|saved| saved.part.node.as_str()),
@@ -173,7 +175,7 @@ impl<'r> Restore<'r> {
         })
     }
 
-    fn take_over(&self, node: usize, saved: &Saved) -> io::Result<Offline> {
+    fn take_over(&self, node: usize, saved: &Saved) -> Result<Offline, Error> {
         let part = &saved.part;
         let (kinds, mut heirs) = (kinds_on(self.plan, node), Vec::new());
         for resident in self.plan.residents(node) {

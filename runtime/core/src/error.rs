@@ -3,6 +3,7 @@
 use pasc_host::compact::Lost;
 use pasc_host::guard::Damaged;
 use pasc_host::log::Unusable;
+use std::error::Error;
 use std::io;
 use std::path::PathBuf;
 
@@ -42,11 +43,18 @@ pub(crate) fn into_io(lost: impl Into<Lost>) -> io::Error {
     }
 }
 
-/// Whether the process or the system may open no more files. An error that was given a context has lost its number.
+/// Whether the process or the system may open no more files. It also looks at the errors that this one wraps.
 pub fn lacks_descriptors(error: &io::Error) -> bool {
-    let text = error.to_string();
-    let has = |number| text.contains(&io::Error::from_raw_os_error(number).to_string());
-    has(libc::EMFILE) || has(libc::ENFILE)
+    let mut cause: Option<&(dyn Error + 'static)> = Some(error);
+    while let Some(error) = cause {
+        cause = match error.downcast_ref::<io::Error>() {
+            Some(io) if let Some(libc::EMFILE | libc::ENFILE) = io.raw_os_error() => return true,
+            // `source` would skip the wrapped error itself.
+            Some(io) => io.get_ref().map(|it| it as _),
+            None => error.source(),
+        };
+    }
+    false
 }
 
 /// Why the loop ends early.
@@ -64,5 +72,32 @@ impl From<Failed> for Halt {
 impl From<Damaged> for Halt {
     fn from(damaged: Damaged) -> Halt {
         Halt::Corrupted(damaged.to_string())
+    }
+}
+
+/// A service's error in a running node means that its state or the node's memory is damaged.
+impl From<pasc_service::Error> for Halt {
+    fn from(error: pasc_service::Error) -> Halt {
+        Halt::Corrupted(error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lack_of_descriptors_is_recognised_by_its_number_and_not_by_its_text() {
+        let lack = || io::Error::from_raw_os_error(libc::EMFILE);
+        let in_file = || Unusable::Io("log-1".to_owned(), lack());
+        for error in [
+            lack(),
+            io::Error::other(lack()),
+            io::Error::other(in_file()),
+            into_io(in_file()),
+        ] {
+            assert!(lacks_descriptors(&error), "{error}");
+        }
+        assert!(!lacks_descriptors(&io::Error::other(lack().to_string())));
     }
 }

@@ -1,27 +1,31 @@
 //! Which cluster a node belongs to.
 //!
-//! Each new data directory draws a random token. Nodes pool their tokens until they have those of a majority, the
-//! founders; the identity is then settled. Any two majorities share a node, so two settled nodes belong to the same
-//! cluster exactly if they share a token. This needs no coordinator, and nodes can start or upgrade in any order.
+//! A cluster's *identity* keeps apart two clusters with the same name and addresses, such as a cluster and its restored copy. Each
+//! new data directory draws a random *token*. When two nodes connect, they exchange the tokens that they know. Once a node knows the
+//! tokens of a majority, the *founders*, it may *settle* its identity, and from then on takes no tokens from unsettled nodes.
 //!
-//! Nodes that are restored from a backup found a new identity in the same way, so the nodes of the old cluster refuse them.
-//! `rivals.rs` decides what happens if two clusters meet.
+//! Any two majorities share a node, so two settled nodes belong to the same cluster exactly if they share a token. This needs no
+//! coordinator, and nodes can start or upgrade in any order. Nodes that are restored from a backup found a new identity in the same
+//! way, so the nodes of the old cluster refuse them.
+//!
+//! `membership.rs` decides when to settle, and `rivals.rs` what happens if two clusters meet.
 
+use crate::refusal::Refusal;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a node saves about itself, and shows on each link.
+/// What a node saves about itself, and sends on each link. The names of the fields are part of both formats.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct Identity {
     pub cluster: String,
     pub node: String,
     token: String,
-    /// Whether the directory held data before it had a token, as those of earlier releases do.
+    /// Whether the directory held data before it had a token. That is the case after an upgrade from a release without identities.
     inherited: bool,
     /// Tokens, each with the name of the node that drew it.
     founders: BTreeSet<(String, String)>,
     settled: bool,
-    /// The nodes that have shown an identity, with their tokens. Only the others may still run an earlier release.
+    /// The nodes that have sent an identity, with their tokens. A node that is not here may still run a release without identities.
     met: BTreeMap<String, String>,
     /// The backup that the cluster was restored from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -32,25 +36,25 @@ pub struct Identity {
     /// Whether the node has stopped because another cluster claims it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_disputed: bool,
-    /// Shown, but never saved. Earlier releases have none, and nor do nodes whose programs do not vote.
+    /// Sent, but never saved. It is absent if the node runs an earlier release, or if none of its processes votes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) standing: Option<Box<Standing>>,
 }
 
-/// Whom a node's cluster consists of, by the names of the nodes.
+/// The members of a node's cluster as that node sees them, by the names of their nodes.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub(crate) struct Standing {
     /// Empty while the node has neither votes nor data.
     pub(crate) voters: BTreeSet<String>,
     pub(crate) observers: BTreeSet<String>,
-    /// Whether the node is still listening for a cluster that it may belong to, or has heard of one.
+    /// Whether the node must not help to found a cluster, because it may belong to one that already exists.
     #[serde(default)]
     pub(crate) must_wait: bool,
 }
 
-/// What a node has when it gets its identity.
+/// What a node has on disk when it gets its identity.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Holdings {
+pub enum DiskState {
     NoDisk,
     EmptyDirectory,
     Data,
@@ -58,14 +62,14 @@ pub enum Holdings {
 
 impl Identity {
     /// A node without a disk would forget its token, so it is no founder.
-    pub fn new(cluster: &str, node: &str, holdings: Holdings, random: u64) -> Identity {
+    pub fn new(cluster: &str, node: &str, disk: DiskState, random: u64) -> Identity {
         let token = format!("{random:016x}");
-        let founder = (holdings != Holdings::NoDisk).then(|| (token.clone(), node.to_owned()));
+        let founder = (disk != DiskState::NoDisk).then(|| (token.clone(), node.to_owned()));
         Identity {
             cluster: cluster.to_owned(),
             node: node.to_owned(),
             token,
-            inherited: holdings == Holdings::Data,
+            inherited: disk == DiskState::Data,
             founders: founder.into_iter().collect(),
             settled: false,
             met: BTreeMap::new(),
@@ -87,7 +91,7 @@ impl Identity {
         Identity {
             backup: Some(backup.to_owned()),
             is_restored: has_state,
-            ..Identity::new(cluster, node, Holdings::EmptyDirectory, random)
+            ..Identity::new(cluster, node, DiskState::EmptyDirectory, random)
         }
     }
 
@@ -101,8 +105,8 @@ impl Identity {
         })
     }
 
-    /// Whether this directory is as old as the cluster's identity. No node that has voted under another identity can
-    /// join, and a node that has lost its disk since has another token, so a founder has forgotten no vote.
+    /// Whether this directory is as old as the cluster's identity. If so, it holds every vote that this node has ever cast in the
+    /// cluster: a node that loses its disk draws a new token, and is then no founder.
     pub fn is_founder(&self) -> bool {
         let own = self.founders.iter().filter(|(_, node)| *node == self.node);
         self.settled && !self.inherited && own.map(|(token, _)| token).eq([&self.token])
@@ -123,7 +127,7 @@ impl Identity {
         self.met.contains_key(node)
     }
 
-    /// Whether nothing but its own empty directory stands behind it.
+    /// Whether it began with an empty directory, and not with older data or a backup.
     pub(crate) fn is_fresh(&self) -> bool {
         !self.inherited && self.backup.is_none()
     }
@@ -132,7 +136,7 @@ impl Identity {
         self.founders.iter().any(|(_, node)| !nodes.contains(node))
     }
 
-    /// How many voters have pooled their tokens with this node, apart from these nodes.
+    /// How many founders are voters, not counting the given nodes.
     pub(crate) fn count_voting_founders_outside(&self, nodes: &[String]) -> usize {
         let observes = |node: &String| {
             self.standing
@@ -147,8 +151,8 @@ impl Identity {
         !self.founders.is_disjoint(&other.founders)
     }
 
-    /// Checks that another node may belong to the same cluster. The error gives the cause and advice.
-    pub fn check(&self, other: &Identity) -> Result<(), String> {
+    /// Checks that another node may belong to the same cluster.
+    pub fn check(&self, other: &Identity) -> Result<(), Refusal> {
         self.check_backup(other).and(other.check_backup(self))?;
         let is_same = match self.settled && other.settled {
             true => self.shares_founder(other),
@@ -167,69 +171,67 @@ impl Identity {
                 identity.id().unwrap_or("not settled")
             )
         });
-        Err(format!(
-            "it belongs to the cluster {theirs}, but this node belongs to {ours}. \
-             Check the cluster file, address and data directory of both nodes"
-        ))
+        Err(Refusal::OtherCluster { theirs, ours })
     }
 
     /// Checks a node that has connected in order to reach the node `wanted`.
-    pub fn check_caller(&self, other: &Identity, wanted: &str) -> Result<(), String> {
+    pub fn check_caller(&self, other: &Identity, wanted: &str) -> Result<(), Refusal> {
         self.check(other).and(self.check_name(wanted))
     }
 
     /// Checks the node that has answered on a link to the node `wanted`.
-    pub fn check_callee(&self, other: &Identity, wanted: &str) -> Result<(), String> {
+    pub fn check_callee(&self, other: &Identity, wanted: &str) -> Result<(), Refusal> {
         self.check(other).and(other.check_name(wanted))
     }
 
     /// Checks that a link has reached the node that it is meant for.
-    fn check_name(&self, wanted: &str) -> Result<(), String> {
+    fn check_name(&self, wanted: &str) -> Result<(), Refusal> {
         match &self.node {
             found if found == wanted => Ok(()),
-            found => Err(format!(
-                "a link to {wanted} has reached {found}. Check `nodes.listen` and `nodes.port` in the cluster files of both nodes"
-            )),
+            found => Err(Refusal::WrongNode {
+                wanted: wanted.to_owned(),
+                found: found.clone(),
+            }),
         }
     }
 
     /// A restored node accepts only nodes from the same backup, and empty ones that belong to no cluster yet.
-    fn check_backup(&self, other: &Identity) -> Result<(), String> {
+    fn check_backup(&self, other: &Identity) -> Result<(), Refusal> {
         let (restored, node) = (&self.node, &other.node);
         match (&self.backup, &other.backup) {
             (None, _) => Ok(()),
             (Some(_), None) if !other.settled && !other.inherited => Ok(()),
             (Some(ours), Some(theirs)) if ours == theirs => Ok(()),
-            (Some(ours), Some(theirs)) => Err(format!(
-                "{restored} continues from the backup {ours}, but {node} from {theirs}. \
-                 If one of them serves clients, start the other with an empty directory. \
-                 Otherwise, restore all nodes from the same backup, which discards all later writes"
-            )),
-            (Some(ours), None) => Err(format!(
-                "{restored} belongs to a new cluster that was restored from the backup {ours}, but {node} does not. \
-                 To restore the whole cluster, restore {node} from that backup too. \
-                 To keep the cluster of {node}, restore {restored} with `--rejoin`, or start it with an empty directory"
-            )),
+            (Some(ours), Some(theirs)) => Err(Refusal::OtherBackup {
+                restored: restored.clone(),
+                ours: ours.clone(),
+                node: node.clone(),
+                theirs: theirs.clone(),
+            }),
+            (Some(ours), None) => Err(Refusal::NotRestored {
+                restored: restored.clone(),
+                backup: ours.clone(),
+                node: node.clone(),
+            }),
         }
     }
 
-    /// A node may bring data without an identity only once, when it is upgraded. Later, that data could be anybody's.
-    fn check_data(&self, other: &Identity) -> Result<(), String> {
+    /// A node may bring data without an identity only once, when it is upgraded from a release without identities. If it does so
+    /// again, someone has replaced its directory, and the data could come from any cluster.
+    fn check_data(&self, other: &Identity) -> Result<(), Refusal> {
         let is_replaced = self
             .met
             .get(&other.node)
             .is_some_and(|token| *token != other.token);
         match is_replaced && other.inherited && !other.settled {
             false => Ok(()),
-            true => Err(format!(
-                "{0} has data of unknown origin: its directory lacks the identity that {0} had before. \
-                 Put the right directory back, or move this one aside so that {0} copies the data from its peers",
-                other.node
-            )),
+            true => Err(Refusal::UnknownData {
+                node: other.node.clone(),
+            }),
         }
     }
 
-    /// Learns from a node that has passed [`Identity::check`].
+    /// Merges in what another node knows. That node must have passed [`Identity::check`].
     pub fn meet(&mut self, other: &Identity) {
         self.met.insert(other.node.clone(), other.token.clone());
         self.backup = self.backup.take().or_else(|| other.backup.clone());
@@ -277,7 +279,7 @@ mod tests {
 
     fn five() -> [Identity; 5] {
         ["a", "b", "c", "d", "e"]
-            .map(|node| Identity::new("prod", node, Holdings::EmptyDirectory, token()))
+            .map(|node| Identity::new("prod", node, DiskState::EmptyDirectory, token()))
     }
 
     #[test]
@@ -294,12 +296,12 @@ mod tests {
     fn data_without_an_identity_is_accepted_only_at_the_upgrade() {
         let mut ours = founded(&five()[..3]);
         let [upgraded, stray] =
-            [(); 2].map(|()| Identity::new("prod", "d", Holdings::Data, token()));
+            [(); 2].map(|()| Identity::new("prod", "d", DiskState::Data, token()));
         for _ in 0..2 {
             assert_eq!(ours.check(&upgraded), Ok(()));
             ours.meet(&upgraded);
         }
-        let mut late = Identity::new("prod", "e", Holdings::EmptyDirectory, token());
+        let mut late = Identity::new("prod", "e", DiskState::EmptyDirectory, token());
         late.meet(&ours);
         assert!(late.check(&stray).is_err() && stray.check(&ours).is_err());
     }
@@ -309,7 +311,7 @@ mod tests {
         let nodes = five();
         let cluster = founded(&nodes[..3]);
         assert!(cluster.may_found(true) && !cluster.may_found(false));
-        let mut empty = Identity::new("prod", "b", Holdings::EmptyDirectory, token());
+        let mut empty = Identity::new("prod", "b", DiskState::EmptyDirectory, token());
         let mut early = empty.clone();
         empty.meet(&cluster);
         // A peer that has pooled the lost token, but has not heard that the identity is settled.
@@ -338,7 +340,7 @@ mod tests {
             }
         }
         assert!(new.check(&founded(&[restored("c", "1")])).is_err());
-        let empty = Identity::new("prod", "c", Holdings::EmptyDirectory, token());
+        let empty = Identity::new("prod", "c", DiskState::EmptyDirectory, token());
         assert_eq!(first.check(&empty), Ok(()));
         assert!(!founded(&[empty, first]).may_found(true));
     }
@@ -346,7 +348,7 @@ mod tests {
     #[test]
     fn a_new_node_does_not_bridge_two_clusters_of_the_same_name() {
         let (mut ours, mut theirs) = (founded(&five()), founded(&five()));
-        let mut new = Identity::new("prod", "a", Holdings::EmptyDirectory, token());
+        let mut new = Identity::new("prod", "a", DiskState::EmptyDirectory, token());
         ours.meet(&new);
         theirs.meet(&new);
         new.meet(&ours);
@@ -356,7 +358,7 @@ mod tests {
             ours.check(&Identity::new(
                 "staging",
                 "a",
-                Holdings::EmptyDirectory,
+                DiskState::EmptyDirectory,
                 token()
             ))
             .is_err()

@@ -6,7 +6,7 @@ use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
 use pasc_service::switch::InPlace;
-use pasc_service::{Allowance, Replica, Step, is_replicated};
+use pasc_service::{Allowance, Error, Replica, Step, is_replicated};
 use pasc_vm::process::{Batch, Input};
 
 pub enum Instance {
@@ -21,11 +21,9 @@ pub enum Instance {
 
 impl Instance {
     /// For a machine that has just started or recovered.
-    pub fn new(mut machine: Machine, origin: &Origin) -> Result<Instance, String> {
+    pub fn new(mut machine: Machine, origin: &Origin) -> Result<Instance, Error> {
         if !is_replicated(&origin.program) {
-            return Hosted::new(machine)
-                .map(Instance::Ordinary)
-                .map_err(|it| it.to_string());
+            return Ok(Instance::Ordinary(Hosted::new(machine)?));
         }
         Ok(Instance::Replica {
             replica: Box::new(Replica::new(&mut machine, origin)?),
@@ -139,7 +137,7 @@ impl Instance {
     }
 
     /// Commits a switch, and returns its redo records. After an error, the process must not go on.
-    pub fn switch(&mut self, change: InPlace) -> Result<Vec<u8>, String> {
+    pub fn switch(&mut self, change: InPlace) -> Result<Vec<u8>, Error> {
         let Instance::Replica {
             machine, replica, ..
         } = self

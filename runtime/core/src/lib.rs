@@ -10,7 +10,8 @@
 //! | `recovery/` | nothing that was synced is forgotten, or the processes are told, or the node does not start |
 //! | `copy/` | a process gets the whole state of a peer or keeps its own, and the loop never waits for that |
 //! | `membership.rs`, `identity.rs` | nodes of other clusters are refused |
-//! | `processes.rs` | no output gets lost unnoticed |
+//! | `processes.rs`, `instance.rs` | no output gets lost unnoticed |
+//! | `time.rs` | elapsed time never goes back, whatever the wall clock does |
 //! | `journal/` | an output waits for exactly the records before it, and the log stays bounded |
 //! | `storage/` | files are private, a directory changes in one step, and there is room to do so |
 #![doc(hidden)]
@@ -26,6 +27,7 @@ pub mod membership;
 pub mod node;
 pub mod processes;
 pub mod recovery;
+pub mod refusal;
 mod rivals;
 pub mod routes;
 pub mod settings;

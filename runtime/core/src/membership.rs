@@ -1,10 +1,18 @@
-//! This node's place in its cluster: the identity that it shows, and when that identity is settled.
+//! This node's place in its cluster: the identity that it sends, and when that identity is settled. `identity.rs` explains identities.
 //!
-//! A node whose processes have neither votes nor data is *empty*. Its identity is provisional: it first listens for a cluster that
-//! counts it as a member, settles only once all listed nodes have done so too, and starts over at each start.
+//! The danger is a node that has lost its disk. It looks exactly like a new node, and with a short list of members it could found a
+//! second cluster beside its own. So a node whose processes have neither votes nor data, an *empty* node, is careful:
+//!
+//! 1. Its identity is *provisional*: it draws a new token at each start, until the identity is settled.
+//! 2. It first listens for two seconds. If a node that it does not list connects and counts it as a member, that node is a
+//!    *claimant*, and the empty node founds nothing.
+//! 3. It settles only once every listed node has also finished listening. With `--bootstrap`, a majority is enough after a wait.
+//!
+//! A node with data that meets an established rival cluster may have to stop; `rivals.rs` decides that.
 
-use crate::identity::{Holdings, Identity, Standing};
+use crate::identity::{DiskState, Identity, Standing};
 use crate::logbook::Logbook;
+use crate::refusal::Refusal;
 use crate::rivals::{Rivals, claims, is_established};
 use crate::settings::Settings;
 use crate::storage::notes::{IDENTITY, Notes};
@@ -19,21 +27,24 @@ use std::time::Duration;
 
 /// How long a majority of new nodes waits for the others, which may already have an identity.
 const FOUNDING: Duration = Duration::from_secs(2);
-/// The same if that majority will then serve without the others.
+/// How long it waits with `--bootstrap`, where it will then serve without the others.
 const BOOTSTRAP: Duration = Duration::from_secs(5);
-/// How long an empty node waits to be called. Links try again each second.
+/// How long an empty node listens for a claimant. Other nodes try to connect once a second.
 const LISTENING: Duration = Duration::from_secs(2);
 
-/// What the voting process of a node has last said, by the names of the nodes.
-pub(crate) struct Survey {
+/// What the node's Paxos server has last reported about the members, by the names of their nodes.
+pub(crate) struct MemberReport {
+    /// Whether it has neither votes nor data.
     pub(crate) is_empty: bool,
+    /// The members according to its saved state.
     pub(crate) voters: BTreeSet<String>,
+    /// The members according to its settings.
     pub(crate) listed: BTreeSet<String>,
 }
 
 pub struct Membership {
     identity: Guarded<Identity>,
-    /// The nodes with a data directory.
+    /// The nodes in the settings that have a data directory. Only they can be founders.
     voters: Vec<String>,
     /// All other nodes in the settings.
     peers: Vec<String>,
@@ -43,19 +54,19 @@ pub struct Membership {
     is_announced: bool,
     /// Random for each start of the node.
     run: u64,
-    /// Since when a majority of the voters are founders.
+    /// The uptime at which this node first knew the tokens of a majority.
     majority_since: Option<u64>,
     refusals: u64,
-    survey: Option<Survey>,
+    report: Option<MemberReport>,
     /// The uptime at the start, if the node listens before it founds a cluster.
     listens_since: Option<u64>,
     /// A node that is missing from the settings, but whose cluster counts this empty node as a member.
     claimant: Option<String>,
-    /// The nodes that have last said that they need not wait.
-    willing: BTreeSet<String>,
+    /// The nodes whose latest identity says that they are free to found a cluster.
+    ready_to_found: BTreeSet<String>,
     rivals: Rivals,
-    /// The nodes to which this one must give way.
-    superior: Option<BTreeSet<String>>,
+    /// The nodes of a rival cluster, if this node must stop because of them.
+    winning_rivals: Option<BTreeSet<String>>,
     directory: PathBuf,
     notes: Option<Arc<Notes>>,
     system: Arc<dyn System>,
@@ -102,12 +113,12 @@ impl Membership {
                 .collect(),
             bootstraps: settings.bootstrap,
             is_announced: false,
-            survey: None,
+            report: None,
             listens_since: settings.has_addresses.then(|| system.uptime()),
             claimant: None,
-            willing: BTreeSet::new(),
+            ready_to_found: BTreeSet::new(),
             rivals: Rivals::default(),
-            superior: None,
+            winning_rivals: None,
             directory: settings.directory.clone(),
             run: system.random(),
             system: system.clone(),
@@ -126,18 +137,18 @@ impl Membership {
     pub fn introduction(&self) -> Result<Identity, Damaged> {
         let (mut identity, must_wait) = (self.identity.get()?.clone(), self.must_wait()?);
         identity.standing = self
-            .survey
+            .report
             .as_ref()
-            .map(|survey| Standing {
-                voters: if survey.is_empty {
+            .map(|report| Standing {
+                voters: if report.is_empty {
                     BTreeSet::new()
                 } else {
-                    survey.voters.clone()
+                    report.voters.clone()
                 },
                 observers: self
                     .voters
                     .iter()
-                    .filter(|it| !survey.listed.contains(*it))
+                    .filter(|it| !report.listed.contains(*it))
                     .cloned()
                     .collect(),
                 must_wait,
@@ -151,20 +162,20 @@ impl Membership {
         &mut self,
         other: &Identity,
         wanted: &str,
-    ) -> Result<Result<(), String>, Damaged> {
+    ) -> Result<Result<(), Refusal>, Damaged> {
         let own = self.identity.get()?;
         let checked = own.check_caller(other, wanted);
-        // With that identity and its own short list, this node could form a second majority that nothing tells from the first.
+        // An empty node must not adopt the identity of a node that it does not list. With its shorter list, it could then form a
+        // second majority under the same identity, and no check could tell the two apart.
         if checked.is_ok() && self.is_provisional()? && !self.peers.contains(&other.node) {
-            // An empty node that has met this one may already count on its vote. Others may only be waiting to join, unless they are the majority.
+            // A caller that is itself empty claims this node only if it is founding a cluster: either it has met this node before, and may
+            // count on its vote, or it has more founders than this node lists. Any other empty caller may just be waiting to join.
             let is_founding = other.has_met(wanted)
                 || other.count_voting_founders_outside(&self.voters) > self.voters.len();
             if claims(other, wanted) || is_founding && !is_established(other, wanted) {
                 self.claimant = Some(other.node.clone());
             }
-            return Ok(Err(self
-                .problem()
-                .unwrap_or("this empty node does not list it".to_owned())));
+            return Ok(Err(self.problem().unwrap_or(Refusal::Unlisted)));
         }
         if own.node == wanted {
             self.note_rival(other)?;
@@ -172,12 +183,12 @@ impl Membership {
         Ok(checked)
     }
 
-    /// The same for the node that has answered on a link to the node `wanted`.
+    /// Like [`Membership::check_caller`], for the node that has answered on a link to the node `wanted`.
     pub fn check_callee(
         &mut self,
         other: &Identity,
         wanted: &str,
-    ) -> Result<Result<(), String>, Damaged> {
+    ) -> Result<Result<(), Refusal>, Damaged> {
         if other.node == wanted {
             self.note_rival(other)?;
         }
@@ -186,28 +197,28 @@ impl Membership {
 
     fn note_rival(&mut self, other: &Identity) -> Result<(), Damaged> {
         let own = self.identity.get()?;
-        if let Some(survey) = self.survey.as_ref().filter(|it| !it.is_empty)
+        if let Some(report) = self.report.as_ref().filter(|it| !it.is_empty)
             && own.id().is_some()
-            && self.superior.is_none()
+            && self.winning_rivals.is_none()
             && own.cluster == other.cluster
             && !own.shares_founder(other)
             && is_established(other, &own.node)
         {
             self.rivals.note(other, self.system.uptime());
-            self.superior = self
-                .rivals
-                .superior(&own.node, &survey.voters, &survey.listed);
+            self.winning_rivals =
+                self.rivals
+                    .winning_rivals(&own.node, &report.voters, &report.listed);
         }
         Ok(())
     }
 
     /// Why the node must stop, if it has turned out to be a second cluster.
     pub(crate) fn dispute(&mut self) -> Result<Option<String>, Damaged> {
-        let Some(nodes) = self.superior.clone() else {
+        let Some(nodes) = self.winning_rivals.clone() else {
             return Ok(None);
         };
         self.change(|identity| identity.is_disputed = true)?;
-        // With that on its disk, the node listens before it serves again.
+        // Stop only once that flag is on disk. It makes the node listen for the rivals before it serves again.
         if self.notes.as_ref().is_some_and(|it| !it.is_idle()) {
             return Ok(None);
         }
@@ -223,15 +234,14 @@ impl Membership {
     }
 
     /// Why the node will not found a cluster.
-    pub(crate) fn problem(&self) -> Option<String> {
+    pub(crate) fn problem(&self) -> Option<Refusal> {
         let claimant = self
             .claimant
             .as_ref()
             .filter(|_| self.is_provisional().is_ok_and(|it| it))?;
-        Some(format!(
-            "{claimant} counts this empty node as a member of its cluster, but is not listed here, so this node founds no second one. \
-             List all members in its settings, and restart it"
-        ))
+        Some(Refusal::Claimed {
+            claimant: claimant.clone(),
+        })
     }
 
     fn is_provisional(&self) -> Result<bool, Damaged> {
@@ -239,7 +249,7 @@ impl Membership {
         Ok(identity.id().is_none()
             && identity.is_fresh()
             && self.notes.is_some()
-            && self.survey.as_ref().is_some_and(|it| it.is_empty))
+            && self.report.as_ref().is_some_and(|it| it.is_empty))
     }
 
     fn is_listening(&self) -> bool {
@@ -247,7 +257,7 @@ impl Membership {
             .is_some_and(|since| self.system.elapsed(since) < LISTENING)
     }
 
-    /// Whether the processes must not yet vote on their own authority.
+    /// Whether the processes must not yet start a cluster, because the node may belong to one that exists.
     pub(crate) fn must_wait(&self) -> Result<bool, Damaged> {
         Ok(match self.is_provisional()? {
             true => self.is_listening() || self.claimant.is_some(),
@@ -255,14 +265,15 @@ impl Membership {
         })
     }
 
-    /// The first one comes before any link is open. A founder with `--bootstrap` keeps its identity, because its majority needs it.
-    pub(crate) fn note_survey(&mut self, survey: Survey) -> Result<(), Damaged> {
+    /// The first report comes before any link is open. If it says that the node is empty, the node drops the identity of an earlier
+    /// start, and draws a new token. A founder with `--bootstrap` keeps its identity, because the rest of its majority relies on it.
+    pub(crate) fn note_report(&mut self, report: MemberReport) -> Result<(), Damaged> {
         let own = self.identity.get()?;
         let is_needed = own.id().is_none() || self.bootstraps && own.is_founder();
-        // Nodes that are no longer listed may found a cluster with this node's token.
+        // A node that is no longer listed may know the old token, and could found another cluster with it.
         let starts_over = !is_needed || own.has_founder_outside(&self.voters);
-        if self.survey.is_none()
-            && survey.is_empty
+        if self.report.is_none()
+            && report.is_empty
             && own.is_fresh()
             && starts_over
             && self.notes.is_some()
@@ -270,12 +281,12 @@ impl Membership {
             let fresh = Identity::new(
                 &own.cluster,
                 &own.node,
-                Holdings::EmptyDirectory,
+                DiskState::EmptyDirectory,
                 self.system.random(),
             );
             self.change(|identity| *identity = fresh)?;
         }
-        self.survey = Some(survey);
+        self.report = Some(report);
         Ok(())
     }
 
@@ -316,8 +327,8 @@ impl Membership {
         if let Some(other) = other {
             identity.meet(other);
             match other.standing.as_ref().is_some_and(|it| it.must_wait) {
-                true => self.willing.remove(&other.node),
-                false => self.willing.insert(other.node.clone()),
+                true => self.ready_to_found.remove(&other.node),
+                false => self.ready_to_found.insert(other.node.clone()),
             };
         }
         let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
@@ -327,17 +338,18 @@ impl Membership {
                 true => self.system.elapsed(since) >= BOOTSTRAP,
                 false => self.system.elapsed(since) >= FOUNDING && !self.is_provisional()?,
             };
-            // A node that has to wait would adopt the identity, and so join a second cluster.
-            let is_willing = |node: &String| *node == identity.node || self.willing.contains(node);
-            let do_all_agree = founders == voters
-                && (!self.is_provisional()? || self.voters.iter().all(is_willing));
+            // If this node settled while another still has to wait, that one would adopt the identity, and so join a second cluster.
+            let is_ready =
+                |node: &String| *node == identity.node || self.ready_to_found.contains(node);
+            let do_all_agree =
+                founders == voters && (!self.is_provisional()? || self.voters.iter().all(is_ready));
             if (do_all_agree || has_waited) && !self.must_wait()? {
                 identity.settle();
             }
         }
-        identity.is_disputed &= self.is_listening() || self.superior.is_some();
+        identity.is_disputed &= self.is_listening() || self.winning_rivals.is_some();
         let has_changed = self.change(|own| *own = identity)?;
-        // An empty node keeps saying whether it has to wait.
+        // An empty node sends its identity on each tick, because `must_wait` changes with time alone.
         Ok(has_changed
             || other.is_none() && self.listens_since.is_some() && self.is_provisional()?)
     }

@@ -20,7 +20,7 @@ use pasc_vm::Program;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::process::Statistics;
 use pasc_vm::timer::start_input;
-use pasc_vm::trap::Trap;
+use pasc_vm::trap::TrapKind;
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 use std::io;
@@ -198,7 +198,9 @@ impl Processes {
                 error.message = name.unwrap_or_default().to_owned();
                 format!("{address}: {error}")
             }
-            End::Stopped(why) if is_out_of_memory(&*self.system, &why, refusals) => {
+            End::Stopped(_)
+                if is_out_of_memory(&*self.system, hosted.machine().trap(), refusals) =>
+            {
                 return Err(out_of_memory(address));
             }
             End::Stopped(why) => return Err(Halt::Corrupted(format!("{address}: {why}"))),
@@ -331,9 +333,9 @@ fn is_lopsided(machine: &mut Machine) -> bool {
 }
 
 /// Whether the lanes differ because only one of them got the memory that both asked for.
-fn is_out_of_memory(system: &dyn System, trap: &str, refusals_before: u64) -> bool {
+fn is_out_of_memory(system: &dyn System, trap: Option<TrapKind>, refusals_before: u64) -> bool {
     /// Extensions map such amounts for themselves.
     const EXTENSION_BYTES: usize = 128 << 20;
     system.memory_refusals() != refusals_before
-        || trap == Trap::Error.to_string() && !system.has_memory(EXTENSION_BYTES)
+        || trap == Some(TrapKind::Error) && !system.has_memory(EXTENSION_BYTES)
 }

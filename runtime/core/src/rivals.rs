@@ -1,20 +1,27 @@
 //! Decides whether this node has become a second cluster beside the one that it belongs to.
 //!
-//! Refusing links keeps two clusters apart, but both could go on serving. The evidence for stopping always comes from a majority, so a
-//! single wrong node never stops a healthy one.
+//! Refusing links keeps two clusters apart, but both could go on serving, and clients would see two histories. So a node remembers
+//! the *rivals* that it has refused: nodes with the same cluster name, another identity, and data of their own. It stops if it could
+//! serve without a group of rivals, and either of these holds:
+//!
+//! - It is *outvoted*: the rivals are a majority of the nodes in its own settings, and none of them is one of its voters.
+//! - It is a *splinter*: the rivals are a majority of a larger cluster, which counts all of this node's voters as its members.
+//!
+//! The evidence always comes from a majority, so a single wrong node never stops a healthy one.
 
 use crate::identity::{Identity, Standing};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A node counts for this many microseconds after it has been refused. Links try again each second.
-const PRESENCE: u64 = 5_000_000;
+/// A rival counts for this many microseconds after it was last refused. Nodes try to connect once a second.
+const EXPIRY_MICROS: u64 = 5_000_000;
 const MOST_RIVALS: usize = 128;
 
-/// The nodes of other established clusters that have recently been refused, each with its uptime then.
+/// The nodes of other established clusters that have recently been refused, each with this node's uptime at the refusal.
 #[derive(Default)]
 pub(crate) struct Rivals(BTreeMap<String, (Identity, u64)>);
 
-/// Whether another node has votes or data under its identity. One of an earlier release does not say, but has once accepted `node`.
+/// Whether another node has votes or data under a settled identity. A node of an earlier release does not say so. It counts as
+/// established if it has met `node` before.
 pub(crate) fn is_established(other: &Identity, node: &str) -> bool {
     other.id().is_some()
         && other
@@ -23,7 +30,8 @@ pub(crate) fn is_established(other: &Identity, node: &str) -> bool {
             .map_or(other.has_met(node), |it| !it.voters.is_empty())
 }
 
-/// Whether the cluster of another node counts `node` among its members. Earlier releases call only their members, past or present.
+/// Whether the cluster of another node counts `node` among its members. A node of an earlier release does not say so, but
+/// it connects only to nodes that are or were members.
 pub(crate) fn claims(other: &Identity, node: &str) -> bool {
     is_established(other, node)
         && other
@@ -38,14 +46,15 @@ fn is_majority(some: &BTreeSet<String>, all: &BTreeSet<String>) -> bool {
 
 impl Rivals {
     pub(crate) fn note(&mut self, other: &Identity, uptime: u64) {
-        self.0.retain(|_, (_, seen)| uptime < *seen + PRESENCE);
+        self.0.retain(|_, (_, seen)| uptime < *seen + EXPIRY_MICROS);
         if self.0.len() < MOST_RIVALS {
             self.0.insert(other.node.clone(), (other.clone(), uptime));
         }
     }
 
-    /// The nodes to which this one must give way, if any. `voters` are those of its own cluster, and `listed` those in its settings.
-    pub(crate) fn superior(
+    /// The rivals because of which `node` must stop, if any. `voters` are the members of its own cluster, and `listed` the nodes in
+    /// its settings.
+    pub(crate) fn winning_rivals(
         &self,
         node: &str,
         voters: &BTreeSet<String>,
@@ -57,16 +66,16 @@ impl Rivals {
                 .filter(|it| it.shares_founder(rival))
                 .map(|it| it.node.clone())
                 .collect();
-            // Two clusters with the same members, as after a restore, have the same claim on each other.
+            // If both clusters have the same members, as after a restore, neither is a splinter of the other.
             let is_splinter = |theirs: &Standing| {
                 is_majority(&group, &theirs.voters)
                     && rival.has_met(node)
                     && voters.iter().all(|it| claims(rival, it))
                     && !voters.is_superset(&theirs.voters)
             };
-            // A node that needs those nodes for its own majority serves nobody, and recovers if only an address was wrong.
+            // A node that needs the rivals for its own majority cannot serve anyway. It keeps running, in case only an address was wrong.
             let can_serve = is_majority(&(voters - &group), voters);
-            // If one of them is a voter here, it has lost its disk, and they are the second cluster.
+            // If a rival is one of our voters, it has lost its disk, and the rivals are the second cluster.
             let is_outvoted = is_majority(&group, listed) && group.is_disjoint(voters);
             (can_serve && (is_outvoted || rival.standing.as_deref().is_some_and(is_splinter)))
                 .then_some(group)
@@ -77,7 +86,7 @@ impl Rivals {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::identity::Holdings;
+    use crate::identity::DiskState;
 
     fn names(letters: &str) -> BTreeSet<String> {
         letters.chars().map(String::from).collect()
@@ -87,9 +96,9 @@ mod tests {
     fn stops(voters: &str, listed: &str, clusters: &[(&str, &str)]) -> bool {
         let mut rivals = Rivals::default();
         for (token, (theirs, heard)) in (0..).zip(clusters) {
-            let mut identity = Identity::new("prod", "z", Holdings::EmptyDirectory, token);
+            let mut identity = Identity::new("prod", "z", DiskState::EmptyDirectory, token);
             identity.settle();
-            identity.meet(&Identity::new("prod", "a", Holdings::EmptyDirectory, 99));
+            identity.meet(&Identity::new("prod", "a", DiskState::EmptyDirectory, 99));
             identity.standing = Some(Box::new(Standing {
                 voters: names(theirs),
                 ..Standing::default()
@@ -100,7 +109,7 @@ mod tests {
             }
         }
         rivals
-            .superior("a", &names(voters), &names(listed))
+            .winning_rivals("a", &names(voters), &names(listed))
             .is_some()
     }
 

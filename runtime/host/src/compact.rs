@@ -91,7 +91,14 @@ impl fmt::Display for Lost {
     }
 }
 
-impl std::error::Error for Lost {}
+impl std::error::Error for Lost {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            Lost::Files(unusable) => unusable.source(),
+            Lost::Process(..) => None,
+        }
+    }
+}
 
 impl From<Unusable> for Lost {
     fn from(unusable: Unusable) -> Lost {

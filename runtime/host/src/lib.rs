@@ -11,17 +11,17 @@
 //! | `salvage.rs` | damaged files give up everything before the damage |
 //! | `commit.rs` | an output waits for exactly the changes before it |
 //! | `deferred.rs` | volatile changes that nobody waits for are saved late, and only their last values |
-//! | `records.rs` | an idle process saves next to nothing |
+//! | `records/` | an idle process saves next to nothing |
 //! | `compact.rs`, `merge.rs` | the log stays bounded while processes go on |
 //! | `verify.rs` | damage to the files is found before a restart needs them |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs` | every host exchanges the same messages with its processes |
-//! | `copy/` | a copy of another process's state is checked before it replaces anything |
-//! | `replica/`, `version.rs` | members that execute the same log have the same state, word for word |
+//! | `extract.rs` | the records of one process can be read from a log that is still being written |
+//! | `version.rs`, `revision.rs` | the saved state of a service is loaded with the program that it holds |
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
-//! No sockets, no files, no clock: a host brings them.
+//! No sockets, no files, no clock: a host brings them. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
 
 pub mod batch;
 pub mod clock;

@@ -105,7 +105,14 @@ impl Unusable {
     }
 }
 
-impl std::error::Error for Unusable {}
+impl std::error::Error for Unusable {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            Unusable::Io(_, error) => Some(error),
+            _ => None,
+        }
+    }
+}
 
 /// The error for a file that is intact, but of another history than the files around it.
 #[derive(Debug)]

@@ -14,6 +14,7 @@ use pasc_vm::program::HandlerId;
 use pasc_vm::record::bytes_variable;
 use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
+use pasc_vm::trap::TrapKind;
 use pasc_vm::upgrade::{NO_DATA, drop_variables};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
@@ -113,11 +114,7 @@ impl Machine {
             Ok(Some(process::End::Refused(refusal))) => End::Refused(refusal),
             Ok(Some(process::End::Failed(error))) => End::Failed(error),
             Ok(None) => End::Stopped("the end of an input is missing".to_owned()),
-            Err(Failure::Trap(_))
-                if let Some(kind) = each!(Machine, self, process => process.trap()) =>
-            {
-                End::Stopped(kind.to_string())
-            }
+            Err(Failure::Trap(_)) if let Some(kind) = self.trap() => End::Stopped(kind.to_string()),
             Err(failure) => End::Stopped(failure.to_string()),
         }
     }
@@ -270,6 +267,14 @@ impl Machine {
 
     pub fn unsent(&self, side: usize) -> Vec<&[u8]> {
         each!(Machine, self, process => process.unsent(side))
+    }
+
+    pub fn trap(&self) -> Option<TrapKind> {
+        each!(Machine, self, process => process.trap())
+    }
+
+    pub fn error_offsets(&self) -> &[u32] {
+        each!(Machine, self, process => process.error_offsets())
     }
 
     pub fn fuel_left(&self, side: usize) -> u64 {
@@ -438,7 +443,12 @@ impl Restoring {
         version: &Version,
         saved: Saved,
     ) -> Result<Restoring, RecoverError> {
-        Restoring::exactly(mode, verified(&version.program)?, &version.options(), saved)
+        Restoring::exactly(
+            mode,
+            verified(&version.executable())?,
+            &version.options(),
+            saved,
+        )
     }
 
     fn exactly(
@@ -469,7 +479,7 @@ impl Restoring {
         each!(Restoring, &mut self, recovery => {
             // A replicated service has switched in place since its snapshot.
             if let Some(bytes) = recovery.variable_after_switch(VERSION) && let Some(active) = version::active_in(Some(bytes))? {
-                recovery.replace_program(verified(&active.program)?, &active.options())?;
+                recovery.replace_program(verified(&active.executable())?, &active.options())?;
             }
         });
         Ok(match self {

@@ -10,7 +10,7 @@ use crate::batch::word;
 use crate::compact::{EPOCH, EPOCH_AT, Lost, Origin, bad_snapshot, snapshot_name};
 use crate::disk::Disk;
 use crate::log::{Unusable, header, name, scan};
-use crate::version::most_state_words;
+use crate::version::max_state_words;
 use pasc_vm::record::stream::{Head, PIECE_WORDS, Reader, Tail, Writer};
 use pasc_vm::record::{each_run, epoch_after, following, version_of};
 use pasc_vm::recovery::{RecoverError, RecoveryError};
@@ -212,7 +212,7 @@ impl<'m, D: Disk> Merge<'m, D> {
             address,
             disk,
             before,
-            limit_words: most_state_words(&origin.program, &origin.options),
+            limit_words: max_state_words(&origin.program, &origin.options),
             head: Head::new(schema, words as usize),
             types: None,
             first_schema: schema,

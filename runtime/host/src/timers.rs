@@ -8,8 +8,7 @@ use pasc_vm::timer::{self, Order, Setting};
 use std::collections::BTreeMap;
 
 /// The pause before a failed timer fires again. It doubles with each failure, up to the second value.
-#[doc(hidden)]
-pub const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
+const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
 /// A timer counts as stuck after this many failures in a row.
 const STUCK_AFTER: u32 = 3;
 

@@ -1,10 +1,13 @@
 //! A version of a service is everything that its members must have in common. It travels through the log, and stays in the state.
+//!
+//! The rest of a service is in `pasc-service`. This format is here because loading any snapshot has to find the program that it belongs to.
 
 use crate::revision::Revision;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::{Program, Value, file};
+use std::borrow::Cow;
 
 /// The variable that holds the active [`Version`].
 pub const VERSION: &str = "pasc_version";
@@ -116,6 +119,16 @@ impl Version {
         }
     }
 
+    /// The program as a machine must run it. The machine lays memory out before any handler runs, so the program has to say which
+    /// layout its revision has.
+    pub fn executable(&self) -> Cow<'_, Program> {
+        let mut program = Cow::Borrowed(&self.program);
+        if self.revision == Revision::SingleCalls {
+            pasc_vm::upgrade::keep_released_layout(program.to_mut());
+        }
+        program
+    }
+
     /// What its machine is started with.
     pub fn options(&self) -> Options {
         let mut options = Options::new(&self.name, self.hash_key);
@@ -133,7 +146,7 @@ pub fn is_replicated(program: &Program) -> bool {
 }
 
 /// How large the saved state of a process can be. The limits of a service are in its state, not in its options.
-pub fn most_state_words(program: &Program, options: &Options) -> u64 {
+pub fn max_state_words(program: &Program, options: &Options) -> u64 {
     match is_replicated(program) {
         true => unlimited().state_words,
         false => options.limits.state_words,

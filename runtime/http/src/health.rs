@@ -1,6 +1,6 @@
 //! What the server's thread shares with the node: whether calls get through, and the progress of a shutdown.
 
-use pasc_node::Attendant;
+use pasc_node::FrontHealth;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
@@ -37,7 +37,7 @@ impl Health {
 
 pub(crate) struct Watch(pub(crate) Arc<Health>);
 
-impl Attendant for Watch {
+impl FrontHealth for Watch {
     fn problem(&self) -> Option<String> {
         if *self.0.is_stopping.borrow() {
             return Some("the node is stopping".to_owned());

@@ -76,8 +76,8 @@ impl Settings {
         Settings {
             listen,
             service: service.to_owned(),
-            address: format!("{service}{member}-http"),
-            gateway: format!("{service}{member}-gateway"),
+            address: pasc_service::addresses::front_of(&format!("{service}{member}")),
+            gateway: pasc_service::addresses::gateway_of(&format!("{service}{member}")),
             tokens: None,
             expose: None,
             sites: Sites::default(),
@@ -148,7 +148,7 @@ impl Server {
 
     /// What the node asks before it reports that it is ready, and before it stops.
     #[doc(hidden)]
-    pub fn attendant(&self) -> Box<dyn pasc_node::Attendant> {
+    pub fn health(&self) -> Box<dyn pasc_node::FrontHealth> {
         Box::new(Watch(self.health.clone()))
     }
 

@@ -55,7 +55,7 @@ pub use error::is_descriptor_lost;
 pub use hardware::RECENT_FAULTS;
 pub use net::Channel;
 #[doc(hidden)]
-pub use node::{Attendant, CallReceipt, Inlet};
+pub use node::{CallReceipt, FrontHealth, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
 pub use recorder::trace_file;

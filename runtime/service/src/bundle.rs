@@ -1,28 +1,14 @@
-//! Packs the calls that a front has ready into a few `PascCalls`, so that the gateway runs one handler for each of these.
+//! Packs the calls that a front has ready into a few `PascCalls`, so that the gateway runs one handler for many calls.
 
-use super::body::{Fingerprint, Reader, Writer, fingerprint};
-use super::calls::CALL;
-use super::entry::Entry;
+use crate::protocol::{self, Encode, PascCall, PascCalls, PascEntry};
 use pasc_host::guard::Damaged;
-use pasc_vm::frame::{self, Frame, Header, MAX_ADDRESS_BYTES};
+use pasc_vm::frame::{Frame, MAX_ADDRESS_BYTES};
 use pasc_vm::process::Outputs;
-use pasc_vm::types::Type::{Bool, Bytes, Int};
 use std::hint::black_box;
-use std::mem::take;
 
-/// The gateway takes or refuses a bundle as a whole, so one must be small beside its limits.
-const MOST_CALLS: u64 = 256;
-const MOST_BYTES: usize = 64 << 10;
-
-static CALLS: Fingerprint = Fingerprint::new(|| {
-    let fields = [
-        ("fingerprint", Int),
-        ("has_keys", Bool),
-        ("count", Int),
-        ("entries", Bytes),
-    ];
-    fingerprint("PascCalls", &fields)
-});
+/// The gateway takes or refuses a bundle as a whole, so a bundle must be much smaller than the gateway's queue.
+const MAX_CALLS: u64 = 256;
+const MAX_BYTES: usize = 64 << 10;
 
 /// What the calls of a bundle have in common. The gateway needs no more to tell reads from writes.
 #[derive(PartialEq)]
@@ -36,7 +22,7 @@ struct Kind<'f> {
 struct Bundle<'f> {
     kind: Kind<'f>,
     count: u64,
-    entries: Writer,
+    entries: Vec<u8>,
 }
 
 /// Bundles the calls among these frames, and leaves the others as they are. It does so twice, and checks their CRCs each time.
@@ -61,14 +47,14 @@ fn bundle_once(frames: &[u8]) -> Option<Vec<u8>> {
             has_keys: !entry.key.is_empty(),
         };
         match bundles.iter_mut().rfind(|it| it.kind == kind) {
-            Some(open) if open.count < MOST_CALLS && open.entries.0.len() < MOST_BYTES => {
+            Some(open) if open.count < MAX_CALLS && open.entries.len() < MAX_BYTES => {
                 open.count += 1;
-                open.entries = entry.write(take(&mut open.entries));
+                entry.encode(&mut open.entries);
             }
             _ => bundles.push(Bundle {
                 kind,
                 count: 1,
-                entries: entry.write(Writer::default()),
+                entries: entry.to_body(),
             }),
         }
     }
@@ -79,45 +65,51 @@ fn bundle_once(frames: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Reads a `PascCall`, unless it is large or the gateway has to refuse it.
-fn entry_of<'f>(frame: &Frame<'f>) -> Option<Entry<'f>> {
-    let mut body = Reader((frame.fingerprint == CALL.get()).then_some(frame.body)?);
-    let entry = Entry {
-        front: frame.sender.as_bytes(),
-        id: body.int()?,
-        version: body.int()?,
-        caller: body.bytes()?,
-        key: body.bytes()?,
-        checksum: body.int()?,
-        fingerprint: body.int()?,
-        body: body.bytes()?,
+fn entry_of<'f>(frame: &Frame<'f>) -> Option<PascEntry<'f>> {
+    let PascCall {
+        id,
+        version,
+        caller,
+        key,
+        checksum,
+        fingerprint,
+        body,
+    } = protocol::read_gateway_frame(frame)?;
+    let front = frame.sender.as_bytes();
+    let entry = PascEntry {
+        front,
+        id,
+        version,
+        caller,
+        key,
+        checksum,
+        fingerprint,
+        body,
     };
     let is_valid = (1..=MAX_ADDRESS_BYTES).contains(&entry.caller.len())
         && str::from_utf8(entry.caller).is_ok_and(|caller| !caller.starts_with('#'))
         && u8::try_from(entry.key.len()).is_ok();
-    (is_valid && entry.body.len() < MOST_BYTES).then_some(entry)
+    (is_valid && entry.body.len() < MAX_BYTES).then_some(entry)
 }
 
 impl Bundle<'_> {
     fn to_frame(&self) -> Option<Vec<u8>> {
-        let header = Header {
-            fingerprint: CALLS.get(),
-            incarnation: 0,
-            number: 0,
-            sender: self.kind.front.as_bytes(),
-            destination: self.kind.gateway.as_bytes(),
+        let calls = PascCalls {
+            fingerprint: self.kind.fingerprint,
+            has_keys: self.kind.has_keys,
+            count: self.count,
+            entries: &self.entries,
         };
-        let body = Writer::default()
-            .int(self.kind.fingerprint)
-            .flag(self.kind.has_keys);
-        frame::build(&header, &body.int(self.count).bytes(&self.entries.0).0).ok()
+        protocol::gateway_frame(&calls, self.kind.front, self.kind.gateway).ok()
     }
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use super::super::calls::Call;
     use super::*;
+    use crate::calls::Call;
+    use crate::protocol::Decode;
 
     fn call(id: u64, fingerprint: u64, caller: &str, key: &[u8]) -> Vec<u8> {
         let call = Call {
@@ -133,10 +125,13 @@ mod tests {
     }
 
     fn ids(bundle: &[u8]) -> Vec<u64> {
-        let mut body = Reader(&Frame::parse(bundle).unwrap().body[9..]);
-        let (count, mut entries) = (body.int().unwrap(), Reader(body.bytes().unwrap()));
+        let mut body = &Frame::parse(bundle).unwrap().body[9..];
+        let (count, mut entries) = (
+            u64::decode(&mut body).unwrap(),
+            <&[u8]>::decode(&mut body).unwrap(),
+        );
         (0..count)
-            .map(|_| Entry::read(&mut entries).unwrap().id)
+            .map(|_| PascEntry::decode(&mut entries).unwrap().id)
             .collect()
     }
 

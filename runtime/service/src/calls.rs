@@ -1,40 +1,21 @@
-//! The messages between a replicated service and a front, such as its HTTP server. `servers/paxos/service/pasc_calls.pasc`
-//! declares them.
+//! Calls and their answers, for a front such as the HTTP server.
 
-use super::body::{Fingerprint, Reader, Writer, fingerprint};
+use crate::BadFrame;
+use crate::protocol::{self, Decode, PascAnswer, PascCall, PascLetter};
 use pasc_host::version::Version;
-use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::types::Type::{Address, Bytes, Int};
-
-pub(super) static CALL: Fingerprint = Fingerprint::new(|| {
-    let who = [
-        ("id", Int),
-        ("version", Int),
-        ("caller", Address),
-        ("key", Bytes),
-    ];
-    let what = [("checksum", Int), ("fingerprint", Int), ("body", Bytes)];
-    fingerprint("PascCall", &[&who[..], &what].concat())
-});
-
-pub(super) static ANSWER: Fingerprint = Fingerprint::new(|| {
-    let how = [("id", Int), ("version", Int), ("outcome", Int)];
-    let what = [("fingerprint", Int), ("body", Bytes)];
-    fingerprint("PascAnswer", &[&how[..], &what].concat())
-});
+use pasc_vm::frame::Frame;
 
 /// The fingerprint of a call that asks for the versions of the program. It has no body; see [`versions`].
 pub const DESCRIBE: u64 = 1;
 /// The fingerprint of a call that reads the caller's mailbox. Its body is the cursor in 8 bytes; see [`Mail`].
 pub const MAILBOX: u64 = 2;
-/// The same for a call that removes the letters up to the cursor. Its outcome is `Outdated` if the cursor is from before a restore.
-#[doc(hidden)]
+/// The fingerprint of a call that removes the letters up to a cursor. Its outcome is `Outdated` if the cursor is from before a restore.
 pub const ACKNOWLEDGE: u64 = 3;
 
 /// A message for the program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Call {
-    /// Comes back with the answer. Not 0.
+    /// Comes back with the answer. Never 0.
     pub id: u64,
     /// The [`Version::id`] whose types the body has, or 0 for any. The built-in calls ignore it.
     pub version: u64,
@@ -42,27 +23,27 @@ pub struct Call {
     pub caller: String,
     /// The idempotency key, of at most 255 bytes; empty if there is none.
     pub key: Vec<u8>,
-    /// Tells whether two calls with the same key are the same.
+    /// A hash of the request, to notice a key that is reused for another request.
     pub checksum: u64,
-    /// That of the message.
+    /// The fingerprint of the message.
     pub fingerprint: u64,
     /// Its fields in the wire format.
     pub body: Vec<u8>,
 }
 
 impl Call {
-    /// The frame for a gateway. The error is a phrase.
-    pub fn to_frame(&self, from: &str, gateway: &str) -> Result<Vec<u8>, String> {
-        let body = Writer::with_room(&self.body).int(self.id).int(self.version);
-        let body = body.bytes(&self.caller).bytes(&self.key).int(self.checksum);
-        let header = Header {
-            fingerprint: CALL.get(),
-            incarnation: 0,
-            number: 0,
-            sender: from.as_bytes(),
-            destination: gateway.as_bytes(),
+    /// The frame for a gateway.
+    pub fn to_frame(&self, front: &str, gateway: &str) -> Result<Vec<u8>, BadFrame> {
+        let call = PascCall {
+            id: self.id,
+            version: self.version,
+            caller: self.caller.as_bytes(),
+            key: &self.key,
+            checksum: self.checksum,
+            fingerprint: self.fingerprint,
+            body: &self.body,
         };
-        frame::build(&header, &body.int(self.fingerprint).bytes(&self.body).0)
+        protocol::gateway_frame(&call, front, gateway)
     }
 }
 
@@ -71,11 +52,11 @@ impl Call {
 pub enum Outcome {
     /// The handler has replied with the answer's message.
     Replied = 0,
-    /// It has run without a reply.
+    /// The handler has completed without a reply.
     Silent = 1,
-    /// No guard has held.
+    /// No handler has accepted the message.
     Unhandled = 2,
-    /// It has failed, and changed nothing. The body has three lines: the code, the place and the cause.
+    /// The handler has failed, and changed nothing. The body has three lines: the code, the place and the cause.
     Failed = 3,
     /// The body is not a valid message, or too large.
     Refused = 4,
@@ -83,22 +64,22 @@ pub enum Outcome {
     KeyReused = 5,
     /// The call has not run, because another version of the program is active.
     Outdated = 6,
-    /// It has not run; try again later.
+    /// The call has not run; try again later.
     Busy = 7,
-    /// It has not run, for lack of room. The body names the mailbox that is full, if any.
+    /// The call has not run, for lack of room. The body names the mailbox that is full, if any.
     Full = 8,
 }
 
 /// The answer to a call. With the id 0, it only announces the active version.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Answer<'f> {
-    /// That of the call.
+    /// The id of the call.
     pub id: u64,
     /// The active [`Version::id`].
     pub version: u64,
     /// What has happened.
     pub outcome: Outcome,
-    /// That of the reply. A repeated call can get one of an earlier version.
+    /// The fingerprint of the reply. A repeated call can get the reply that an earlier version gave.
     pub fingerprint: u64,
     /// Its fields in the wire format.
     pub body: &'f [u8],
@@ -110,34 +91,37 @@ impl Answer<'_> {
         Answer::of(&Frame::parse(frame).ok()?)
     }
 
-    /// The same for a frame that has been taken apart.
+    /// Like [`Answer::parse`], for a frame that has already been parsed.
     pub fn of<'f>(frame: &Frame<'f>) -> Option<Answer<'f>> {
         use Outcome::*;
         const ALL: [Outcome; 9] = [
             Replied, Silent, Unhandled, Failed, Refused, KeyReused, Outdated, Busy, Full,
         ];
-        let mut body = Reader((frame.fingerprint == ANSWER.get()).then_some(frame.body)?);
+        let answer: PascAnswer = protocol::read_gateway_frame(frame)?;
         Some(Answer {
-            id: body.int()?,
-            version: body.int()?,
-            outcome: *ALL.get(body.int()? as usize)?,
-            fingerprint: body.int()?,
-            body: body.bytes()?,
+            id: answer.id,
+            version: answer.version,
+            outcome: *ALL.get(answer.outcome as usize)?,
+            fingerprint: answer.fingerprint,
+            body: answer.body,
         })
     }
 }
 
 /// Reads the answer to [`DESCRIBE`]: the active version, and then earlier ones, which may have only the types of their messages.
 pub fn versions(body: &[u8]) -> Option<Vec<Version>> {
-    Reader(body).list(|body| Version::from_bytes(body.bytes()?))
+    Vec::from_body(body)?
+        .into_iter()
+        .map(Version::from_bytes)
+        .collect()
 }
 
 /// A message in a mailbox.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Letter<'b> {
-    /// Later letters have greater ones.
+    /// Its position in the mailbox. Later letters have greater cursors.
     pub cursor: u64,
-    /// That of the message.
+    /// The fingerprint of the message.
     pub fingerprint: u64,
     /// Its fields in the wire format.
     pub body: &'b [u8],
@@ -158,18 +142,29 @@ impl<'b> Mail<'b> {
         Some(Mail::with_cursor(body)?.0)
     }
 
-    /// Also returns the cursor to go on with, and whether the given one is from before a restore. A version of `f147907` says neither.
-    #[doc(hidden)]
-    pub fn with_cursor(body: &'b [u8]) -> Option<(Mail<'b>, Option<(u64, bool)>)> {
-        let mut body = Reader(body);
-        let letters = body.list(|body| {
-            Some(Letter {
-                cursor: body.int()?,
-                fingerprint: body.int()?,
-                body: body.bytes()?,
-            })
-        })?;
-        let has_gap = body.flag()?;
-        Some((Mail { letters, has_gap }, body.int().zip(body.flag())))
+    /// Also returns the cursor for the next call, and whether the caller's cursor is from before a restore. The module of `f147907`
+    /// reports neither.
+    pub fn with_cursor(mut body: &'b [u8]) -> Option<(Mail<'b>, Option<(u64, bool)>)> {
+        let body = &mut body;
+        let (letters, has_gap) = (Vec::decode(body)?, bool::decode(body)?);
+        Some((
+            Mail { letters, has_gap },
+            u64::decode(body).zip(bool::decode(body)),
+        ))
+    }
+}
+
+impl<'b> Decode<'b> for Letter<'b> {
+    fn decode(input: &mut &'b [u8]) -> Option<Letter<'b>> {
+        let PascLetter {
+            cursor,
+            fingerprint,
+            body,
+        } = PascLetter::decode(input)?;
+        Some(Letter {
+            cursor,
+            fingerprint,
+            body,
+        })
     }
 }

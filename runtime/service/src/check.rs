@@ -16,7 +16,7 @@ const COPYING: [&str; 5] = [
     "Copied",
 ];
 
-/// The messages that have a handler, apart from internal ones and those of the node and of the service itself.
+/// The messages that callers may send: those with a handler, unless they are internal or belong to the node or the service itself.
 pub fn routes(program: &Program) -> Vec<MessageId> {
     let harmless = Control::of(program).harmless_inputs();
     let internal = Marks::of(program).internal;
@@ -34,8 +34,47 @@ pub fn routes(program: &Program) -> Vec<MessageId> {
     all.filter(is_route).collect()
 }
 
-/// Why the members would not stay equal if they ran this ordinary program. Each reason has a position in the code.
-pub fn refusals(program: &Program) -> Vec<(u32, String)> {
+/// A reason why a program cannot be replicated.
+#[derive(Debug, thiserror::Error)]
+#[error("{file}:{line}: {reason}\n   | {source_line}")]
+pub struct Refusal {
+    file: String,
+    line: u32,
+    source_line: String,
+    reason: Reason,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Reason {
+    #[error(
+        "a replicated program cannot handle `{0}`: each node sends it for itself, so it would make the members differ"
+    )]
+    LocalInput(String),
+    #[error("a replicated program cannot handle `{0}`: the service itself uses this name")]
+    Reserved(String),
+    #[error("a replicated program cannot handle `{0}`: a connection exists on one member only")]
+    Connection(String),
+    #[error(
+        "a replicated program cannot call an extension, whose result may differ between members"
+    )]
+    Extension,
+}
+
+impl Refusal {
+    fn new(program: &Program, position: u32, reason: Reason) -> Refusal {
+        let debug = &program.debug;
+        let offset = debug.span_at(position).map_or(0, |span| span.0);
+        Refusal {
+            file: debug.file_at(offset).to_owned(),
+            line: debug.line_and_column(offset).0 as u32,
+            source_line: debug.line_at(offset).trim().to_owned(),
+            reason,
+        }
+    }
+}
+
+/// Why the members would not stay equal if they ran this program. It must have been compiled without the service's module.
+pub fn refusals(program: &Program) -> Vec<Refusal> {
     let local: Vec<u64> = Control::of(program).local_inputs().collect();
     let has_port = ["Received", "Write"].map(|name| program.find_message(name).is_some());
     let mut refusals = Vec::new();
@@ -45,21 +84,19 @@ pub fn refusals(program: &Program) -> Vec<(u32, String)> {
         };
         let name = program.message_name(message);
         let reason = if fingerprint_of(program, message).is_some_and(|it| local.contains(&it)) {
-            "each node sends it for itself, so it would make the members differ"
+            Reason::LocalInput(name)
         } else if is_reserved(&name) {
-            "the service itself uses this name"
+            Reason::Reserved(name)
         } else if name == "Received" && has_port == [true, true] {
-            "a connection exists on one member only"
+            Reason::Connection(name)
         } else {
             continue;
         };
-        let text = format!("a replicated program cannot handle `{name}`: {reason}");
-        refusals.push((handler.body.start.0, text));
+        refusals.push(Refusal::new(program, handler.body.start.0, reason));
     }
     for (position, instruction) in instructions(program) {
         if matches!(instruction, Instruction::Native { which, .. } if which.0 >= FIRST_EXTENSION) {
-            let text = "a replicated program cannot call an extension, whose result may differ between members";
-            refusals.push((position, text.to_owned()));
+            refusals.push(Refusal::new(program, position, Reason::Extension));
         }
     }
     refusals
@@ -78,8 +115,7 @@ fn instructions(program: &Program) -> impl Iterator<Item = (u32, Instruction)> {
     })
 }
 
-/// The message of each `send`, and whether it plainly goes to `self`.
-#[doc(hidden)]
+/// The message of each `send`, and whether the code shows that it goes to `self`.
 pub fn sent_messages(program: &Program) -> Vec<(MessageId, bool)> {
     let (mut sent, mut holding_self) = (Vec::new(), Vec::new());
     for (_, instruction) in instructions(program) {
@@ -105,6 +141,6 @@ pub fn is_reserved(name: &str) -> bool {
     COPYING.contains(&name) || rest.is_some_and(|rest| rest.starts_with(char::is_uppercase))
 }
 
-pub(super) fn fingerprint_of(program: &Program, message: MessageId) -> Option<u64> {
+pub(crate) fn fingerprint_of(program: &Program, message: MessageId) -> Option<u64> {
     Some(program.types.fingerprint(program.message_record(message)?))
 }

@@ -1,13 +1,39 @@
 //! Turns a `[[process]]` with `replicated = true` into the three processes of each member.
 
+use crate::addresses::{gateway_of, server_of};
+use crate::module;
 use pasc_host::cluster_file::schema::REPLICATED;
 use toml::{Table, Value, toml};
 
 /// With the member's number and `-gateway`, a name must still be an address.
-const MOST_NAME_BYTES: usize = 50;
+const MAX_NAME_BYTES: usize = 50;
 
-/// Expands the replicated processes of a cluster file, and returns their names. The error is a sentence.
-pub fn expand(table: &mut Table) -> Result<Vec<String>, String> {
+/// A process of a cluster file that cannot be replicated as it is.
+#[derive(Debug, thiserror::Error)]
+#[error("{process}: {problem}")]
+pub struct Invalid {
+    process: String,
+    problem: Problem,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Problem {
+    #[error(
+        "the name of a replicated process has up to {MAX_NAME_BYTES} bytes, and must not end with a digit"
+    )]
+    Name,
+    #[error("a replicated process cannot have `{0}`")]
+    Key(&'static str),
+    #[error(
+        "a replicated process cannot have `secrets`, because its parameters are saved in the log"
+    )]
+    Secrets,
+    #[error("the parameter `{0}` must be the same on all members")]
+    Parameter(String),
+}
+
+/// Expands the replicated processes of a cluster file, and returns their names.
+pub fn expand(table: &mut Table) -> Result<Vec<String>, Invalid> {
     let Some(Value::Array(kinds)) = table.get_mut("process") else {
         return Ok(Vec::new());
     };
@@ -21,10 +47,14 @@ pub fn expand(table: &mut Table) -> Result<Vec<String>, String> {
             .and_then(Value::as_str)
             .unwrap_or_default()
             .to_owned();
-        check(&name, kind).map_err(|error| format!("{name}: {error}"))?;
+        check(&name, kind).map_err(|problem| Invalid {
+            process: name.clone(),
+            problem,
+        })?;
         let count = kind.get("count").cloned().unwrap_or(1.into());
-        // Either is safe with any number of voters, because the Paxos server knows which one applies.
-        // A single member is faster if it executes during the sync, and holds its answers back.
+        // Normally, a slot is decided only once a majority has it on disk, so the replica may answer at once (`early`). A single member
+        // is faster if it executes the slot during the sync, and its node holds the answers back until that ends (`synced`). The Paxos
+        // server is told which applies, so both stay safe if the number of members changes.
         let holds_answers = count == 1.into();
         let durability = if holds_answers { "synced" } else { "early" };
         let node = kind.entry("node").or_insert("n{n}".into()).clone();
@@ -50,40 +80,40 @@ pub fn expand(table: &mut Table) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-fn check(name: &str, kind: &Table) -> Result<(), String> {
-    if !name.ends_with(|last: char| !last.is_ascii_digit()) || name.len() > MOST_NAME_BYTES {
-        return Err(format!(
-            "the name of a replicated process has up to {MOST_NAME_BYTES} bytes, and must not end with a digit"
-        ));
+fn check(name: &str, kind: &Table) -> Result<(), Problem> {
+    if !name.ends_with(|last: char| !last.is_ascii_digit()) || name.len() > MAX_NAME_BYTES {
+        return Err(Problem::Name);
     }
     let fixed = ["address", "durability", "defer_volatile", "anew", "numbers"];
     if let Some(key) = fixed.iter().find(|key| kind.contains_key(**key)) {
-        return Err(format!("a replicated process cannot have `{key}`"));
+        return Err(Problem::Key(key));
     }
     if kind.contains_key("secrets") {
-        return Err("a replicated process cannot have `secrets`, because its parameters are saved in the log".to_owned());
+        return Err(Problem::Secrets);
     }
     let params = kind
         .get("params")
         .and_then(Value::as_table)
         .into_iter()
         .flatten();
-    let is_personal = |value: &Value| {
+    let differs_by_member = |value: &Value| {
         ["{n}", "{n+", "/others\""]
             .iter()
             .any(|it| value.to_string().contains(it))
     };
-    match params.into_iter().find(|(_, value)| is_personal(value)) {
-        Some((param, _)) => Err(format!(
-            "the parameter `{param}` must be the same on all members"
-        )),
+    match params
+        .into_iter()
+        .find(|(_, value)| differs_by_member(value))
+    {
+        Some((param, _)) => Err(Problem::Parameter(param.clone())),
         None => Ok(()),
     }
 }
 
 /// The Paxos servers and the gateways.
 fn companions_of(name: &str, count: Value, node: Value, holds_answers: bool) -> [Table; 2] {
-    let (servers, gateway) = (format!("{name}-paxos"), format!("{name}{{n}}-gateway"));
+    let replica = format!("{name}{{n}}");
+    let (servers, gateway) = (server_of(name), gateway_of(&replica));
     let params = toml! {
         id = "{n}"
         members = [(format!("@{servers}"))]
@@ -97,15 +127,15 @@ fn companions_of(name: &str, count: Value, node: Value, holds_answers: bool) -> 
     [
         toml! {
             name = servers
-            program = "builtin:paxos/service/server.pasc"
+            program = (format!("{}/server.pasc", module::FOLDER))
             count = (count.clone())
-            address = (format!("{name}{{n}}-paxos"))
+            address = (server_of(&replica))
             node = (node.clone())
             params = params
         },
         toml! {
-            name = (format!("{name}-gateway"))
-            program = "builtin:paxos/service/gateway.pasc"
+            name = (gateway_of(name))
+            program = (format!("{}/gateway.pasc", module::FOLDER))
             count = count
             address = gateway
             node = node

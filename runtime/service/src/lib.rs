@@ -1,26 +1,46 @@
-//! Runs any program as a member of a replicated service. Nodes and the simulator follow these rules.
+//! The Rust half of a replicated service. The other half is `.pasc` code in `servers/paxos/service/`.
 //!
-//! The program is compiled together with `servers/paxos/service/pasc_service.pasc`, which keeps the position in the log, the
-//! idempotency keys and the mailboxes in the same state. Only entries of the log commit anything, and all members run under one
-//! address with one hash key, so their states are equal word for word. The state also holds the active program, so every snapshot,
-//! backup and copy brings it along.
-
+//! Each member of a service runs three processes. Its *Paxos server* agrees with the others on a log. Its *gateway* puts calls
+//! into that log, and hands the decided slots to its *replica*. The replica is the user's program, compiled together with the
+//! service's *module*, which keeps the position in the log, the idempotency keys and the mailboxes in the same state.
+//!
+//! The module makes the decisions. This crate does what no handler can: it runs the user's handlers on the module's behalf, fires
+//! their timers, and switches to another version. Only slots of the log change the state, and all replicas run under one address
+//! with one hash key, so their states are equal word for word.
+//!
+//! `docs/how-it-works/services.md` follows a call, a timer and a deploy through both halves, and `docs/how-it-works/glossary.md`
+//! explains the words. This crate is not a public interface.
+//!
+//! | part | what it does |
+//! | --- | --- |
+//! | `cluster_file.rs`, `addresses.rs` | expands `replicated = true` into the three processes, and names them |
+//! | `module.rs`, `check.rs` | the module's files and variables, and which programs can be replicated |
+//! | `protocol/` | the table of all messages between this crate and the `.pasc` half |
+//! | `calls.rs`, `bundle.rs` | calls and answers, for a front such as the HTTP server |
+//! | `replica/`, `schedule.rs` | executes the log: calls, timers and messages to `self` |
+//! | `versions.rs`, `switch/` | versions of the program, and a member's part in a deploy |
+//! | `rules.rs` | everything that must not change without a new revision |
+//! | `released/` | the rules of earlier revisions |
 #![doc(hidden)]
 
-mod active;
-mod body;
+pub mod addresses;
 mod bundle;
 pub mod calls;
 mod check;
 pub mod cluster_file;
-mod entry;
+mod error;
 pub mod module;
-mod run;
+mod protocol;
+mod released;
+mod replica;
+mod rules;
 mod schedule;
 pub mod switch;
+mod versions;
 
-pub use active::{active_version, offered_version};
 pub use bundle::bundle;
-pub use check::{is_reserved, refusals, routes, sent_messages};
-pub use pasc_host::version::{Version, is_replicated, most_state_words};
-pub use run::{Allowance, Replica, Step};
+pub use check::{Refusal, is_reserved, refusals, routes, sent_messages};
+pub use error::{BadFrame, Error};
+pub use pasc_host::version::{Version, is_replicated, max_state_words};
+pub use replica::{Allowance, Replica, Step};
+pub use versions::{active_version, offered_version, retired_version};

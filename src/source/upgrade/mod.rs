@@ -111,7 +111,7 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
     let mut findings = Findings::new(&state.schema, old.as_ref(), &origin.program, true);
     print(&findings.text)?;
     match data::rehearse(source, state, &origin)? {
-        Err(problem) if findings.errors.is_empty() => findings.errors.push(problem),
+        Err(problem) if findings.errors.is_empty() => findings.errors.push(problem.to_string()),
         Err(_) => {}
         Ok(rehearsal) => {
             let megabytes = |bytes: u64| format!("{:.1} MB", bytes as f64 / 1e6);
@@ -156,7 +156,9 @@ fn unforced_refusal(
     };
     let state = source.read()?;
     let origin = unforced.origin(source, &state, path)?;
-    Ok(data::rehearse(source, state, &origin)?.err())
+    Ok(data::rehearse(source, state, &origin)?
+        .err()
+        .map(|it| it.to_string()))
 }
 
 impl UpgradeArgs {

@@ -291,8 +291,11 @@ impl Client {
                 fingerprint: template.fingerprint,
                 body: open.body.clone(),
             };
-            self.sends
-                .push((to, call.to_frame(own, &format!("{address}-gateway"))?));
+            self.sends.push((
+                to,
+                call.to_frame(own, &pasc_service::addresses::gateway_of(&address))
+                    .map_err(|it| it.to_string())?,
+            ));
         }
         Ok(())
     }

@@ -147,10 +147,11 @@ impl<M: Mode> Machine<M> {
             has_unsaved_version: _,
             gate,
             out,
-            trap: _,       // set once the machine has stopped; a second fault would be needed
-            statistics: _, // counts for people
-            heartbeat: _,  // the host's
-            damage: _,     // reports for people
+            error_offsets: _, // only describes an error
+            trap: _,          // set once the machine has stopped; a second fault would be needed
+            statistics: _,    // counts for people
+            heartbeat: _,     // the host's
+            damage: _,        // reports for people
         } = &mut self.process;
         let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);

@@ -14,8 +14,12 @@ use crate::program::{Debug, Program};
 use crate::seam::copied;
 use crate::values::{bytes, list};
 
-/// An error in the words of the source.
-pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> RuntimeError {
+/// An error in the words of the source, and the source offsets of the failed instruction and of the calls that led to it.
+pub(crate) fn describe(
+    code: ErrorCode,
+    lane: &mut Lane,
+    copy: &StateCopy,
+) -> (RuntimeError, Vec<u32>) {
     let error = lane.work.error_place;
     let program = lane.constants.program.clone();
     copied!(program);
@@ -80,7 +84,7 @@ pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Ru
         _ => Vec::new(),
     };
     let message = describe_message(&program, &lane.frame);
-    RuntimeError {
+    let described = RuntimeError {
         code,
         handler: handler.to_owned(),
         place: place(debug, start),
@@ -89,7 +93,8 @@ pub(crate) fn describe(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Ru
         values,
         message: shortened(message),
         in_probe: false,
-    }
+    };
+    (described, places)
 }
 
 /// The offsets in the source of an instruction, and of the calls that led to it. Code without a place in the source is a

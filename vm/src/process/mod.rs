@@ -164,6 +164,8 @@ pub struct Process<M: Mode> {
     pub(crate) out: Emission,
     /// Set once the process has stopped.
     pub(crate) trap: Option<TrapKind>,
+    /// See [`Process::error_offsets`].
+    pub(crate) error_offsets: Vec<u32>,
     pub(crate) statistics: Statistics,
     pub(crate) heartbeat: Option<Arc<AtomicU64>>,
     /// What was found since the host last asked.
@@ -249,6 +251,7 @@ impl<M: Mode> Process<M> {
             gate,
             out: Emission::default(),
             trap: None,
+            error_offsets: Vec::new(),
             statistics: Statistics::default(),
             heartbeat: options.heartbeat.clone(),
             damage: Vec::new(),
@@ -464,7 +467,8 @@ impl<M: Mode> Process<M> {
             Cause::Error(code) => {
                 self.statistics.failed += 1;
                 let (lane, copy) = self.gate.first();
-                let described = describe(code, lane, copy);
+                let described;
+                (described, self.error_offsets) = describe(code, lane, copy);
                 // Callers of a service get this message, so both lanes must vouch for it.
                 if let (ErrorCode::Assertion, ([_, lane], [_, copy])) =
                     (code, self.gate.parts_mut())

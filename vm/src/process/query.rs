@@ -59,6 +59,11 @@ impl<M: Mode> Process<M> {
             .collect()
     }
 
+    /// For the last runtime error, the offsets in the source of the failed instruction and of each call that led to it, innermost first.
+    pub fn error_offsets(&self) -> &[u32] {
+        &self.error_offsets
+    }
+
     /// The fuel that the last input has left in one lane.
     pub fn fuel_left(&self, side: usize) -> u64 {
         let lanes = self.gate.parts().0;

@@ -364,17 +364,9 @@ impl Program {
         self.calls(natives::Native::MergeFreeMemory)
     }
 
-    /// Whether it must use memory exactly as `f147907` did. That also holds if `f147907` built it for a replicated service: members of that release may run it too, and all must stay equal
-    /// word for word. The program itself tells, because its memory is laid out before a host could say so.
+    /// Whether [`crate::upgrade::keep_released_layout`] has marked it to use memory exactly as `f147907` did.
     pub(crate) fn keeps_released_layout(&self) -> bool {
-        let has = |name| {
-            self.types
-                .fields(self.state_record)
-                .iter()
-                .any(|it| it.name == name)
-        };
-        has("pasc_version") && !has("pasc_shift")
-            || self.lifetime.dropped.iter().any(|it| it == RELEASED_LAYOUT)
+        self.lifetime.dropped.iter().any(|it| it == RELEASED_LAYOUT)
     }
 
     /// The name of the extension that a number stands for.
@@ -467,6 +459,13 @@ impl Debug {
             Some(index) => &self.modules[index].name,
             None => &self.source_name,
         }
+    }
+
+    /// Whether a byte of the source belongs to the standard library. Its modules are named like `std.list`, without the ending of a file.
+    #[doc(hidden)]
+    pub fn is_library_at(&self, byte: u32) -> bool {
+        let name = self.file_at(byte);
+        name.starts_with("std.") && !name.ends_with(".pasc")
     }
 
     /// The whole line of a byte of the source.

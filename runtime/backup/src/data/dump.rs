@@ -5,40 +5,13 @@ use super::source::{Source, active_version, has_variables};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::progress::Progress;
+use pasc_service::module;
 use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::record::contents::{Contents, Item, Part};
 use pasc_vm::upgrade::{Schema, is_own_variable};
 use serde_json::json;
 use std::path::Path;
-
-/// The variables of a service that belong to its cluster or its version, and not to its data.
-pub(super) const CLUSTER_VARIABLES: [&str; 24] = [
-    "pasc_position",
-    "pasc_requests",
-    "pasc_peers",
-    "pasc_checkpoint",
-    "pasc_unchecked_bytes",
-    "pasc_version",
-    "pasc_version_id",
-    "pasc_next",
-    "pasc_next_id",
-    "pasc_refusal",
-    "pasc_failed",
-    "pasc_failures",
-    "pasc_running",
-    "pasc_resting",
-    "pasc_is_restored",
-    "pasc_limit_bytes",
-    "pasc_reliable",
-    "pasc_full",
-    "pasc_inbox_bytes",
-    "pasc_mailbox_bytes",
-    "pasc_fullest",
-    "pasc_mail_order",
-    "pasc_mail_count",
-    "pasc_mail_bytes",
-];
 
 /// `std.service` replicates only `data`.
 pub(super) fn uses_std_service(schema: &Schema) -> bool {
@@ -91,8 +64,8 @@ fn each_line(
         for item in items(&contents, &part) {
             let item = item.map_err(|error| source.error(error))?;
             line::write(types, &part, &item, &mut text);
-            let read_back = || line::read(types, &part, &json::parse(&text)?, &[]);
-            if checks && read_back().as_ref() != Ok(&item) {
+            let read_back = || line::read(types, &part, &json::parse(&text).ok()?, &[]).ok();
+            if checks && read_back().as_ref() != Some(&item) {
                 return Err(source.error(format!(
                     "a value of `{}` does not read back from JSON as it was",
                     part.name
@@ -121,7 +94,7 @@ fn parts(schema: &Schema) -> Vec<Part> {
     let (mut parts, is_own) = (schema.parts(), |part: &Part| {
         is_own_variable(schema.variables(), &part.name)
     });
-    parts.retain(|it| !(is_own(it) && CLUSTER_VARIABLES.contains(&it.name.as_str())));
+    parts.retain(|it| !is_own(it) || module::is_data(&it.name));
     parts.retain(|it| !uses_std_service(schema) || it.name.split('.').next() == Some("data"));
     parts.sort_by_key(is_own);
     parts
@@ -132,9 +105,9 @@ fn items<'c>(
     contents: &'c Contents,
     part: &'c Part,
 ) -> impl Iterator<Item = Result<Item, pasc_vm::recovery::RecoveryError>> {
-    let active = (part.name == "pasc_earlier")
+    let active = (part.name == module::EARLIER_VERSIONS)
         .then(|| {
-            pasc_service::switch::retired(&active_version(contents)?, &mut Default::default())?
+            pasc_service::retired_version(&active_version(contents)?, &mut Default::default())?
                 .to_bytes()
         })
         .flatten();

@@ -1,5 +1,6 @@
 //! One line of a dump: the value of a variable, one entry of a collection, or one timer that is set.
 
+use super::invalid::Invalid;
 use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::program::FieldDefault;
@@ -54,11 +55,11 @@ pub(super) fn write(types: &TypeTable, part: &Part, item: &Item, out: &mut Strin
 }
 
 /// The name of the part that a line is about.
-pub(super) fn subject(line: &Json) -> Result<String, String> {
+pub(super) fn subject(line: &Json) -> Result<String, Invalid> {
     match (line["variable"].as_str(), line["timer"].as_str()) {
         (Some(name), None) if !name.contains(' ') => Ok(name.to_owned()),
         (None, Some(name)) => Ok(format!("timer {name}")),
-        _ => Err("expected an object with the name of a `variable` or a `timer`".to_owned()),
+        _ => Err(Invalid::NoSubject),
     }
 }
 
@@ -68,18 +69,20 @@ pub(super) fn read(
     part: &Part,
     line: &Json,
     defaults: &[FieldDefault],
-) -> Result<Item, String> {
+) -> Result<Item, Invalid> {
     let has = |keys: &[&str]| {
         line.as_object().is_some_and(|it| {
             it.len() == 1 + keys.len() && keys.iter().all(|key| it.contains_key(*key))
         })
     };
-    let field = |name: &str, ty| json::read_stored(types, defaults, ty, &line[name], name);
-    let number = |name: &str| {
+    let field = |name: &str, ty| {
+        json::read_stored(types, defaults, ty, &line[name], name).map_err(Invalid::Value)
+    };
+    let number = |name: &'static str| {
         line.get(name)
             .map_or(Some(0), Json::as_i64)
             .filter(|it| *it >= 0)
-            .ok_or_else(|| format!("{name}: expected a whole number that is not negative"))
+            .ok_or(Invalid::Number(name))
     };
     let expected = match inner_types(types, part.ty) {
         Some((key, _)) if part.name.starts_with("timer ") => {
@@ -107,8 +110,8 @@ pub(super) fn read(
         Some(_) => "`key` and `value`",
         None => "`value`",
     };
-    Err(format!(
-        "a line for `{}` needs {expected}, and nothing else",
-        part.name
-    ))
+    Err(Invalid::Keys {
+        variable: part.name.clone(),
+        keys: expected,
+    })
 }

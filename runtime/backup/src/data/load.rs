@@ -3,7 +3,8 @@
 //! The members of a service must be equal word for word, also if each loads the dump on its own machine. So the key of the hashes and the
 //! random numbers come from a hash of the file's content.
 
-use super::dump::{CLUSTER_VARIABLES, uses_std_service};
+use super::dump::uses_std_service;
+use super::invalid::Invalid;
 use super::line::{self, END, FORMAT, HEADER};
 use super::rehearse::broken_invariants;
 use super::source::is_source;
@@ -18,7 +19,7 @@ use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::guard::checksum;
 use pasc_host::machine::Machine;
-use pasc_service::{is_replicated, switch};
+use pasc_service::{is_replicated, module, switch};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{Objects, brief};
 use pasc_vm::process::loader::Loader;
@@ -127,7 +128,7 @@ pub fn restore<'p>(
             Lineage::Restored(&format!("{:016x}", dump.hash[3])),
             replaces,
         );
-        let aside = saved.map_err(|error| Failed::write(directory.display(), &error))?;
+        let aside = saved.map_err(|error| Failed::write(directory.display(), &error.into()))?;
         Ok(Restored {
             node: name,
             source: Some("the dump"),
@@ -155,7 +156,7 @@ fn refusal(problem: impl std::fmt::Display) -> String {
 fn each_object(
     path: &Path,
     noun: &'static str,
-    mut visit: impl FnMut(Json) -> Result<(), String>,
+    mut visit: impl FnMut(Json) -> Result<(), Invalid>,
 ) -> Result<(), Failed> {
     let name = path.display().to_string();
     let mut input = BufReader::with_capacity(
@@ -186,12 +187,12 @@ impl<'d> Dump<'d> {
             hash.update(object.to_string());
             match (object.get(HEADER), object.get(END)) {
                 (Some(_), _) if dump.migrations.is_some() || !dump.names.is_empty() => {
-                    return Err("a dump has one header, in its first line".to_owned());
+                    return Err(Invalid::SecondHeader);
                 }
                 (Some(_), _) => dump.read_header(&object)?,
                 (_, Some(_)) => has_ended = true,
                 _ if dump.names.len() > MOST_NAMES => {
-                    return Err("there are too many variables".to_owned());
+                    return Err(Invalid::TooManyVariables);
                 }
                 _ => _ = dump.names.insert(line::subject(&object)?),
             }
@@ -211,16 +212,14 @@ impl<'d> Dump<'d> {
         Ok(dump)
     }
 
-    fn read_header(&mut self, header: &Json) -> Result<(), String> {
+    fn read_header(&mut self, header: &Json) -> Result<(), Invalid> {
         if header[HEADER] != FORMAT {
-            return Err(format!(
-                "{HEADER}: expected the number {FORMAT}; a higher one needs a later release of pasc"
-            ));
+            return Err(Invalid::Format);
         }
         let time = header.get("time").map(|it| {
             it.as_u64()
                 .filter(|it| *it <= pasc_traces::MAX_TIME)
-                .ok_or("time: expected microseconds since 1970")
+                .ok_or(Invalid::Time)
         });
         let numbered = |name: &Json| {
             Some((
@@ -239,7 +238,7 @@ impl<'d> Dump<'d> {
             .and_then(|names| names.iter().map(numbered).collect());
         (self.time, self.migrations) = (
             time.transpose()?,
-            Some(migrations.ok_or("migrations: expected a list such as [\"migration 1 cents\"]")?),
+            Some(migrations.ok_or(Invalid::Migrations)?),
         );
         Ok(())
     }
@@ -275,9 +274,9 @@ impl<'d> Dump<'d> {
         }
         let state = self.verified(&origin.program, self.build(&origin)?)?;
         let machine = if is_service {
-            switch::found(&origin, state)
+            switch::activate_first(&origin, state)
         } else {
-            origin.resume(state).map_err(switch::explain)
+            origin.resume(state).map_err(pasc_service::Error::Upgrade)
         };
         let mut machine = machine.map_err(|why| self.error(why))?;
         match broken_invariants(&mut machine)?.first() {
@@ -301,9 +300,11 @@ impl<'d> Dump<'d> {
         .map_err(|why| self.error(why))?;
         self.each_item(program, "loaded line", |part, item, is_first| {
             if is_first && !matches!(item, Item::Whole(_)) {
-                loader.add(part, &Item::Whole(Value::empty(&program.types, part.ty)))?;
+                loader
+                    .add(part, &Item::Whole(Value::empty(&program.types, part.ty)))
+                    .map_err(Invalid::Value)?;
             }
-            loader.add(part, item)?;
+            loader.add(part, item).map_err(Invalid::Value)?;
             timers_set = timers_set.max(order_of(part, item).map_or(0, |it| *it as u64));
             Ok(())
         })?;
@@ -355,7 +356,7 @@ impl<'d> Dump<'d> {
         &self,
         program: &Program,
         noun: &'static str,
-        mut visit: impl FnMut(&Part, &mut Item, bool) -> Result<(), String>,
+        mut visit: impl FnMut(&Part, &mut Item, bool) -> Result<(), Invalid>,
     ) -> Result<(), Failed> {
         let (parts, is_service, mut orders) = (
             Schema::of(program).parts(),
@@ -368,21 +369,20 @@ impl<'d> Dump<'d> {
                 return Ok(());
             };
             let index = match find(&parts, &name) {
-                None if name.starts_with("pasc_") && !is_service => return Ok(()),
-                Some(index) if !is_service || !CLUSTER_VARIABLES.contains(&name.as_str()) => index,
+                None if name.starts_with(module::PREFIX) && !is_service => return Ok(()),
+                Some(index) if !is_service || module::is_data(&name) => index,
                 _ => {
-                    return Err(format!(
-                        "the program has no `{}`{}",
-                        brief(&name),
-                        did_you_mean(&name, parts.iter().map(|it| it.name.as_str()))
-                    ));
+                    return Err(Invalid::UnknownVariable {
+                        name: brief(&name).to_string(),
+                        hint: did_you_mean(&name, parts.iter().map(|it| it.name.as_str())),
+                    });
                 }
             };
             let part = &parts[index];
             let items = match line::read(&program.types, part, &object, &program.lifetime.defaults)?
             {
                 Item::Whole(_) if is_seen[index] => {
-                    return Err(format!("`{name}` already has a value"));
+                    return Err(Invalid::SecondValue(name));
                 }
                 Item::Whole(Value::List(items) | Value::Set(items)) if !items.is_empty() => {
                     items.into_iter().map(Item::Element).collect()

@@ -2,6 +2,7 @@
 //! it. Reading needs neither a cluster file nor the program. `docs/operating/backups.md` has the format.
 
 mod dump;
+mod invalid;
 mod line;
 mod load;
 mod rehearse;

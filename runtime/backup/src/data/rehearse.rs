@@ -36,7 +36,7 @@ pub fn rehearse(
     source: &Source,
     state: Contents,
     origin: &Origin,
-) -> Result<Result<Rehearsal, String>, Failed> {
+) -> Result<Result<Rehearsal, pasc_service::Error>, Failed> {
     let (is_service, before, image) = (
         active_version(&state).is_some(),
         state.used_bytes(),
@@ -45,7 +45,7 @@ pub fn rehearse(
     let mut start = Instant::now();
     let converted = origin
         .resume(image)
-        .map_err(switch::explain)
+        .map_err(pasc_service::Error::Upgrade)
         .and_then(|mut machine| {
             if is_service {
                 start = Instant::now();

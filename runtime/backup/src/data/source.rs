@@ -5,7 +5,8 @@ use pasc_console::exit::Failed;
 use pasc_core::recovery::{saved_contents, saved_processes};
 use pasc_host::log::MARK;
 use pasc_node::backup::format;
-use pasc_service::Version;
+use pasc_service::addresses::replica_of_server;
+use pasc_service::{Version, module};
 use pasc_vm::Program;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, drop_variables, is_own_variable};
@@ -34,7 +35,7 @@ pub fn is_source(path: &Path) -> bool {
 
 /// The version of a replicated service that a state belongs to.
 pub fn active_version(contents: &Contents) -> Option<Version> {
-    Version::from_bytes(contents.bytes_variable("pasc_version")?)
+    Version::from_bytes(contents.bytes_variable(module::VERSION)?)
 }
 
 /// Lets a program that runs alone take over the state of a service.
@@ -92,14 +93,14 @@ impl Source {
             };
             all.extend(
                 saved_processes(&files)
-                    .map_err(failed)?
+                    .map_err(|error| failed(error.into()))?
                     .into_iter()
                     .map(source),
             );
         }
         let names = Vec::from_iter(all.iter().map(|it| format!("`{}`", it.address))).join(", ");
         all.retain(|it| {
-            address.map_or(!it.address.ends_with("-paxos"), |wanted| {
+            address.map_or(replica_of_server(&it.address).is_none(), |wanted| {
                 it.address == wanted
             })
         });
@@ -119,7 +120,7 @@ impl Source {
 
     pub fn read(&self) -> Result<Contents, Failed> {
         saved_contents(&self.files, &self.address)
-            .map_err(|error| self.error(pasc_traces::reason(&error)))
+            .map_err(|error| self.error(pasc_traces::reason(&error.into())))
     }
 
     pub(super) fn error(&self, problem: impl std::fmt::Display) -> Failed {

@@ -12,7 +12,7 @@ use crate::storage::change::Change;
 use crate::system::System;
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
-use pasc_service::most_state_words;
+use pasc_service::max_state_words;
 use pasc_vm::record::stream::{Image, MOST_TYPE_BYTES, Reader};
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -126,7 +126,7 @@ impl Fetch {
         };
         path.own_identity.check(&offer.identity)?;
         self.adopter.check_room(length)?;
-        let most_words = most_state_words(&self.origin.program, &self.origin.options);
+        let most_words = max_state_words(&self.origin.program, &self.origin.options);
         let snapshot = self.receive_snapshot(
             &mut PieceReader(&mut input, Default::default()).take(length),
             most_words,

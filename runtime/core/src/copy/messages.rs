@@ -101,13 +101,13 @@ impl CopyMessages {
         frame.ok_or_else(|| CopyFailure::unsupported("its program does not declare `CopyWanted`"))
     }
 
-    /// Checks that the outputs for `CopyWanted` or `Copied` agree to the copy. The error is a sentence.
-    pub(crate) fn verdict(&self, outputs: &[u8]) -> Result<(), String> {
+    /// Checks that the outputs for `CopyWanted` or `Copied` agree to the copy.
+    pub(crate) fn verdict(&self, outputs: &[u8]) -> Result<(), CopyFailure> {
         let body = Outputs::new(outputs).find_map(|output| body_for_host(output, self.verdict?));
         match body.and_then(|mut body| take_field(&mut body)) {
             Some([]) => Ok(()),
-            Some(problem) => Err(String::from_utf8_lossy(problem).into_owned()),
-            None => Err("the program has not replied with `CopyVerdict`".to_owned()),
+            Some(problem) => Err(String::from_utf8_lossy(problem).into()),
+            None => Err("the program has not replied with `CopyVerdict`".into()),
         }
     }
 

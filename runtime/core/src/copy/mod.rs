@@ -14,7 +14,7 @@ pub use fetch::Connect;
 pub(crate) use fetch::{Outcome, Path, Source};
 pub use messages::CopyFailure;
 pub(crate) use messages::{CopyMessages, CopyRequest};
-pub(crate) use rebuild::{Rebuilder, Rebuilding};
+pub(crate) use rebuild::{Rebuilder, Rebuilding, SwitchProblem};
 pub use receiver::{TIME, epoch_of};
 pub use send::{Decision, Grant, Inquiry, respond};
 

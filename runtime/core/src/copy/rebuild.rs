@@ -6,22 +6,39 @@ use crate::instance::Instance;
 use crate::storage::change::Change;
 use crate::system::{Pending, Promise};
 use pasc_service::switch::Rebuild;
+use std::io;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::time::Duration;
 
 const POLL: Duration = Duration::from_millis(5);
 
-/// The job's end.
+/// Why this member cannot complete a switch.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum SwitchProblem {
+    #[error(transparent)]
+    Service(#[from] pasc_service::Error),
+    #[error("the new state was damaged in memory")]
+    Damaged,
+    #[error("the new state cannot be saved: {0}")]
+    NotSaved(Arc<io::Error>),
+    #[error("the job that converts the state has failed")]
+    JobFailed,
+    #[error("its new state differs from that of the others")]
+    Diverged,
+}
+
+/// What the job has.
 pub(crate) struct Rebuilding {
     work: Rebuild,
-    result: Promise<Result<u64, String>>,
+    result: Promise<Result<u64, SwitchProblem>>,
     commit: Receiver<()>,
 }
 
-/// The loop's end. Dropping it discards the new state.
+/// What the node's loop has. Dropping it discards the new state.
 pub(crate) struct Rebuilder {
     /// The digest of the new state, once that is on the disk.
-    pub(crate) result: Pending<Result<u64, String>>,
+    pub(crate) result: Pending<Result<u64, SwitchProblem>>,
     pub(crate) commit: Sender<()>,
 }
 
@@ -44,7 +61,7 @@ impl Rebuilding {
     /// Returns the new process and the change with its file, if the switch is committed.
     pub(super) fn run(self, fetch: &Fetch) -> Option<(Box<Instance>, Change)> {
         let staged = stage(self.work, fetch);
-        let digest = staged.as_ref().map(|it| it.2).map_err(String::clone);
+        let digest = staged.as_ref().map(|it| it.2).map_err(Clone::clone);
         if !self.result.deliver(digest) {
             return None;
         }
@@ -62,10 +79,10 @@ impl Rebuilding {
     }
 }
 
-fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Instance>, Change, u64), String> {
+fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Instance>, Change, u64), SwitchProblem> {
     let mut machine = work.run(fetch.origin.mode)?;
     if machine.epoch() != fetch.epoch + pasc_host::compact::EPOCH_GAP {
-        return Err("the new state was damaged in memory".to_owned());
+        return Err(SwitchProblem::Damaged);
     }
     if fetch.repairs {
         machine.enable_repair();
@@ -73,8 +90,8 @@ fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Instance>, Change, u64), S
     let change = fetch
         .adopter
         .stage(&fetch.origin.options.own_address, &mut machine)
-        .map_err(|error| format!("the new state cannot be saved: {error}"))?;
-    let digest = machine.digest().map_err(|it| it.to_string())? | 1;
+        .map_err(|error| SwitchProblem::NotSaved(error.into()))?;
+    let digest = machine.digest().map_err(pasc_service::Error::from)? | 1;
     Ok((
         Box::new(Instance::new(machine, &fetch.origin)?),
         change,

@@ -3,7 +3,7 @@
 //! The source must agree to each copy. The copy is then loaded apart from the running process, and gets `Copied` there, so
 //! that it can check itself and forget what belonged to the source. Only then may the host adopt it.
 
-use super::messages::{CopyMessages, CopyRequest};
+use super::messages::{CopyFailure, CopyMessages, CopyRequest};
 use pasc_host::batch::word;
 use pasc_host::compact::{EPOCH, EPOCH_AT, EPOCH_GAP, RANDOM};
 use pasc_host::config::ModeName;
@@ -70,8 +70,8 @@ pub(super) struct Receiver<'r> {
 }
 
 impl Receiver<'_> {
-    /// Turns the state of the source into one for this process. The error is a sentence.
-    pub(super) fn prepare(&self, source: SourceState) -> Result<Machine, String> {
+    /// Turns the state of the source into one for this process.
+    pub(super) fn prepare(&self, source: SourceState) -> Result<Machine, CopyFailure> {
         let restoring = Restoring::of_saved(
             self.mode,
             self.program,
@@ -80,9 +80,7 @@ impl Receiver<'_> {
         );
         let mut restoring = restoring.map_err(unusable)?;
         for record in source.records {
-            restoring
-                .replay(&record.map_err(|error| error.to_string())?)
-                .map_err(unusable)?;
+            restoring.replay(&record?).map_err(unusable)?;
         }
         // The conversion counts as a commit.
         let epoch = source.epoch + u64::from(restoring.is_upgrade());
@@ -105,8 +103,8 @@ impl Receiver<'_> {
         Ok(machine)
     }
 
-    /// Loads the snapshot of what [`Receiver::prepare`] has returned. The error is a sentence.
-    pub(super) fn load(&self, snapshot: Image) -> Result<Machine, String> {
+    /// Loads the snapshot of what [`Receiver::prepare`] has returned.
+    pub(super) fn load(&self, snapshot: Image) -> Result<Machine, CopyFailure> {
         let restoring = Restoring::of_saved(
             self.mode,
             self.program,
@@ -148,7 +146,7 @@ impl Receiver<'_> {
     }
 
     /// Closes the source's connections, and lets the copy judge itself. Its other outputs go nowhere.
-    fn announce(&self, machine: &mut Machine, closings: &[Vec<u8>]) -> Result<(), String> {
+    fn announce(&self, machine: &mut Machine, closings: &[Vec<u8>]) -> Result<(), CopyFailure> {
         let (program, address) = (self.program.program(), &self.options.own_address);
         let (messages, mut results) = (CopyMessages::of(program), Batch::default());
         let mut handle = |frame: &[u8]| {
@@ -177,6 +175,6 @@ impl Receiver<'_> {
     }
 }
 
-fn unusable(why: impl std::fmt::Display) -> String {
-    format!("the copy cannot be used: {why}")
+fn unusable(why: impl std::fmt::Display) -> CopyFailure {
+    format!("the copy cannot be used: {why}").into()
 }

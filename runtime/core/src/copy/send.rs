@@ -6,6 +6,7 @@
 use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES};
 use super::{CopyFailure, released};
 use crate::journal::Adopter;
+use crate::refusal::Refusal;
 use crate::storage::cut::Cut;
 use crate::storage::view::RESIDUE;
 use pasc_host::compact::snapshot_name;
@@ -25,8 +26,8 @@ pub struct Grant {
 /// A request that waits for the loop.
 pub struct Inquiry {
     pub ask: Ask,
-    /// Whether the connection may speak for the node that it names. The error is a phrase.
-    pub trust: Result<(), String>,
+    /// Whether the connection may speak for the node that it names.
+    pub trust: Result<(), Refusal>,
     /// Must not block. The decision goes on to [`respond`].
     pub decide: Box<dyn FnOnce(Decision) + Send>,
 }

@@ -2,7 +2,7 @@
 
 use super::{Core, Driver, TICK};
 use crate::error::Halt;
-use crate::membership::Survey;
+use crate::membership::MemberReport;
 use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::control::Control;
@@ -62,8 +62,8 @@ impl Core {
         &mut self,
         driver: &mut impl Driver,
         must_wait: bool,
-    ) -> Result<Option<Survey>, Halt> {
-        let mut found: Option<Survey> = None;
+    ) -> Result<Option<MemberReport>, Halt> {
+        let mut found: Option<MemberReport> = None;
         for index in 0..self.processes.count() {
             let control = *self.processes[index].control();
             if let Some(input) = control.survey(self.processes[index].address(), must_wait)
@@ -78,7 +78,7 @@ impl Core {
                 };
                 let [voters, listed] = [roster.voters, roster.listed]
                     .map(|list| list.into_iter().map(&mut node_of).collect());
-                found = Some(Survey {
+                found = Some(MemberReport {
                     is_empty: roster.is_new,
                     voters,
                     listed,
@@ -91,7 +91,7 @@ impl Core {
     pub(super) fn follow_roster(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         let must_wait = self.membership.must_wait()?;
         if let Some(survey) = self.survey(driver, must_wait)? {
-            self.membership.note_survey(survey)?;
+            self.membership.note_report(survey)?;
             if self.membership.must_wait()? != must_wait {
                 self.survey(driver, !must_wait)?;
             }

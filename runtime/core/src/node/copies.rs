@@ -147,7 +147,8 @@ impl Core {
             .clone()
             .and_then(|()| own.check_caller(&ask.identity, &ask.to));
         if let Err(why) = trusted {
-            self.log.refusal(&format!("a copy for {node}"), &why);
+            self.log
+                .refusal(&format!("a copy for {node}"), &why.to_string());
             return Ok(Err("its node refuses this one, and logs why".into()));
         }
         let Some(Route::Process(process)) = driver.routes().get(ask.source.as_bytes()) else {
@@ -169,7 +170,7 @@ impl Core {
             false => &[],
         };
         let verdict = messages.verdict(outputs);
-        Ok(verdict.map(|()| process).map_err(CopyFailure::from))
+        Ok(verdict.map(|()| process))
     }
 
     fn grant(&mut self, inquiry: Inquiry, process: usize) -> Result<(), Halt> {

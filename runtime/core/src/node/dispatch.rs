@@ -189,7 +189,7 @@ impl Core {
             return self.request_copy(driver, process, request);
         }
         if let Some(order) = Order::parse(frame) {
-            return self.obey(driver, order, frame);
+            return self.handle_switch_order(driver, order, frame);
         }
         let Some((event, line)) = self.processes[process].control().event(frame) else {
             return Ok(());

@@ -12,6 +12,20 @@ use pasc_host::members::check_address;
 
 const MOST_ADDED_PEERS: usize = 64;
 
+/// Why a peer cannot be added.
+#[derive(Debug, thiserror::Error)]
+enum BadPeer {
+    #[error("expected `NODE HOST:PORT PROCESS…`")]
+    Form,
+    /// A socket or address that a cluster file could not have either.
+    #[error("{0}")]
+    Invalid(String),
+    #[error("a node adds up to {MOST_ADDED_PEERS} peers")]
+    TooMany,
+    #[error("the address `{0}` is taken")]
+    Taken(String),
+}
+
 impl Core {
     /// The link to the node with this name.
     pub(super) fn find_link(&self, node: &[u8]) -> Option<usize> {
@@ -57,24 +71,24 @@ impl Core {
         &self,
         driver: &mut impl Driver,
         line: &'l str,
-    ) -> Result<(Peer, &'l str), String> {
+    ) -> Result<(Peer, &'l str), BadPeer> {
         let words: Vec<&str> = line.split_whitespace().collect();
         let [name, place, ref processes @ ..] = words[..] else {
-            return Err("expected `NODE HOST:PORT PROCESS…`".to_owned());
+            return Err(BadPeer::Form);
         };
-        check_socket(place)?;
+        check_socket(place).map_err(BadPeer::Invalid)?;
         let is_new = name != self.name && self.find_link(name.as_bytes()).is_none();
         if is_new && self.links.len() >= self.known_peers + MOST_ADDED_PEERS {
-            return Err(format!("a node adds up to {MOST_ADDED_PEERS} peers"));
+            return Err(BadPeer::TooMany);
         }
         for address in processes.iter().filter(|_| is_new) {
-            check_address(address)?;
+            check_address(address).map_err(BadPeer::Invalid)?;
             // Without TLS, the new node may already have claimed the address as a guest.
             if !matches!(
                 driver.routes().get(address.as_bytes()),
                 None | Some(Route::Guest(_))
             ) {
-                return Err(format!("the address `{address}` is taken"));
+                return Err(BadPeer::Taken((*address).to_owned()));
             }
         }
         let peer = Peer {

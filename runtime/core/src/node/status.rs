@@ -52,7 +52,7 @@ impl Core {
     ) -> Vec<String> {
         let mut problems = Vec::from_iter(self.journal.problem(self.clock.now()));
         problems.extend(hardware);
-        problems.extend(self.membership.problem());
+        problems.extend(self.membership.problem().map(|it| it.to_string()));
         problems.extend(processes.iter().flat_map(ProcessStatus::problems));
         problems.extend(cluster_problem(processes, links));
         problems

@@ -1,17 +1,20 @@
-//! The loop's share of switching a service to another version. The gateway says what to do, and repeats that until it is done.
+//! The node's part in switching a service to another version; `pasc_service::switch` explains the protocol.
+//!
+//! The gateway sends its node an order: describe, prepare, commit or abort. It repeats the order until the node's report shows that it
+//! is done, so every step here may run more than once.
 
 use super::{Core, Driver, Occurrence};
 use crate::copy::CopyRequest;
-use crate::copy::{Rebuilder, Rebuilding, Source};
+use crate::copy::{Rebuilder, Rebuilding, Source, SwitchProblem};
 use crate::error::Halt;
 use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_service::switch::{self, Action, InPlace, Order, Prepared, Subject};
+use pasc_service::switch::{self, Action, InPlace, Order, PendingSwitch, Prepared};
 use std::hint::black_box;
 
 pub(super) struct Switch {
-    subject: Guarded<Subject>,
+    which: Guarded<PendingSwitch>,
     stage: Stage,
 }
 
@@ -33,30 +36,29 @@ impl Stage {
 }
 
 impl Core {
-    /// `order` has been read from `frame`.
-    pub(super) fn obey(
+    /// `order` has been read from `frame`. Before a decision takes effect, the frame is read again.
+    pub(super) fn handle_switch_order(
         &mut self,
         driver: &mut impl Driver,
         order: Order,
         frame: &[u8],
     ) -> Result<(), Halt> {
-        let Some(Route::Process(process)) = driver.routes().get(order.service.as_bytes()) else {
+        let Some(Route::Process(process)) = driver.routes().get(order.replica.as_bytes()) else {
             return Ok(());
         };
         if self.processes[process].hosted().is_replica() && !self.switches.contains_key(&process) {
-            let pending =
-                switch::pending(self.processes.machine(process)).map_err(Halt::Corrupted)?;
-            let subject = pending.map(|it| Guarded::new("a switch", it));
+            let pending = switch::pending(self.processes.machine(process))?;
+            let which = pending.map(|it| Guarded::new("a switch", it));
             if switch::pending(self.processes.machine(process)).ok()
-                != Some(subject.as_ref().map(|it| *it.unchecked()))
+                != Some(which.as_ref().map(|it| *it.unchecked()))
             {
                 return Err(Damaged("a switch").into());
             }
-            self.switches.extend(subject.map(|subject| {
+            self.switches.extend(which.map(|which| {
                 (
                     process,
                     Switch {
-                        subject,
+                        which,
                         stage: Stage::Unprepared,
                     },
                 )
@@ -71,12 +73,11 @@ impl Core {
                 false => Err(Damaged("a decision about a switch")),
             };
         match (order.action, switch.stage.digest()) {
-            _ if switch.subject.get()?.slot != order.slot => Ok(()),
+            _ if switch.which.get()?.slot != order.slot => Ok(()),
             (Action::Describe, _) => self.report_switch(driver, process, Ok(0)),
             (Action::Abort(problem), _) => {
                 let records =
-                    switch::abort(self.processes.machine(process), order.service, problem)
-                        .map_err(Halt::Corrupted)?;
+                    switch::abort(self.processes.machine(process), order.replica, problem)?;
                 confirm(Action::Abort(problem))?;
                 self.log.write(
                     Level::Error,
@@ -84,7 +85,7 @@ impl Core {
                         "the upgrade was aborted, and the old program stays active: {problem}"
                     ),
                 );
-                self.conclude(driver, process, &records)
+                self.finish_switch(driver, process, &records)
             }
             (_, None) if matches!(switch.stage, Stage::Unprepared) => {
                 self.prepare_switch(driver, process)
@@ -95,11 +96,9 @@ impl Core {
                 confirm(Action::Commit(agreed))?;
                 self.commit_switch(driver, process)
             }
-            (Action::Commit(_), Some(_)) => self.report_switch(
-                driver,
-                process,
-                Err("its new state differs from that of the others".to_owned()),
-            ),
+            (Action::Commit(_), Some(_)) => {
+                self.report_switch(driver, process, Err(SwitchProblem::Diverged))
+            }
         }
     }
 
@@ -113,7 +112,7 @@ impl Core {
         });
         driver.beat();
         let stage = match prepared {
-            Err(problem) => return self.report_switch(driver, process, Err(problem)),
+            Err(problem) => return self.report_switch(driver, process, Err(problem.into())),
             Ok(Prepared::InPlace(change)) => Stage::InPlace(change),
             Ok(Prepared::Rebuild(work)) => {
                 let request = CopyRequest {
@@ -144,7 +143,7 @@ impl Core {
         self.switches.clear();
     }
 
-    /// Returns the stage before.
+    /// Returns the previous stage.
     fn set_stage(&mut self, process: usize, stage: Stage) -> Option<Stage> {
         Some(std::mem::replace(
             &mut self.switches.get_mut(&process)?.stage,
@@ -161,7 +160,7 @@ impl Core {
             let result = match job.result.poll() {
                 Ok(None) => continue,
                 Ok(Some(result)) => result,
-                Err(_) => Err("the job that converts the state has failed".to_owned()),
+                Err(_) => Err(SwitchProblem::JobFailed),
             };
             *digest = result.clone().ok();
             results.push((*process, result));
@@ -171,7 +170,7 @@ impl Core {
             .try_for_each(|(process, result)| self.report_switch(driver, process, result))
     }
 
-    /// A rebuilt state arrives later, as a copy does.
+    /// A change in place takes effect at once. A rebuilt state arrives later, in the same way as a copy.
     fn commit_switch(&mut self, driver: &mut impl Driver, process: usize) -> Result<(), Halt> {
         match self.set_stage(process, Stage::Unprepared) {
             Some(Stage::InPlace(change)) => {
@@ -181,10 +180,10 @@ impl Core {
                     .hosted(process)
                     .switch(change)
                     .map_err(|why| match self.system.memory_refusals() == refusals {
-                        true => Halt::Corrupted(why),
+                        true => Halt::from(why),
                         false => crate::processes::out_of_memory(self.processes[process].address()),
                     })?;
-                return self.conclude(driver, process, &records);
+                return self.finish_switch(driver, process, &records);
             }
             Some(Stage::Rebuilding(job, _)) => _ = job.commit.send(()),
             _ => {}
@@ -192,7 +191,7 @@ impl Core {
         Ok(())
     }
 
-    fn conclude(
+    fn finish_switch(
         &mut self,
         driver: &mut impl Driver,
         process: usize,
@@ -203,7 +202,7 @@ impl Core {
         self.end_switch(driver, process)
     }
 
-    /// Call this whenever the state has been replaced or has gone on. The report makes the gateway look.
+    /// Call this whenever a switch has ended, or a copy has replaced the state. The report makes the gateway ask for the new position.
     pub(super) fn end_switch(
         &mut self,
         driver: &mut impl Driver,
@@ -229,18 +228,18 @@ impl Core {
         &mut self,
         driver: &mut impl Driver,
         process: usize,
-        result: Result<u64, String>,
+        result: Result<u64, SwitchProblem>,
     ) -> Result<(), Halt> {
         let Some(switch) = self.switches.get(&process) else {
             return Ok(());
         };
         let frame = switch
-            .subject
+            .which
             .unchecked()
             .report(self.processes[process].address(), &result);
         if frame
             != switch
-                .subject
+                .which
                 .get()?
                 .report(self.processes[process].address(), black_box(&result))
         {
@@ -255,7 +254,7 @@ impl Core {
         Ok(())
     }
 
-    /// Saves that processes have started under changed code, so that going back to the code before is recognised.
+    /// Notes in each state which code runs it now, so that a later rollback to earlier code is recognised.
     pub(super) fn record_versions(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         for process in 0..self.processes.count() {
             if driver.may_reclaim(process) && !self.processes[process].hosted().is_replica() {

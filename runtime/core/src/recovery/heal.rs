@@ -7,7 +7,7 @@
 use super::offline::Offline;
 use super::open::{DIRECTORY, Loaded, Opener, is_kept, start};
 use crate::error::{Failed, into_io, is_unreadable};
-use crate::identity::{Holdings, Identity};
+use crate::identity::{DiskState, Identity};
 use crate::settings::Resident;
 use crate::storage::aside::{self, Reason};
 use crate::storage::change::{Change, Pace};
@@ -24,7 +24,7 @@ use pasc_host::disk::Disk;
 use pasc_host::log::{Log, Unusable};
 use pasc_host::machine::Machine;
 use pasc_host::salvage::is_damage;
-use std::io::{self, ErrorKind};
+use std::io::{self};
 use std::time::Duration;
 
 /// The pauses between attempts after an error of the disk, in milliseconds.
@@ -179,7 +179,7 @@ impl Opener<'_> {
         }
         let aside = offline
             .write(&self.files, &view, &identity, Some(Reason::Damaged))
-            .map_err(refused)?;
+            .map_err(|error| refused(error.into()))?;
         report(format!(
             "They are now in {}. {loss} The node gets the rest from its peers; writes that no peer has are lost",
             aside.unwrap_or_default().display()
@@ -195,7 +195,7 @@ impl Opener<'_> {
             kept.map(|it| (it.origin.options.own_address.as_str(), it.origin.clone())),
         );
         let (mut offline, loss) = match Offline::salvage_view(system, view, node, &heirs) {
-            Err(error) if error.kind() == ErrorKind::InvalidData => (
+            Err(super::Error::NothingLeft(_)) => (
                 Offline::start(system, self.residents)?,
                 "Nothing could be salvaged.".to_owned(),
             ),
@@ -211,7 +211,7 @@ impl Opener<'_> {
         // Without a token, it helps to found no new identity, and waits for that of its peers.
         Ok((
             offline,
-            identity.unwrap_or_else(|| self.new_identity(Holdings::NoDisk)),
+            identity.unwrap_or_else(|| self.new_identity(DiskState::NoDisk)),
             loss,
         ))
     }

@@ -2,8 +2,9 @@
 //!
 //! Their outputs go nowhere, as if the node had crashed before it sent them.
 
+use super::error::{Error, ProcessError};
 use crate::header::closed;
-use crate::identity::{Holdings, Identity};
+use crate::identity::{DiskState, Identity};
 use crate::instance::Instance;
 use crate::settings::Resident;
 use crate::storage::aside::{self, Reason};
@@ -19,14 +20,14 @@ use pasc_host::compact::{Origin, load_contents, load_from, reseed};
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, Verdict, executed};
 use pasc_host::disk::Disk;
-use pasc_host::log::{Log, MARK};
+use pasc_host::log::{Log, MARK, Unusable};
 use pasc_host::machine::{End, Machine};
+use pasc_service::addresses::server_of;
+use pasc_service::module;
 use pasc_vm::Value;
 use pasc_vm::process::Batch;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::timer::start_input;
-use std::fmt::Display;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -41,7 +42,7 @@ pub enum Lineage<'l> {
     Same,
 }
 
-/// The processes that keep their state. Errors are sentences.
+/// The processes that keep their state.
 pub struct Offline {
     system: Arc<dyn System>,
     processes: Vec<Process>,
@@ -65,15 +66,13 @@ impl Process {
 }
 
 /// The name of the node that saved these files. The first release with nodes did not record it.
-pub fn saved_node(disk: &impl Disk) -> io::Result<Option<String>> {
-    Ok(read_identity(&View::open(disk).map_err(io::Error::other)?)?.map(|identity| identity.node))
+pub fn saved_node(disk: &impl Disk) -> Result<Option<String>, Error> {
+    Ok(read_identity(&View::open(disk)?)?.map(|identity| identity.node))
 }
 
 /// The addresses of the processes whose state these files hold.
-pub fn saved_processes(disk: &impl Disk) -> io::Result<Vec<String>> {
-    let log = View::open(disk)
-        .and_then(|disk| Log::outline(&disk))
-        .map_err(io::Error::other)?;
+pub fn saved_processes(disk: &impl Disk) -> Result<Vec<String>, Error> {
+    let log = View::open(disk).and_then(|disk| Log::outline(&disk))?;
     Ok(log
         .segments
         .last()
@@ -85,28 +84,15 @@ pub fn saved_processes(disk: &impl Disk) -> io::Result<Vec<String>> {
 }
 
 /// The state of one of them, without its program.
-pub fn saved_contents(disk: &impl Disk, address: &str) -> io::Result<Contents> {
-    let disk = &View::open(disk).map_err(io::Error::other)?;
-    disk.read(MARK).map_err(|error| about(MARK, error))?;
-    load_contents(
-        disk,
-        &Log::outline(disk).map_err(io::Error::other)?,
-        address,
-    )
-    .map_err(io::Error::other)
+pub fn saved_contents(disk: &impl Disk, address: &str) -> Result<Contents, Error> {
+    let disk = &View::open(disk)?;
+    disk.read(MARK)
+        .map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
+    Ok(load_contents(disk, &Log::outline(disk)?, address)?)
 }
 
-pub(super) fn read_identity(disk: &impl Disk) -> io::Result<Option<Identity>> {
-    notes::read(disk, IDENTITY).map_err(|error| about(IDENTITY, error))
-}
-
-/// The address of the Paxos server that belongs to a member of a replicated service.
-pub(super) fn server_of(service: &str) -> String {
-    format!("{service}-paxos")
-}
-
-fn about(name: &str, problem: impl Display) -> io::Error {
-    io::Error::other(format!("`{name}`: {problem}"))
+pub(super) fn read_identity(disk: &impl Disk) -> Result<Option<Identity>, Error> {
+    Ok(notes::read(disk, IDENTITY).map_err(|error| Unusable::Io(IDENTITY.to_owned(), error))?)
 }
 
 impl Offline {
@@ -122,7 +108,7 @@ impl Offline {
     }
 
     /// Starts the processes with empty state.
-    pub fn start(system: &Arc<dyn System>, residents: &[Resident]) -> io::Result<Offline> {
+    pub fn start(system: &Arc<dyn System>, residents: &[Resident]) -> Result<Offline, Error> {
         let mut offline = Offline::empty(system);
         for resident in residents
             .iter()
@@ -133,12 +119,12 @@ impl Offline {
         Ok(offline)
     }
 
-    pub(super) fn start_process(&mut self, origin: &Origin) -> io::Result<()> {
+    pub(super) fn start_process(&mut self, origin: &Origin) -> Result<(), Error> {
         let address = &origin.options.own_address;
         let machine = Machine::start(origin.mode, &origin.program, &origin.options);
         self.add(
             origin.clone(),
-            machine.map_err(|error| about(address, error))?,
+            machine.map_err(|error| ProcessError::Start(error).of(address))?,
             Vec::new(),
         )?;
         if pasc_traces::jsonl::starts(&origin.program) {
@@ -156,21 +142,16 @@ impl Offline {
         disk: &impl Disk,
         node: &str,
         heirs: &[(&str, Origin)],
-    ) -> io::Result<Offline> {
-        let disk = &View::open(disk).map_err(io::Error::other)?;
-        let log = Log::outline(disk).map_err(io::Error::other)?;
+    ) -> Result<Offline, Error> {
+        let disk = &View::open(disk)?;
+        let log = Log::outline(disk)?;
         // Without a manifest or the mark, nothing would show that the end of the log is missing.
-        disk.read(MARK).map_err(|error| about(MARK, error))?;
+        disk.read(MARK)
+            .map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
         let load = |(address, origin): &(&str, Origin)| load_from(disk, &log, address, origin);
         let machines = heirs.iter().map(|heir| load(heir).map(|loaded| loaded.0));
         let machines = machines.collect::<Result<_, _>>();
-        let mut offline = Offline::of(
-            system,
-            &log,
-            node,
-            heirs,
-            machines.map_err(io::Error::other)?,
-        )?;
+        let mut offline = Offline::of(system, &log, node, heirs, machines?)?;
         offline.identity = read_identity(disk)?;
         Ok(offline)
     }
@@ -181,7 +162,7 @@ impl Offline {
         node: &str,
         heirs: &[(&str, Origin)],
         machines: Vec<Machine>,
-    ) -> io::Result<Offline> {
+    ) -> Result<Offline, Error> {
         let mut offline = Offline {
             last_batch: Some(log.last()),
             ..Offline::empty(system)
@@ -201,10 +182,11 @@ impl Offline {
         origin: Origin,
         machine: Machine,
         connections: Vec<String>,
-    ) -> io::Result<()> {
+    ) -> Result<(), Error> {
         let hosted = Instance::new(machine, &origin);
         self.processes.push(Process {
-            hosted: hosted.map_err(|error| about(&origin.options.own_address, error))?,
+            hosted: hosted
+                .map_err(|error| ProcessError::Service(error).of(&origin.options.own_address))?,
             origin,
             connections,
         });
@@ -212,7 +194,7 @@ impl Offline {
     }
 
     /// Gives a process the state from a dump. `id` tells dumps apart.
-    pub fn replace(&mut self, origin: Origin, machine: Machine, id: u64) -> io::Result<()> {
+    pub fn replace(&mut self, origin: Origin, machine: Machine, id: u64) -> Result<(), Error> {
         self.processes
             .retain(|it| it.address() != origin.options.own_address);
         self.last_batch = Some(id);
@@ -236,17 +218,17 @@ impl Offline {
     }
 
     /// Runs a process on a frame, and returns its outputs.
-    pub fn deliver(&mut self, address: &str, frame: &[u8]) -> io::Result<&[u8]> {
+    pub fn deliver(&mut self, address: &str, frame: &[u8]) -> Result<&[u8], Error> {
         let process = self.processes.iter_mut().find(|it| it.address() == address);
-        let process = process.ok_or_else(|| about(address, "there is no such process"))?;
+        let process = process.ok_or_else(|| ProcessError::Unknown.of(address))?;
         match process
             .hosted
             .handle(frame, self.system.wall_time(), &mut self.results)
         {
             End::Done | End::Unhandled => Ok(&self.results.frames),
-            End::Refused(refusal) => Err(about(address, refusal)),
-            End::Failed(error) => Err(about(address, error)),
-            End::Stopped(why) => Err(about(address, why)),
+            End::Refused(refusal) => Err(ProcessError::Refused(refusal).of(address)),
+            End::Failed(error) => Err(ProcessError::Failed(error).of(address)),
+            End::Stopped(why) => Err(ProcessError::Trapped(why).of(address)),
         }
     }
 
@@ -256,7 +238,7 @@ impl Offline {
     }
 
     /// Asks the processes whether they hold all data of their cluster.
-    pub fn is_replica(&mut self) -> io::Result<bool> {
+    pub fn is_replica(&mut self) -> Result<bool, Error> {
         let mut verdicts = Vec::new();
         for (address, control) in self.controls() {
             if let Some(input) = control.backup_wanted(&address, 0) {
@@ -267,14 +249,14 @@ impl Offline {
     }
 
     /// Gives each process new random numbers, closes its connections, and sends it `Restored`.
-    pub fn restore(&mut self, is_new_cluster: bool) -> io::Result<()> {
+    pub fn restore(&mut self, is_new_cluster: bool) -> Result<(), Error> {
         if is_new_cluster {
             self.align_logs()?;
         }
         for process in std::mem::take(&mut self.processes) {
             let (address, origin) = (process.address(), process.origin);
             let machine = reseed(process.hosted.into_machine(), &origin);
-            let machine = machine.map_err(|error| about(&address, error))?;
+            let machine = machine.map_err(|error| ProcessError::Recover(error).of(&address))?;
             let closings = process
                 .connections
                 .iter()
@@ -292,20 +274,21 @@ impl Offline {
     }
 
     /// A replicated program can be ahead of its Paxos server, which may even be empty. The new log must continue after both.
-    fn align_logs(&mut self) -> io::Result<()> {
+    fn align_logs(&mut self) -> Result<(), Error> {
         let mut positions = Vec::new();
         for process in self
             .processes
             .iter_mut()
             .filter(|it| it.hosted.is_replica())
         {
+            let address = process.address();
             if let Some(Value::Int(slot)) = process
                 .hosted
                 .machine()
-                .variable("pasc_position")
-                .map_err(io::Error::other)?
+                .variable(module::POSITION)
+                .map_err(|it| ProcessError::Service(it.into()).of(&address))?
             {
-                positions.push((server_of(&process.address()), slot));
+                positions.push((server_of(&address), slot));
             }
         }
         for (address, slot) in positions {
@@ -319,7 +302,7 @@ impl Offline {
     }
 
     /// Sends `DataLost` to each process that declares it.
-    pub fn announce_loss(&mut self) -> io::Result<()> {
+    pub fn announce_loss(&mut self) -> Result<(), Error> {
         for (address, control) in self.controls() {
             if let Some(input) = control.data_lost(&address, true) {
                 self.deliver(&address, &input)?;
@@ -329,17 +312,17 @@ impl Offline {
     }
 
     /// Checks that [`Lineage::Same`] is possible.
-    pub fn check_rejoin(&self, cluster: &str, node: &str) -> io::Result<()> {
+    pub fn check_rejoin(&self, cluster: &str, node: &str) -> Result<(), Error> {
         self.identity_for(cluster, node, Lineage::Same).map(drop)
     }
 
-    fn identity_for(&self, cluster: &str, node: &str, lineage: Lineage) -> io::Result<Identity> {
+    fn identity_for(&self, cluster: &str, node: &str, lineage: Lineage) -> Result<Identity, Error> {
         let random = self.system.random();
         match lineage {
             Lineage::New => Ok(Identity::new(
                 cluster,
                 node,
-                Holdings::EmptyDirectory,
+                DiskState::EmptyDirectory,
                 random,
             )),
             Lineage::Restored(backup) => {
@@ -350,10 +333,7 @@ impl Offline {
                 let saved = self.identity.as_ref().filter(|it| it.cluster == cluster);
                 saved
                     .and_then(|it| it.rejoining(node, random))
-                    .ok_or_else(|| {
-                        let text = format!("it lacks the identity of the cluster `{cluster}`");
-                        io::Error::other(text)
-                    })
+                    .ok_or_else(|| Error::NoIdentity(cluster.to_owned()))
             }
         }
     }
@@ -366,7 +346,7 @@ impl Offline {
         node: &str,
         lineage: Lineage,
         replaces: bool,
-    ) -> io::Result<Option<PathBuf>> {
+    ) -> Result<Option<PathBuf>, Error> {
         let (identity, files) = (
             self.identity_for(cluster, node, lineage)?,
             &Files::new(&self.system, directory),
@@ -377,14 +357,14 @@ impl Offline {
         if !is_taken {
             directory::blank(files)?;
         } else if !replaces {
-            return Err(io::Error::other("it already holds the state of a node"));
+            return Err(Error::HasState);
         }
         lock.claim(files)?;
         // From here on, no node starts from the directory as if it were new.
         if !is_taken {
             directory::finish(files)?;
         }
-        let view = View::open_anyway(files).map_err(io::Error::other)?;
+        let view = View::open_anyway(files)?;
         self.write(
             files,
             &view,
@@ -400,7 +380,7 @@ impl Offline {
         view: &View<Files>,
         identity: &Identity,
         reason: Option<Reason>,
-    ) -> io::Result<Option<PathBuf>> {
+    ) -> Result<Option<PathBuf>, Error> {
         let mut change = Change::new(&Volume::open(files, view)?);
         for process in &mut self.processes {
             self.system.note_made(process.hosted.machine());
@@ -418,6 +398,7 @@ impl Offline {
         let aside = reason
             .map(|reason| aside::keep(files, reason))
             .transpose()?;
-        change.commit().map(|()| aside)
+        change.commit()?;
+        Ok(aside)
     }
 }

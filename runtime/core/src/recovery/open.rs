@@ -5,7 +5,7 @@
 
 use super::heal::{Peers, may_start_empty, start_after};
 use crate::error::{Failed, into_io};
-use crate::identity::{Holdings, Identity};
+use crate::identity::{DiskState, Identity};
 use crate::instance::Instance;
 use crate::journal::{Needs, OpenDisk};
 use crate::logbook::Logbook;
@@ -84,7 +84,7 @@ impl Opener<'_> {
                 processes: processes.collect::<Result<_, _>>()?,
                 disk: None,
                 connections: Vec::new(),
-                identity: self.new_identity(Holdings::NoDisk),
+                identity: self.new_identity(DiskState::NoDisk),
                 clock: self.clock(None, &[]),
                 is_end_certain: true,
             });
@@ -186,9 +186,9 @@ impl Opener<'_> {
             .and_then(|boot| Cache::new(checksum(&boot)));
         let is_end_certain = loaded.is_new || is_end_certain(&loaded.view, &loaded.log, cache);
         let holdings = if loaded.is_new {
-            Holdings::EmptyDirectory
+            DiskState::EmptyDirectory
         } else {
-            Holdings::Data
+            DiskState::Data
         };
         let identity = loaded
             .identity
@@ -317,7 +317,7 @@ impl Opener<'_> {
         }
     }
 
-    pub(super) fn new_identity(&self, holdings: Holdings) -> Identity {
+    pub(super) fn new_identity(&self, holdings: DiskState) -> Identity {
         let Settings { cluster, node, .. } = self.settings;
         Identity::new(cluster, node, holdings, self.files.system().random())
     }
@@ -408,5 +408,5 @@ pub(super) fn start(origin: &Origin) -> Result<Machine, Failed> {
 }
 
 fn hosted(machine: Machine, resident: &Resident) -> Result<Instance, Failed> {
-    Instance::new(machine, &resident.origin).map_err(Failed::Setup)
+    Instance::new(machine, &resident.origin).map_err(|error| Failed::Setup(error.to_string()))
 }

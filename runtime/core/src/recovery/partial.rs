@@ -1,34 +1,28 @@
 //! Loads what is left of damaged files, and says what is lost.
 
-use super::offline::{Offline, read_identity, server_of};
+use super::Error;
+use super::offline::{Offline, read_identity};
 use crate::storage::view::View;
 use crate::system::System;
 use pasc_host::compact::{Origin, check_snapshot, snapshot_name};
 use pasc_host::disk::Disk;
 use pasc_host::machine::Machine;
 use pasc_host::salvage::{Salvage, is_damage};
+use pasc_service::addresses::server_of;
 use pasc_service::is_replicated;
 use pasc_vm::Value;
-use std::fmt::Display;
-use std::io;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 impl Offline {
-    /// Like [`Offline::load`], but stops at the first damage. Also returns sentences that say what is lost. If nothing is left,
-    /// the error has the kind `InvalidData`.
+    /// Like [`Offline::load`], but stops at the first damage. Also returns sentences that say what is lost.
     pub fn salvage(
         system: &Arc<dyn System>,
         disk: &impl Disk,
         node: &str,
         heirs: &[(&str, Origin)],
-    ) -> io::Result<(Offline, String)> {
-        Offline::salvage_view(
-            system,
-            &View::open_anyway(disk).map_err(io::Error::other)?,
-            node,
-            heirs,
-        )
+    ) -> Result<(Offline, String), Error> {
+        Offline::salvage_view(system, &View::open_anyway(disk)?, node, heirs)
     }
 
     pub(super) fn salvage_view(
@@ -36,8 +30,8 @@ impl Offline {
         view: &View<impl Disk>,
         node: &str,
         heirs: &[(&str, Origin)],
-    ) -> io::Result<(Offline, String)> {
-        let mut salvage = Salvage::outline(view).map_err(io::Error::other)?;
+    ) -> Result<(Offline, String), Error> {
+        let mut salvage = Salvage::outline(view)?;
         // A service's data is all in its program, and at first also in the log of its Paxos server. So it may do without one of them.
         let is_damaged =
             |address: &String| check_snapshot(view, address).is_err_and(|lost| is_damage(&lost));
@@ -56,8 +50,8 @@ impl Offline {
         let mut machines = salvage
             .load(view, &kept)
             .map_err(|lost| match is_damage(&lost) {
-                true => nothing_left(lost),
-                false => io::Error::other(lost),
+                true => Error::NothingLeft(lost.to_string()),
+                false => Error::Files(lost),
             })?;
         let mut loss = describe_loss(
             &salvage,
@@ -81,19 +75,12 @@ impl Offline {
             {
                 loss += &format!(" {problem}, so the program executes all calls again.");
             } else {
-                return Err(nothing_left(problem));
+                return Err(Error::NothingLeft(problem));
             }
             offline.start_process(&origin)?;
         }
         Ok((offline, loss))
     }
-}
-
-fn nothing_left(problem: impl Display) -> io::Error {
-    io::Error::new(
-        io::ErrorKind::InvalidData,
-        format!("{problem}. The log is of no use without it, so nothing can be salvaged"),
-    )
 }
 
 fn has_whole_log(server: &mut Machine) -> bool {

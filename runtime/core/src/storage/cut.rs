@@ -43,7 +43,12 @@ impl Cut {
     }
 
     fn add(&mut self, files: &Files, name: String, most_bytes: u64) -> io::Result<()> {
-        let named = |error: io::Error| io::Error::new(error.kind(), format!("`{name}`: {error}"));
+        let named = |error: io::Error| {
+            io::Error::new(
+                error.kind(),
+                pasc_host::log::Unusable::Io(name.clone(), error),
+            )
+        };
         let file = files.readable(&name).map_err(named)?;
         let length = file.metadata()?.length.min(most_bytes);
         self.0.push((name, length, Box::new(file)));

@@ -1,9 +1,9 @@
 //! Backups: how a running node sends its files, and how processes are loaded from them without a node.
 
-mod desk;
 pub mod format;
 mod offline;
+mod server;
 
-pub(crate) use desk::Desk;
-pub use desk::TARGET;
 pub use offline::{Lineage, Offline, saved_node};
+pub(crate) use server::BackupServer;
+pub use server::TARGET;

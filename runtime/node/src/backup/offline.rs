@@ -45,18 +45,18 @@ impl From<recovery::Offline> for Offline {
 
 /// The name of the node that saved these files. The first release with nodes did not record it.
 pub fn saved_node(disk: &impl Disk) -> io::Result<Option<String>> {
-    recovery::saved_node(disk)
+    Ok(recovery::saved_node(disk)?)
 }
 
 impl Offline {
     /// Starts the processes with empty state.
     pub fn start(residents: &[Resident]) -> io::Result<Offline> {
-        recovery::Offline::start(&offline(), &core_residents(residents)).map(Offline)
+        Ok(recovery::Offline::start(&offline(), &core_residents(residents)).map(Offline)?)
     }
 
     /// Recovers processes from the files of `node`. Each takes over the state that was saved under the given address.
     pub fn load(disk: &impl Disk, node: &str, heirs: &[(&str, Origin)]) -> io::Result<Offline> {
-        recovery::Offline::load(&offline(), disk, node, heirs).map(Offline)
+        Ok(recovery::Offline::load(&offline(), disk, node, heirs).map(Offline)?)
     }
 
     /// Tells loaded states apart. Batches are numbered from a random start, and each backup ends with a new one.
@@ -76,22 +76,22 @@ impl Offline {
 
     /// Runs a process on a frame, and returns its outputs.
     pub fn deliver(&mut self, address: &str, frame: &[u8]) -> io::Result<&[u8]> {
-        self.0.deliver(address, frame)
+        Ok(self.0.deliver(address, frame)?)
     }
 
     /// Asks the processes whether they hold all data of their cluster.
     pub fn is_replica(&mut self) -> io::Result<bool> {
-        self.0.is_replica()
+        Ok(self.0.is_replica()?)
     }
 
     /// Gives each process new random numbers, closes its connections, and sends it `Restored`.
     pub fn restore(&mut self, is_new_cluster: bool) -> io::Result<()> {
-        self.0.restore(is_new_cluster)
+        Ok(self.0.restore(is_new_cluster)?)
     }
 
     /// Checks that [`Lineage::Same`] is possible.
     pub fn check_rejoin(&self, cluster: &str, node: &str) -> io::Result<()> {
-        self.0.check_rejoin(cluster, node)
+        Ok(self.0.check_rejoin(cluster, node)?)
     }
 
     /// Writes the data directory of a node. It must hold no state yet.
@@ -107,8 +107,9 @@ impl Offline {
             Lineage::Restored(backup) => recovery::Lineage::Restored(backup),
             Lineage::Same => recovery::Lineage::Same,
         };
-        self.0
+        Ok(self
+            .0
             .save(directory, cluster, node, lineage, false)
-            .map(drop)
+            .map(drop)?)
     }
 }

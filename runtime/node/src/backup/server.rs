@@ -25,16 +25,16 @@ const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 /// How long the loop and the disk may take for one attempt.
 const STUCK: Duration = Duration::from_secs(10);
 
-pub(crate) struct Desk {
+pub(crate) struct BackupServer {
     node: String,
     waker: Arc<Waker>,
     requests: Mutex<Vec<BackupRequest>>,
     has_requests: AtomicBool,
 }
 
-impl Desk {
-    pub(crate) fn new(node: &str, waker: Arc<Waker>) -> Desk {
-        Desk {
+impl BackupServer {
+    pub(crate) fn new(node: &str, waker: Arc<Waker>) -> BackupServer {
+        BackupServer {
             node: node.to_owned(),
             waker,
             requests: Mutex::default(),

@@ -1,9 +1,9 @@
 //! The connections over which nodes send each other copies of a state. [`pasc_core::copy::wire`] has the format.
 
-mod desk;
 mod paced;
+mod server;
 
-pub(crate) use desk::CopyDesk;
+pub(crate) use server::CopyServer;
 
 use crate::endpoint::Endpoint;
 use paced::{PATIENCE, Paced};

@@ -23,7 +23,7 @@ pub(crate) struct Request {
     pub(crate) decision: Sender<Decision>,
 }
 
-pub(crate) struct CopyDesk {
+pub(crate) struct CopyServer {
     waker: Arc<Waker>,
     inquiries: Mutex<Vec<Request>>,
     has_inquiries: AtomicBool,
@@ -31,9 +31,9 @@ pub(crate) struct CopyDesk {
     sending: Arc<()>,
 }
 
-impl CopyDesk {
-    pub(crate) fn new(waker: Arc<Waker>) -> CopyDesk {
-        CopyDesk {
+impl CopyServer {
+    pub(crate) fn new(waker: Arc<Waker>) -> CopyServer {
+        CopyServer {
             waker,
             inquiries: Mutex::default(),
             has_inquiries: AtomicBool::new(false),

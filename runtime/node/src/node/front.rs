@@ -41,7 +41,7 @@ impl Inlet {
 
 /// What a node needs to know about a thread that serves its clients.
 #[doc(hidden)]
-pub trait Attendant: Send {
+pub trait FrontHealth: Send {
     /// Why it cannot serve.
     fn problem(&self) -> Option<String>;
     /// Makes it take no more calls, and returns whether it has answered all others.
@@ -52,7 +52,7 @@ pub trait Attendant: Send {
 pub(super) struct Front {
     inlet: Inlet,
     outputs: Vec<u8>,
-    attendant: Option<Box<dyn Attendant>>,
+    health: Option<Box<dyn FrontHealth>>,
     deliver: Box<dyn FnMut(Vec<u8>) + Send>,
 }
 
@@ -91,7 +91,7 @@ impl Node {
         self.sockets.front = Some(Front {
             inlet: inlet.clone(),
             outputs: Vec::new(),
-            attendant: None,
+            health: None,
             deliver: Box::new(deliver),
         });
         inlet
@@ -99,14 +99,14 @@ impl Node {
 
     /// Lets the attached thread take part in `/ready` and in stopping.
     #[doc(hidden)]
-    pub fn attend(&mut self, attendant: Box<dyn Attendant>) {
+    pub fn attend(&mut self, health: Box<dyn FrontHealth>) {
         if let Some(front) = &mut self.sockets.front {
-            front.attendant = Some(attendant);
+            front.health = Some(health);
         }
     }
 
-    pub(super) fn attendant(&self) -> Option<&dyn Attendant> {
-        self.sockets.front.as_ref()?.attendant.as_deref()
+    pub(super) fn health(&self) -> Option<&dyn FrontHealth> {
+        self.sockets.front.as_ref()?.health.as_deref()
     }
 
     /// The credentials for a port of that thread. The error is a sentence.

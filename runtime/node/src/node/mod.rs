@@ -22,7 +22,7 @@ use crate::recorder::Recorder;
 use crate::watchdog::{self, Observer};
 pub use embedded::CallReceipt;
 use front::Front;
-pub use front::{Attendant, Inlet};
+pub use front::{FrontHealth, Inlet};
 use handshakes::Handshakes;
 use listeners::Listeners;
 use mio::event::Event;
@@ -115,8 +115,8 @@ impl Node {
     /// Serves until the node is stopped, or cannot go on.
     pub fn run(&mut self) -> Result<Ended, Failed> {
         self.sockets.pulse.fetch_or(1, Ordering::Relaxed);
-        let herald = self.sockets.peers.herald();
-        watchdog::begin_loop(move || herald.announce());
+        let notifier = self.sockets.peers.notifier();
+        watchdog::begin_loop(move || notifier.announce());
         let served = self.serve();
         self.hardware.report_damage(&mut self.core.processes);
         match served {
@@ -138,7 +138,7 @@ impl Node {
             self.turn(&events, &mut buffer)?;
         }
         let until = Instant::now() + LAST_CALLS;
-        while self.attendant().is_some_and(|it| !it.finish()) && Instant::now() < until
+        while self.health().is_some_and(|it| !it.finish()) && Instant::now() < until
             || matches!(self.core.stop(&mut self.sockets)?, Phase::HandingOver(_))
         {
             let pause = self.idle_time().min(STOP_PAUSE);
@@ -329,7 +329,7 @@ impl Node {
             peers,
             &self.core,
             &self.hardware,
-            self.attendant().and_then(Attendant::problem),
+            self.health().and_then(FrontHealth::problem),
         )?)
     }
 

@@ -18,11 +18,12 @@ use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
 use pasc_core::node::{Audit, BackupRequest, Driver, Occurrence, Output};
 use pasc_core::processes::{Input, Processes};
+use pasc_core::refusal::Refusal;
 use pasc_core::settings::Peer;
 use pasc_host::guard::{Damaged, checksum};
 use pasc_host::machine::{End, Machine};
 use pasc_vm::process::Batch;
-use pasc_vm::trap::Trap;
+use pasc_vm::trap::TrapKind;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 
@@ -79,7 +80,7 @@ impl Driver for Sockets {
         let end = policy.apply(|| hosted.handle(input, now, results));
         match &end {
             // Copies that differed before the input came say nothing about it.
-            End::Stopped(why) if *why != Trap::State.to_string() => {
+            End::Stopped(why) if hosted.machine().trap() != Some(TrapKind::State) => {
                 watchdog::suspect_input(input, why);
             }
             _ => watchdog::leave_handler(),
@@ -198,7 +199,8 @@ impl Driver for Sockets {
             Inquiry {
                 trust: self
                     .peers
-                    .check_spokesman(certificate, &ask.identity.node, route),
+                    .check_spokesman(certificate, &ask.identity.node, route)
+                    .map_err(Refusal::Untrusted),
                 ask,
                 // A thread that has given up needs no answer.
                 decide: Box::new(move |decision| _ = request.decision.send(decision)),

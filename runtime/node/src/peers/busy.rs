@@ -1,6 +1,6 @@
 //! Which peers have said that they are busy. Their links stay up, although they read nothing for a while.
 
-use super::herald::Herald;
+use super::notifier::BusyNotifier;
 use super::{Link, Peers};
 use crate::net::Network;
 use pasc_core::identity::Identity;
@@ -8,15 +8,15 @@ use pasc_core::membership::Membership;
 use pasc_host::guard::Damaged;
 
 impl Peers {
-    pub(crate) fn herald(&self) -> Herald {
-        self.herald.clone()
+    pub(crate) fn notifier(&self) -> BusyNotifier {
+        self.notifier.clone()
     }
 
-    /// Gives the herald the peers that are connected now.
-    pub(super) fn brief_herald(&self, membership: &Membership) -> Result<(), Damaged> {
+    /// Gives the notifier the peers that are connected now.
+    pub(super) fn update_notifier(&self, membership: &Membership) -> Result<(), Damaged> {
         let endpoint = |link: &Link| link.endpoint(self.credentials());
         let peers = self.links.iter().filter_map(endpoint);
-        self.herald.address(membership.identity()?, peers);
+        self.notifier.set_recipients(membership.identity()?, peers);
         Ok(())
     }
 

@@ -386,7 +386,10 @@ impl Link {
                 return Ok(None);
             }
         };
-        self.refusal = membership.check_callee(&other, self.node())?.err();
+        self.refusal = membership
+            .check_callee(&other, self.node())?
+            .err()
+            .map(|it| it.to_string());
         if let Some(why) = &self.refusal {
             membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
         } else if let Some(progress) = welcome {

@@ -6,10 +6,10 @@
 mod backlog;
 mod busy;
 mod guests;
-mod herald;
 mod inflow;
 mod link;
 mod lookup;
+mod notifier;
 mod readiness;
 mod signal;
 mod trust;
@@ -23,8 +23,8 @@ pub(crate) use trust::Trust;
 use crate::net::{Network, Poller, Route, Source, header};
 use crate::setup::Resident;
 use guests::Standing;
-use herald::Herald;
 use inflow::Inflow;
+use notifier::BusyNotifier;
 use pasc_core::identity::Identity;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
@@ -45,7 +45,7 @@ pub(crate) struct Peers {
     /// The longest frame that a guest may send.
     longest: usize,
     trust: Option<Trust>,
-    herald: Herald,
+    notifier: BusyNotifier,
     log: Logbook,
 }
 
@@ -74,7 +74,7 @@ impl Peers {
                 .map(limit)
                 .fold(signal::LONGEST, usize::max),
             trust,
-            herald: Herald::default(),
+            notifier: BusyNotifier::default(),
             log: log.clone(),
         }
     }
@@ -95,7 +95,7 @@ impl Peers {
         }
         let poller = &mut network.poller;
         self.links.iter_mut().try_for_each(Link::tick)?;
-        self.brief_herald(membership)?;
+        self.update_notifier(membership)?;
         self.acknowledge_all(poller)
     }
 
@@ -193,7 +193,7 @@ impl Peers {
         for answer in answers {
             if let Some(other) = self.links[link].handle_answer(answer, membership)? {
                 self.update_identity(membership, &other, poller)?;
-                self.brief_herald(membership)?;
+                self.update_notifier(membership)?;
             }
         }
         match received {
@@ -315,7 +315,7 @@ impl Peers {
         }
         let (identity, other) = (membership.introduction()?, &hello.identity);
         if let Err(why) = membership.check_caller(other, &hello.to)? {
-            self.refuse(membership, guest, &other.node, &why);
+            self.refuse(membership, guest, &other.node, &why.to_string());
             let refused = Signal::Refused { identity }.to_frame();
             self.guests.send(guest, &refused, &mut network.poller);
             return Ok(());

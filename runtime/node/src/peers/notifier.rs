@@ -15,51 +15,55 @@ use std::time::Duration;
 const REPETITION: Duration = Duration::from_millis(250);
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// All clones share the audience.
+/// All clones share the list of peers.
 #[derive(Clone, Default)]
-pub(crate) struct Herald(Arc<Mutex<Vec<Arc<Listener>>>>);
+pub(crate) struct BusyNotifier(Arc<Mutex<Vec<Arc<Recipient>>>>);
 
-struct Listener {
+struct Recipient {
     endpoint: Endpoint,
     identity: Identity,
     has_thread: AtomicBool,
 }
 
-impl Herald {
+impl BusyNotifier {
     /// Sets who this node is, and whom to tell.
-    pub(super) fn address(&self, identity: &Identity, peers: impl Iterator<Item = Endpoint>) {
-        let listener = |endpoint| {
-            Arc::new(Listener {
+    pub(super) fn set_recipients(
+        &self,
+        identity: &Identity,
+        peers: impl Iterator<Item = Endpoint>,
+    ) {
+        let recipient = |endpoint| {
+            Arc::new(Recipient {
                 endpoint,
                 identity: identity.clone(),
                 has_thread: AtomicBool::new(false),
             })
         };
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = peers.map(listener).collect();
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = peers.map(recipient).collect();
     }
 
     /// Starts to tell each peer that is not being told yet. It never blocks.
     pub(crate) fn announce(&self) {
-        let Ok(listeners) = self.0.try_lock() else {
+        let Ok(recipients) = self.0.try_lock() else {
             return;
         };
-        for listener in listeners.iter() {
-            if !listener.has_thread.swap(true, Ordering::SeqCst) {
-                let own = listener.clone();
-                let started = watchdog::spawn("herald", move || {
+        for recipient in recipients.iter() {
+            if !recipient.has_thread.swap(true, Ordering::SeqCst) {
+                let own = recipient.clone();
+                let started = watchdog::spawn("notifier", move || {
                     // Earlier releases close the connection. The next announcement tries again in any case.
                     let _ = own.tell();
                     own.has_thread.store(false, Ordering::SeqCst);
                 });
                 if started.is_err() {
-                    listener.has_thread.store(false, Ordering::SeqCst);
+                    recipient.has_thread.store(false, Ordering::SeqCst);
                 }
             }
         }
     }
 }
 
-impl Listener {
+impl Recipient {
     fn tell(&self) -> io::Result<()> {
         let frame = Signal::Busy(self.identity.clone()).to_frame();
         let mut channel = self.endpoint.connect(PATIENCE)?;

@@ -7,9 +7,9 @@ mod metrics;
 mod report;
 mod web;
 
-use crate::backup::Desk;
+use crate::backup::BackupServer;
 use crate::clients::Clients;
-use crate::copy::CopyDesk;
+use crate::copy::CopyServer;
 use crate::hardware::Hardware;
 use crate::net::Wire;
 use crate::peers::{LinkStatus, Peers};
@@ -77,12 +77,12 @@ impl Monitor {
     }
 
     /// The requests for a backup that have come over HTTP.
-    pub(crate) fn backups(&self) -> &Desk {
+    pub(crate) fn backups(&self) -> &BackupServer {
         &self.web.backups
     }
 
     /// The requests for a copy that have come from other nodes.
-    pub(crate) fn copies(&self) -> &CopyDesk {
+    pub(crate) fn copies(&self) -> &CopyServer {
         &self.web.copies
     }
 

@@ -7,8 +7,8 @@
 
 use super::metrics;
 use super::report::Status;
-use crate::backup::{self, Desk};
-use crate::copy::{self, CopyDesk};
+use crate::backup::{self, BackupServer};
+use crate::copy::{self, CopyServer};
 use crate::error::is_descriptor_lost;
 use crate::net::{Channel, Wire};
 use crate::{memory, watchdog};
@@ -32,8 +32,8 @@ const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
 const TEXT: &str = "text/plain; charset=utf-8";
 
 pub(super) struct Web {
-    pub(super) backups: Desk,
-    pub(super) copies: CopyDesk,
+    pub(super) backups: BackupServer,
+    pub(super) copies: CopyServer,
     waker: Arc<Waker>,
     is_wanted: AtomicBool,
     latest: Mutex<Arc<Status>>,
@@ -67,8 +67,8 @@ impl Web {
         log: &Logbook,
     ) -> Arc<Web> {
         Arc::new(Web {
-            backups: Desk::new(&first.node, waker.clone()),
-            copies: CopyDesk::new(waker.clone()),
+            backups: BackupServer::new(&first.node, waker.clone()),
+            copies: CopyServer::new(waker.clone()),
             waker,
             is_wanted: AtomicBool::new(false),
             latest: Mutex::new(Arc::new(first)),

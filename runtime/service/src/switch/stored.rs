@@ -1,213 +1,154 @@
-//! The messages that a service has stored in the wire format, when another version takes over.
+//! What happens at a switch to the messages that the module has stored in the wire format.
 //!
-//! Those to `self` are converted, because the new program must handle them. Replies and letters keep their bytes, so the state keeps the
-//! type of every message that the active version lacks.
+//! Messages to `self` are converted, because the new program must handle them. Kept answers and letters keep their bytes. So that a
+//! front can still read those, the state remembers the type of every message that the new version lacks.
 
-use crate::body::Writer;
-use crate::check::{fingerprint_of, is_reserved};
+use crate::check::fingerprint_of;
+use crate::error::{Error, Obstacle};
+use crate::module;
+use crate::protocol::{PascFrame, PascInherit};
+use crate::rules::RECENT_VERSIONS;
+use crate::versions::{fingerprints, retired_version};
 use pasc_host::machine::Machine;
 use pasc_host::version::Version;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerKind, MessageId};
 use pasc_vm::upgrade::forces_rollback;
-use pasc_vm::versions::{converter, only_messages};
+use pasc_vm::versions::converter;
 use pasc_vm::{Program, Value};
-use std::collections::BTreeSet;
 
-/// A front may still get answers from these, so their ids stay even without any message.
-const RECENT_VERSIONS: usize = 3;
-
-fn list(machine: &mut Machine, name: &str) -> Result<Vec<Value>, String> {
-    match machine.variable(name).map_err(|it| it.to_string())? {
-        Some(Value::List(items)) => Ok(items),
-        _ => Err(format!("`{name}` cannot be read")),
-    }
+/// A message to `self`.
+struct Waiting {
+    destination: String,
+    fingerprint: u64,
+    body: Vec<u8>,
 }
 
-/// The messages to `self` that wait for room.
-fn waiting(machine: &mut Machine) -> Result<Vec<Value>, String> {
-    let Some(Value::Map(queues)) = machine
-        .variable("pasc_waiting")
-        .map_err(|it| it.to_string())?
-    else {
-        return Ok(Vec::new());
-    };
-    Ok(queues
-        .into_iter()
-        .flat_map(|(_, queue)| {
-            if let Value::List(frames) = queue {
-                frames
-            } else {
-                Vec::new()
-            }
-        })
-        .collect())
-}
-
-fn has_letters(machine: &mut Machine, owner: &str) -> Result<bool, String> {
-    let (sizes, owner) = (
-        machine
-            .variable("pasc_mailbox_bytes")
-            .map_err(|it| it.to_string())?,
-        Value::Text(owner.to_owned()),
-    );
-    Ok(matches!(sizes, Some(Value::Map(sizes)) if sizes.iter().any(|it| it.0 == owner)))
-}
-
-/// The versions before the active one, the latest first.
-pub(super) fn earlier_versions(machine: &mut Machine) -> Result<Vec<Version>, String> {
-    let all = list(machine, "pasc_earlier")?.into_iter();
-    Ok(all
-        .filter_map(|it| {
-            if let Value::Bytes(bytes) = it {
-                Version::from_bytes(&bytes)
-            } else {
-                None
-            }
-        })
-        .collect())
-}
-
-/// Only what it takes to read the messages whose fingerprints are not `known` yet. Adds those.
-pub fn retired(version: &Version, known: &mut BTreeSet<u64>) -> Option<Version> {
-    let types = &version.program.types;
-    let program = only_messages(&version.program, |it| {
-        !is_reserved(&types.name(it)) && !known.contains(&types.fingerprint(it))
-    })?;
-    known.extend(fingerprints(&program));
-    Some(Version {
-        program,
-        name: version.name.clone(),
-        params: Vec::new(),
-        hash_key: [0; 2],
-        random_seed: 0,
-        ..*version
-    })
-}
-
-fn fingerprints(program: &Program) -> impl Iterator<Item = u64> {
-    program
-        .messages
-        .iter()
-        .map(|it| program.types.fingerprint(it.record))
-}
-
-/// The body of `PascInherit`. `before` has all versions so far, the latest first.
+/// What the module of the version `next` takes over. `before` has all versions so far, the latest first.
 pub(super) fn inheritance(
     machine: &mut Machine,
     before: &[Version],
-    version: &Version,
-) -> Result<Vec<u8>, String> {
-    let next = &version.program;
-    let mut known = fingerprints(next).collect();
+    next: &Version,
+) -> Result<PascInherit, Error> {
+    let mut known = fingerprints(&next.program).collect();
     let retired = before
         .iter()
-        .filter_map(|it| retired(it, &mut known))
+        .filter_map(|it| retired_version(it, &mut known))
         .enumerate();
-    let kept = Vec::from_iter(
-        retired
-            .filter(|(age, it)| *age < RECENT_VERSIONS || !it.program.messages.is_empty())
-            .filter_map(|it| it.1.to_bytes()),
-    );
-    let body = kept
-        .iter()
-        .fold(Writer::default().length(kept.len()), Writer::bytes);
-    let inbox = match before.first() {
-        Some(active) => convert_inbox(machine, &active.program, next)?,
-        None => Vec::new(),
-    };
-    let body = inbox
-        .iter()
-        .fold(body.length(inbox.len()), |out, (to, fingerprint, body)| {
-            out.bytes(to).int(*fingerprint).bytes(body)
-        });
-    let reliable = Marks::of(next).mailboxes;
-    for owner in before
-        .iter()
-        .take(1)
-        .flat_map(|it| Marks::of(&it.program).mailboxes.into_keys())
-    {
-        if !reliable.contains_key(&owner) && !forces_rollback(next) && has_letters(machine, &owner)?
-        {
-            return Err(format!(
-                "the mailbox of `{owner}` has letters, but would no longer be reliable; acknowledge them first with a token of that name, or accept that with `--force-rollback`"
-            ));
+    let needed =
+        retired.filter(|(age, it)| *age < RECENT_VERSIONS || !it.program.messages.is_empty());
+    let earlier = Vec::from_iter(needed.filter_map(|(_, it)| it.to_bytes()));
+    let mut inbox = Vec::new();
+    if let Some(active) = before.first() {
+        inbox = convert_inbox(machine, &active.program, &next.program)?;
+        check_mailboxes(machine, &active.program, &next.program)?;
+    }
+    let inbox = inbox.iter().map(|it| PascFrame {
+        destination: it.destination.as_bytes(),
+        fingerprint: it.fingerprint,
+        body: &it.body,
+    });
+    let reliable = Marks::of(&next.program).mailboxes;
+    Ok(PascInherit {
+        earlier: earlier.iter().map(Vec::as_slice).collect(),
+        inbox: inbox.collect(),
+        limit_bytes: 8 * next.limits.state_words,
+        reliable: reliable
+            .iter()
+            .map(|(owner, size)| (owner.as_bytes(), *size))
+            .collect(),
+    })
+}
+
+/// Refuses to turn a reliable mailbox that has letters into an ordinary one, which may drop them.
+fn check_mailboxes(machine: &mut Machine, old: &Program, new: &Program) -> Result<(), Error> {
+    let reliable = Marks::of(new).mailboxes;
+    for owner in Marks::of(old).mailboxes.into_keys() {
+        if !reliable.contains_key(&owner) && !forces_rollback(new) {
+            let in_use = module::map(machine, module::MAILBOX_BYTES)?;
+            if in_use
+                .iter()
+                .any(|it| matches!(&it.0, Value::Text(name) if *name == owner))
+            {
+                return Err(Error::MailboxInUse { owner });
+            }
         }
     }
-    let body = body
-        .int(8 * version.limits.state_words)
-        .length(reliable.len());
-    Ok(reliable
-        .iter()
-        .fold(body, |out, (owner, most)| out.bytes(owner).int(*most))
-        .0)
+    Ok(())
 }
 
-/// A program without code stands for the one that has written a dump.
+/// The version that has written a dump is stored without its code. It counts as handling all its messages.
 fn handles(program: &Program, message: MessageId) -> bool {
-    program.handlers.is_empty()
-        || program
-            .handlers
-            .iter()
-            .any(|it| it.kind == HandlerKind::Message(message))
+    let is_handler = |it: &pasc_vm::program::Handler| it.kind == HandlerKind::Message(message);
+    program.handlers.is_empty() || program.handlers.iter().any(is_handler)
 }
 
-/// Returns nothing if the new program handles all messages of the old one as they are.
+/// All messages to `self`: first those that wait for room, and then the inbox.
+fn waiting_messages(machine: &mut Machine) -> Result<Vec<Waiting>, Error> {
+    let mut frames = Vec::new();
+    for (_, queue) in module::map(machine, module::WAITING)? {
+        if let Value::List(queue) = queue {
+            frames.extend(queue);
+        }
+    }
+    frames.extend(module::list(machine, module::INBOX)?);
+    let read = |frame: &Value| match frame {
+        Value::Record(fields)
+            if let [Value::Text(to), Value::Int(fingerprint), Value::Bytes(body)] = &fields[..] =>
+        {
+            Some(Waiting {
+                destination: to.clone(),
+                fingerprint: *fingerprint as u64,
+                body: body.clone(),
+            })
+        }
+        _ => None,
+    };
+    Ok(frames.iter().filter_map(read).collect())
+}
+
+/// The messages to `self` in the types of the new program. Returns none if the new program handles all messages of the old one as they are.
 fn convert_inbox(
     machine: &mut Machine,
     old: &Program,
     new: &Program,
-) -> Result<Vec<(String, u64, Vec<u8>)>, String> {
+) -> Result<Vec<Waiting>, Error> {
     let handled = (0..)
         .map(MessageId)
         .zip(&old.messages)
-        .filter(|it| handles(old, it.0))
-        .map(|it| it.1.record);
-    let changed = Vec::from_iter(handled.filter(|it| {
-        !new.find_fingerprint(old.types.fingerprint(*it))
+        .filter(|it| handles(old, it.0));
+    let is_kept = |record| {
+        new.find_fingerprint(old.types.fingerprint(record))
             .is_some_and(|it| handles(new, it))
-    }));
-    let frames = if changed.is_empty() {
-        Vec::new()
-    } else {
-        [waiting(machine)?, list(machine, "pasc_inbox")?].concat()
     };
-    let mut inbox = Vec::from_iter(frames.iter().filter_map(|frame| match frame {
-        Value::Record(fields)
-            if let [Value::Text(to), Value::Int(fingerprint), Value::Bytes(body)] = &fields[..] =>
-        {
-            Some((to.clone(), *fingerprint as u64, body.clone()))
-        }
-        _ => None,
-    }));
+    let changed = Vec::from_iter(handled.map(|it| it.1.record).filter(|it| !is_kept(*it)));
+    if changed.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut inbox = waiting_messages(machine)?;
     for record in changed {
         let converter = converter(old, record, new, forces_rollback(new));
-        for (_, fingerprint, body) in inbox
+        let convert = |body: &[u8]| {
+            let (message, convert) = converter
+                .as_ref()
+                .map_err(|why| Obstacle::Type(why.clone()))?;
+            let fingerprint = fingerprint_of(new, *message).filter(|_| handles(new, *message));
+            Ok((
+                fingerprint.ok_or(Obstacle::NoHandler)?,
+                convert(body).ok_or(Obstacle::Values)?,
+            ))
+        };
+        for waiting in inbox
             .iter_mut()
-            .filter(|it| it.1 == old.types.fingerprint(record))
+            .filter(|it| it.fingerprint == old.types.fingerprint(record))
         {
-            let converted =
-                converter
-                    .as_ref()
-                    .map_err(String::as_str)
-                    .and_then(|(message, convert)| {
-                        let fingerprint = fingerprint_of(new, *message)
-                            .filter(|_| handles(new, *message))
-                            .ok_or("the program has no handler for it")?;
-                        Ok((
-                            fingerprint,
-                            convert(body).ok_or("its new type cannot hold its values")?,
-                        ))
-                    });
-            match converted {
-                Ok(converted) => (*fingerprint, *body) = converted,
-                // No handler takes it when its turn comes.
+            match convert(&waiting.body) {
+                Ok(converted) => (waiting.fingerprint, waiting.body) = converted,
+                // The message stays as it is. When its turn comes, no handler takes it, which discards it.
                 Err(_) if forces_rollback(new) => {}
-                Err(why) => {
-                    return Err(format!(
-                        "a message `{}` to `self` is waiting, but {why}; keep handling it until none is left, or discard them with `--force-rollback`",
-                        old.types.name(record)
-                    ));
+                Err(obstacle) => {
+                    let message = old.types.name(record);
+                    return Err(Error::MessageWaiting { message, obstacle });
                 }
             }
         }

@@ -4,7 +4,7 @@
 
 use super::Service;
 use pasc_host::machine::Machine;
-use pasc_service::{Step, Version};
+use pasc_service::{Step, Version, module};
 use pasc_vm::Value;
 use std::collections::HashMap;
 
@@ -43,7 +43,7 @@ fn number(machine: &mut Machine, name: &str) -> Option<u64> {
 
 /// Why the latest version could not take over.
 pub(crate) fn refusal(machine: &mut Machine) -> Option<String> {
-    let Value::Tuple(parts) = machine.variable("pasc_refusal").ok()?? else {
+    let Value::Tuple(parts) = machine.variable(module::REFUSAL).ok()?? else {
         return None;
     };
     parts.into_iter().find_map(|part| match part {
@@ -54,8 +54,8 @@ pub(crate) fn refusal(machine: &mut Machine) -> Option<String> {
 
 fn position(machine: &mut Machine) -> Option<[u64; 2]> {
     Some([
-        number(machine, "pasc_position")?,
-        number(machine, "pasc_time")?,
+        number(machine, module::POSITION)?,
+        number(machine, module::TIME)?,
     ])
 }
 
@@ -102,7 +102,7 @@ impl History {
         service: &Service,
         at: u64,
     ) -> Option<usize> {
-        if number(machine, "pasc_version_id")? == 0 {
+        if number(machine, module::VERSION_ID)? == 0 {
             return Some(ROOT);
         }
         let digest = machine.digest().ok()?;
@@ -157,7 +157,7 @@ impl History {
             }),
         };
         self.by_digest.insert(digest, point);
-        if matches!(machine.variable("pasc_next"), Ok(Some(Value::Bytes(next))) if !next.is_empty())
+        if matches!(machine.variable(module::NEXT_VERSION), Ok(Some(Value::Bytes(next))) if !next.is_empty())
         {
             self.by_position
                 .insert(position(machine)?, (point, machine.last_input().1));

@@ -157,19 +157,18 @@ impl World<'_> {
                 offline.restore(!rejoins)?;
 
                 let id = offline.id().unwrap_or_default();
-                offline
-                    .save(
-                        files.path(),
-                        &cluster,
-                        &self.cluster.nodes[node],
-                        if rejoins {
-                            Lineage::Same
-                        } else {
-                            Lineage::Restored(&id)
-                        },
-                        true,
-                    )
-                    .map(drop)
+                offline.save(
+                    files.path(),
+                    &cluster,
+                    &self.cluster.nodes[node],
+                    if rejoins {
+                        Lineage::Same
+                    } else {
+                        Lineage::Restored(&id)
+                    },
+                    true,
+                )?;
+                Ok(())
             });
         let mut computer = os.computer();
         if !os.is_alive() && computer.ending == Ending::PowerCut {

@@ -47,7 +47,7 @@ fn find_node(cluster: &Cluster, peer: &Peer) -> Option<usize> {
 
 /// The address of a service's HTTP server.
 pub(super) fn front_of(service: &str) -> String {
-    format!("{service}-http")
+    pasc_service::addresses::front_of(service)
 }
 
 impl Ports {

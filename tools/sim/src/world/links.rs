@@ -154,13 +154,16 @@ impl World<'_> {
         node: usize,
         peer: usize,
         learns: bool,
-        check: impl Fn(&mut Membership, &Identity) -> Result<Result<(), String>, Damaged>,
+        check: impl Fn(
+            &mut Membership,
+            &Identity,
+        ) -> Result<Result<(), pasc_core::refusal::Refusal>, Damaged>,
     ) -> Option<bool> {
         let other = self.identity_of(peer)?;
         self.drive(node, |core, wires| {
             let checked = check(&mut core.membership, &other)?;
             if let Err(why) = &checked {
-                core.membership.note_refusal(&other.node, why);
+                core.membership.note_refusal(&other.node, &why.to_string());
                 wires.world.nudge(node);
             } else if learns && core.membership.update(Some(&other))? {
                 wires.world.links.note_change(node);

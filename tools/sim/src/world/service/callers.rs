@@ -58,7 +58,10 @@ impl World<'_> {
         };
         let (front, mut frames) = (front_of(self.cluster.address(replica)), Vec::new());
         for call in calls {
-            frames.extend(call.to_frame(&front, self.cluster.address(gateway))?);
+            frames.extend(
+                call.to_frame(&front, self.cluster.address(gateway))
+                    .map_err(|it| it.to_string())?,
+            );
         }
         let bundles = bundle(&frames).map_err(|damaged| damaged.to_string())?;
         Outputs::new(&bundles).try_for_each(|frame| self.hand(gateway, frame, None))

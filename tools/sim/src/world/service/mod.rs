@@ -266,7 +266,9 @@ impl<'c> World<'c> {
             *self
                 .cluster
                 .directory
-                .get(&format!("{}-gateway", self.cluster.address(replica)))?,
+                .get(&pasc_service::addresses::gateway_of(
+                    self.cluster.address(replica),
+                ))?,
         ))
     }
 

@@ -3,8 +3,9 @@
 //! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
 //! only the last attempt that failed: whatever is still set and was due before that has failed too.
 
+use crate::rules::RETRY_MICROS;
 use pasc_host::guard::Damaged;
-use pasc_host::timers::{RETRY_MICROS, Timers};
+use pasc_host::timers::Timers;
 use pasc_vm::timer::{Order, Setting};
 
 /// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
@@ -15,8 +16,8 @@ impl Schedule {
         Schedule([Timers::new(armed), Timers::new(armed)])
     }
 
-    /// Takes an order from a handler.
-    pub(crate) fn take(&mut self, order: &[u8]) {
+    /// Sets or cancels a timer.
+    pub(crate) fn apply(&mut self, order: &[u8]) {
         self.0.iter_mut().for_each(|timers| _ = timers.take(order));
     }
 

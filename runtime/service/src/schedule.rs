@@ -1,13 +1,16 @@
-//! Decides which timer of a replicated service fires next. The answer depends only on the state, so a member that has restarted
-//! agrees with one that has not.
+//! Decides which timer of a service fires next. The answer depends only on the state, so a member that has restarted agrees with one
+//! that has not.
 //!
-//! The timers of one declaration fire in order, so the state keeps only the last one that failed: any that is still set and comes
-//! before it has failed too. Those are tried again in rounds, with a growing pause in between. All times are in microseconds.
+//! A timer whose handler fails stays set, and is tried again. The timers of one declaration fire in the order of their deadlines, so
+//! the state need not list those that have failed. It keeps only the last one: any timer before it that is still set has failed too.
+//! The failed timers are retried in *rounds*. Each round tries all of them once, and the pause between two rounds doubles.
+//!
+//! All times are in microseconds. An *order* is the machine's output for `set` or `cancel`, and also the input that fires the timer.
 
-pub(super) mod released;
-
+use crate::rules::{
+    COSTLY_FUEL, FUEL_PER_MICRO, RETRY_BURST_MICROS, RETRY_COST_MICROS, RETRY_MICROS,
+};
 use pasc_host::guard::Damaged;
-use pasc_host::timers::RETRY_MICROS;
 use pasc_vm::Program;
 use pasc_vm::process::Outputs;
 use pasc_vm::timer::{Order, Setting};
@@ -16,17 +19,10 @@ use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::ops::Bound::{Excluded, Unbounded};
 
-/// After a failure, the next retry waits for a microsecond for this much wasted fuel, and for `RETRY_COST`.
-const FUEL_PER_MICRO: u64 = 20;
-const RETRY_COST: u64 = 100;
-/// Cheap retries may catch up by this much, so that several share an entry of the log.
-const RETRY_BURST: u64 = 20_000;
-/// Once two failures have wasted this much fuel each, first attempts of the same declaration wait too.
-const COSTLY_FUEL: u64 = 1_000_000;
-/// Counting stops here, because it takes time.
-const MOST_COUNTED: usize = 10_000;
+/// The status counts up to this many timers of one declaration, because counting takes time.
+const MAX_COUNTED: usize = 10_000;
 
-/// A deadline and a generation.
+/// A deadline, and the generation that orders timers with the same deadline.
 type Key = (u64, u64);
 
 fn key_of(setting: Setting) -> Key {
@@ -34,37 +30,41 @@ fn key_of(setting: Setting) -> Key {
 }
 
 /// Why a timer's handler has not completed.
-pub(super) struct Setback {
-    /// A phrase without stored values.
+pub(super) struct FailedAttempt {
+    /// A phrase for the status. It holds none of the program's data.
     pub(super) reason: String,
     pub(super) fuel: u64,
     pub(super) lacks_room: bool,
 }
 
-/// The failed timers of one declaration.
+/// The failed timers of one declaration. The state stores this, so changing a field needs a new revision.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Failures {
+    /// The last timer that has failed.
     last: Key,
-    /// How far the present round has come.
+    /// The last timer that the current round has tried.
     retried: Key,
+    /// The pause before the current round.
     pause: u64,
     next_retry: u64,
+    /// Timers that have not been tried yet wait until then.
     next_first_attempt: u64,
+    /// Whether the last failure has wasted `COSTLY_FUEL`.
     was_costly: bool,
-    /// Whether one has lacked room in a mailbox, in this round and in the one before.
+    /// Whether a timer has found a receiver full: in this round, and in the round before.
     lacks_room: [bool; 2],
     reason: String,
 }
 
 #[derive(Default)]
 struct Table {
-    /// Both by the number of the declaration.
+    /// Both maps have the number of the declaration as their key.
     orders: BTreeMap<u32, BTreeMap<Key, Box<[u8]>>>,
     failures: BTreeMap<u32, Failures>,
 }
 
 impl Table {
-    fn take(&mut self, bytes: &[u8]) {
+    fn apply(&mut self, bytes: &[u8]) {
         let Ok((order, _)) = Order::parse(bytes) else {
             return;
         };
@@ -97,24 +97,24 @@ impl Table {
     }
 
     /// Returns whether the failures have changed.
-    fn finish(&mut self, order: Order, time: u64, setback: Option<&Setback>) -> bool {
+    fn finish(&mut self, order: Order, time: u64, failed: Option<&FailedAttempt>) -> bool {
         let (timer, key) = (order.timer.0, key_of(order.now));
         let orders = self.orders.entry(timer).or_default();
-        if setback.is_none() {
+        if failed.is_none() {
             orders.remove(&key);
         }
         let before = self.failures.remove(&timer);
         let remaining = before
             .clone()
             .filter(|it| orders.range(..=it.last).next().is_some());
-        let first = setback.map(|_| Failures {
+        let first = failed.map(|_| Failures {
             last: key,
             ..Failures::default()
         });
         if let Some(mut failures) = remaining.or(first) {
             let is_in_round = key <= failures.last;
-            if let Some(setback) = setback {
-                failures.note(key, time, setback);
+            if let Some(failed) = failed {
+                failures.note(key, time, failed);
             }
             if is_in_round {
                 failures.retried = key;
@@ -133,17 +133,18 @@ impl Table {
 }
 
 impl Failures {
-    fn note(&mut self, key: Key, time: u64, setback: &Setback) {
-        let (wasted, is_costly) = (setback.fuel / FUEL_PER_MICRO, setback.fuel >= COSTLY_FUEL);
+    fn note(&mut self, key: Key, time: u64, failed: &FailedAttempt) {
+        let (wasted, is_costly) = (failed.fuel / FUEL_PER_MICRO, failed.fuel >= COSTLY_FUEL);
         if key <= self.last {
-            self.next_retry =
-                self.next_retry.max(time.saturating_sub(RETRY_BURST)) + wasted + RETRY_COST;
+            self.next_retry = self.next_retry.max(time.saturating_sub(RETRY_BURST_MICROS))
+                + wasted
+                + RETRY_COST_MICROS;
         } else if is_costly && self.was_costly {
             self.next_first_attempt = time + wasted;
         }
         (self.last, self.was_costly) = (self.last.max(key), is_costly);
-        self.lacks_room[0] |= setback.lacks_room;
-        self.reason.clone_from(&setback.reason);
+        self.lacks_room[0] |= failed.lacks_room;
+        self.reason.clone_from(&failed.reason);
     }
 
     fn end_round(&mut self, time: u64) {
@@ -178,15 +179,15 @@ impl Schedule {
             failures: postcard::from_bytes(it).unwrap_or_default(),
             ..Table::default()
         }));
-        Outputs::new(armed).for_each(|order| schedule.take(order));
+        Outputs::new(armed).for_each(|order| schedule.apply(order));
         schedule
     }
 
-    /// Takes an order from a handler.
-    pub(super) fn take(&mut self, order: &[u8]) {
+    /// Sets or cancels a timer.
+    pub(super) fn apply(&mut self, order: &[u8]) {
         self.0
             .iter_mut()
-            .for_each(|table| table.take(black_box(order)));
+            .for_each(|table| table.apply(black_box(order)));
     }
 
     /// The time of the next attempt, and its order.
@@ -194,15 +195,15 @@ impl Schedule {
         same(self.0.each_ref().map(Table::next))
     }
 
-    /// Notes how an attempt has ended. If the state must keep something new, returns that twice.
+    /// Notes how an attempt has ended. If the notes on failures have changed, returns both copies of them for the state.
     pub(super) fn finish(
         &mut self,
         order: &[u8],
         time: u64,
-        setback: Option<&Setback>,
+        failed: Option<&FailedAttempt>,
     ) -> Result<Option<[Vec<u8>; 2]>, Damaged> {
         let finish = |table: &mut Table| {
-            Some(table.finish(Order::parse(black_box(order)).ok()?.0, time, setback))
+            Some(table.finish(Order::parse(black_box(order)).ok()?.0, time, failed))
         };
         let has_changed = same(self.0.each_mut().map(finish))?.ok_or(Damaged("a timer"))?;
         Ok(has_changed.then(|| self.failures()))
@@ -214,7 +215,7 @@ impl Schedule {
             .map(|it| postcard::to_stdvec(&it.failures).unwrap_or_default())
     }
 
-    /// Begins a round at once for the timers that wait for room. Returns what the state must keep.
+    /// Starts a new round at once for the timers that wait for room. Returns the notes on failures for the state.
     pub(super) fn wake(&mut self) -> [Vec<u8>; 2] {
         let all = self
             .0
@@ -239,10 +240,10 @@ impl Schedule {
                 .map_or(((0, 0), ""), |it| (it.last, &it.reason));
             backlog.due += orders
                 .range((Excluded(last), Unbounded))
-                .take(MOST_COUNTED)
+                .take(MAX_COUNTED)
                 .take_while(|it| it.0.0 <= time)
                 .count();
-            let failed = orders.range(..=last).take(MOST_COUNTED).count();
+            let failed = orders.range(..=last).take(MAX_COUNTED).count();
             backlog.failed += failed;
             if let (1.., Some(declared)) = (failed, program.timers.get(*timer as usize)) {
                 let count = if failed > 1 {
@@ -277,11 +278,11 @@ mod tests {
         .to_bytes(&[])
     }
 
-    /// Lets the first `count` attempts fail, none before `start`. A restart before each must change nothing.
+    /// Lets `count` attempts fail from the time `start` on, and checks that a restart before any of them changes nothing.
     fn attempts(armed: &[u8], fuel: u64, start: u64, count: usize) -> Vec<(u64, u64)> {
         let (mut running, mut saved, mut now) =
             (Schedule::new(armed, [&[], &[]]), Vec::new(), start);
-        let setback = Setback {
+        let failed = FailedAttempt {
             reason: String::new(),
             fuel,
             lacks_room: false,
@@ -297,10 +298,7 @@ mod tests {
                 .map(|it| (it.0, it.1.to_vec()))
                 .unwrap();
             now = now.max(time);
-            [saved, _] = running
-                .finish(&order, now, Some(&setback))
-                .unwrap()
-                .unwrap();
+            [saved, _] = running.finish(&order, now, Some(&failed)).unwrap().unwrap();
             (
                 now / 100_000,
                 Order::parse(&order).unwrap().0.now.generation,

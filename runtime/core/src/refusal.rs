@@ -1,0 +1,51 @@
+//! Why a node refuses another node. Each text gives the cause and what the operator can do.
+
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Refusal {
+    /// The driver does not accept the other node's certificate, for this reason.
+    #[error("{0}")]
+    Untrusted(String),
+    /// Both fields have the name of a cluster with its identity.
+    #[error(
+        "it belongs to the cluster {theirs}, but this node belongs to {ours}. \
+         Check the cluster file, address and data directory of both nodes"
+    )]
+    OtherCluster { theirs: String, ours: String },
+    #[error(
+        "a link to {wanted} has reached {found}. Check `nodes.listen` and `nodes.port` in the cluster files of both nodes"
+    )]
+    WrongNode { wanted: String, found: String },
+    #[error(
+        "{restored} continues from the backup {ours}, but {node} from {theirs}. \
+         If one of them serves clients, start the other with an empty directory. \
+         Otherwise, restore all nodes from the same backup, which discards all later writes"
+    )]
+    OtherBackup {
+        restored: String,
+        ours: String,
+        node: String,
+        theirs: String,
+    },
+    #[error(
+        "{restored} belongs to a new cluster that was restored from the backup {backup}, but {node} does not. \
+         To restore the whole cluster, restore {node} from that backup too. \
+         To keep the cluster of {node}, restore {restored} with `--rejoin`, or start it with an empty directory"
+    )]
+    NotRestored {
+        restored: String,
+        backup: String,
+        node: String,
+    },
+    #[error(
+        "{node} has data of unknown origin: its directory lacks the identity that {node} had before. \
+         Put the right directory back, or move this one aside so that {node} copies the data from its peers"
+    )]
+    UnknownData { node: String },
+    #[error(
+        "{claimant} counts this empty node as a member of its cluster, but is not listed here, so this node founds no second one. \
+         List all members in its settings, and restart it"
+    )]
+    Claimed { claimant: String },
+    #[error("this empty node does not list it")]
+    Unlisted,
+}
