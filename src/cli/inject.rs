@@ -39,9 +39,9 @@ pub(crate) enum Happening {
 }
 
 /// The most faults that are drawn: each is kept, in some 80 bytes, before the first happens.
-const MOST_SAMPLES: u64 = 100_000_000;
+const MAX_SAMPLES: u64 = 100_000_000;
 /// The most threads of a campaign: each has a stack for walks that a fault made long.
-const MOST_THREADS: i64 = 256;
+const MAX_THREADS: i64 = 256;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -78,7 +78,7 @@ pub(crate) struct InjectArgs {
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     pub(crate) mode: Vec<ModeName>,
     /// Inject this many random faults [default: every possible fault; with --level native, --level host or --load: 1000]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MOST_SAMPLES))]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MAX_SAMPLES))]
     pub(crate) samples: Option<u64>,
     /// Write the report as a web page
     #[arg(long, value_name = "FILE")]
@@ -90,7 +90,7 @@ pub(crate) struct InjectArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) resume: Option<PathBuf>,
     /// Number of threads [default: one per processor]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=MOST_THREADS))]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=MAX_THREADS))]
     pub(crate) threads: Option<u16>,
     /// Set a parameter of the program
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]

@@ -14,15 +14,15 @@ use std::time::Instant;
 
 /// The default of `--samples`, and its limit: the report keeps every run.
 const SAMPLES: u64 = 1_000;
-const MOST_SAMPLES: u64 = 1_000_000;
+const MAX_SAMPLES: u64 = 1_000_000;
 /// How many failures of each kind are printed, and how many of the nodes' messages for each.
 const LISTED: usize = 3;
 
 pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
     let settings = settings(args)?;
-    if args.samples > Some(MOST_SAMPLES) {
+    if args.samples > Some(MAX_SAMPLES) {
         return Err(Failed::usage(format!(
-            "`--level host` takes at most {MOST_SAMPLES} samples"
+            "`--level host` takes at most {MAX_SAMPLES} samples"
         )));
     }
     if let Some(fault) = &args.replay {

@@ -17,8 +17,8 @@ use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
 /// How many files may extend each other.
-const MOST_FILES: u32 = 8;
-const MOST_BYTES: usize = 1 << 20;
+const MAX_FILES: u32 = 8;
+const MAX_BYTES: usize = 1 << 20;
 
 /// A checked cluster file whose programs have not been read yet.
 struct Parsed {
@@ -72,7 +72,7 @@ pub(crate) fn load_unsaved(
     content: Table,
     settings: &[String],
 ) -> Result<Loaded, Failed> {
-    let table = extended(path, content, MOST_FILES)?;
+    let table = extended(path, content, MAX_FILES)?;
     compile(path, parse(path, table, settings)?)
 }
 
@@ -84,7 +84,7 @@ pub(crate) fn parse_unsaved(
     content: Table,
     settings: &[String],
 ) -> Result<(Config, Additions), Failed> {
-    let parsed = parse(path, extended(path, content, MOST_FILES)?, settings)?;
+    let parsed = parse(path, extended(path, content, MAX_FILES)?, settings)?;
     Ok((parsed.config, parsed.additions))
 }
 
@@ -120,7 +120,7 @@ fn check_for_simulator(
 
 /// The text of a cluster file on disk.
 pub(crate) fn read_text(path: &Path) -> Result<String, Failed> {
-    let text = bounded::read_text(path, MOST_BYTES, "a cluster file");
+    let text = bounded::read_text(path, MAX_BYTES, "a cluster file");
     text.map_err(|error| Failed::read(path.display(), &error))
 }
 
@@ -131,7 +131,7 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<Loaded, Failed> {
         let text = format!("this is a directory; did you mean {}?", inside.display());
         return Err(Failed::file(path.display(), text));
     }
-    compile(path, parse(path, table(path, MOST_FILES)?, settings)?)
+    compile(path, parse(path, table(path, MAX_FILES)?, settings)?)
 }
 
 fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, Failed> {
@@ -220,7 +220,7 @@ fn table(path: &Path, files: u32) -> Result<Table, Failed> {
     let Some(files) = files.checked_sub(1) else {
         return Err(Failed::in_file(
             path,
-            format!("more than {MOST_FILES} files extend each other"),
+            format!("more than {MAX_FILES} files extend each other"),
         ));
     };
     let text = match is_builtin(path) {

@@ -13,7 +13,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-const LEAST_CONNECT_TIME: Duration = Duration::from_secs(5);
+const MIN_CONNECT_TIME: Duration = Duration::from_secs(5);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -66,8 +66,7 @@ pub(crate) fn send(args: &SendArgs) -> Result<Code, Failed> {
         Failed::io(format!("{node} at {}: {error}", endpoint.address()))
     };
     let wait = Duration::from_micros(args.wait.0);
-    let mut session =
-        Session::open(&endpoint, wait.max(LEAST_CONNECT_TIME)).map_err(unreachable)?;
+    let mut session = Session::open(&endpoint, wait.max(MIN_CONNECT_TIME)).map_err(unreachable)?;
     session.send(&frame).map_err(unreachable)?;
     let whose = Whose {
         program,

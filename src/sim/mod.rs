@@ -39,7 +39,7 @@ pub(crate) struct SimArgs {
     #[arg(value_name = "PROGRAM|CLUSTER", required_unless_present = "replay")]
     pub(crate) cluster: Option<PathBuf>,
     /// The first seed; the same seed always gives the same run
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(..=MOST_SEED))]
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub(crate) seed: u64,
     /// Number of seeds to try; without `--all`, the command stops at the first seed that fails
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
@@ -59,7 +59,7 @@ pub(crate) struct SimArgs {
     #[command(flatten)]
     pub(crate) optimise: OptimiseArgs,
     /// Number of seeds to run in parallel [default: one per processor core]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MOST_THREADS))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_THREADS))]
     pub(crate) threads: Option<u16>,
     /// Write a log of everything that happens in the first run; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
@@ -90,10 +90,10 @@ pub(crate) struct SimArgs {
 }
 
 /// The most runs at a time: each has a stack for walks that a fault made long.
-const MOST_THREADS: i64 = 256;
+const MAX_THREADS: i64 = 256;
 
 /// Files hold whole numbers up to this one.
-const MOST_SEED: u64 = i64::MAX as u64;
+const MAX_SEED: u64 = i64::MAX as u64;
 
 /// Runs the seeds.
 pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {

@@ -10,7 +10,7 @@ use pasc_console::report::{count, quoted, say};
 use pasc_lang::SourceFile;
 use pasc_run::cli::assignment;
 use pasc_sim::Cluster;
-use pasc_sim::service::{MOST_CALLS, MOST_MEMBERS, Remarks, Service, Topic, Version};
+use pasc_sim::service::{MAX_CALLS, MAX_MEMBERS, Remarks, Service, Topic, Version};
 use pasc_traces::{Reader, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -62,7 +62,7 @@ pub(crate) struct ServiceArgs {
     #[serde(skip)]
     faults: Vec<String>,
     /// How many members the service starts with [default: 1 to 4, by seed]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=MOST_MEMBERS as i64))]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=MAX_MEMBERS as i64))]
     #[serde(skip)]
     nodes: Option<u8>,
     /// Set a parameter of the program
@@ -174,7 +174,7 @@ impl ServiceArgs {
         settings: &[String],
     ) -> Result<toml::Table, Failed> {
         let mut longest = toml::Table::new();
-        for count in 1..=MOST_MEMBERS {
+        for count in 1..=MAX_MEMBERS {
             let hosts = Vec::from_iter((1..=count).map(|number| format!("host{number}"))).join(",");
             let options = ["--id=1".to_owned(), format!("--members={hosts}")]
                 .into_iter()
@@ -211,9 +211,9 @@ impl ServiceArgs {
             }
             None => generated::calls(path, &ordinary, &address, &self.param)?,
         };
-        if calls.len() > MOST_CALLS {
+        if calls.len() > MAX_CALLS {
             say(format!(
-                "warning: a run sends only the first {MOST_CALLS} calls, unless `--for` makes it longer"
+                "warning: a run sends only the first {MAX_CALLS} calls, unless `--for` makes it longer"
             ));
         }
         let mut versions = vec![Version {

@@ -11,7 +11,7 @@ use std::time::Duration;
 const PORT: usize = 24_900;
 const CLIENTS: usize = 8;
 /// The longest median wait that is acceptable.
-const MOST_MS: f64 = 400.0;
+const MAX_MS: f64 = 400.0;
 
 /// Kills the leader once per round, while `pasc bench` sends commands and checks the answers.
 pub fn run(args: &Args) -> Result<(), Failed> {
@@ -42,8 +42,8 @@ pub fn run(args: &Args) -> Result<(), Failed> {
     println!(
         "Longest wait of a client: median {middle:.0} ms, highest {longest:.0} ms. A sync takes {sync:.2} ms."
     );
-    let is_met = if middle < MOST_MS { "met" } else { "not met" };
-    println!("A median of less than {MOST_MS} ms is wanted: {is_met}");
+    let is_met = if middle < MAX_MS { "met" } else { "not met" };
+    println!("A median of less than {MAX_MS} ms is wanted: {is_met}");
     Ok(())
 }
 

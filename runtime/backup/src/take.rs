@@ -195,10 +195,10 @@ impl Output {
 impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // If a node shares this disk, its clients would wait for one large sync at the end.
-        const MOST_UNSYNCED_BYTES: usize = 4 << 20;
+        const MAX_UNSYNCED_BYTES: usize = 4 << 20;
         let mut written = self.file.write_all(bytes);
         self.unsynced_bytes += bytes.len();
-        if self.unsynced_bytes > MOST_UNSYNCED_BYTES {
+        if self.unsynced_bytes > MAX_UNSYNCED_BYTES {
             (written, self.unsynced_bytes) = (written.and_then(|()| self.file.sync_data()), 0);
         }
         match written {

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 /// How long a node may take to report its status.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The most that is read of the head of a response, or of an error's text.
-const MOST_HEAD_BYTES: u64 = 16 << 10;
-const MOST_FRAME_BYTES: usize = 1 << 30;
+const MAX_HEAD_BYTES: u64 = 16 << 10;
+const MAX_FRAME_BYTES: usize = 1 << 30;
 
 /// A connection that carries frames to and from a node.
 pub struct Session {
@@ -46,7 +46,7 @@ impl Session {
                 count => filled += count,
             }
             if filled == 8 {
-                let length = frame::length(&frame).filter(|length| *length <= MOST_FRAME_BYTES);
+                let length = frame::length(&frame).filter(|length| *length <= MAX_FRAME_BYTES);
                 let length = length.ok_or_else(|| io::Error::other("the answer is no message"))?;
                 frame.resize(length, 0);
             }
@@ -120,7 +120,7 @@ pub fn get(endpoint: &Endpoint, path: &str, timeout: Duration) -> io::Result<Buf
     );
     // If the node has refused the certificate, only reading tells why.
     let sent = channel.write_all(request.as_bytes());
-    let mut response = BufReader::new(channel).take(MOST_HEAD_BYTES);
+    let mut response = BufReader::new(channel).take(MAX_HEAD_BYTES);
     let is_head = |line: &io::Result<String>| !line.as_ref().is_ok_and(String::is_empty);
     let head: Vec<_> = response
         .by_ref()

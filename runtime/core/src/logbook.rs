@@ -7,12 +7,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// The most frequent lines of one level per second.
-const MOST_LINES: u32 = 20;
+const MAX_LINES: u32 = 20;
 /// How often a lasting problem is repeated.
 const REMINDER: Duration = Duration::from_secs(60);
-const MOST_REMINDERS: usize = 100;
+const MAX_REMINDERS: usize = 100;
 /// Anybody can cause a refusal, so these have their own limit and cannot crowd out other problems.
-const MOST_REFUSALS: usize = 30;
+const MAX_REFUSALS: usize = 30;
 
 /// A handle to the log. All clones share the limits.
 #[derive(Clone)]
@@ -47,7 +47,7 @@ impl Logbook {
     pub fn frequent(&self, level: Level, text: &str) {
         let lines = &mut self.recent().lines[level as usize];
         *lines += 1;
-        if *lines <= MOST_LINES {
+        if *lines <= MAX_LINES {
             self.write(level, text);
         }
     }
@@ -55,7 +55,7 @@ impl Logbook {
     /// Logs a lasting problem, unless it was logged recently.
     pub fn remind(&self, level: Level, text: &str) {
         let reminded = &mut self.recent().reminded;
-        if !reminded.contains_key(text) && reminded.len() < MOST_REMINDERS {
+        if !reminded.contains_key(text) && reminded.len() < MAX_REMINDERS {
             self.write(level, text);
             reminded.insert(text.to_owned(), self.system.uptime());
         }
@@ -76,10 +76,10 @@ impl Logbook {
         let text = format!("refused {whom}: {why}");
         let recent = &mut *self.recent();
         recent.refusals += 1;
-        if !recent.refused.contains_key(&text) && recent.refused.len() < MOST_REFUSALS {
+        if !recent.refused.contains_key(&text) && recent.refused.len() < MAX_REFUSALS {
             self.write(Level::Warning, &text);
             recent.refused.insert(text, self.system.uptime());
-            if recent.refused.len() == MOST_REFUSALS {
+            if recent.refused.len() == MAX_REFUSALS {
                 let text =
                     "further refusals are only counted for now, in `pasc_tls_refusals_total`";
                 self.write(Level::Warning, text);
@@ -97,8 +97,7 @@ impl Logbook {
         for logged in [&mut recent.reminded, &mut recent.refused] {
             logged.retain(|_, when| self.system.elapsed(*when) < REMINDER);
         }
-        let hidden =
-            std::mem::take(&mut recent.lines).map(|count| count.saturating_sub(MOST_LINES));
+        let hidden = std::mem::take(&mut recent.lines).map(|count| count.saturating_sub(MAX_LINES));
         if let hidden @ 1.. = hidden.iter().sum::<u32>() {
             let text = format!("{hidden} more log lines within a second were left out");
             self.write(Level::Warning, &text);

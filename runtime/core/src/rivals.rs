@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A rival counts for this many microseconds after it was last refused. Nodes try to connect once a second.
 const EXPIRY_MICROS: u64 = 5_000_000;
-const MOST_RIVALS: usize = 128;
+const MAX_RIVALS: usize = 128;
 
 /// The nodes of other established clusters that have recently been refused, each with this node's uptime at the refusal.
 #[derive(Default)]
@@ -47,7 +47,7 @@ fn is_majority(some: &BTreeSet<String>, all: &BTreeSet<String>) -> bool {
 impl Rivals {
     pub(crate) fn note(&mut self, other: &Identity, uptime: u64) {
         self.0.retain(|_, (_, seen)| uptime < *seen + EXPIRY_MICROS);
-        if self.0.len() < MOST_RIVALS {
+        if self.0.len() < MAX_RIVALS {
             self.0.insert(other.node.clone(), (other.clone(), uptime));
         }
     }

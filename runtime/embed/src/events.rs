@@ -3,7 +3,7 @@
 use crate::error::Error;
 use std::collections::VecDeque;
 
-const MOST_BYTES: usize = 32 << 20;
+const MAX_BYTES: usize = 32 << 20;
 
 /// A message that is not the reply to a call, such as one from a timer's handler.
 ///
@@ -28,7 +28,7 @@ pub(crate) struct Events {
 impl Events {
     pub(crate) fn push(&mut self, frame: &[u8]) {
         self.bytes += frame.len();
-        while self.bytes > MOST_BYTES && self.remove().is_some() {
+        while self.bytes > MAX_BYTES && self.remove().is_some() {
             self.dropped += 1;
         }
         self.frames.push_back(frame.to_vec());
@@ -55,7 +55,7 @@ mod tests {
     #[test]
     fn the_oldest_events_are_dropped_and_counted() {
         let mut events = Events::default();
-        (0..4).for_each(|byte| events.push(&vec![byte; MOST_BYTES / 2]));
+        (0..4).for_each(|byte| events.push(&vec![byte; MAX_BYTES / 2]));
         let taken = [(); 4].map(|()| events.pop().map(|frame| Some(frame?[0])));
         assert_eq!(
             taken,

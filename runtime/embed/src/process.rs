@@ -14,7 +14,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 /// A program can keep itself busy forever, so one call runs at most this many timers and messages to `self`.
-const MOST_BACKGROUND_INPUTS: usize = 10_000;
+const MAX_BACKGROUND_INPUTS: usize = 10_000;
 
 /// A program whose state lives in memory.
 ///
@@ -133,7 +133,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
 
     fn catch_up(&mut self) -> Result<(), Error> {
         let now = self.now();
-        for _ in 0..MOST_BACKGROUND_INPUTS {
+        for _ in 0..MAX_BACKGROUND_INPUTS {
             if self.stopped.is_some() {
                 break;
             }

@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 const MAGIC: [u8; 4] = *b"PSCB";
 const HEADER_BYTES: usize = 16;
 /// So many batches in a row may be damaged until no later one is looked for.
-const MOST_DAMAGED: u64 = 1 << 16;
+const MAX_DAMAGED: u64 = 1 << 16;
 const CRC_BYTES: usize = 4;
 const OPENED: [u8; 4] = *b"PSCO";
 const CLOSED: [u8; 4] = *b"PSCX";
@@ -183,7 +183,7 @@ impl<'b> Sealed<'b> {
     pub fn find(bytes: &'b [u8], after: u64) -> Option<Sealed<'b>> {
         let mut starts = memchr::memmem::find_iter(bytes, &MAGIC).filter(|start| {
             let number = word(bytes, start + 8).unwrap_or(0);
-            (1..MOST_DAMAGED).contains(&number.wrapping_sub(after))
+            (1..MAX_DAMAGED).contains(&number.wrapping_sub(after))
         });
         starts.find_map(|start| Sealed::parse(&bytes[start..]))
     }

@@ -16,7 +16,7 @@ use std::collections::HashMap;
 use std::hint::black_box;
 
 /// Entries are saved once they take this much. It bounds both their memory and the pause for trimming them.
-const MOST_BYTES: usize = 8 << 20;
+const MAX_BYTES: usize = 8 << 20;
 
 /// The entries that wait, in order.
 #[derive(Default)]
@@ -35,7 +35,7 @@ impl Deferred {
     pub fn push(&mut self, process: usize, entry: Entry) {
         self.entries.push(process, entry);
         self.is_due |= matches!(entry, Entry::Record(record) if needs_sync(record))
-            || self.entries.length() > MOST_BYTES;
+            || self.entries.length() > MAX_BYTES;
     }
 
     /// Whether the entries must now go into the current batch.
@@ -66,7 +66,7 @@ impl Deferred {
                 save(process, entry);
             }
         }
-        self.entries.clear_keeping(2 * MOST_BYTES);
+        self.entries.clear_keeping(2 * MAX_BYTES);
         self.is_due = false;
         crcs.is_empty().then_some(()).ok_or(DAMAGED)
     }
@@ -165,7 +165,7 @@ mod tests {
     fn entries_do_not_pile_up() {
         let volatile = record(false, &[(1, u64::MAX, &[0; 64])]);
         let mut deferred = Deferred::default();
-        for _ in 0..=MOST_BYTES / volatile.len() {
+        for _ in 0..=MAX_BYTES / volatile.len() {
             deferred.push(0, Entry::Record(&volatile));
         }
         assert!(deferred.is_due());

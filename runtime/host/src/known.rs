@@ -6,14 +6,14 @@ use pasc_vm::verify::{Fault, Verified};
 use std::sync::{PoisonError, RwLock};
 
 /// They stay in memory for good.
-const MOST_PROGRAMS: usize = 64;
+const MAX_PROGRAMS: usize = 64;
 
 static KNOWN: RwLock<Vec<Verified<'static>>> = RwLock::new(Vec::new());
 
 /// Verifies a program once for all later calls of [`verify`].
 pub fn add(program: &Program) {
     let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
-    if known.len() < MOST_PROGRAMS && known.iter().all(|it| it.program() != program) {
+    if known.len() < MAX_PROGRAMS && known.iter().all(|it| it.program() != program) {
         known.extend(Verified::new(Box::leak(program.clone().into())));
     }
 }

@@ -19,7 +19,7 @@ use std::ops::Range;
 
 const PAGE_WORDS: usize = 64;
 /// The changes of a process may take this many words, and a tenth of its state.
-const LEAST_BUDGET_WORDS: usize = 3 << 20;
+const MIN_BUDGET_WORDS: usize = 3 << 20;
 
 /// What the first run has found out about a snapshot.
 #[derive(Clone, Copy)]
@@ -218,7 +218,7 @@ impl<'m, D: Disk> Merge<'m, D> {
             first_schema: schema,
             first_epoch: epoch,
             epoch,
-            patches: Patches::new(0, LEAST_BUDGET_WORDS + words as usize / 10),
+            patches: Patches::new(0, MIN_BUDGET_WORDS + words as usize / 10),
         })
     }
 

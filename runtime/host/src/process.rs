@@ -10,7 +10,7 @@ use pasc_vm::process::{Batch, Failure, Input};
 use pasc_vm::trap::Trap;
 
 /// How often in a row a timer may be refused that is set. A fault can do it once.
-const MOST_REFUSED: u32 = 3;
+const MAX_REFUSED: u32 = 3;
 
 /// A process and its timers.
 pub struct Hosted {
@@ -83,8 +83,8 @@ impl Hosted {
     /// Nobody but the host fires a timer: one that was refused and is still set fires again.
     fn set_again(&mut self, end: End) -> End {
         self.refused += 1;
-        if self.refused > MOST_REFUSED {
-            return End::Stopped(format!("a timer was refused {MOST_REFUSED} times in a row"));
+        if self.refused > MAX_REFUSED {
+            return End::Stopped(format!("a timer was refused {MAX_REFUSED} times in a row"));
         }
         match armed_timers(&mut self.machine) {
             Ok(timers) => self.timers = timers,

@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
 /// A message can be much larger than its JSON, because of defaults and short numbers.
-const MOST_MESSAGE_BYTES: usize = 4 << 20;
+const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
 /// The ids of versions are odd, so a call with this one never runs.
 const NO_VERSION: u64 = 2;
@@ -212,8 +212,8 @@ fn encode(types: &TypeTable, record: TypeId, value: &Value) -> Result<Vec<u8>, P
                 .map_err(|why| Problem::invalid(format!("body.{}: {why}", field.name)))?;
         }
     }
-    if bytes.len() > MOST_MESSAGE_BYTES {
-        let detail = format!("body: as a message, it has more than {MOST_MESSAGE_BYTES} bytes");
+    if bytes.len() > MAX_MESSAGE_BYTES {
+        let detail = format!("body: as a message, it has more than {MAX_MESSAGE_BYTES} bytes");
         return Err(Problem::too_large(detail));
     }
     Ok(bytes)

@@ -29,7 +29,7 @@ const FIRST_REQUEST_TIME: Duration = Duration::from_secs(10);
 const IDLE_TIME: Duration = Duration::from_secs(75);
 /// How long the rest of a refused request is read, so that closing does not reset the connection and lose the response.
 const LINGER_TIME: Duration = Duration::from_secs(2);
-const MOST_HEADER_BYTES: usize = 32 << 10;
+const MAX_HEADER_BYTES: usize = 32 << 10;
 const PORT_CHECK: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_millis(100);
 
@@ -155,7 +155,7 @@ async fn serve(
         .header_read_timeout(None)
         .half_close(true)
         .writev(false)
-        .max_buf_size(MOST_HEADER_BYTES)
+        .max_buf_size(MAX_HEADER_BYTES)
         .serve_connection(TokioIo::new(&mut stream), service);
     let connection = async {
         let mut connection = std::pin::pin!(connection);

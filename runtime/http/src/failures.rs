@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 /// One place in the program is logged at most this often.
 const PERIOD: Duration = Duration::from_secs(10);
-const MOST_PLACES: usize = 100;
+const MAX_PLACES: usize = 100;
 
 /// For each place: when it was last logged, and how many failures have followed.
 #[derive(Default)]
@@ -21,10 +21,10 @@ impl Failures {
         else {
             return;
         };
-        if places.len() >= MOST_PLACES {
+        if places.len() >= MAX_PLACES {
             places.retain(|_, (logged, _)| logged.elapsed() < PERIOD);
         }
-        let has_room = places.len() < MOST_PLACES;
+        let has_room = places.len() < MAX_PLACES;
         let others = match places.get_mut(place) {
             Some((logged, count)) if logged.elapsed() < PERIOD => return *count += 1,
             Some((_, count @ 1..)) => format!(", and so have {count} others since the last report"),

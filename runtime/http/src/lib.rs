@@ -185,7 +185,7 @@ impl Server {
                 health,
                 failures: Default::default(),
                 service: settings.service.clone(),
-                room: Semaphore::new(routes::MOST_BUFFERED_BYTES),
+                room: Semaphore::new(routes::MAX_BUFFERED_BYTES),
                 gateway: Gateway::new(settings),
             });
             tokio::task::LocalSet::new().block_on(&runtime, async {

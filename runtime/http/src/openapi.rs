@@ -8,8 +8,8 @@ use pasc_vm::program::marks::Marks;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) const MOST_KEY_BYTES: usize = 255;
-pub(crate) const MOST_WAIT_SECONDS: u64 = 60;
+pub(crate) const MAX_KEY_BYTES: usize = 255;
+pub(crate) const MAX_WAIT_SECONDS: u64 = 60;
 const INTEGERS: &str = "Write integers without a point or an exponent, or as strings. With the header `Pasc-Integers: string`, messages and this document have them as strings.";
 
 pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: bool) -> Json {
@@ -69,7 +69,7 @@ fn call(name: &str, body: &Json) -> Json {
             "name": "Idempotency-Key",
             "in": "header",
             "description": "A call that is repeated with the same key runs once.",
-            "schema": { "type": "string", "minLength": 1, "maxLength": MOST_KEY_BYTES },
+            "schema": { "type": "string", "minLength": 1, "maxLength": MAX_KEY_BYTES },
         }],
         "requestBody": { "required": true, "content": content(body) },
         "responses": {
@@ -89,7 +89,7 @@ fn mailbox() -> Json {
         "operationId": "readMailbox",
         "parameters": [
             parameter("after", "The `cursor` of the last response.", i64::MAX),
-            parameter("wait", "How many seconds to wait for a message.", MOST_WAIT_SECONDS as i64),
+            parameter("wait", "How many seconds to wait for a message.", MAX_WAIT_SECONDS as i64),
         ],
         "responses": {
             "200": { "description": "Further messages to the caller.", "content": content(&reference("pasc.Mailbox")) },

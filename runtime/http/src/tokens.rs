@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-const MOST_BYTES: usize = 16 << 20;
+const MAX_BYTES: usize = 16 << 20;
 const POLL: Duration = Duration::from_millis(500);
 
 type Names = HashMap<[u8; 32], Name>;
@@ -52,7 +52,7 @@ impl Tokens {
     }
 
     fn read(&self) -> Result<String, String> {
-        let text = bounded::read_text(&self.path, MOST_BYTES, "a file of tokens");
+        let text = bounded::read_text(&self.path, MAX_BYTES, "a file of tokens");
         text.map_err(|error| format!("{}: {}", self.path.display(), pasc_traces::reason(&error)))
     }
 

@@ -3,7 +3,7 @@
 /// A script gets this part of its steps at a time.
 const PORTIONS: u64 = 64;
 /// How many loops may follow the first. An endless loop around a short one looks the same.
-const MOST_LATER_LOOPS: u32 = 3;
+const MAX_LATER_LOOPS: u32 = 3;
 
 #[derive(Clone, Copy)]
 struct Sample {
@@ -47,7 +47,7 @@ impl Overtime {
 
     /// Returns whether the loop may still end in time.
     fn follow(&mut self, now: Sample) -> bool {
-        if self.later_loops < MOST_LATER_LOOPS
+        if self.later_loops < MAX_LATER_LOOPS
             && self
                 .latest
                 .is_some_and(|before| now.rounds_left > before.rounds_left)

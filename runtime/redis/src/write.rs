@@ -7,7 +7,7 @@ use redis::{Cmd, Value, cmd};
 use std::collections::{BTreeMap, HashMap};
 
 /// The longest string that SimpleKV takes.
-const MOST_BYTES: usize = 8 << 20;
+const MAX_BYTES: usize = 8 << 20;
 const TRANSACTION_BYTES: usize = 64 << 10;
 
 /// What could not be carried, by the index of each key.
@@ -29,7 +29,7 @@ pub(crate) fn copy(
     keys: &[Key],
 ) -> Result<Losses, Failed> {
     let most_bytes = if target.is_simplekv() {
-        MOST_BYTES
+        MAX_BYTES
     } else {
         usize::MAX
     };
@@ -105,7 +105,7 @@ impl Writer<'_> {
             Some(Kind::Stream) => "XADD",
             _ => "SET",
         };
-        let is_short = page.iter().map(read::size).sum::<usize>() < MOST_BYTES;
+        let is_short = page.iter().map(read::size).sum::<usize>() < MAX_BYTES;
         for elements in page.chunks(if is_short && name != "XADD" {
             usize::MAX
         } else {

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 const PATIENCE: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_millis(100);
 /// How many nodes to ask for at once.
-const MOST_PATHS: usize = 500;
+const MAX_PATHS: usize = 500;
 /// In place of a number of children: there are too many for one answer.
 const MANY_CHILDREN: [u8; 4] = (-1i32).to_be_bytes();
 
@@ -165,7 +165,7 @@ impl<'p> Source<'p> {
         let mut paths = vec!["/".to_owned()];
         while !paths.is_empty() {
             let mut request = Encoder::default();
-            let next = paths.iter().rev().take(MOST_PATHS);
+            let next = paths.iter().rev().take(MAX_PATHS);
             next.for_each(|path| _ = request.text(path));
             let packed = self.ask("ExportNodes", &request, "Exported")?;
             let crowded = add_nodes(&mut packed.as_slice(), &mut tree, &mut paths);

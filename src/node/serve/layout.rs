@@ -1,6 +1,6 @@
 //! Turns the options of `pasc serve`, and ZooKeeper's `zoo.cfg`, into a cluster file that extends a built-in one.
 
-use super::options::{Builtin, MOST_NODES, ServeArgs};
+use super::options::{Builtin, MAX_NODES, ServeArgs};
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::merge::merge;
 use pasc_host::config::check_socket;
@@ -252,8 +252,8 @@ impl ServeArgs {
     /// The address of each member, with a port.
     pub(super) fn addresses(&self, node_port: u16) -> Result<Vec<String>, Failed> {
         let count = self.members.len();
-        if count > MOST_NODES.into() {
-            let text = format!("`--members` can name up to {MOST_NODES} members");
+        if count > MAX_NODES.into() {
+            let text = format!("`--members` can name up to {MAX_NODES} members");
             return Err(Failed::usage(text));
         }
         if let Some(id) = self.id.filter(|id| !(1..=count).contains(&(*id).into())) {

@@ -8,7 +8,7 @@ use pasc_run::cli::optimise::OptimiseArgs;
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-pub(super) const MOST_NODES: u16 = 9;
+pub(super) const MAX_NODES: u16 = 9;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -118,7 +118,7 @@ pub(crate) struct ServeArgs {
     #[arg(help_heading = "For simplekv")]
     pub(super) password_file: Option<PathBuf>,
     /// Run a cluster of this many nodes on this machine
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=MOST_NODES.into()))]
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=MAX_NODES.into()))]
     #[arg(conflicts_with_all = ["members", "metrics", "log"])]
     #[arg(help_heading = "Clusters")]
     pub(super) nodes: Option<u16>,

@@ -14,7 +14,7 @@ const PORT: u16 = 8080;
 /// In a role, this stands before the name.
 pub(super) const SERVICE: &str = " of the service ";
 /// Leaves room in an address for a member's number and a suffix such as `-gateway`.
-const MOST_NAME_BYTES: usize = 48;
+const MAX_NAME_BYTES: usize = 48;
 
 impl Layout {
     /// Compiles the program, so that a mistake in it leaves the data directory alone.
@@ -119,7 +119,7 @@ fn service_name(path: &Path, saved_role: Option<String>) -> String {
     }
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let plain = stem.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
-    let name: String = plain.chars().take(MOST_NAME_BYTES).collect();
+    let name: String = plain.chars().take(MAX_NAME_BYTES).collect();
     // The number of a member follows the name.
     match name.ends_with(|last: char| last.is_ascii_digit()) {
         true => name + "_",

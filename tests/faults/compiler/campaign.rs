@@ -17,7 +17,7 @@ const BUILT: &str = "acceptor.pascb";
 /// How many faults each subject takes if nothing is said.
 const FAULTS: u64 = 300;
 /// How many times more faults the control takes at the most, until one gives a wrong program.
-const MOST_TIMES: u64 = 50;
+const MAX_TIMES: u64 = 50;
 /// How many processes run side by side.
 const THREADS: u64 = 4;
 
@@ -120,7 +120,7 @@ fn campaign(
             let fault = next.fetch_add(1, Ordering::Relaxed);
             let wanted =
                 match wants_wrong && !outcomes.lock().unwrap().contains_key(&Outcome::Wrong) {
-                    true => faults * MOST_TIMES,
+                    true => faults * MAX_TIMES,
                     false => faults,
                 };
             if fault >= wanted {

@@ -15,7 +15,7 @@ fn derail(kind: &str, thread: &str) -> Connected {
 
 /// Spinning is measured in processor time, so a loaded machine does not look like a hang.
 fn wait_while_spinning(node: &Connected, thread: &str) {
-    const MOST_TICKS: u64 = 6000;
+    const MAX_TICKS: u64 = 6000;
     let ticks = || {
         let tasks = std::fs::read_dir(format!("/proc/{}/task", node.running.child.id())).ok()?;
         let mut stats = tasks.flatten().map(|task| task.path().join("stat"));
@@ -25,7 +25,7 @@ fn wait_while_spinning(node: &Connected, thread: &str) {
             fields.split(' ').nth(10)?.parse::<u64>().ok()
         })
     };
-    while ticks().is_some_and(|ticks| ticks < MOST_TICKS) {
+    while ticks().is_some_and(|ticks| ticks < MAX_TICKS) {
         std::thread::sleep(std::time::Duration::from_millis(100));
     }
 }

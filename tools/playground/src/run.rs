@@ -8,8 +8,8 @@ use pasc_vm::{Lockstep, Options, Plain, Program};
 use serde::{Deserialize, Serialize};
 
 /// More output than this would make the page slow.
-const MOST_LINES: usize = 5_000;
-const MOST_BYTES: usize = 1 << 20;
+const MAX_LINES: usize = 5_000;
+const MAX_BYTES: usize = 1 << 20;
 
 #[derive(Deserialize)]
 pub(crate) struct Settings {
@@ -94,7 +94,7 @@ impl Settings {
                 report.add(input, Kind::Trap, failure.to_string());
                 return Ok(report);
             }
-            if report.lines.len() > MOST_LINES || report.bytes > MOST_BYTES {
+            if report.lines.len() > MAX_LINES || report.bytes > MAX_BYTES {
                 return Err(format!(
                     "input {input}: too much output for this page; use `pasc run`"
                 ));

@@ -4,10 +4,10 @@ use pasc_vm::process::{Failure, Mode, Owner};
 use pasc_vm::{Process, Program, Value};
 use serde::Serialize;
 
-const MOST_WORDS_PER_VARIABLE: usize = 48;
-const MOST_CHARACTERS: usize = 300;
+const MAX_WORDS_PER_VARIABLE: usize = 48;
+const MAX_CHARACTERS: usize = 300;
 /// Finding the owner of a word walks through the state, so both the walks and their length are bounded.
-const MOST_SEARCHES: usize = 2_000;
+const MAX_SEARCHES: usize = 2_000;
 const STEPS_PER_SEARCH: u64 = 5_000;
 
 #[derive(Serialize)]
@@ -36,7 +36,7 @@ pub(crate) fn variables<M: Mode>(
     let heap = (program.state_offset(0).0 + types.width(program.state_record)) as usize;
     let words = process.copies()[0];
     let used = (heap..words.len()).filter(|address| words[*address] != 0);
-    let used: Vec<_> = used.take(MOST_SEARCHES).collect();
+    let used: Vec<_> = used.take(MAX_SEARCHES).collect();
     let owner = |address| (address, process.owner(address, STEPS_PER_SEARCH));
     let owners: Vec<_> = used.into_iter().map(owner).collect();
 
@@ -58,8 +58,8 @@ pub(crate) fn variables<M: Mode>(
         let value = value.display(types, field.ty);
         Variable {
             name: field.name.clone(),
-            value: value.chars().take(MOST_CHARACTERS).collect(),
-            words: addresses.take(MOST_WORDS_PER_VARIABLE).map(word).collect(),
+            value: value.chars().take(MAX_CHARACTERS).collect(),
+            words: addresses.take(MAX_WORDS_PER_VARIABLE).map(word).collect(),
         }
     });
     Ok(variables.collect())

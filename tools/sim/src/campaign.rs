@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 const STACK_BYTES: usize = 1 << 28;
 
 /// The most violations that a report tells in full.
-const MOST_SHOWN: usize = 100;
+const MAX_SHOWN: usize = 100;
 
 /// A violation in a report.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -118,7 +118,7 @@ impl Report {
         }
         self.violated += u64::from(!outcome.violations.is_empty());
         for violation in &outcome.violations {
-            if self.violations.len() < MOST_SHOWN {
+            if self.violations.len() < MAX_SHOWN {
                 self.violations.push(Found {
                     seed: outcome.seed,
                     kind: violation.name(),

@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// What stands in place of a fingerprint in a frame that introduces its sender.
 pub const INTRODUCTION: u64 = 0;
 /// How many messages of other versions a process knows at the most.
-const MOST_KNOWN: usize = 4096;
+const MAX_KNOWN: usize = 4096;
 
 /// What an introduction holds.
 #[derive(Serialize, Deserialize)]
@@ -75,7 +75,7 @@ impl OtherVersions {
             let fingerprint = types.fingerprint(record);
             let own = program.find_message(&types.name(record));
             let is_known = program.find_fingerprint(fingerprint).is_some();
-            let (Some(own), false) = (own, is_known || self.messages.len() >= MOST_KNOWN) else {
+            let (Some(own), false) = (own, is_known || self.messages.len() >= MAX_KNOWN) else {
                 continue;
             };
             let to = program.message_record(own);

@@ -13,7 +13,7 @@ use crate::memory::state::{PAGE_WORDS, StateCopy};
 use crate::seam::{point, touch};
 
 /// If no more words of a page differ, each of them may be damaged in either copy.
-const MOST_MIXED: u32 = 8;
+const MAX_MIXED: u32 = 8;
 
 /// Damage that a process has found in its state. It never contains a stored value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -142,7 +142,7 @@ fn decide([(a, sum_a), (b, sum_b)]: Pages) -> Option<(PageWords, u64)> {
         words
     };
     let choices: Vec<PageWords> = match differing.len() as u32 {
-        count @ ..=MOST_MIXED => (0..1 << count).map(mixed).collect(),
+        count @ ..=MAX_MIXED => (0..1 << count).map(mixed).collect(),
         _ => vec![*a, *b],
     };
     let mut fitting = choices

@@ -16,7 +16,7 @@ use crate::seam::point;
 use std::ops::Range;
 
 /// How much damage a process remembers until the host takes it.
-const MOST_KEPT: usize = 4096;
+const MAX_KEPT: usize = 4096;
 
 /// What a word of the state belongs to.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -118,7 +118,7 @@ impl<M: Mode> Process<M> {
         for number in pages {
             if !is_good(copies, number) {
                 // What stops the process comes last, and must be kept.
-                self.damage.truncate(MOST_KEPT - 2 * PAGE_WORDS as usize);
+                self.damage.truncate(MAX_KEPT - 2 * PAGE_WORDS as usize);
                 repair::repair(copies, number, &mut self.damage)?;
                 has_repaired = true;
             }

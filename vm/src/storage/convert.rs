@@ -22,7 +22,7 @@ use crate::values::map::{self, Index, MapType};
 use crate::values::{bytes, release, value_at};
 
 /// A log that may be applied at any time is applied once it has this many pages.
-const MOST_PAGES: usize = 256;
+const MAX_PAGES: usize = 256;
 
 /// The type and the address of a value.
 pub(super) type Place = (TypeId, u64);
@@ -142,7 +142,7 @@ impl Target<'_> {
     /// Applying the log empties the arena, so that waits while a key is being built there.
     #[inline]
     pub(super) fn begin_element(&mut self, place: u64) -> Result<(), Stop> {
-        if self.lane.work.delta.used >= MOST_PAGES && place & LANE == 0 {
+        if self.lane.work.delta.used >= MAX_PAGES && place & LANE == 0 {
             self.apply_log()?;
         }
         self.memory().charge(1)

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The first byte of an encoded lineage.
 pub(super) const FORMAT: u8 = 1;
-const MOST_VERSIONS: usize = 1_000;
+const MAX_VERSIONS: usize = 1_000;
 /// The names of a service's own variables and files begin with this.
 const OWN: &str = "pasc_";
 /// An entry among a program's dropped variables that lets it go back at any cost. The program's earlier digest follows.
@@ -150,7 +150,7 @@ impl Lineage {
             (self.current, self.versions[index]) = (index, version);
         } else {
             self.versions
-                .drain(..self.versions.len().saturating_sub(MOST_VERSIONS - 1));
+                .drain(..self.versions.len().saturating_sub(MAX_VERSIONS - 1));
             self.current = self.versions.len();
             self.versions.push(version);
         }

@@ -26,7 +26,7 @@ const LEADING_WORDS: usize = 4;
 /// All pieces of a state have this length, except for the last one.
 pub const PIECE_WORDS: usize = 8 * GROUP_WORDS;
 /// A snapshot holds this much at most after the words of the state.
-pub const MOST_TYPE_BYTES: u64 = 16 << 20;
+pub const MAX_TYPE_BYTES: u64 = 16 << 20;
 /// The CRC-32 of any bytes that end with their own CRC-32.
 const RESIDUE: u32 = 0x2144_df1c;
 
@@ -235,7 +235,7 @@ impl<'r> Reader<'r> {
         }
         self.input
             .by_ref()
-            .take(MOST_TYPE_BYTES)
+            .take(MAX_TYPE_BYTES)
             .read_to_end(&mut types)?;
         let length = types.len().checked_sub(if self.is_sparse { 8 } else { 4 });
         let stored = types.split_off(length.ok_or_else(damaged)?);

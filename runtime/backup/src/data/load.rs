@@ -39,7 +39,7 @@ use std::path::Path;
 /// Timers that have no order of their own, or one that is taken, are numbered from here.
 const FIRST_FREE_ORDER: i64 = 1 << 48;
 /// A file with more names is no dump of any program.
-const MOST_NAMES: usize = 100_000;
+const MAX_NAMES: usize = 100_000;
 
 /// Whether a file holds JSON, or is named so.
 pub fn is_dump(path: &Path) -> bool {
@@ -191,7 +191,7 @@ impl<'d> Dump<'d> {
                 }
                 (Some(_), _) => dump.read_header(&object)?,
                 (_, Some(_)) => has_ended = true,
-                _ if dump.names.len() > MOST_NAMES => {
+                _ if dump.names.len() > MAX_NAMES => {
                     return Err(Invalid::TooManyVariables);
                 }
                 _ => _ = dump.names.insert(line::subject(&object)?),

@@ -16,7 +16,7 @@ use pasc_vm::record::contents::{Contents, Item, Part};
 use pasc_vm::upgrade::is_own_variable;
 use std::time::{Duration, Instant};
 
-const MOST_EXAMPLE_CHARACTERS: usize = 160;
+const MAX_EXAMPLE_CHARACTERS: usize = 160;
 /// An invariant may look at the whole state.
 const INSTRUCTIONS_PER_WORD: u64 = 1_000;
 
@@ -192,7 +192,7 @@ fn changes(old: &Contents, new: &Contents) -> Vec<String> {
         });
         for (sign, line) in ['-', '+'].into_iter().zip(example) {
             report.extend(
-                line.map(|it| match it.char_indices().nth(MOST_EXAMPLE_CHARACTERS) {
+                line.map(|it| match it.char_indices().nth(MAX_EXAMPLE_CHARACTERS) {
                     Some((end, _)) => format!("  {sign} {}…", &it[..end]),
                     None => format!("  {sign} {it}"),
                 }),

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 /// The limit of X.509 for a common name.
-const MOST_NAME_BYTES: usize = 64;
+const MAX_NAME_BYTES: usize = 64;
 
 /// A node, an administrator or a client.
 #[derive(Clone, Debug)]
@@ -63,9 +63,9 @@ impl Holder {
 
     fn new(role: Role, name: &str, hosts: Vec<String>) -> Result<Holder, String> {
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.@".contains(&byte);
-        if !(1..=MOST_NAME_BYTES).contains(&name.len()) || !name.bytes().all(is_allowed) {
+        if !(1..=MAX_NAME_BYTES).contains(&name.len()) || !name.bytes().all(is_allowed) {
             return Err(format!(
-                "`{name}` cannot be the name in a certificate; use up to {MOST_NAME_BYTES} ASCII letters, digits and `-_.@`"
+                "`{name}` cannot be the name in a certificate; use up to {MAX_NAME_BYTES} ASCII letters, digits and `-_.@`"
             ));
         }
         let name = name.to_owned();

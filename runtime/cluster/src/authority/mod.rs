@@ -22,7 +22,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const AUTHORITY_DAYS: u32 = 3650;
 /// Certificates begin this long ago, because the clocks of other machines may be behind.
 const SKEW: Duration = Duration::from_secs(60 * 60);
-const MOST_KEY_BYTES: usize = 64 << 10;
+const MAX_KEY_BYTES: usize = 64 << 10;
 
 /// The directory of an authority. Other commands wait while it is open.
 pub struct Authority {
@@ -198,7 +198,7 @@ impl Authority {
 
     fn signer(&self) -> Result<(Certificate, KeyPair), Failed> {
         let path = self.directory.join(key_file(AUTHORITY));
-        let text = pasc_traces::bounded::read_text(&path, MOST_KEY_BYTES, "a key");
+        let text = pasc_traces::bounded::read_text(&path, MAX_KEY_BYTES, "a key");
         let text = text.map_err(|error| Failed::read(path.display(), &error))?;
         let unusable = |_| {
             let problem = "not an unencrypted PKCS#8 key in PEM form, or not of a supported type; \

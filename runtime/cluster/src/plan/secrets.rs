@@ -8,7 +8,7 @@ use pasc_host::members::{Member, secret_value};
 use pasc_traces::bounded;
 use pasc_vm::Value;
 
-const MOST_BYTES: usize = 64 << 10;
+const MAX_BYTES: usize = 64 << 10;
 
 /// The address of a process, the name of its parameter, and the secret.
 pub(super) type Secret = (String, String, String);
@@ -20,7 +20,7 @@ impl Plan {
         for (member, kind) in self.on(node) {
             for (name, path) in &kind.secrets {
                 let path = self.expand(node, path);
-                let text = bounded::read_text(&path, MOST_BYTES, "a secret");
+                let text = bounded::read_text(&path, MAX_BYTES, "a secret");
                 let text = text.map_err(|error| Failed::read(path.display(), &error))?;
                 let secret = text.trim_end_matches(['\r', '\n']);
                 if let Some(problem) = problem(secret) {

@@ -9,7 +9,7 @@ use std::fmt;
 use std::time::Duration;
 
 /// How often in a row a node may restart without having been of use in between.
-const MOST_RESTARTS: usize = 10;
+const MAX_RESTARTS: usize = 10;
 /// The first restart happens at once; the pause before the next one is this long, then doubles.
 const PAUSE: Duration = Duration::from_millis(10);
 
@@ -90,7 +90,7 @@ impl<'t> History<'t> {
     fn is_repetition(&self, index: usize) -> bool {
         let key = |ending: &Ending<'t>| (ending.cause, ending.handler, ending.detail);
         let ending = &self.0[index];
-        let mut recent = self.0[..index].iter().rev().take(MOST_RESTARTS);
+        let mut recent = self.0[..index].iter().rev().take(MAX_RESTARTS);
         matches!(ending.cause, Cause::Trap | Cause::Crash)
             && ending.handler.is_some()
             && recent.any(|earlier| key(earlier) == key(ending))
@@ -161,18 +161,18 @@ impl<'t> History<'t> {
             let text = format!("out of memory while starting; {}", memory::ADVICE);
             return Err(Failed::io(text));
         }
-        if self.streak().filter(|it| self.is_hardware(*it)).count() > MOST_RESTARTS {
+        if self.streak().filter(|it| self.is_hardware(*it)).count() > MAX_RESTARTS {
             let text = format!(
-                "corruption was detected in {MOST_RESTARTS} restarts in a row; is the hardware broken?"
+                "corruption was detected in {MAX_RESTARTS} restarts in a row; is the hardware broken?"
             );
             return Err(Failed::new(Code::Trap, text));
         }
-        if failed_starts.count() > MOST_RESTARTS {
+        if failed_starts.count() > MAX_RESTARTS {
             return Err(Failed::io(format!(
-                "{MOST_RESTARTS} restarts in a row have ended before the node could serve, which points to a bug in pasc: please report it"
+                "{MAX_RESTARTS} restarts in a row have ended before the node could serve, which points to a bug in pasc: please report it"
             )));
         }
-        let doublings = self.streak().len().min(MOST_RESTARTS).checked_sub(2);
+        let doublings = self.streak().len().min(MAX_RESTARTS).checked_sub(2);
         Ok(doublings.map_or(Duration::ZERO, |count| PAUSE * (1 << count)))
     }
 }

@@ -13,7 +13,7 @@ use crate::system::System;
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_service::max_state_words;
-use pasc_vm::record::stream::{Image, MOST_TYPE_BYTES, Reader};
+use pasc_vm::record::stream::{Image, MAX_TYPE_BYTES, Reader};
 use std::io::{self, Read};
 use std::sync::Arc;
 
@@ -126,16 +126,16 @@ impl Fetch {
         };
         path.own_identity.check(&offer.identity)?;
         self.adopter.check_room(length)?;
-        let most_words = max_state_words(&self.origin.program, &self.origin.options);
+        let max_words = max_state_words(&self.origin.program, &self.origin.options);
         let snapshot = self.receive_snapshot(
             &mut PieceReader(&mut input, Default::default()).take(length),
-            most_words,
+            max_words,
         )?;
         let records = Box::new(std::iter::from_fn(move || {
             let mut record = Vec::new();
             let length = wire::read_piece(
                 &mut input,
-                (16 * most_words + MOST_TYPE_BYTES) as usize,
+                (16 * max_words + MAX_TYPE_BYTES) as usize,
                 &mut record,
             );
             length
@@ -151,13 +151,9 @@ impl Fetch {
         })
     }
 
-    fn receive_snapshot(
-        &self,
-        input: &mut dyn Read,
-        most_words: u64,
-    ) -> Result<Image, CopyFailure> {
+    fn receive_snapshot(&self, input: &mut dyn Read, max_words: u64) -> Result<Image, CopyFailure> {
         let (mut reader, mut words) = (Reader::new(input)?, Vec::new());
-        if reader.head.words as u64 > most_words.next_multiple_of(64) {
+        if reader.head.words as u64 > max_words.next_multiple_of(64) {
             return Err("its state exceeds the limit `state_words` of this process".into());
         }
         let copies = if self.origin.mode == ModeName::Plain {

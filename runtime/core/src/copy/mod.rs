@@ -36,7 +36,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How many other versions of programs a process that adopts a copy still understands.
-const MOST_INTRODUCTIONS: usize = 32;
+const MAX_INTRODUCTIONS: usize = 32;
 
 /// A copy that is being fetched.
 struct Attempt {
@@ -202,7 +202,7 @@ impl Copies {
         let Ok(new) = Frame::parse(frame) else { return };
         let known = &mut slot.introductions;
         known.retain(|old| Frame::parse(old).is_ok_and(|old| old.body != new.body));
-        known.truncate(MOST_INTRODUCTIONS - 1);
+        known.truncate(MAX_INTRODUCTIONS - 1);
         known.push_front(frame.to_vec());
     }
 

@@ -22,7 +22,7 @@ pub const TIME: usize = 6;
 /// `Copied` may have to check the whole state, so its limits grow by this much for each word.
 const INSTRUCTIONS_PER_WORD: u64 = 1_000;
 const TEMPORARY_WORDS_PER_WORD: u64 = 16;
-const MOST_TEMPORARY_WORDS: u64 = 1 << 31;
+const MAX_TEMPORARY_WORDS: u64 = 1 << 31;
 
 /// The pause before a failure is reported, in microseconds: at first, and at most.
 const PAUSE: [u64; 2] = [25_000, 5_000_000];
@@ -129,7 +129,7 @@ impl Receiver<'_> {
         let mut limits = self.options.limits;
         limits.instructions += INSTRUCTIONS_PER_WORD * words;
         limits.temporary_words =
-            MOST_TEMPORARY_WORDS.min(limits.temporary_words + TEMPORARY_WORDS_PER_WORD * words);
+            MAX_TEMPORARY_WORDS.min(limits.temporary_words + TEMPORARY_WORDS_PER_WORD * words);
         limits
     }
 

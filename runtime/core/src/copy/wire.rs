@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::io::{self, Cursor, ErrorKind, Read, Write};
 
 pub const PIECE_BYTES: usize = 256 << 10;
-const MOST_JSON_BYTES: usize = 16 << 20;
+const MAX_JSON_BYTES: usize = 16 << 20;
 
 #[derive(Serialize, Deserialize)]
 pub struct Ask {
@@ -61,12 +61,12 @@ pub fn write_piece(content: &[u8], out: &mut impl Write) -> io::Result<()> {
 /// Appends the content of the next piece to `into`, and returns its length.
 pub fn read_piece(
     input: &mut impl Read,
-    most_bytes: usize,
+    max_bytes: usize,
     into: &mut Vec<u8>,
 ) -> io::Result<usize> {
     let (length, start) = (read_word(input)? as usize, into.len());
     let damaged = || io::Error::other("a piece arrived damaged");
-    if length > most_bytes {
+    if length > max_bytes {
         return Err(damaged());
     }
     input.take(length as u64).read_to_end(into)?;
@@ -124,7 +124,7 @@ pub fn write_json(value: &impl Serialize, out: &mut impl Write) -> io::Result<()
 
 pub fn read_json<T: DeserializeOwned>(input: &mut impl Read) -> io::Result<T> {
     let mut json = Vec::new();
-    read_piece(input, MOST_JSON_BYTES, &mut json)?;
+    read_piece(input, MAX_JSON_BYTES, &mut json)?;
     Ok(serde_json::from_slice(&json)?)
 }
 

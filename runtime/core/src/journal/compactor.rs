@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Each start begins a file. If there are more, they are merged.
-const MOST_FILES: u64 = 16;
+const MAX_FILES: u64 = 16;
 /// States must stay small for this many microseconds before they count as shrunk, so that a queue does not cause merge after merge.
 const SETTLING: u64 = 2_000_000;
 
@@ -152,7 +152,7 @@ impl Compactor {
             return Some(Cause::Space);
         }
         let is_long = self.length > log_bytes.max(self.space.snapshots / 4)
-            || file.abs_diff(self.oldest) > MOST_FILES;
+            || file.abs_diff(self.oldest) > MAX_FILES;
         is_long.then_some(Cause::Length)
     }
 

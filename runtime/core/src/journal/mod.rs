@@ -37,15 +37,15 @@ use std::time::Duration;
 use writer::{Order, Writer, Written};
 
 /// The node stops reading once this much waits for the disk.
-const MOST_PENDING_BYTES: usize = 64 << 20;
+const MAX_PENDING_BYTES: usize = 64 << 20;
 /// While the disk is full, so many bytes of records that nobody waits for stay in memory.
-const MOST_LAZY_BYTES: usize = 32 << 20;
+const MAX_LAZY_BYTES: usize = 32 << 20;
 /// A disk that takes longer for one batch counts as hung.
 const HUNG: Duration = Duration::from_secs(5);
 
 /// A batch is squashed if each of its bytes has taken this many microseconds to gather, which shows that the node has time for that.
 const QUIET_BYTE: u64 = 4;
-const MOST_SQUASHED_BYTES: usize = 512 << 10;
+const MAX_SQUASHED_BYTES: usize = 512 << 10;
 /// The pause between two attempts to replace damaged files on a full disk, in microseconds.
 const REPAIR_PAUSE: u64 = 1_000_000;
 
@@ -279,7 +279,7 @@ impl Journal {
     ) -> Result<(), Damaged> {
         let mut batch = replace(&mut self.batch, take(&mut self.spare));
         if now.saturating_sub(self.sync_started) > QUIET_BYTE * batch.length() as u64
-            && batch.length() < MOST_SQUASHED_BYTES
+            && batch.length() < MAX_SQUASHED_BYTES
         {
             batch = squash(batch)?;
         }
@@ -381,11 +381,7 @@ impl Journal {
     }
 
     fn is_due(&self, now: u64) -> bool {
-        let lazy_bytes = if self.lacks_room() {
-            MOST_LAZY_BYTES
-        } else {
-            0
-        };
+        let lazy_bytes = if self.lacks_room() { MAX_LAZY_BYTES } else { 0 };
         let bytes = self.batch.length().saturating_sub(lazy_bytes);
         self.sets_aside
             || self.awaited > 0
@@ -434,7 +430,7 @@ impl Journal {
 
     /// Whether the disk must catch up before the node takes more inputs.
     pub fn is_full(&self) -> bool {
-        self.is_busy() && self.batch.length() + self.group.outputs.len() > MOST_PENDING_BYTES
+        self.is_busy() && self.batch.length() + self.group.outputs.len() > MAX_PENDING_BYTES
     }
 
     pub fn save_anchor(&self, anchor: &Anchor) {

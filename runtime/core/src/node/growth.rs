@@ -10,7 +10,7 @@ use pasc_host::config::check_socket;
 use pasc_host::guard::Damaged;
 use pasc_host::members::check_address;
 
-const MOST_ADDED_PEERS: usize = 64;
+const MAX_ADDED_PEERS: usize = 64;
 
 /// Why a peer cannot be added.
 #[derive(Debug, thiserror::Error)]
@@ -20,7 +20,7 @@ enum BadPeer {
     /// A socket or address that a cluster file could not have either.
     #[error("{0}")]
     Invalid(String),
-    #[error("a node adds up to {MOST_ADDED_PEERS} peers")]
+    #[error("a node adds up to {MAX_ADDED_PEERS} peers")]
     TooMany,
     #[error("the address `{0}` is taken")]
     Taken(String),
@@ -78,7 +78,7 @@ impl Core {
         };
         check_socket(place).map_err(BadPeer::Invalid)?;
         let is_new = name != self.name && self.find_link(name.as_bytes()).is_none();
-        if is_new && self.links.len() >= self.known_peers + MOST_ADDED_PEERS {
+        if is_new && self.links.len() >= self.known_peers + MAX_ADDED_PEERS {
             return Err(BadPeer::TooMany);
         }
         for address in processes.iter().filter(|_| is_new) {

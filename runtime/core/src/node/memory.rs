@@ -21,7 +21,7 @@ const OVERHEAD_BYTES: u64 = 150_000_000;
 const COPIES_OF_A_WRITE: u64 = 12;
 /// A member with room for such a batch, and without a limit, does not try calls out.
 const PLENTY_WORDS: u64 = 8 << 20;
-const LEAST_GROWTH_WORDS: u64 = 8 << 10;
+const MIN_GROWTH_WORDS: u64 = 8 << 10;
 /// What stays free for everything else.
 const SPARE_BYTES: u64 = 16 << 20;
 /// Buffers for records keep at most this much.
@@ -38,7 +38,7 @@ struct Share {
     /// Those of the cluster file.
     limits: Limits,
     /// How large the container lets the state become, if that is less.
-    most_words: Option<u64>,
+    max_words: Option<u64>,
     merges_itself: bool,
 }
 
@@ -47,13 +47,13 @@ impl Hash for Share {
         Limits::TABLE
             .iter()
             .for_each(|row| self.limits.get(row.0).hash(hasher));
-        (self.most_words, self.merges_itself).hash(hasher);
+        (self.max_words, self.merges_itself).hash(hasher);
     }
 }
 
 pub(super) struct Memory {
     shares: Guarded<Vec<Share>>,
-    least_reclaimed_words: u64,
+    min_reclaimed_words: u64,
     /// About what snapshots would take.
     pub(super) state_bytes: u64,
     /// The time of the next look.
@@ -64,7 +64,7 @@ pub(super) struct Memory {
 }
 
 /// How many words of state fit under a limit.
-fn most_words(limit_bytes: u64, resident: &Resident) -> u64 {
+fn max_words(limit_bytes: u64, resident: &Resident) -> u64 {
     let origin = &resident.origin;
     let (copies, words) = (
         if origin.mode == ModeName::Plain { 1 } else { 2 },
@@ -90,15 +90,15 @@ impl Memory {
             let limits = resident.origin.options.limits;
             Share {
                 limits,
-                most_words: limit_bytes
-                    .map(|bytes| most_words(bytes, resident))
+                max_words: limit_bytes
+                    .map(|bytes| max_words(bytes, resident))
                     .filter(|words| *words < limits.state_words),
                 merges_itself: resident.origin.program.merges_free_memory(),
             }
         };
         Memory {
             shares: Guarded::new("a limit", residents.iter().map(share).collect()),
-            least_reclaimed_words: settings.log_bytes / 512,
+            min_reclaimed_words: settings.log_bytes / 512,
             state_bytes: 0,
             due: 0,
             crowded: None,
@@ -115,7 +115,7 @@ impl Core {
             .shares
             .get()?
             .iter()
-            .filter_map(|share| share.most_words)
+            .filter_map(|share| share.max_words)
             .min();
         if let Some((words, limit)) = least.zip(self.system.memory_limit()) {
             let text = format!(
@@ -131,12 +131,12 @@ impl Core {
     /// Call this for a process that has just been loaded. One that is already too large gets room to finish what was decided.
     pub(super) fn limit_state(&mut self, process: usize) -> Result<(), Halt> {
         let Share {
-            limits, most_words, ..
+            limits, max_words, ..
         } = self.memory.shares.get()?[process];
         if self.processes[process].hosted().is_replica() {
             return self.renew_allowance(process);
         }
-        if let Some(words) = most_words {
+        if let Some(words) = max_words {
             let machine = self.processes.machine(process);
             let state_words = words
                 .max(machine.usage().used / 3 * 4)
@@ -150,7 +150,7 @@ impl Core {
     }
 
     fn renew_allowance(&mut self, process: usize) -> Result<(), Halt> {
-        let most_words = self.memory.shares.get()?[process].most_words;
+        let max_words = self.memory.shares.get()?[process].max_words;
         // Both copies grow by an eighth at a time.
         let beside = self.processes.machine(process).pages() as u64 * 512 / 4 + SPARE_BYTES;
         let fits = |words: &u64| {
@@ -158,16 +158,16 @@ impl Core {
                 .has_memory((8 * COPIES_OF_A_WRITE * words + beside) as usize)
         };
         let mut sizes = std::iter::successors(Some(PLENTY_WORDS), |words| {
-            Some(words / 2).filter(|it| *it >= LEAST_GROWTH_WORDS)
+            Some(words / 2).filter(|it| *it >= MIN_GROWTH_WORDS)
         });
         let growth = if self.is_disk_full {
             0
         } else {
             sizes.find(fits).unwrap_or(0)
         };
-        let is_limited = most_words.is_some() || growth < PLENTY_WORDS;
+        let is_limited = max_words.is_some() || growth < PLENTY_WORDS;
         let allowance = Allowance {
-            top: most_words.unwrap_or(u32::MAX.into()),
+            top: max_words.unwrap_or(u32::MAX.into()),
             growth,
         };
         self.processes
@@ -198,7 +198,7 @@ impl Core {
             self.processes.hosted(process).shrink_buffers(KEPT_BYTES);
             if self.processes[process].hosted().is_replica() {
                 self.renew_allowance(process)?;
-            } else if self.reclaim(driver, process, self.memory.least_reclaimed_words)? {
+            } else if self.reclaim(driver, process, self.memory.min_reclaimed_words)? {
                 self.review_memory();
             }
         }

@@ -42,7 +42,7 @@ impl Cut {
         Ok(cut)
     }
 
-    fn add(&mut self, files: &Files, name: String, most_bytes: u64) -> io::Result<()> {
+    fn add(&mut self, files: &Files, name: String, max_bytes: u64) -> io::Result<()> {
         let named = |error: io::Error| {
             io::Error::new(
                 error.kind(),
@@ -50,7 +50,7 @@ impl Cut {
             )
         };
         let file = files.readable(&name).map_err(named)?;
-        let length = file.metadata()?.length.min(most_bytes);
+        let length = file.metadata()?.length.min(max_bytes);
         self.0.push((name, length, Box::new(file)));
         Ok(())
     }

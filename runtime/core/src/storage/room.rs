@@ -18,7 +18,7 @@ const BASE_BYTES: u64 = 4 << 20;
 /// What stays free beside the reserve, so that the disk is not full again at once.
 pub(crate) const MARGIN: u64 = 1 << 20;
 /// A smaller reserve is given up whole. It is enough for a manifest and a header.
-const LEAST_BYTES: u64 = 64 << 10;
+const MIN_BYTES: u64 = 64 << 10;
 /// The reserve grows by at most this much at once, because some file systems write what they allocate.
 const STEP_BYTES: u64 = 32 << 20;
 const RETRY: Duration = Duration::from_millis(50);
@@ -136,7 +136,7 @@ impl Room {
 
     /// Fails unless new snapshots of this size fit.
     pub(crate) fn check(&self, bytes: u64) -> io::Result<()> {
-        match (bytes + LEAST_BYTES).saturating_sub(self.space()?.available()) {
+        match (bytes + MIN_BYTES).saturating_sub(self.space()?.available()) {
             0 => Ok(()),
             missing => Err(io::Error::new(
                 ErrorKind::StorageFull,
@@ -150,7 +150,7 @@ impl Room {
 
     /// Frees room for a snapshot, or fails and changes nothing.
     pub(super) fn make(&self, bytes: u64) -> io::Result<()> {
-        let missing = || (bytes + LEAST_BYTES + bytes / 16).saturating_sub(self.free_bytes());
+        let missing = || (bytes + MIN_BYTES + bytes / 16).saturating_sub(self.free_bytes());
         if missing() == 0 {
             return Ok(());
         }
@@ -200,7 +200,7 @@ impl Room {
     /// Another program may take whatever becomes free, so most is kept for later writes.
     fn draw_on_reserve(&self) -> bool {
         let length = self.length(RESERVE).unwrap_or(0);
-        let rest = if length < 2 * LEAST_BYTES {
+        let rest = if length < 2 * MIN_BYTES {
             0
         } else {
             length - MARGIN.min(length / 2)

@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// Further calls wait while this much is unanswered. That keeps the inlet from dropping any.
-const MOST_PENDING_BYTES: usize = 16 << 20;
+const MAX_PENDING_BYTES: usize = 16 << 20;
 const CLOSED: &str = "the handle was closed";
 
 pub(super) struct Exchange {
@@ -54,7 +54,7 @@ impl Exchange {
         Exchange {
             state: Mutex::default(),
             changed: Notify::new(),
-            room: Arc::new(Semaphore::new(MOST_PENDING_BYTES)),
+            room: Arc::new(Semaphore::new(MAX_PENDING_BYTES)),
             calls: AtomicU64::new(1),
         }
     }
@@ -65,7 +65,7 @@ impl Exchange {
 
     /// Returns the frame of the reply.
     pub(super) async fn call(&self, number: u64, frame: Vec<u8>) -> Result<Option<Vec<u8>>, Error> {
-        let bytes = frame.len().min(MOST_PENDING_BYTES) as u32;
+        let bytes = frame.len().min(MAX_PENDING_BYTES) as u32;
         let room = self.room.clone().acquire_many_owned(bytes).await;
         let (caller, answer) = oneshot::channel();
         let pending = Pending {

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 const STACK_BYTES: usize = 64 << 20;
 /// It gives up after this many runs in a row that were short and handled little.
-const MOST_FUTILE_RUNS: u32 = 10;
+const MAX_FUTILE_RUNS: u32 = 10;
 const SHORT_RUN: Duration = Duration::from_secs(10);
 const PANIC: &str = "the program's thread panicked";
 
@@ -80,8 +80,8 @@ fn supervise(
             return Ok(());
         };
         futile_runs = if was_futile { futile_runs + 1 } else { 0 };
-        if futile_runs == MOST_FUTILE_RUNS {
-            return Err(format!("{MOST_FUTILE_RUNS} traps in a row; the last was {why}").into());
+        if futile_runs == MAX_FUTILE_RUNS {
+            return Err(format!("{MAX_FUTILE_RUNS} traps in a row; the last was {why}").into());
         }
         // A restart must not silently begin with empty state.
         if !pasc_node::has_state(directory)? {

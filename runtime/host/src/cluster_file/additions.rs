@@ -3,7 +3,7 @@
 //! Released programs build `Config` and its parts with struct literals, so these can never gain a field. Newer keys go
 //! into [`Additions`], which has the same shape as the file.
 
-use super::limits::MOST_FAULTS;
+use super::limits::MAX_FAULTS;
 use super::{Config, Http, Range};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -94,9 +94,9 @@ impl Additions {
     pub(super) fn check(&self, config: &Config) -> Result<(), String> {
         for (name, count) in self.faults.counts() {
             let [least, most] = count.ends();
-            if least > most || u64::from(most) > MOST_FAULTS {
+            if least > most || u64::from(most) > MAX_FAULTS {
                 return Err(format!(
-                    "`faults.{name}` is a number up to {MOST_FAULTS}, or a list of two with the smaller one first"
+                    "`faults.{name}` is a number up to {MAX_FAULTS}, or a list of two with the smaller one first"
                 ));
             }
         }

@@ -9,11 +9,11 @@ use std::ops::RangeInclusive;
 /// The most processes and clients of a cluster.
 pub const MAX_ENDPOINTS: usize = 1000;
 /// The most planned faults of a kind; each is kept from the start of a run.
-pub(super) const MOST_FAULTS: u64 = 100_000;
+pub(super) const MAX_FAULTS: u64 = 100_000;
 /// The most operations of a run; the history keeps each until the end.
 pub const MOST_OPERATIONS: u64 = 1_000_000;
 /// The most keys; each is read at the end.
-const MOST_KEYS: u64 = 100_000;
+const MAX_KEYS: u64 = 100_000;
 /// The most steps of a check; each takes some 50 bytes.
 const MOST_STEPS: u64 = 20_000_000;
 
@@ -77,7 +77,7 @@ impl Config {
             ("faults.disk", &faults.disk),
         ];
         for (name, count) in planned.into_iter().chain(faults.of_nodes()) {
-            must_be_in(name, count.ends()[1].into(), 0..=MOST_FAULTS)?;
+            must_be_in(name, count.ends()[1].into(), 0..=MAX_FAULTS)?;
             lists.push((name, is_ordered(count)));
         }
         let endpoints = 1..=MAX_ENDPOINTS as u64;
@@ -87,7 +87,7 @@ impl Config {
         }
         if let Some(clients) = &self.clients {
             must_be_in("clients.count", clients.count.into(), endpoints)?;
-            must_be_in("clients.keys", clients.keys.into(), 1..=MOST_KEYS)?;
+            must_be_in("clients.keys", clients.keys.into(), 1..=MAX_KEYS)?;
             let operations = clients.operations.into();
             must_be_in("clients.operations", operations, 0..=MOST_OPERATIONS)?;
             lists.push(("clients.retry", is_ordered(&clients.retry)));

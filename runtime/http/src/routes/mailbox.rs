@@ -1,6 +1,6 @@
 //! Reading the caller's mailbox, and acknowledging its letters.
 
-use super::{Front, MOST_WAIT_SECONDS, Sealed};
+use super::{Front, MAX_WAIT_SECONDS, Sealed};
 use crate::access::{Name, unauthorized};
 use crate::catalog::Catalog;
 use crate::gateway::{CALL_TIME, Received, built_in};
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 /// How often the mailbox is read for a caller that waits.
 const POLL: Duration = Duration::from_millis(100);
-const MOST_CURSOR: u64 = i64::MAX as u64;
+const MAX_CURSOR: u64 = i64::MAX as u64;
 
 impl Front {
     pub(super) async fn read_mailbox(
@@ -25,7 +25,7 @@ impl Front {
         is_waiting: &dyn Fn() -> bool,
     ) -> Result<Sealed, Problem> {
         let query = || {
-            numbers(head, [("after", MOST_CURSOR), ("wait", MOST_WAIT_SECONDS)])
+            numbers(head, [("after", MAX_CURSOR), ("wait", MAX_WAIT_SECONDS)])
                 .map(|all| all.map(|it| it.unwrap_or(0)))
         };
         let until = Instant::now() + Duration::from_secs(query()?[1]);
@@ -57,7 +57,7 @@ impl Front {
                 "through: name the cursor of the last letter to remove, as in `/mailbox?through=7`",
             )
         };
-        let cursor = || numbers(head, [("through", MOST_CURSOR)])?[0].ok_or_else(missing);
+        let cursor = || numbers(head, [("through", MAX_CURSOR)])?[0].ok_or_else(missing);
         let received = self
             .call_mailbox(ACKNOWLEDGE, caller.as_ref(), cursor)
             .await?;

@@ -9,7 +9,7 @@ use crate::failures::Failures;
 use crate::gateway::{CALL_TIME, Catalogs, Gateway, Received};
 use crate::health::Health;
 use crate::metrics::Metrics;
-use crate::openapi::{MOST_KEY_BYTES, MOST_WAIT_SECONDS};
+use crate::openapi::{MAX_KEY_BYTES, MAX_WAIT_SECONDS};
 use crate::problem::{Page, Problem};
 use crate::{openapi, render};
 use http_body_util::{BodyExt, Collected, Full, LengthLimitError, Limited};
@@ -26,10 +26,10 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout};
 
 /// The large bodies of all requests together. Further ones wait.
-pub(crate) const MOST_BUFFERED_BYTES: usize = 64 << 20;
+pub(crate) const MAX_BUFFERED_BYTES: usize = 64 << 20;
 /// Bodies up to this size never wait.
 const SMALL_BODY_BYTES: u64 = 16 << 10;
-const MOST_BODY_BYTES: u64 = 1 << 20;
+const MAX_BODY_BYTES: u64 = 1 << 20;
 const BODY_TIME: Duration = Duration::from_secs(30);
 
 /// What all connections share.
@@ -40,7 +40,7 @@ pub(crate) struct Front {
     pub(crate) metrics: Metrics,
     pub(crate) health: Arc<Health>,
     pub(crate) failures: Failures,
-    /// A permit for each byte of [`MOST_BUFFERED_BYTES`].
+    /// A permit for each byte of [`MAX_BUFFERED_BYTES`].
     pub(crate) room: Semaphore,
 }
 
@@ -172,9 +172,9 @@ impl Front {
         body: Incoming,
     ) -> Result<(Collected<Bytes>, Option<SemaphorePermit<'_>>), Problem> {
         let too_large =
-            || Problem::too_large(format!("body: it has more than {MOST_BODY_BYTES} bytes"));
-        let room = match body.size_hint().exact().unwrap_or(MOST_BODY_BYTES) {
-            size if size > MOST_BODY_BYTES => return Err(too_large()),
+            || Problem::too_large(format!("body: it has more than {MAX_BODY_BYTES} bytes"));
+        let room = match body.size_hint().exact().unwrap_or(MAX_BODY_BYTES) {
+            size if size > MAX_BODY_BYTES => return Err(too_large()),
             size if size > SMALL_BODY_BYTES => {
                 let room = timeout(CALL_TIME, self.room.acquire_many(size as u32)).await;
                 room.map_err(|_| Problem::busy())?.ok()
@@ -183,7 +183,7 @@ impl Front {
         };
         match timeout(
             BODY_TIME,
-            Limited::new(body, MOST_BODY_BYTES as usize).collect(),
+            Limited::new(body, MAX_BODY_BYTES as usize).collect(),
         )
         .await
         {
@@ -344,9 +344,9 @@ fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
         [b'"', quoted @ .., b'"'] if !quoted.is_empty() => quoted,
         _ => key,
     };
-    if !(1..=MOST_KEY_BYTES).contains(&key.len()) || values.next().is_some() {
+    if !(1..=MAX_KEY_BYTES).contains(&key.len()) || values.next().is_some() {
         return Err(Problem::invalid(format!(
-            "Idempotency-Key: expected one key of 1 to {MOST_KEY_BYTES} bytes"
+            "Idempotency-Key: expected one key of 1 to {MAX_KEY_BYTES} bytes"
         )));
     }
     Ok(key)

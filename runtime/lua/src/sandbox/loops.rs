@@ -7,7 +7,7 @@ use mlua_sys as ffi;
 use std::ffi::{CStr, c_int};
 
 /// The search gives up on a script whose calls nest more deeply.
-const MOST_LEVELS: c_int = 50;
+const MAX_LEVELS: c_int = 50;
 
 /// Removes itself, and leaves its finding in the header of the arena.
 pub(super) unsafe extern "C-unwind" fn hook(state: *mut ffi::lua_State, _: *mut ffi::lua_Debug) {
@@ -26,7 +26,7 @@ unsafe fn rounds_left(state: *mut ffi::lua_State) -> Option<f64> {
     unsafe {
         let mut frame: ffi::lua_Debug = std::mem::zeroed();
         let levels =
-            (0..MOST_LEVELS).find(|level| ffi::lua_getstack(state, *level, &mut frame) == 0)?;
+            (0..MAX_LEVELS).find(|level| ffi::lua_getstack(state, *level, &mut frame) == 0)?;
         let (mut total, mut weight) = (None, 1.0);
         for level in (0..levels).rev() {
             ffi::lua_getstack(state, level, &mut frame);

@@ -17,7 +17,7 @@ use std::io::{self, ErrorKind, Read, Write};
 #[doc(hidden)]
 pub const MAGIC: [u8; 4] = *b"PSCK";
 const VERSION: u32 = 1;
-const MOST_ITEM_BYTES: u32 = 1 << 20;
+const MAX_ITEM_BYTES: u32 = 1 << 20;
 const PIECE_BYTES: usize = 128 << 10;
 
 /// Describes what follows.
@@ -83,7 +83,7 @@ impl Item {
     /// Reads and checks an item.
     pub fn read(input: &mut dyn Read) -> io::Result<Item> {
         let (length, mut json) = (read_word(input)?, Vec::new());
-        if length > MOST_ITEM_BYTES {
+        if length > MAX_ITEM_BYTES {
             return Err(damaged());
         }
         read_file(input, length.into(), &mut json)?;

@@ -13,7 +13,7 @@ pub(crate) use protocol::Protocol;
 
 use crate::net::stream::try_io;
 use crate::net::{
-    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
+    MAX_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
     header, is_damaged,
 };
 use crate::system::{connection_address, processor_time};
@@ -39,7 +39,7 @@ pub(crate) const BUFFER_BYTES: usize = PREFIX_BYTES + READ_BYTES + SUFFIX_BYTES 
 /// A client is not read while more than this waits for it.
 const PAUSE_BYTES: usize = 1 << 20;
 /// Many libraries send a whole pipeline before they read. So this much may wait for a client that has read nothing for a second.
-const PIPELINE_BYTES: usize = MOST_UNSENT_BYTES / 4 * 3;
+const PIPELINE_BYTES: usize = MAX_UNSENT_BYTES / 4 * 3;
 /// While more than this waits for all clients together, only those are read for which nothing waits.
 const PAUSE_ALL_BYTES: usize = 256 << 20;
 /// A client that reads none of its answers for this long is cut off.
@@ -428,7 +428,7 @@ impl Clients {
             }
         }
         // A process can keep writing to a client that sends nothing, such as a subscriber.
-        let is_flooded = client.unsent_bytes() > MOST_UNSENT_BYTES;
+        let is_flooded = client.unsent_bytes() > MAX_UNSENT_BYTES;
         Ok(is_flooded.then_some(Closing::CutOff))
     }
 

@@ -14,7 +14,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 /// The target of the request. Another format gets another target.
 pub(crate) const TARGET: &str = "pasc:copy-1";
 const ACCEPTED: &[u8] = b"HTTP/1.1 200 OK\r\n\r\n";
-const MOST_STATUS_BYTES: u64 = 256;
+const MAX_STATUS_BYTES: u64 = 256;
 
 /// Connects and asks. Returns the connection, on which the answer comes next.
 pub(crate) fn ask(endpoint: &Endpoint, ask: &Ask) -> Result<Box<dyn Read>, CopyFailure> {
@@ -23,7 +23,7 @@ pub(crate) fn ask(endpoint: &Endpoint, ask: &Ask) -> Result<Box<dyn Read>, CopyF
     let mut input = BufReader::with_capacity(PIECE_BYTES, channel);
     let mut head = Vec::new();
     for _ in 0..2 {
-        let mut line = input.by_ref().take(MOST_STATUS_BYTES);
+        let mut line = input.by_ref().take(MAX_STATUS_BYTES);
         line.read_until(b'\n', &mut head)?;
     }
     if head.starts_with(b"HTTP/1.1 404") {

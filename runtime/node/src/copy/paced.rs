@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 /// A node gives up if the other one has moved fewer bytes in this time.
 pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 
-const LEAST_BYTES: usize = 256 << 10;
+const MIN_BYTES: usize = 256 << 10;
 
 /// A connection that fails if it only trickles. The socket's own timeouts cover complete silence.
 pub(super) struct Paced<C> {
@@ -36,7 +36,7 @@ impl<C> Paced<C> {
             _ => error,
         })?;
         (self.waited, self.bytes) = (self.waited + began.elapsed(), self.bytes + count);
-        if self.bytes >= LEAST_BYTES {
+        if self.bytes >= MIN_BYTES {
             (self.waited, self.bytes) = (Duration::ZERO, 0);
         }
         Ok(count)
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn a_connection_that_trickles_is_given_up() {
-        for (bytes, goes_on) in [(LEAST_BYTES, true), (LEAST_BYTES - 1, false)] {
+        for (bytes, goes_on) in [(MIN_BYTES, true), (MIN_BYTES - 1, false)] {
             let mut paced = Paced::new(io::repeat(0));
             paced.waited = PATIENCE;
             paced.read_exact(&mut vec![0; bytes]).unwrap();

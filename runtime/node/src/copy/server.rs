@@ -14,7 +14,7 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// How many copies a node sends at once.
-const MOST_SENDING: usize = 8;
+const MAX_SENDING: usize = 8;
 
 /// A request that waits for the loop.
 pub(crate) struct Request {
@@ -71,8 +71,8 @@ impl CopyServer {
     }
 
     fn ask_the_loop(&self, ask: Ask, certificate: Option<Certificate>) -> Decision {
-        if Arc::strong_count(&self.sending) > MOST_SENDING {
-            return Err(format!("its node is already sending {MOST_SENDING} copies").into());
+        if Arc::strong_count(&self.sending) > MAX_SENDING {
+            return Err(format!("its node is already sending {MAX_SENDING} copies").into());
         }
         let (decision, decisions) = channel();
         self.inquiries().push(Request {

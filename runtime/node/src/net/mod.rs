@@ -17,7 +17,7 @@ pub(crate) use wire::{Wire, is_damaged};
 /// The most that is read from a socket at once.
 pub(crate) const READ_BYTES: usize = 64 << 10;
 /// A connection is cut off once this much waits to be written to it.
-pub(crate) const MOST_UNSENT_BYTES: usize = 64 << 20;
+pub(crate) const MAX_UNSENT_BYTES: usize = 64 << 20;
 
 /// The loop lends this to a part whenever the part opens, queues or closes a connection.
 pub(crate) struct Network {

@@ -56,7 +56,7 @@ pub(crate) enum Source {
 impl Source {
     const KINDS: usize = 5;
     /// Greater indexes do not fit into a token.
-    pub(crate) const MOST_INDEXES: usize = usize::MAX / Source::KINDS;
+    pub(crate) const MAX_INDEXES: usize = usize::MAX / Source::KINDS;
 
     /// The socket that an event is about. The waker has none.
     pub(crate) fn of(event: &Event) -> Option<Source> {

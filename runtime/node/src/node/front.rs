@@ -10,7 +10,7 @@ use pasc_vm::process::Outputs;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Frames beyond this many bytes are dropped while the node takes no inputs.
-const MOST_WAITING_BYTES: usize = 64 << 20;
+const MAX_WAITING_BYTES: usize = 64 << 20;
 
 /// Passes frames to the processes of a node, from any thread.
 #[derive(Clone)]
@@ -24,7 +24,7 @@ impl Inlet {
     pub fn send(&self, frames: &[u8]) {
         let mut waiting = self.waiting();
         let was_empty = waiting.is_empty();
-        if waiting.len() < MOST_WAITING_BYTES {
+        if waiting.len() < MAX_WAITING_BYTES {
             waiting.extend_from_slice(frames);
         }
         drop(waiting);

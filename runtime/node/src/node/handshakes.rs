@@ -13,7 +13,7 @@ use std::io::{self, ErrorKind};
 use std::time::Instant;
 
 /// Beyond this many, a new handshake replaces the oldest.
-const MOST_HANDSHAKES: usize = 4096;
+const MAX_HANDSHAKES: usize = 4096;
 
 struct Handshake {
     wire: Wire,
@@ -53,7 +53,7 @@ impl Handshakes {
         credentials: &Credentials,
         poller: &Poller,
     ) {
-        if self.all.len() >= MOST_HANDSHAKES {
+        if self.all.len() >= MAX_HANDSHAKES {
             self.evict_oldest();
         }
         // These fail only if the connection is already broken.
@@ -62,7 +62,7 @@ impl Handshakes {
             return;
         };
         let whom = format!("{} on port {}", from.ip().to_canonical(), to.port());
-        self.last_number = (self.last_number + 1) % Source::MOST_INDEXES;
+        self.last_number = (self.last_number + 1) % Source::MAX_INDEXES;
         let watched = credentials.accept().and_then(|session| {
             let mut wire = Wire::new(tcp, Some(session));
             poller.watch_wire(&mut wire, Source::Handshake(self.last_number))?;

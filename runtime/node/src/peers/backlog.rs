@@ -10,7 +10,7 @@ use pasc_vm::frame;
 use std::io::{self, Write};
 
 /// Once this many bytes are unsent, further frames are lost.
-const MOST_UNSENT_BYTES: usize = 16 << 20;
+const MAX_UNSENT_BYTES: usize = 16 << 20;
 const NAME: &str = "the queue of a link";
 
 pub(super) struct Backlog {
@@ -34,7 +34,7 @@ impl Backlog {
 
     pub(super) fn push(&mut self, frame: &[u8]) {
         match self.unsent_bytes() {
-            0..MOST_UNSENT_BYTES => self.bytes.extend_from_slice(frame),
+            0..MAX_UNSENT_BYTES => self.bytes.extend_from_slice(frame),
             _ => self.lost += 1,
         }
     }

@@ -4,7 +4,7 @@
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
 use crate::net::{
-    MOST_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
+    MAX_UNSENT_BYTES, Network, Poller, READ_BYTES, Route, Socket, Source, Wire, due_for_refresh,
     is_damaged,
 };
 use crate::tls::{self, Certificate, Credentials};
@@ -253,7 +253,7 @@ impl Guests {
         if let Some(guest) = self.all.get_mut(index) {
             guest.socket.begin_write();
             let written = guest.outgoing.write_to(guest.socket.wire_mut());
-            if written.is_err() || guest.outgoing.unsent_bytes() > MOST_UNSENT_BYTES {
+            if written.is_err() || guest.outgoing.unsent_bytes() > MAX_UNSENT_BYTES {
                 self.remove(index, network);
             }
         }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 /// After this long, a question counts as failed. If its answer comes after all, it serves for the next one.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// The most threads that wait for the same name.
-const MOST_OPEN: usize = 8;
+const MAX_OPEN: usize = 8;
 
 type Answer = io::Result<Vec<SocketAddr>>;
 
@@ -35,7 +35,7 @@ impl Lookup {
 
     pub(super) fn ask(&mut self, host: &str, waker: Arc<Waker>) {
         self.asked = Instant::now();
-        if self.open < MOST_OPEN {
+        if self.open < MAX_OPEN {
             self.open += 1;
             let (host, sender) = (host.to_owned(), self.sender.clone());
             let started = watchdog::spawn("resolver", move || {

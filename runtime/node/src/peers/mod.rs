@@ -36,7 +36,7 @@ use std::hash::{Hash, Hasher};
 use std::time::Instant;
 
 /// The most nodes whose links are remembered.
-const MOST_INFLOWS: usize = 4096;
+const MAX_INFLOWS: usize = 4096;
 
 pub(crate) struct Peers {
     links: Vec<Link>,
@@ -350,7 +350,7 @@ impl Peers {
     fn find_or_add_inflow(&mut self, node: &str) -> usize {
         let known = self.find_inflow(node);
         let index = known.unwrap_or(self.inflows.len());
-        if known.is_none() && index < MOST_INFLOWS {
+        if known.is_none() && index < MAX_INFLOWS {
             let inflow = Guarded::new("the position of a link", Inflow::default());
             self.inflows.push(inflow);
         }

@@ -22,8 +22,8 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::Duration;
 
-const MOST_BYTES: usize = 16 << 10;
-const MOST_HEADERS: usize = 100;
+const MAX_BYTES: usize = 16 << 10;
+const MAX_HEADERS: usize = 100;
 /// How long a client may stay silent.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// How long the loop may take to report.
@@ -180,7 +180,7 @@ impl Web {
             "" => (
                 "400 Bad Request",
                 TEXT,
-                format!("expected an HTTP request of at most {MOST_BYTES} bytes\n"),
+                format!("expected an HTTP request of at most {MAX_BYTES} bytes\n"),
             ),
             _ => (
                 "405 Method Not Allowed",
@@ -196,7 +196,7 @@ impl Web {
         stream.write_all(response.as_bytes())?;
         // Closing a socket with unread bytes would discard the response.
         stream.finish()?;
-        io::copy(&mut stream.take(64 * MOST_BYTES as u64), &mut io::sink()).map(drop)
+        io::copy(&mut stream.take(64 * MAX_BYTES as u64), &mut io::sink()).map(drop)
     }
 
     fn forbid(&self, path: &str, channel: &Channel) -> Response {
@@ -277,12 +277,12 @@ fn needed_access(path: &str) -> Access {
 
 /// Returns the method and the path, or `None` if the request is malformed or too long.
 fn read_request(stream: &mut Channel) -> io::Result<Option<(String, String)>> {
-    let (mut bytes, mut length) = (vec![0; MOST_BYTES], 0);
-    while length < MOST_BYTES
+    let (mut bytes, mut length) = (vec![0; MAX_BYTES], 0);
+    while length < MAX_BYTES
         && let count @ 1.. = stream.read(&mut bytes[length..])?
     {
         length += count;
-        let mut headers = [httparse::EMPTY_HEADER; MOST_HEADERS];
+        let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
         let mut request = httparse::Request::new(&mut headers);
         match request.parse(&bytes[..length]) {
             Ok(httparse::Status::Partial) => {}

@@ -7,9 +7,9 @@ use x509_parser::public_key::PublicKey;
 
 pub(super) const KEYS: &str = "ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits";
 /// The library can verify signatures of longer RSA keys than it can sign with.
-pub(super) const MOST_VERIFIED_RSA_BITS: usize = 8192;
-pub(super) const MOST_SIGNING_RSA_BITS: usize = 4096;
-const LEAST_RSA_BITS: usize = 2048;
+pub(super) const MAX_VERIFIED_RSA_BITS: usize = 8192;
+pub(super) const MAX_SIGNING_RSA_BITS: usize = 4096;
+const MIN_RSA_BITS: usize = 2048;
 
 const RSA: &str = "1.2.840.113549.1.1.1";
 const RSA_PSS: &str = "1.2.840.113549.1.1.10";
@@ -29,7 +29,7 @@ pub(super) fn unsupported_key(of: &X509Certificate, most_rsa_bits: usize) -> Opt
                 return Some("a damaged RSA key".to_owned());
             };
             let bits = count_bits(rsa.modulus);
-            let is_supported = (LEAST_RSA_BITS..=most_rsa_bits).contains(&bits.next_multiple_of(8));
+            let is_supported = (MIN_RSA_BITS..=most_rsa_bits).contains(&bits.next_multiple_of(8));
             return (!is_supported).then(|| format!("an RSA key with {bits} bits"));
         }
         ECDSA => {

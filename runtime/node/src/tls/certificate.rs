@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use x509_parser::prelude::{ASN1Time, FromDer, GeneralName, X509Certificate, X509Version};
 
 /// Anybody can put a name into the log, so longer ones are cut off.
-const MOST_NAME_CHARS: usize = 100;
+const MAX_NAME_CHARS: usize = 100;
 
 /// What the holder of a certificate is. It is written as a URI among the alternative names.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -148,7 +148,7 @@ impl Certificate {
             "" => &self.subject,
             name => name,
         };
-        name.chars().take(MOST_NAME_CHARS).collect()
+        name.chars().take(MAX_NAME_CHARS).collect()
     }
 
     pub(super) fn is_self_signed(&self) -> bool {

@@ -6,7 +6,7 @@ use super::certificate::Certificate;
 use std::time::SystemTime;
 
 /// The TLS library follows no longer chains.
-const MOST_CERTIFICATES: usize = 8;
+const MAX_CERTIFICATES: usize = 8;
 
 pub(super) struct Chain<'c> {
     /// The holder's certificate and its issuers, as far as the holder has them.
@@ -26,7 +26,7 @@ impl<'c> Chain<'c> {
         let (mut presented, mut last, now) = (vec![own], own, SystemTime::now());
         let authority = loop {
             let is_new = |it: &&Certificate| presented.iter().all(|old| old.der != it.der);
-            let may_go_on = !last.is_self_signed() && presented.len() < MOST_CERTIFICATES;
+            let may_go_on = !last.is_self_signed() && presented.len() < MAX_CERTIFICATES;
             let others = others.iter().filter(|it| may_go_on && is_new(it));
             let trusted = trusted.iter().enumerate();
             let candidates = others

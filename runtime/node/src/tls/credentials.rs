@@ -2,7 +2,7 @@
 //!
 //! No session is ever resumed, so each connection is checked against the current authorities and the current time.
 
-use super::algorithms::MOST_VERIFIED_RSA_BITS;
+use super::algorithms::MAX_VERIFIED_RSA_BITS;
 use super::authorities::Authorities;
 use super::certificate::{Certificate, NodeName};
 use super::chain::Chain;
@@ -179,7 +179,7 @@ impl Credentials {
     pub(super) fn unusable_authorities(&self) -> impl Iterator<Item = String> {
         let trusted = self.verifier.authorities.certificates().iter();
         trusted.filter_map(|it| {
-            let flaw = it.key_flaw(MOST_VERIFIED_RSA_BITS)?;
+            let flaw = it.key_flaw(MAX_VERIFIED_RSA_BITS)?;
             let (name, file) = (it.name(), self.pems.authority.as_ref()?.path().display());
             let text = format!("the trusted certificate `{name}` in {file} {flaw}");
             (it.expires > SystemTime::now()).then_some(text)

@@ -3,7 +3,7 @@
 //! Each text continues a sentence that begins with "the certificate". It leaves out the current time, so that the log
 //! recognises a repeated line.
 
-use super::algorithms::{KEYS, MOST_VERIFIED_RSA_BITS};
+use super::algorithms::{KEYS, MAX_VERIFIED_RSA_BITS};
 use super::certificate::Certificate;
 use rustls::{CertificateError, OtherError};
 use std::io;
@@ -155,7 +155,7 @@ impl Refused<'_> {
         }
         let mut issuers = self.presented[1..].iter().chain([&authority]);
         let key = issuers.find_map(|issuer| {
-            let key = issuer.unsupported_key(MOST_VERIFIED_RSA_BITS)?;
+            let key = issuer.unsupported_key(MAX_VERIFIED_RSA_BITS)?;
             let flaw = format!("has {key}; that is not supported, so use an authority with {KEYS}");
             Some(of_issuer(issuer, &flaw))
         });

@@ -1,6 +1,6 @@
 //! Loads a private key, and finds its certificate.
 
-use super::algorithms::{KEYS, MOST_SIGNING_RSA_BITS};
+use super::algorithms::{KEYS, MAX_SIGNING_RSA_BITS};
 use super::certificate::Certificate;
 use super::pem::Pems;
 use rustls::crypto::CryptoProvider;
@@ -26,7 +26,7 @@ pub(super) fn certify(
             others.any(|other| other.issuer == it.subject)
         };
         let own = chain.iter().find(|it| !is_issuer(it)).unwrap_or(&chain[0]);
-        match own.key_flaw(MOST_SIGNING_RSA_BITS) {
+        match own.key_flaw(MAX_SIGNING_RSA_BITS) {
             Some(flaw) => pems.key.error(&format!(
                 "has no usable key: the certificate in {file} {flaw}"
             )),

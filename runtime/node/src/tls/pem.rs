@@ -10,7 +10,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::path::{Path, PathBuf};
 
 /// A bundle of all public authorities has about 200 KiB.
-const MOST_BYTES: usize = 4 << 20;
+const MAX_BYTES: usize = 4 << 20;
 
 /// A PEM file as it was at one moment.
 #[derive(Clone, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub fn read_certificates(path: &Path) -> Result<Vec<Certificate>, String> {
 impl Pem {
     fn read(path: &Path) -> Result<Pem, String> {
         let name = path.display();
-        let bytes = Bounded::open(path).and_then(|file| file.read(MOST_BYTES, "a PEM file"));
+        let bytes = Bounded::open(path).and_then(|file| file.read(MAX_BYTES, "a PEM file"));
         let bytes = bytes.map_err(|error| format!("{name} cannot be read: {}", reason(&error)))?;
         // The comments around the sections may have any encoding.
         let lossy = |_| String::from_utf8_lossy(&bytes).into_owned();

@@ -3,7 +3,7 @@
 //! All ports accept the chains that webpki verifies. Ports for clients accept two more kinds, as Redis and ZooKeeper do:
 //! a certificate that is itself in the `authority` file, and one of X.509 version 1 that an authority has signed directly.
 
-use super::algorithms::MOST_VERIFIED_RSA_BITS;
+use super::algorithms::MAX_VERIFIED_RSA_BITS;
 use super::authorities::Authorities;
 use super::certificate::Certificate;
 use super::chain::Chain;
@@ -51,7 +51,7 @@ impl Verifier {
         let own = Certificate::parse(der);
         if let Some(flaw) = own
             .as_ref()
-            .and_then(|it| it.key_flaw(MOST_VERIFIED_RSA_BITS))
+            .and_then(|it| it.key_flaw(MAX_VERIFIED_RSA_BITS))
         {
             return Err(flaw::other(flaw));
         }

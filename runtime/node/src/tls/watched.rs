@@ -16,7 +16,7 @@ const POLL: Duration = Duration::from_millis(500);
 /// The certificate in use is checked after this many polls.
 const POLLS_PER_CHECK: u64 = 120;
 /// The log names this many trusted certificates that cannot work.
-const MOST_UNUSABLE_LINES: usize = 10;
+const MAX_UNUSABLE_LINES: usize = 10;
 
 pub(crate) struct Watched {
     files: TlsFiles,
@@ -73,7 +73,7 @@ impl Watched {
 
     fn report_new_files(&self) {
         let current = self.current();
-        let unusable = current.unusable_authorities().take(MOST_UNUSABLE_LINES);
+        let unusable = current.unusable_authorities().take(MAX_UNUSABLE_LINES);
         for text in unusable.chain(current.warn_of_weak_signature()) {
             self.log.remind(Level::Warning, &text);
         }

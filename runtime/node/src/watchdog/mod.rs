@@ -26,7 +26,7 @@ use threads::Watched;
 use verdict::{PERIOD, Stall, State, Wait};
 
 /// The processor time that a thread may use without a sign of progress: this much,
-const LEAST_ALLOWANCE: Duration = Duration::from_secs(3);
+const MIN_ALLOWANCE: Duration = Duration::from_secs(3);
 /// and this for each byte of memory, because snapshots and recovery go through all of it,
 const NANOSECONDS_PER_BYTE: u64 = 50;
 /// and in a handler this for each instruction of its limit, because one native function or script can use them all.
@@ -252,7 +252,7 @@ fn judge(thread: &Watched, history: &mut History, mut state: State, sample: Samp
         // Its progress cannot be seen.
         nanoseconds = u64::MAX;
     }
-    let allowance = LEAST_ALLOWANCE + Duration::from_nanos(nanoseconds);
+    let allowance = MIN_ALLOWANCE + Duration::from_nanos(nanoseconds);
     let allowance = allowance * (1 << settings.earlier_hangs.min(10));
     if let Some(how) = history.stall.judge(state, sample, allowance) {
         (settings.on_hang)(&format!("the thread `{}` {how}", thread.name));

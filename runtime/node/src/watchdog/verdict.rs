@@ -9,17 +9,17 @@ use std::time::Duration;
 /// The time between two looks.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
 /// For how long a thread with work may sleep, and how many looks that takes.
-const MOST_SECONDS: u32 = 10;
-const MOST_SLEEPS: u32 = MOST_SECONDS * 1000 / PERIOD.as_millis() as u32;
+const MAX_SECONDS: u32 = 10;
+const MAX_SLEEPS: u32 = MAX_SECONDS * 1000 / PERIOD.as_millis() as u32;
 /// A thread that has used this much between two looks was not asleep all the time.
 const AWAKE_TIME: Duration = Duration::from_millis(100);
 /// A virtual machine may charge the time for which it was suspended to the thread that was running.
-const MOST_TIME_PER_LOOK: Duration = Duration::from_secs(1);
+const MAX_TIME_PER_LOOK: Duration = Duration::from_secs(1);
 /// A thread that has read or written this much has made progress.
 const PROGRESS_BYTES: u64 = 16 << 20;
 /// The scheduler leaves a thread that computes on its processor for longer than this, on average over this many turns.
 const SHORTEST_TURN: Duration = Duration::from_micros(100);
-const LEAST_TURNS: u32 = 1000;
+const MIN_TURNS: u32 = 1000;
 
 /// What a thread that gives no sign of life is doing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -62,7 +62,7 @@ impl Stall {
                 [0, 1].map(|it| sample.switches[it].saturating_sub(first.switches[it]));
             let turns = u32::try_from(turns).unwrap_or(u32::MAX);
             let used = sample.processor_time.saturating_sub(first.processor_time);
-            sleeps == 0 && turns >= LEAST_TURNS && used < SHORTEST_TURN * turns
+            sleeps == 0 && turns >= MIN_TURNS && used < SHORTEST_TURN * turns
         })
     }
 
@@ -86,7 +86,7 @@ impl Stall {
             used += sample.helper_time.saturating_sub(last.helper_time);
         }
         if matches!(state, State::Computing | State::Asleep) {
-            self.computed += used.min(MOST_TIME_PER_LOOK);
+            self.computed += used.min(MAX_TIME_PER_LOOK);
         }
         match state {
             State::Excused => {}
@@ -94,8 +94,8 @@ impl Stall {
             State::Computing if used < AWAKE_TIME => {}
             _ => self.sleeps = 0,
         }
-        if self.sleeps >= MOST_SLEEPS {
-            return Some(format!("slept for {MOST_SECONDS} s although it had work"));
+        if self.sleeps >= MAX_SLEEPS {
+            return Some(format!("slept for {MAX_SECONDS} s although it had work"));
         }
         let seconds = self.computed.as_secs();
         (self.computed > allowance).then(|| format!("computed for {seconds} s without progress"))
@@ -119,7 +119,7 @@ impl Wait {
             false => 0,
         };
         (self.job, self.empty_rests) = (job, empty_rests);
-        self.idle_ticks > MOST_SECONDS
+        self.idle_ticks > MAX_SECONDS
     }
 }
 

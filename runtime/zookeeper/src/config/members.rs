@@ -8,7 +8,7 @@ use std::fmt;
 use std::net::Ipv6Addr;
 use std::path::Path;
 
-const MOST_MEMBERS: usize = 64;
+const MAX_MEMBERS: usize = 64;
 /// The number of different ids that Paxos servers can have.
 const PAXOS_IDS: u32 = 1024;
 const FORM: &str = "HOST:PORT:PORT[:participant|:observer][;[HOST:]CLIENTPORT]";
@@ -122,8 +122,8 @@ impl fmt::Display for Member {
 /// Takes the `server.N` lines, in the order of their ids.
 pub(super) fn take_members(properties: &mut Properties) -> Result<Vec<Member>, Failed> {
     let lines = properties.take_if(|it| it.key.starts_with("server."));
-    if lines.len() > MOST_MEMBERS {
-        return Err(properties.error(format!("an ensemble can have up to {MOST_MEMBERS} members")));
+    if lines.len() > MAX_MEMBERS {
+        return Err(properties.error(format!("an ensemble can have up to {MAX_MEMBERS} members")));
     }
     let mut members: Vec<Member> = Vec::new();
     for line in lines {

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-const MOST_BYTES: usize = 1 << 20;
+const MAX_BYTES: usize = 1 << 20;
 
 pub(super) struct Properties {
     path: PathBuf,
@@ -26,7 +26,7 @@ pub(super) struct Property {
 
 impl Properties {
     pub(super) fn read(path: &Path) -> Result<Properties, Failed> {
-        let bytes = Bounded::open(path).and_then(|file| file.read(MOST_BYTES, "a configuration"));
+        let bytes = Bounded::open(path).and_then(|file| file.read(MAX_BYTES, "a configuration"));
         let bytes = bytes.map_err(|error| Failed::read(path.display(), &error))?;
         if bytes.contains(&0) {
             let text = "it is not a text file that Java can read; save it as UTF-8";

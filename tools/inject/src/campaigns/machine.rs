@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// How many silent corruptions a report lists.
-const MOST_LISTED: usize = 200;
+const MAX_LISTED: usize = 200;
 
 /// Runs a campaign.
 pub fn run(
@@ -127,7 +127,7 @@ fn run_block<M: Mode>(
             if let Fault::At(_, Change::Flip(bit)) = fault.fault {
                 by_bit.entry(bit).or_default().0.add(outcome, class.weight);
             }
-            if outcome == Outcome::Sdc && tally.sdc.len() < MOST_LISTED {
+            if outcome == Outcome::Sdc && tally.sdc.len() < MAX_LISTED {
                 tally.sdc.push(Shown {
                     input: class.input + 1,
                     step: class.point,
@@ -206,7 +206,7 @@ fn report(
     tally.counts.masked += faults.untouched_passing;
     tally.counts.latent += faults.untouched_lasting;
     tally.sdc.sort();
-    tally.sdc.truncate(MOST_LISTED);
+    tally.sdc.truncate(MAX_LISTED);
     let strangers = faults.strangers.iter().map(|(site, ty)| stranger(ty, site));
     Report {
         format: FORMAT,

@@ -27,7 +27,7 @@ const ALWAYS: [Check; 3] = [Check::OtherCrc, Check::Spoil, Check::Poison];
 
 /// How many checks are taken out at once when every choice of them is tried. More are taken out only
 /// all together.
-const MOST_TAKEN: usize = 3;
+const MAX_TAKEN: usize = 3;
 
 /// What was found of one check.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ impl Known {
     /// Whether taking out so many could tell more than is known.
     fn asks_for(&self, taken: usize) -> bool {
         let best = self.best.as_ref();
-        taken <= best.map_or(MOST_TAKEN, |(set, _)| set.len() - 1)
+        taken <= best.map_or(MAX_TAKEN, |(set, _)| set.len() - 1)
     }
 }
 
@@ -168,7 +168,7 @@ impl<M: Mode> Hunt<'_, M> {
         if outcome == Outcome::Sdc {
             return self.got_through(class, run, set);
         }
-        if set.len() == MOST_TAKEN {
+        if set.len() == MAX_TAKEN {
             return self.without_all(class, run, set.clone());
         }
         for next in caught {

@@ -12,13 +12,13 @@ use std::sync::OnceLock;
 const TOP: usize = 4;
 
 /// The most memory that the checkpoints may take together.
-const MOST_CHECKPOINT_BYTES: usize = 4 << 30;
+const MAX_CHECKPOINT_BYTES: usize = 4 << 30;
 
 /// Steps are numbered with 32 bits.
-const MOST_STEPS_OF_INPUT: u64 = u32::MAX as u64;
+const MAX_STEPS_OF_INPUT: u64 = u32::MAX as u64;
 
 /// Recording lists every group of places at each step. This many take a few seconds.
-const MOST_LISTED_GROUPS: u64 = 100_000_000;
+const MAX_LISTED_GROUPS: u64 = 100_000_000;
 
 /// The reference run.
 pub(crate) struct Reference<M: Mode> {
@@ -59,11 +59,11 @@ impl<M: Mode> Reference<M> {
             bytes += groups
                 .map(|group| group.stride * group.count)
                 .sum::<usize>();
-            if bytes > MOST_CHECKPOINT_BYTES {
+            if bytes > MAX_CHECKPOINT_BYTES {
                 return Err(CampaignError::NoFaults(format!(
                     "a campaign keeps the process's memory after each input, which takes more than {} GiB at \
                      input {}; use a shorter trace or a smaller state",
-                    MOST_CHECKPOINT_BYTES >> 30,
+                    MAX_CHECKPOINT_BYTES >> 30,
                     index + 1
                 )));
             }
@@ -83,7 +83,7 @@ impl<M: Mode> Reference<M> {
     pub(crate) fn is_quick_to_record(&self, machine: &mut Machine<M>) -> bool {
         machine.take_back(&self.checkpoints[self.ends.len()], true);
         let groups = machine.groups().len() as u64;
-        self.points() <= self.workload.most_steps && self.points() * groups <= MOST_LISTED_GROUPS
+        self.points() <= self.workload.most_steps && self.points() * groups <= MAX_LISTED_GROUPS
     }
 
     /// Repeats the run, and records each step of each input with the places that it touches.
@@ -152,11 +152,11 @@ pub(crate) fn handle_without_fault<M: Mode>(
     workload: &Workload,
     index: usize,
 ) -> Result<(Judged, u64), CampaignError> {
-    start_watchdog(MOST_STEPS_OF_INPUT);
+    start_watchdog(MAX_STEPS_OF_INPUT);
     let end = machine.handle(&workload.inputs[index].input());
     let steps = session::steps();
     match (session::injected(), end) {
-        ((true, _), _) => Err(CampaignError::TooLong(index, MOST_STEPS_OF_INPUT)),
+        ((true, _), _) => Err(CampaignError::TooLong(index, MAX_STEPS_OF_INPUT)),
         (_, Judged::Trap(trap)) => Err(CampaignError::NotRight(index, trap.to_string())),
         (_, end) => Ok((end, steps)),
     }

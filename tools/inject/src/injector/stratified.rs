@@ -13,9 +13,9 @@ use pasc_vm_probed::process::Mode;
 use std::collections::BTreeSet;
 
 /// A step may have none of the places that the settings ask for. Each further round tries four times as many steps
-/// for each missing fault, up to [`MOST_RETRIES`].
+/// for each missing fault, up to [`MAX_RETRIES`].
 const ROUNDS: u32 = 8;
-const MOST_RETRIES: u64 = 20_000;
+const MAX_RETRIES: u64 = 20_000;
 
 /// One in so many faults in a lane's place copies the other lane's value, instead of flipping a bit.
 const TWIN_ODDS: u64 = 16;
@@ -36,7 +36,7 @@ pub(super) fn draw<M: Mode>(
         let missing = samples - classes.len() as u64;
         let tries = missing.saturating_mul(1 << (2 * round));
         let mut steps = vec![Vec::new(); reference.steps.len()];
-        for _ in 0..tries.min(MOST_RETRIES).max(missing) {
+        for _ in 0..tries.min(MAX_RETRIES).max(missing) {
             let input = random.pick(&inputs);
             steps[input].push(random.scaled(reference.steps[input]) as u32);
         }

@@ -116,7 +116,7 @@ impl Workload {
             (&mut limits.state_words, state),
             (&mut limits.temporary_words, arena.map(|group| group.count)),
         ] {
-            *limit = (4 * taken.unwrap_or(0) as u64).max(LEAST_WORDS).min(*limit);
+            *limit = (4 * taken.unwrap_or(0) as u64).max(MIN_WORDS).min(*limit);
         }
         Ok(())
     }
@@ -198,4 +198,4 @@ impl Workload {
 }
 
 /// Words of state, and of temporary memory, that a campaign allows at least.
-const LEAST_WORDS: u64 = 1 << 12;
+const MIN_WORDS: u64 = 1 << 12;

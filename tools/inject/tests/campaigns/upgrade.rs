@@ -17,10 +17,10 @@ const OLD: &str = include_str!("../programs/bank.pasc");
 const NEW: &str = include_str!("../programs/bank_2.pasc");
 
 /// An upgrade has no limit on temporary memory, so a flipped size can ask for more than the machine has.
-const MOST_BYTES: usize = 256 << 20;
+const MAX_BYTES: usize = 256 << 20;
 
 thread_local! {
-    /// Whether [`MOST_BYTES`] applies. Other tests must notice if a fault makes the machine ask for too much.
+    /// Whether [`MAX_BYTES`] applies. Other tests must notice if a fault makes the machine ask for too much.
     static IS_BOUNDED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -33,7 +33,7 @@ static ALLOCATOR: Bounded = Bounded;
 // SAFETY: every block comes from `System` and goes back to it, and an allocator may refuse by returning null.
 unsafe impl GlobalAlloc for Bounded {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        if layout.size() > MOST_BYTES && IS_BOUNDED.get() {
+        if layout.size() > MAX_BYTES && IS_BOUNDED.get() {
             return std::ptr::null_mut();
         }
         // SAFETY: the caller's guarantees are those that `System` needs.

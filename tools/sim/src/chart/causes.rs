@@ -5,7 +5,7 @@ use crate::log::Sort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many messages back a chain of causes goes.
-const MOST_HOPS: usize = 8;
+const MAX_HOPS: usize = 8;
 
 /// Indices of rows.
 pub(super) type Selection = BTreeSet<usize>;
@@ -49,8 +49,7 @@ impl Chart {
                 What::Message { row, .. } => self.input_before(row),
                 _ => None,
             };
-            inputs
-                .extend(std::iter::successors(self.input_before(blamed), earlier).take(MOST_HOPS));
+            inputs.extend(std::iter::successors(self.input_before(blamed), earlier).take(MAX_HOPS));
         }
         chosen.extend(&inputs);
         let (first, last) = (*chosen.first()?, *chosen.last()?);

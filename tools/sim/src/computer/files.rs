@@ -11,7 +11,7 @@ use std::sync::MutexGuard;
 const EIO: i32 = 5;
 
 /// The longest pause before a call, in microseconds, while several jobs are at work.
-const MOST_JITTER: u64 = 400;
+const MAX_JITTER: u64 = 400;
 
 struct Handle {
     os: Os,
@@ -26,7 +26,7 @@ impl Os {
         let mut computer = self.computer();
         let pause = match call {
             Call::Sync => computer.sync_takes(),
-            _ if computer.busy_jobs > 1 => computer.random.below(MOST_JITTER),
+            _ if computer.busy_jobs > 1 => computer.random.below(MAX_JITTER),
             _ => 0,
         };
         if pause > 0 && self.is_alive() {

@@ -13,7 +13,7 @@ use pasc_vm_probed::probe::session::{self, Plan};
 use pasc_vm_probed::probe::{Fault, Judged};
 
 /// How often a fault is drawn anew that found no place.
-const MOST_DRAWS: u32 = 16;
+const MAX_DRAWS: u32 = 16;
 
 /// What became of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -105,7 +105,7 @@ impl Pair {
         };
         let (right, _) = under(&mut self.golden, endless, input);
         let steps = session::steps();
-        for _ in 0..MOST_DRAWS {
+        for _ in 0..MAX_DRAWS {
             self.subject.take_back(&self.golden, true);
             self.subject.load(copies);
             let fault = Fault::Drawn {

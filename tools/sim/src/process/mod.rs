@@ -72,7 +72,7 @@ impl<'c> Process<'c> {
             comparison: None,
             verdicts: Vec::new(),
             pair,
-            pair_words: LEAST_WORDS,
+            pair_words: MIN_WORDS,
             probed_inputs: 0,
             hit: None,
             injected: None,
@@ -87,7 +87,7 @@ impl<'c> Process<'c> {
 
     /// Its machines for faults, for the next run, unless they were made for large states.
     pub(crate) fn into_pair(self) -> Option<Pair> {
-        let mut pair = self.pair.filter(|_| self.pair_words <= LEAST_WORDS)?;
+        let mut pair = self.pair.filter(|_| self.pair_words <= MIN_WORDS)?;
         pair.reset();
         Some(pair)
     }
@@ -194,7 +194,7 @@ impl<'c> Process<'c> {
     /// Makes machines for states of so many words, if those at hand are for smaller ones.
     fn pair_for(&mut self, words: u64) -> Option<&mut Pair> {
         if self.pair.is_none() || 2 * words > self.pair_words {
-            self.pair_words = (4 * words).max(LEAST_WORDS);
+            self.pair_words = (4 * words).max(MIN_WORDS);
             let options = probed_options(&self.options, self.pair_words)?;
             let start = || Probed::start(self.kind.mode, &self.kind.probed, &options);
             self.pair = Some(Pair {
@@ -248,7 +248,7 @@ fn compare(comparison: &mut Comparison, state: Option<&[u64]>, input: Input) -> 
 }
 
 /// Words of state that machines for faults allow at least.
-const LEAST_WORDS: u64 = 1 << 16;
+const MIN_WORDS: u64 = 1 << 16;
 
 /// Options as the probed machine takes them, with limits that a fault cannot stretch.
 fn probed_options(options: &Options, state_words: u64) -> Option<probed::process::Options> {
@@ -265,9 +265,9 @@ fn probed_options(options: &Options, state_words: u64) -> Option<probed::process
         own.limits.set(name, options.limits.get(name)?).ok()?;
     }
     own.limits.state_words = own.limits.state_words.min(state_words);
-    own.limits.temporary_words = own.limits.temporary_words.min(MOST_TEMPORARY_WORDS);
+    own.limits.temporary_words = own.limits.temporary_words.min(MAX_TEMPORARY_WORDS);
     Some(own)
 }
 
 /// Words of temporary memory that a message with a fault may take.
-const MOST_TEMPORARY_WORDS: u64 = 1 << 20;
+const MAX_TEMPORARY_WORDS: u64 = 1 << 20;

@@ -13,10 +13,10 @@ use crate::config::Config;
 use pasc_vm::Program;
 
 /// The longest list of members.
-pub const MOST_MEMBERS: usize = 5;
+pub const MAX_MEMBERS: usize = 5;
 
 /// A run lasts until this much of the trace has been sent once.
-pub const MOST_CALLS: usize = 10_000;
+pub const MAX_CALLS: usize = 10_000;
 
 pub struct Service {
     /// The members start with the first.

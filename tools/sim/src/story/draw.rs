@@ -15,7 +15,7 @@ const RECORD_BYTES: u64 = 512;
 
 /// When incidents begin in a service, in milliseconds.
 const SERVICE_WINDOW: [u64; 2] = [0, 20_000];
-const MOST_INCIDENTS: u64 = 10;
+const MAX_INCIDENTS: u64 = 10;
 
 struct Author<'c> {
     cluster: &'c Cluster,
@@ -112,7 +112,7 @@ impl Author<'_> {
                 act,
             });
         }
-        for _ in 0..self.random.between(2, MOST_INCIDENTS) {
+        for _ in 0..self.random.between(2, MAX_INCIDENTS) {
             if let Some(&topic) = self.random.pick(&self.topics) {
                 self.add_incident(topic, SERVICE_WINDOW);
             }

@@ -10,7 +10,7 @@ use crate::random::mix;
 use pasc_vm::frame::Frame;
 
 /// How long faults that are ahead are waited for once all operations are answered, and between two looks.
-const MOST_IDLE: u64 = 5_000_000;
+const MAX_IDLE: u64 = 5_000_000;
 const LOOK_AGAIN: u64 = 20_000;
 
 /// How near a run is to its end.
@@ -155,7 +155,7 @@ impl World<'_> {
         // Faults that are still ahead happen first, if something comes for their processes.
         let ahead = self.faults.has_postponed() || self.hosts.iter().any(|host| host.hit.is_some());
         let since = *self.ending.idle.get_or_insert(self.time);
-        if ahead && !self.ending.asks_finals && self.time < since + MOST_IDLE {
+        if ahead && !self.ending.asks_finals && self.time < since + MAX_IDLE {
             self.queue.push(self.time + LOOK_AGAIN, Event::Planned);
             self.aim_again();
             return;

@@ -8,7 +8,7 @@ use crate::random::Random;
 use crate::schedule::{Aim, Happening, Shape};
 
 /// How many partitions may be at a time.
-const MOST_CUTS: u32 = 2;
+const MAX_CUTS: u32 = 2;
 
 /// How far the schedule has come.
 #[derive(Default)]
@@ -144,7 +144,7 @@ impl World<'_> {
     }
 
     fn cut(&mut self, shape: &Shape, lasts: u64) -> bool {
-        if self.faults.active_cuts >= MOST_CUTS {
+        if self.faults.active_cuts >= MAX_CUTS {
             return false;
         }
         let nodes = self.cluster.nodes.len();

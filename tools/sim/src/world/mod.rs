@@ -45,7 +45,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
 
 /// Messages of a run, before it is undecided: a part that is always allowed, and so many an operation.
-const MOST_MESSAGES: (u64, u64) = (5_000_000, 20_000);
+const MAX_MESSAGES: (u64, u64) = (5_000_000, 20_000);
 /// Everything else that happens counts too, at this rate: a client may ask a server that is down for ever.
 const EVENTS_A_MESSAGE: u64 = 4;
 
@@ -133,7 +133,7 @@ impl<'c> Worker<'c> {
 
 /// How many messages may be handled within so many microseconds: a process that a fault left going round
 /// would hold up virtual time for ever.
-const MOST_A_WHILE: u64 = 20_000;
+const MAX_A_WHILE: u64 = 20_000;
 const WHILE: u64 = 1_000;
 
 /// A run.
@@ -301,7 +301,7 @@ impl<'c> World<'c> {
         }
         let within = self.cluster.config.faults.within.0;
         self.queue.push(within, Event::Planned);
-        let most = MOST_MESSAGES.0 + MOST_MESSAGES.1 * u64::from(self.schedule.total());
+        let most = MAX_MESSAGES.0 + MAX_MESSAGES.1 * u64::from(self.schedule.total());
         self.start_due_faults()?;
         let mut since = (self.time, self.work());
         let mut told = 0;
@@ -324,9 +324,9 @@ impl<'c> World<'c> {
             }
             self.step(event)?;
             self.check_liveness();
-            if self.work() - since.1 > MOST_A_WHILE {
+            if self.work() - since.1 > MAX_A_WHILE {
                 self.outcome.undecided = Some(format!(
-                    "more than {MOST_A_WHILE} messages within {} ms of virtual time: \
+                    "more than {MAX_A_WHILE} messages within {} ms of virtual time: \
                      some process or client sends without end",
                     WHILE / 1000
                 ));

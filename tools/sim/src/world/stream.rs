@@ -9,7 +9,7 @@ use crate::cluster::template::whole_frame;
 use pasc_vm::frame::Frame;
 
 /// The longest pause between two pieces.
-const MOST_GAP_MICROS: u64 = 200;
+const MAX_GAP_MICROS: u64 = 200;
 /// In a frame, bytes follow their length.
 const LENGTH_BYTES: usize = 4;
 
@@ -49,7 +49,7 @@ impl World<'_> {
 
     fn split(&mut self, from: u16, to: u16, length: usize) -> Result<(), String> {
         self.count("split");
-        let next = self.time + self.splits.below(MOST_GAP_MICROS);
+        let next = self.time + self.splits.below(MAX_GAP_MICROS);
         self.queue.push(next, Event::Piece { from, to });
         let count = self.splits.between(1, length as u64 - 1);
         self.read(from, to, count as usize)

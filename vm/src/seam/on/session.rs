@@ -199,7 +199,7 @@ pub(crate) fn keeps(check: Check) -> bool {
 }
 
 /// How often any message may take fuel: few enough for the stack, should a walk have no end.
-const MOST_TICKS: u64 = 200_000;
+const MAX_TICKS: u64 = 200_000;
 
 /// No walk over a real type needs this much of the stack.
 const DEEP_STACK_BYTES: usize = 1 << 20;
@@ -209,7 +209,7 @@ fn stack_end() -> usize {
     std::ptr::from_ref(std::hint::black_box(&local)).addr()
 }
 
-/// Whether a message that has taken fuel more than [`MOST_TICKS`] times is stuck, and not just long.
+/// Whether a message that has taken fuel more than [`MAX_TICKS`] times is stuck, and not just long.
 #[cold]
 fn is_stuck(ticks: u64) -> bool {
     let budget = PLAN.with_borrow(|plan| plan.budget);
@@ -221,7 +221,7 @@ fn is_stuck(ticks: u64) -> bool {
 pub(crate) fn tick() -> Result<(), Stop> {
     let ticks = TICKS.get() + 1;
     TICKS.set(ticks);
-    if ticks > MOST_TICKS && MODE.get() == Mode::Inject && is_stuck(ticks) {
+    if ticks > MAX_TICKS && MODE.get() == Mode::Inject && is_stuck(ticks) {
         HUNG.set(true);
         return Err(Stop::trap(Trap::ControlFlow));
     }

@@ -1,7 +1,7 @@
 //! Strings that follow their length, as in `$5\r\nhello\r\n`: a marker, the length in decimal digits, and the data, each line ending
 //! with CRLF.
 
-use super::number::{MOST_DIGITS, digits_of};
+use super::number::{MAX_INT_DIGITS, digits_of};
 use super::{ByteRange, Words};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::{Memory, Role};
@@ -56,8 +56,8 @@ pub(super) fn counted<R: Role>(
     memory: &mut Memory<'_, R>,
     [data, marker, _]: Words,
 ) -> Result<u64, Stop> {
-    let mut header = [0; MOST_DIGITS + 2];
-    let (digits, end) = header.split_at_mut(MOST_DIGITS);
+    let mut header = [0; MAX_INT_DIGITS + 2];
+    let (digits, end) = header.split_at_mut(MAX_INT_DIGITS);
     end.copy_from_slice(CRLF);
     let start = digits_of(bytes::len(memory, data)?, digits).saturating_sub(1);
     header[start] = u8::try_from(marker).or(Err(ErrorCode::DoesNotFit))?;

@@ -46,7 +46,7 @@ pub(super) fn shift_right<R: Role>(_: &mut Memory<'_, R>, [a, by, _]: Words) -> 
 }
 
 /// The most digits of a number, and its sign.
-pub(super) const MOST_DIGITS: usize = 20;
+pub(super) const MAX_INT_DIGITS: usize = 20;
 
 /// Writes a number at the end of a buffer, and returns where it begins.
 #[inline(always)]
@@ -65,7 +65,7 @@ pub(super) fn int_to_text<R: Role>(
     memory: &mut Memory<'_, R>,
     [a, ..]: Words,
 ) -> Result<u64, Stop> {
-    let mut digits = [0; MOST_DIGITS];
+    let mut digits = [0; MAX_INT_DIGITS];
     let mut start = digits_of(a.cast_signed().unsigned_abs(), &mut digits);
     if a.cast_signed() < 0 {
         start -= 1;

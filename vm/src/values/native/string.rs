@@ -121,7 +121,7 @@ pub(super) const NOWHERE: u64 = u64::MAX;
 
 /// The least and the greatest number of places that a search pays for at once.
 pub(super) const FIRST_STARTS: usize = 64;
-const MOST_STARTS: usize = 4096;
+const MAX_STARTS: usize = 4096;
 
 /// The ranges in which a part of `part` bytes is looked for one after the other, from `start` on: a
 /// search that soon finds it costs little, however much there is to search.
@@ -131,7 +131,7 @@ fn windows(start: usize, length: usize, part: usize) -> impl Iterator<Item = Ran
         let starts = (length + 1).checked_sub(part)?.checked_sub(from)?.min(most);
         let window = from..from + starts + part - 1;
         from += starts;
-        most = (2 * most).min(MOST_STARTS.max(part));
+        most = (2 * most).min(MAX_STARTS.max(part));
         (starts > 0).then_some(window)
     })
 }

@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 /// How long the client keeps the server busy around a fault.
 const BUSY: Duration = Duration::from_millis(15);
 /// How often in a row the server may be idle when a fault is due.
-const MOST_MISSED: u32 = 200;
+const MAX_MISSED: u32 = 200;
 
 /// How to run a campaign.
 #[derive(Clone, Debug)]
@@ -206,7 +206,7 @@ impl Campaign<'_> {
     /// Injects one fault, and tries again if the server was idle. Returns the fault's description, and how
     /// the server answered afterwards.
     fn inject(&mut self, place: Place, is_last: bool) -> Result<(String, Reply), String> {
-        for _ in 0..=MOST_MISSED {
+        for _ in 0..=MAX_MISSED {
             let (fault, mut reply) = self.flip_under_load(place);
             self.is_last_fault = is_last && !matches!(fault, Ok(None));
             if reply == Reply::Right {

@@ -4,7 +4,7 @@
 //! place in one, and the same place in the other lane.
 
 use super::fault::Place;
-use crate::child::protocol::MOST_EXTENTS;
+use crate::child::protocol::MAX_EXTENTS;
 use crate::tracer::code::Touch;
 use crate::tracer::tracee::{Registers, Tracee, general};
 use nix::errno::Errno;
@@ -27,7 +27,7 @@ impl Extents {
     /// Reads the table of a process at this address.
     pub(crate) fn of(tracee: &Tracee, table: u64) -> Result<Extents, Errno> {
         let mut found = Vec::new();
-        for part in 0..MOST_EXTENTS as u64 {
+        for part in 0..MAX_EXTENTS as u64 {
             let word = |index: u64| tracee.word(table + (3 * part + index) * WORD);
             let extent = Extent {
                 starts: [word(0)?, word(1)?],

@@ -1,6 +1,6 @@
 //! Turns a target into the events that the child handles: inputs, snapshots and recoveries.
 
-use crate::child::protocol::{Event, Given, GivenInput, MOST_INPUTS};
+use crate::child::protocol::{Event, Given, GivenInput, MAX_INPUTS};
 use crate::error::NativeError;
 use crate::settings::{Settings, Setup, Target};
 use pasc_inject::ModeName;
@@ -20,7 +20,7 @@ pub(crate) fn given(
 ) -> Result<Vec<u8>, NativeError> {
     match target.inputs.len() {
         0 => return Err(NativeError::NoInputs),
-        1..=MOST_INPUTS => {}
+        1..=MAX_INPUTS => {}
         more => return Err(NativeError::TooManyInputs(more)),
     }
     // As the process is to have them: it makes records.

@@ -10,10 +10,10 @@ use pasc_vm::seeded::SplitMix64;
 
 /// The steps of the virtual machine to go through for each fault, and in any case. A step takes about 30 instructions.
 const STEPS_PER_FAULT: u64 = 20;
-const LEAST_STEPS: u64 = 10_000;
+const MIN_STEPS: u64 = 10_000;
 
 /// A longer input has more instructions than the tracer can record.
-const MOST_STEPS_OF_INPUT: u64 = 1_000_000;
+const MAX_STEPS_OF_INPUT: u64 = 1_000_000;
 
 /// The indices of the inputs that run without faults, in order.
 pub(super) fn skipped(target: &Target, settings: &Settings) -> Result<Vec<usize>, NativeError> {
@@ -28,7 +28,7 @@ pub(super) fn skipped(target: &Target, settings: &Settings) -> Result<Vec<usize>
         .fold(0, u64::saturating_add)
         .saturating_mul(STEPS_PER_FAULT);
     let seed = settings.parts.first().map_or(0, |part| part.seed);
-    let skipped = skip(&steps, budget.max(LEAST_STEPS), seed);
+    let skipped = skip(&steps, budget.max(MIN_STEPS), seed);
     if skipped.len() == steps.len() {
         let why = "every input takes too many instructions to step through; use smaller inputs, or `--level machine`";
         return Err(NativeError::NoFault(why.to_owned()));
@@ -45,7 +45,7 @@ fn skip(steps: &[u64], budget: u64, seed: u64) -> Vec<usize> {
     let mut skipped = Vec::new();
     for input in order {
         match left.checked_sub(steps[input]) {
-            Some(rest) if steps[input] <= MOST_STEPS_OF_INPUT => left = rest,
+            Some(rest) if steps[input] <= MAX_STEPS_OF_INPUT => left = rest,
             _ => skipped.push(input),
         }
     }
@@ -62,7 +62,7 @@ mod tests {
         assert!(skip(&[5, 5, 5], 15, 0).is_empty());
         assert_eq!(skip(&[90, 5, 5], 15, 0), [0]);
         assert_eq!(skip(&[90, 40, 70], 15, 0), [0, 2]);
-        assert_eq!(skip(&[MOST_STEPS_OF_INPUT + 1, 5], u64::MAX, 0), [0]);
+        assert_eq!(skip(&[MAX_STEPS_OF_INPUT + 1, 5], u64::MAX, 0), [0]);
     }
 
     #[test]

@@ -16,7 +16,7 @@ use std::collections::HashMap;
 /// Instructions of one input at the most.
 const MOST_STEPS: usize = 20_000_000;
 /// Bytes that one instruction reads at the most; a longer read is taken for so long.
-const MOST_BYTES: u64 = 1 << 16;
+const MAX_BYTES: u64 = 1 << 16;
 /// Flags that say how the process is traced, and not what it does: trap and resume.
 const TRACING: u64 = 1 << 8 | 1 << 16;
 
@@ -161,7 +161,7 @@ struct Memory {
 
 impl Memory {
     fn touch(&mut self, touch: &Touch, step: u32, reads: &mut Vec<Read>) {
-        let end = touch.address.saturating_add(touch.bytes.min(MOST_BYTES));
+        let end = touch.address.saturating_add(touch.bytes.min(MAX_BYTES));
         let mut at = touch.address & !7;
         while at < end {
             let bytes = (0..8).filter(|byte| (touch.address..end).contains(&(at + byte)));

@@ -14,12 +14,12 @@ use crate::tracer::watchdog::{Watch, with_watchdog};
 use pasc_inject::Workload;
 
 /// How many instructions the two runs are compared.
-const MOST_COMPARED: usize = 200_000;
+const MAX_COMPARED: usize = 200_000;
 /// How many instructions are shown after the two runs part, and how many turns to other functions.
 const SHOWN: usize = 12;
 const TURNS: usize = 40;
 /// How many instructions are looked at for turns.
-const MOST_TURNED: usize = 20_000;
+const MAX_TURNED: usize = 20_000;
 
 /// Lets one fault happen, by its name.
 pub fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<Replayed, NativeError> {
@@ -106,7 +106,7 @@ fn part(copy: &Tracee, steps: &Steps, code: &Code, fault: &Fault) -> Vec<String>
     let mut right = steps.addresses[fault.step as usize..].iter();
     let mut expected = right.next();
     let mut last = None;
-    for step in 0..MOST_COMPARED {
+    for step in 0..MAX_COMPARED {
         let Ok(registers) = copy.registers() else {
             break;
         };
@@ -132,7 +132,7 @@ fn part(copy: &Tracee, steps: &Steps, code: &Code, fault: &Fault) -> Vec<String>
         }
     }
     vec![format!(
-        "control goes the right way for {MOST_COMPARED} instructions"
+        "control goes the right way for {MAX_COMPARED} instructions"
     )]
 }
 
@@ -142,7 +142,7 @@ fn elsewhere(copy: &Tracee, code: &Code, step: usize, right: u64) -> Vec<String>
         show(code, right)
     )];
     let (mut last, mut turns) = (String::new(), 0);
-    for step in 0..MOST_TURNED {
+    for step in 0..MAX_TURNED {
         let Ok(registers) = copy.registers() else {
             break;
         };

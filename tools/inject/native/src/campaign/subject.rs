@@ -21,7 +21,7 @@ use std::rc::Rc;
 
 /// How often a copy is placed anew that did not come to where it should: on a busy machine one of some
 /// hundred thousand runs past a breakpoint.
-const MOST_MISSED: u32 = 3;
+const MAX_MISSED: u32 = 3;
 
 /// A process before an input, with the run that is right.
 pub(crate) struct Subject<'s> {
@@ -131,7 +131,7 @@ impl<'s> Subject<'s> {
             self.at = fault.input;
         }
         let mut placed = self.placed(steps, fault);
-        for _ in 0..MOST_MISSED {
+        for _ in 0..MAX_MISSED {
             if placed.is_ok() {
                 break;
             }

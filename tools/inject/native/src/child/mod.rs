@@ -19,7 +19,7 @@ use pasc_vm::cores::{SecondCore, set_second_core};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Lockstep, Mode, Options, Plain};
 use protocol::{
-    Digest, Entry, Event, Given, Handled, Kind, MOST_EXTENTS, MOST_INPUTS, Places, encode, epoch,
+    Digest, Entry, Event, Given, Handled, Kind, MAX_EXTENTS, MAX_INPUTS, Places, encode, epoch,
 };
 use std::fs::{File, OpenOptions};
 use std::hint::black_box;
@@ -41,11 +41,11 @@ pub(crate) const NOT_SETTLED: i32 = 8;
 const SWEPT: usize = 1 << 16;
 
 /// One bit for each event: whether it is left out. Set by the tracer.
-static SKIP: [AtomicU64; MOST_INPUTS / 64] = [const { AtomicU64::new(0) }; MOST_INPUTS / 64];
+static SKIP: [AtomicU64; MAX_INPUTS / 64] = [const { AtomicU64::new(0) }; MAX_INPUTS / 64];
 /// Not 0 if entries show the state copies. Set by the tracer.
 static COPIES: AtomicU64 = AtomicU64::new(0);
 /// Where the parts of the lanes lie, two addresses and the bytes each. For the tracer.
-static EXTENTS: [AtomicU64; 3 * MOST_EXTENTS] = [const { AtomicU64::new(0) }; 3 * MOST_EXTENTS];
+static EXTENTS: [AtomicU64; 3 * MAX_EXTENTS] = [const { AtomicU64::new(0) }; 3 * MAX_EXTENTS];
 
 /// The number of the event that happens, or happened last.
 static LABEL: Number = Number::new(0);

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The events of a workload at the most: inputs, snapshots and recoveries.
-pub(crate) const MOST_INPUTS: usize = 4096;
+pub(crate) const MAX_INPUTS: usize = 4096;
 /// The parts of lanes that are shown at the most.
-pub(crate) const MOST_EXTENTS: usize = 16;
+pub(crate) const MAX_EXTENTS: usize = 16;
 /// How the tracer makes the process copy itself: the copy is a child of the tracer's process, so that
 /// its end is no business of the original.
 pub(crate) const COPY: u64 = (libc::CLONE_PARENT | libc::SIGCHLD) as u64;
@@ -74,7 +74,7 @@ pub(crate) struct Places {
     pub(crate) skip: u64,
     /// Not 0 if entries show the state copies.
     pub(crate) copies: u64,
-    /// For each of at most [`MOST_EXTENTS`] parts of the lanes two addresses and its bytes, then zeros.
+    /// For each of at most [`MAX_EXTENTS`] parts of the lanes two addresses and its bytes, then zeros.
     pub(crate) extents: u64,
     /// Where the outputs of the event begin in the files of frames and records, a word each.
     pub(crate) starts: u64,

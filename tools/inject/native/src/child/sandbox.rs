@@ -11,9 +11,9 @@ use seccompiler::{
 };
 
 /// The most memory that a process may ask for, in bytes.
-const MOST_MEMORY: u64 = 4 << 30;
+const MAX_MEMORY: u64 = 4 << 30;
 /// The most bytes of a file.
-const MOST_WRITTEN: u64 = 256 << 20;
+const MAX_WRITTEN: u64 = 256 << 20;
 
 /// What a right run asks of the kernel, and what ends a process. Not to wait: there is one thread, which
 /// waits for ever at a lock that a fault closed.
@@ -41,8 +41,8 @@ const ALLOWED: [i64; 18] = [
 /// Confines the calling process for good.
 pub(crate) fn confine() -> Result<(), ()> {
     for (resource, most) in [
-        (Resource::RLIMIT_AS, MOST_MEMORY),
-        (Resource::RLIMIT_FSIZE, MOST_WRITTEN),
+        (Resource::RLIMIT_AS, MAX_MEMORY),
+        (Resource::RLIMIT_FSIZE, MAX_WRITTEN),
         (Resource::RLIMIT_CORE, 0),
     ] {
         setrlimit(resource, most, most).map_err(drop)?;

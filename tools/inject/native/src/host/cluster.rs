@@ -26,7 +26,7 @@ pub(super) const NAMES: [&str; 3] = ["n11", "n22", "n33"];
 pub(super) const CLIENT_PORT: u16 = 7001;
 pub(super) const NODE_PORT: u16 = 7400;
 /// How much of a node's messages is read.
-const MOST_MESSAGE_BYTES: u64 = 64 << 10;
+const MAX_MESSAGE_BYTES: u64 = 64 << 10;
 
 /// What all runs of a campaign start from.
 pub(super) struct Server<'s> {
@@ -119,7 +119,7 @@ fn messages(name: &str) -> Vec<String> {
     let mut bytes = Vec::new();
     if let Ok(file) = File::open(path(&format!("{name}.log"))) {
         // Whatever could be read is better than nothing.
-        let _ = file.take(MOST_MESSAGE_BYTES).read_to_end(&mut bytes);
+        let _ = file.take(MAX_MESSAGE_BYTES).read_to_end(&mut bytes);
     }
     let text = String::from_utf8_lossy(&bytes);
     let lines = text

@@ -16,7 +16,7 @@ const ARGUMENTS: [&str; 6] = ["rdi", "rsi", "rdx", "r10", "r8", "r9"];
 /// The registers in which callers keep their variables across a call.
 const PRESERVED: [&str; 7] = ["rbx", "rbp", "rsp", "r12", "r13", "r14", "r15"];
 /// Attempts to draw a word that may be in use.
-const MOST_ATTEMPTS: u32 = 1_000_000;
+const MAX_ATTEMPTS: u32 = 1_000_000;
 /// A number is this many times as likely as a pointer or a zero.
 const NUMBER_WEIGHT: u64 = 4;
 /// Flipping one of this many low bits of a pointer keeps it in its page.
@@ -144,7 +144,7 @@ pub(super) fn word(
     random: &mut Random,
 ) -> Option<Flip> {
     let (regions, words) = snapshot.bounds();
-    (0..MOST_ATTEMPTS).find_map(|_| {
+    (0..MAX_ATTEMPTS).find_map(|_| {
         let (region, index) = (random.below(regions), random.below(words));
         let mut own = Random(random.word());
         let (place, value) = snapshot.word(region as usize, index)?;

@@ -6,7 +6,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The most writes before a fault.
-const MOST_WRITES: u32 = 10_000;
+const MAX_WRITES: u32 = 10_000;
 
 /// What the node is doing when the fault happens.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -190,7 +190,7 @@ fn parse(text: &str) -> Option<Fault> {
         is_before: ["after", "before"].iter().position(|it| *it == side)? == 1,
     };
     let schedule = Schedule {
-        writes: writes.parse().ok().filter(|count| *count <= MOST_WRITES)?,
+        writes: writes.parse().ok().filter(|count| *count <= MAX_WRITES)?,
         activity: Activity::ALL.iter().find(|it| it.1 == activity)?.0,
         moment,
         ending: Ending::ALL.iter().find(|it| it.1 == ending)?.0,

@@ -39,9 +39,9 @@ use trial::Choice;
 /// A node that neither answers nor exits for this long hangs for good. Its watchdog needs about ten seconds.
 const PATIENCE: Duration = Duration::from_secs(45);
 /// How many runs may be waiting, besides those that are busy.
-const MOST_WAITING: usize = 64;
+const MAX_WAITING: usize = 64;
 /// How many runs in a row may end without a fault.
-const MOST_MISSED: u32 = 30;
+const MAX_MISSED: u32 = 30;
 const WORKER_STACK_BYTES: usize = 1 << 20;
 
 /// Which nodes to test.
@@ -174,7 +174,7 @@ fn until_hit(
     slots: &Slots,
     mut attempt: impl FnMut(&Slot) -> Result<Option<Run>, NativeError>,
 ) -> Result<Option<Run>, NativeError> {
-    let mut attempts = (0..MOST_MISSED).map(|_| attempt(&slots.take()));
+    let mut attempts = (0..MAX_MISSED).map(|_| attempt(&slots.take()));
     attempts.find_map(Result::transpose).transpose()
 }
 
@@ -185,7 +185,7 @@ fn in_sandboxes<T: Send>(
     job: impl Fn(usize, &Slots) -> Result<T, NativeError> + Sync,
 ) -> Result<Vec<T>, NativeError> {
     let workers = Workers {
-        threads: count.min(settings.threads + MOST_WAITING),
+        threads: count.min(settings.threads + MAX_WAITING),
         stack_bytes: WORKER_STACK_BYTES,
     };
     let slots = Slots::new(settings.threads);

@@ -24,8 +24,8 @@ use std::{fs, io};
 /// Where each worker mounts its own file system.
 const DIRECTORY: &CStr = c"/dev/shm";
 const DIRECTORY_OPTIONS: &CStr = c"size=256m,nr_inodes=4k";
-const MOST_ADDRESS_SPACE: u64 = 4 << 30;
-const MOST_DATA: u64 = 512 << 20;
+const MAX_ADDRESS_SPACE: u64 = 4 << 30;
+const MAX_DATA: u64 = 512 << 20;
 /// Stands for a node's process id in the filter, which is built before the id is known.
 const OWN_ID: u32 = 0x7fed_cba9;
 /// The commands of `fcntl` that direct signals at another process.
@@ -93,8 +93,8 @@ fn start_loopback() -> io::Result<()> {
 pub(super) fn confine(command: &mut Command, filter: &BpfProgram) {
     let mut filter = filter.clone();
     let restrict = move || {
-        setrlimit(Resource::RLIMIT_AS, MOST_ADDRESS_SPACE, MOST_ADDRESS_SPACE)?;
-        setrlimit(Resource::RLIMIT_DATA, MOST_DATA, MOST_DATA)?;
+        setrlimit(Resource::RLIMIT_AS, MAX_ADDRESS_SPACE, MAX_ADDRESS_SPACE)?;
+        setrlimit(Resource::RLIMIT_DATA, MAX_DATA, MAX_DATA)?;
         setrlimit(Resource::RLIMIT_CORE, 0, 0)?;
         personality::set(Persona::ADDR_NO_RANDOMIZE)?;
         let no_root = libc::SECBIT_NOROOT | libc::SECBIT_NOROOT_LOCKED;

@@ -25,10 +25,10 @@ use std::time::{Duration, Instant};
 /// How many writes follow the fault, and again the ending.
 const LATER_WRITES: u32 = 4;
 /// How many writes the search for a hot word may take.
-const MOST_SEARCH_WRITES: u32 = 40;
+const MAX_SEARCH_WRITES: u32 = 40;
 
 /// A thread is followed through at most this many calls, because each stop is slow. A service needs the second number to reach its copy.
-const MOST_CALLS: [u32; 2] = [400, 10_000];
+const MAX_CALLS: [u32; 2] = [400, 10_000];
 
 /// Which bit to flip.
 pub(super) enum Choice {
@@ -245,7 +245,7 @@ impl<'r> Trial<'r> {
     ) -> Option<Flip> {
         let (process, mut memory) = (&mut self.cluster.nodes[0], None);
         let id = process.id;
-        for _ in 0..MOST_SEARCH_WRITES {
+        for _ in 0..MAX_SEARCH_WRITES {
             let mut flips = Vec::new();
             let choose = |registers: &Registers| {
                 if memory.is_none() {
@@ -307,7 +307,7 @@ impl<'r> Trial<'r> {
             process,
             thread,
             is_starting,
-            MOST_CALLS[usize::from(self.is_service)],
+            MAX_CALLS[usize::from(self.is_service)],
             clients,
             visit,
         );

@@ -24,7 +24,7 @@ use std::process::{Child, Command, Stdio};
 /// is the same.
 const NAME: usize = 60;
 /// System calls until the process has started, at the most.
-const MOST_CALLS: usize = 1_000_000;
+const MAX_CALLS: usize = 1_000_000;
 /// The number of the kernel's entry with random bytes, and that which ends the list.
 const AT_RANDOM: u64 = 25;
 const AT_NULL: u64 = 0;
@@ -235,7 +235,7 @@ fn begin(tracee: &Tracee, log: &File) -> Result<(Places, Vec<Digest>), NativeErr
         tracee.resume().map_err(&wait)?;
     }
     settle_auxiliary(tracee)?;
-    for _ in 0..MOST_CALLS {
+    for _ in 0..MAX_CALLS {
         match tracee.to_system_call().map_err(&wait)? {
             WaitStatus::PtraceSyscall(_) => {
                 let registers = tracee.registers().map_err(&wait)?;

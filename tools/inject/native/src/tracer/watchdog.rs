@@ -9,7 +9,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Hundredths of a second of processor time that any run may take; most runs without a fault take less than one.
-const LEAST_TICKS: u64 = 50;
+const MIN_TICKS: u64 = 50;
 /// A run may also take this many times as long as the first one, which has no fault.
 const SLOWDOWN: u64 = 5;
 /// How long a run may take in all for each of these ticks, if it sleeps.
@@ -38,7 +38,7 @@ impl Watch {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((pid, _)) = running.take() {
             self.most_ticks
-                .get_or_init(|| LEAST_TICKS.max(SLOWDOWN * ticks(pid)));
+                .get_or_init(|| MIN_TICKS.max(SLOWDOWN * ticks(pid)));
         }
         self.hung.load(Ordering::SeqCst)
     }

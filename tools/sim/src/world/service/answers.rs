@@ -4,7 +4,7 @@ use super::{Served, Standing, World};
 use crate::check::history::Wrong;
 use crate::cluster::label;
 use crate::log::Sort;
-use crate::service::MOST_MEMBERS;
+use crate::service::MAX_MEMBERS;
 use crate::service::history::{ROOT, refusal};
 use crate::service::ledger::{Conflict, Nodes};
 use crate::service::model::{Expected, Flaw};
@@ -300,7 +300,7 @@ impl World<'_> {
                 )
             })
         };
-        match (0..MOST_MEMBERS).filter(holds).map(|node| 1 << node).sum() {
+        match (0..MAX_MEMBERS).filter(holds).map(|node| 1 << node).sum() {
             0 => served.nodes(|it| it.standing == Standing::Member),
             holders => holders,
         }

@@ -13,7 +13,7 @@ use crate::config::Config;
 use crate::service::history::History;
 use crate::service::ledger::{Ledger, Nodes};
 use crate::service::model::Model;
-use crate::service::{MOST_CALLS, MOST_MEMBERS, Service};
+use crate::service::{MAX_CALLS, MAX_MEMBERS, Service};
 use crate::story::Story;
 use pasc_service::Step;
 use pasc_vm::Program;
@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 const ROUND: u64 = 200_000;
 
 /// Callers hurry through a long trace.
-const MOST_CALLS_PER_ROUND: usize = 20;
+const MAX_CALLS_PER_ROUND: usize = 20;
 
 /// Whether a node belongs to the service, as far as the operator knows.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub(super) struct Member {
     /// Whether its latest greeting ended in a refusal.
     is_refused: bool,
     /// While it is stray: when each member with the right data last refused it.
-    refused_at: [Option<u64>; MOST_MEMBERS],
+    refused_at: [Option<u64>; MAX_MEMBERS],
     /// Its place in the history, once that is known.
     pub(super) point: Option<usize>,
     /// The answers that it has made, until they leave: where, and for a read, how.
@@ -78,7 +78,7 @@ pub(super) struct Member {
 
 pub(super) struct Served<'c> {
     service: &'c Service,
-    pub(super) members: [Member; MOST_MEMBERS],
+    pub(super) members: [Member; MAX_MEMBERS],
     /// The length of the right list of members.
     listed: usize,
     /// No majority in this story is smaller.
@@ -147,7 +147,7 @@ impl<'c> Served<'c> {
     }
 
     fn nodes(&self, is_wanted: impl Fn(&Member) -> bool) -> Nodes {
-        (0..MOST_MEMBERS)
+        (0..MAX_MEMBERS)
             .filter(|node| is_wanted(&self.members[*node]))
             .map(|node| 1 << node)
             .sum()
@@ -157,7 +157,7 @@ impl<'c> Served<'c> {
         self.service.versions[0]
             .calls
             .len()
-            .min(MOST_CALLS)
+            .min(MAX_CALLS)
             .saturating_sub(self.calls.len())
     }
 
@@ -283,9 +283,9 @@ impl<'c> World<'c> {
         let pace = self.service.as_ref().map_or(0, |it| {
             it.unsent_calls()
                 .div_ceil(100)
-                .clamp(1, MOST_CALLS_PER_ROUND)
+                .clamp(1, MAX_CALLS_PER_ROUND)
         });
-        let callers = (0..MOST_MEMBERS).filter(|node| self.nodes[*node].listens());
+        let callers = (0..MAX_MEMBERS).filter(|node| self.nodes[*node].listens());
         for node in callers.flat_map(|node| std::iter::repeat_n(node, pace)) {
             self.queue.push(
                 self.time + self.chance.below(spread),

@@ -1,7 +1,7 @@
 //! What the operator does to a service. It follows the manual's steps, but never asks whether now is a good time.
 
 use super::{Standing, World};
-use crate::service::MOST_MEMBERS;
+use crate::service::MAX_MEMBERS;
 use crate::story::Command;
 use crate::world::backup::Attempt;
 use crate::world::driver::front_of;
@@ -136,7 +136,7 @@ impl World<'_> {
                 _ => served.attempt = Some(attempt),
             });
         }
-        for node in 0..MOST_MEMBERS {
+        for node in 0..MAX_MEMBERS {
             let Some(member) = self.service.as_mut().map(|it| &mut it.members[node]) else {
                 break;
             };

@@ -5,7 +5,7 @@ use super::operator::RESTART;
 use super::{Member, ROUND, Served, Standing, World};
 use crate::check::history::Wrong;
 use crate::log::{Entry, Sort};
-use crate::service::MOST_MEMBERS;
+use crate::service::MAX_MEMBERS;
 
 /// The time between two looks at `/ready`.
 const LOOK: u64 = 5 * ROUND;
@@ -44,7 +44,7 @@ impl World<'_> {
         if !self.time.is_multiple_of(LOOK) {
             return Ok(());
         }
-        (0..MOST_MEMBERS).try_for_each(|node| self.look_at(node))?;
+        (0..MAX_MEMBERS).try_for_each(|node| self.look_at(node))?;
         match self.service.as_ref().map(|it| it.stage) {
             _ if self.over => {}
             Some(Stage::Faults) if self.is_story_over() => self.end_faults(),
