@@ -32,6 +32,7 @@ impl Found {
             return Ok(found);
         }
         let mut folders = vec![path.to_owned()];
+        folders.extend(linked_folders(path));
         while let Some(folder) = folders.pop() {
             found.collect(&folder, &mut folders)?;
         }
@@ -78,4 +79,14 @@ impl Found {
         }
         Ok(())
     }
+}
+
+/// A folder that holds nothing but symbolic links stands for their targets. This returns the links that lead to folders.
+fn linked_folders(folder: &Path) -> Vec<PathBuf> {
+    let entries = folder.read_dir().into_iter().flatten().flatten();
+    let visible = entries.filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
+    let mut paths = Vec::from_iter(visible.map(|it| it.path()));
+    let has_only_links = paths.iter().all(|it| it.is_symlink());
+    paths.retain(|it| has_only_links && it.is_dir());
+    paths
 }

@@ -21,6 +21,12 @@ fn the_old_folders_of_the_servers_hold_only_links_that_work() {
 }
 
 #[test]
+fn an_old_folder_stands_for_all_programs_of_its_server() {
+    let [old, new] = ["examples/paxos", "servers/paxos"].map(|it| pasc(&["fmt", "--check", it]));
+    assert_eq!((old.code, old.summary()), (0, new.summary()));
+}
+
+#[test]
 fn simulator_files_work_under_their_old_names() {
     let events = |file: &str| {
         let ran = pasc(&["sim", file, "--for", "50ms", "--log", "-"]);

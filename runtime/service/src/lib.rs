@@ -36,6 +36,8 @@ mod replica;
 mod rules;
 mod schedule;
 pub mod switch;
+#[cfg(test)]
+mod tests;
 mod versions;
 
 pub use bundle::bundle;

@@ -1,6 +1,6 @@
 //! The `.pasc` module that is compiled into every replicated program: its files, and the state variables that Rust code reads.
 //!
-//! Stored states, dumps and built programs hold these names, so they never change. `protocol/tests.rs` checks them against the module.
+//! Stored states, dumps and built programs hold these names, so they never change. `tests.rs` checks them against the module.
 
 use crate::Error;
 use pasc_host::machine::Machine;

@@ -51,7 +51,9 @@ impl Rules {
         match revision {
             Revision::ErrorCodes => LATEST,
             Revision::Batches => Rules {
-                failure_place: released::place_among_shown_calls,
+                failure_place: |debug, failed, calls| {
+                    released::place_among_shown_calls(|it| place(debug, it), failed, calls)
+                },
                 reports_error_codes: false,
                 ..Rules::of(Revision::ErrorCodes)
             },
@@ -156,7 +158,7 @@ fn stored_cause(code: ErrorCode) -> &'static str {
     }
 }
 
-pub(crate) fn place(debug: &Debug, offset: u32) -> String {
+fn place(debug: &Debug, offset: u32) -> String {
     let (line, column) = debug.line_and_column(offset);
     format!("{}:{line}:{column}", debug.file_at(offset))
 }

@@ -137,15 +137,15 @@ impl Encode for List {
 
 /// A row of the table, with its types as they are written there.
 pub(crate) struct Row {
-    pub(super) name: &'static str,
+    pub(crate) name: &'static str,
     #[cfg(test)]
-    pub(super) usage: &'static str,
-    pub(super) fields: &'static [(&'static str, &'static str)],
+    pub(crate) usage: &'static str,
+    pub(crate) fields: &'static [(&'static str, &'static str)],
 }
 
 impl Row {
     /// The fingerprint that the compiler gives such a message. 0 if a field has a compound type.
-    pub(super) fn fingerprint(&self) -> u64 {
+    pub(crate) fn fingerprint(&self) -> u64 {
         let mut types = TypeTable::default();
         let field = |(name, ty): &(&str, &str)| {
             let ty = match *ty {
@@ -274,7 +274,7 @@ macro_rules! messages {
         pub(crate) enum $set { $($(#[$doc])* $name),* }
 
         impl $set {
-            const ROWS: &[codec::Row] = &[$(codec::row!($usage $name { $($fields)* })),*];
+            pub(crate) const ROWS: &[codec::Row] = &[$(codec::row!($usage $name { $($fields)* })),*];
         }
 
         $(
@@ -287,7 +287,7 @@ macro_rules! messages {
 macro_rules! records {
     ($($(#[$doc:meta])* $usage:ident $name:ident $(<$life:lifetime>)? { $($fields:tt)* })*) => {
         #[cfg(test)]
-        const RECORDS: &[codec::Row] = &[$(codec::row!($usage $name { $($fields)* })),*];
+        pub(crate) const RECORDS: &[codec::Row] = &[$(codec::row!($usage $name { $($fields)* })),*];
 
         $(codec::row_items!($usage $(#[$doc])* $name $(<$life>)? { $($fields)* });)*
     };

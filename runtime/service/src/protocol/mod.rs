@@ -1,12 +1,12 @@
 //! The table of all messages between this crate and the `.pasc` files in `servers/paxos/service/`.
 //!
 //! Each row generates a struct with its codec. The first word says whether Rust code reads the message, writes it, does both, or
-//! only recognises it by its name. The field types are those of the `.pasc` declaration, and `tests.rs` checks that they still are.
+//! only recognises it by its name. The field types are those of the `.pasc` declaration, and `../tests.rs` checks that they still are.
 
 mod codec;
-#[cfg(test)]
-mod tests;
 
+#[cfg(test)]
+pub(crate) use codec::Row;
 pub(crate) use codec::{Decode, Encode, Fingerprint, List, Message};
 
 use crate::error::BadFrame;

@@ -5,13 +5,9 @@ mod schedule;
 pub(crate) use schedule::Schedule;
 
 use crate::protocol::{Decode, Encode, PascRan};
-use crate::rules::place;
-use crate::switch::Rule;
-use crate::versions::earlier_versions;
-use crate::{Error, Version};
 use pasc_host::machine::Machine;
+use pasc_host::version::Version;
 use pasc_vm::Program;
-use pasc_vm::program::Debug;
 use pasc_vm::timer::Setting;
 
 /// Variables of the module of `f147907` that a dump leaves out.
@@ -19,19 +15,23 @@ pub(crate) const DROPPED_VARIABLES: [&str; 2] = ["pasc_failed", "pasc_mail_order
 
 /// The place that `7fa589d` reports for a failed handler. It read the calls from the error's text, which has only the five innermost
 /// and the five outermost. It also took any file whose name begins with `std.` for a part of the standard library.
-pub(crate) fn place_among_shown_calls(debug: &Debug, failed: u32, calls: &[u32]) -> String {
+pub(crate) fn place_among_shown_calls(
+    place: impl Fn(u32) -> String,
+    failed: u32,
+    calls: &[u32],
+) -> String {
     let hidden = 5..calls.len().saturating_sub(5);
     let shown = (0..calls.len())
         .filter(|it| !hidden.contains(it))
         .map(|it| {
-            let mut place = place(debug, calls[it]);
-            place.truncate(place.find(": ").unwrap_or(place.len()));
-            place
+            let mut text = place(calls[it]);
+            text.truncate(text.find(": ").unwrap_or(text.len()));
+            text
         });
-    let mut places = [place(debug, failed)].into_iter().chain(shown);
+    let mut places = [place(failed)].into_iter().chain(shown);
     places
         .find(|it| !it.starts_with("std."))
-        .unwrap_or_else(|| place(debug, failed))
+        .unwrap_or_else(|| place(failed))
 }
 
 /// The body of a `PascRan` without its last field, `error`.
@@ -55,18 +55,14 @@ pub(crate) fn failed_attempt(advance: &[u8]) -> Setting {
     }
 }
 
-/// Who decides on a switch that `f147907` has begun.
-pub(crate) fn switch_rule(old: &Program, new: &Program) -> Rule {
-    match old.schema() == new.schema() {
-        true => Rule::Certain,
-        false => Rule::Released,
-    }
+/// Whether a switch that `f147907` has begun needs no decision, because it converts nothing.
+pub(crate) fn is_certain_switch(old: &Program, new: &Program) -> bool {
+    old.schema() == new.schema()
 }
 
 /// A state of `f147907` does not record which programs it has belonged to. This tells the machine, so that it recognises a rollback.
-pub(crate) fn note_lineage(machine: &mut Machine, active: &Version) -> Result<(), Error> {
-    let earlier = earlier_versions(machine)?;
+/// `earlier` has the latest version first.
+pub(crate) fn note_lineage(machine: &mut Machine, active: &Version, earlier: &[Version]) {
     let oldest_first = earlier.iter().rev().chain([active]);
     machine.descend_from(&Vec::from_iter(oldest_first.map(|it| &it.program)));
-    Ok(())
 }

@@ -3,10 +3,12 @@
 //! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
 //! only the last attempt that failed: whatever is still set and was due before that has failed too.
 
-use crate::rules::RETRY_MICROS;
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_vm::timer::{Order, Setting};
+
+/// The first and the longest pause between two attempts.
+const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
 
 /// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
 pub(crate) struct Schedule([Timers; 2]);

@@ -18,7 +18,7 @@ use crate::protocol::PascActivate;
 use crate::replica::{Notice, notice, notify_module};
 use crate::rules::Rules;
 use crate::versions::earlier_versions;
-use crate::{Error, active_version, module, offered_version};
+use crate::{Error, active_version, module, offered_version, released};
 use pasc_host::compact::{EPOCH, EPOCH_GAP, Origin, RESIDUE};
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, Guarded, checksum};
@@ -96,7 +96,10 @@ pub fn pending(machine: &mut Machine) -> Result<Option<PendingSwitch>, Error> {
         None if crc32fast::hash(&logged) != RESIDUE => Rule::Log,
         _ if module::number(machine, module::VERSION_ID)? == 0 => Rule::Certain,
         Some(next) if !Rules::of(next.revision).commits_switches => {
-            crate::released::switch_rule(machine.program(), &next.program)
+            match released::is_certain_switch(machine.program(), &next.program) {
+                true => Rule::Certain,
+                false => Rule::Released,
+            }
         }
         _ => Rule::Log,
     };
@@ -159,7 +162,8 @@ fn prepare_for(
         }));
     };
     if !Rules::of(active.revision).commits_switches {
-        crate::released::note_lineage(machine, &active)?;
+        let earlier = earlier_versions(machine)?;
+        released::note_lineage(machine, &active, &earlier);
     }
     if let Some(record) =
         machine.prepare_switch(verified(&next.executable())?, &options(version)?)?

@@ -1,12 +1,12 @@
-//! Checks the table, and the other names and numbers that both halves know, against the `.pasc` files.
+//! Checks the table of messages, and the other names and numbers that both halves know, against the `.pasc` files.
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
-use super::codec::Row;
-use super::*;
 use crate::calls::{ACKNOWLEDGE, DESCRIBE, MAILBOX, Outcome};
+use crate::protocol::*;
 use crate::switch::{ACTIONS, Rule};
 use crate::{is_reserved, module};
 use pasc_lang::SourceFile;
+use pasc_vm::Program;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::types::TypeId;
 use std::path::Path;
