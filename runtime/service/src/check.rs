@@ -66,7 +66,7 @@ impl Refusal {
         let offset = debug.span_at(position).map_or(0, |span| span.0);
         Refusal {
             file: debug.file_at(offset).to_owned(),
-            line: debug.line_and_column(offset).0 as u32,
+            line: debug.line_and_column(offset).0,
             source_line: debug.line_at(offset).trim().to_owned(),
             reason,
         }

@@ -293,7 +293,7 @@ impl Client {
             };
             self.sends.push((
                 to,
-                call.to_frame(own, &pasc_service::addresses::gateway_of(&address))
+                call.to_frame(own, &pasc_service::addresses::gateway_of(address))
                     .map_err(|it| it.to_string())?,
             ));
         }
