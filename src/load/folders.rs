@@ -81,12 +81,19 @@ impl Found {
     }
 }
 
-/// A folder that holds nothing but symbolic links stands for their targets. This returns the links that lead to folders.
+/// A folder of symbolic links can mirror another folder, as `examples/paxos` mirrors `servers/paxos`. If a program here links to another
+/// folder, this returns the links to that folder's subfolders.
 fn linked_folders(folder: &Path) -> Vec<PathBuf> {
     let entries = folder.read_dir().into_iter().flatten().flatten();
-    let visible = entries.filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
-    let mut paths = Vec::from_iter(visible.map(|it| it.path()));
-    let has_only_links = paths.iter().all(|it| it.is_symlink());
-    paths.retain(|it| has_only_links && it.is_dir());
-    paths
+    let links = entries.map(|it| it.path()).filter(|it| it.is_symlink());
+    let (mut folders, files): (Vec<_>, Vec<_>) = links.partition(|it| it.is_dir());
+    let home = |link: &PathBuf| Some(link.canonicalize().ok()?.parent()?.to_owned());
+    let programs = files
+        .iter()
+        .filter(|it| it.extension().is_some_and(|it| it == "pasc"));
+    let mut mirrored = Vec::from_iter(programs.filter_map(home));
+    // A link within this folder would only repeat what the walk finds anyway.
+    mirrored.retain(|it| folder.canonicalize().is_ok_and(|own| !it.starts_with(own)));
+    folders.retain(|it| home(it).is_some_and(|home| mirrored.contains(&home)));
+    folders
 }

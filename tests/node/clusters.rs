@@ -64,9 +64,12 @@ fn a_server_with_a_deliberate_mistake_logs_an_error_and_shows_it_in_its_status()
     // The second start finds saved state.
     for _ in 0..2 {
         let node = Running::start(&[&["node", "--name", "n1"][..], &args].concat());
-        for process in ["r1", "k1"] {
-            let line = node.wait_for(&format!("{process}: runs with a deliberate mistake"));
-            assert!(line.starts_with("error: "), "{line}");
+        for name in ["`skips_phase_1`", "`skips`"] {
+            let error = node.wait_for("error: ");
+            assert!(
+                error.contains("deliberate mistake") && error.contains(name),
+                "{error}"
+            );
         }
         until("both warnings", || {
             let status = pasc(&[&["status"][..], &args].concat()).out;

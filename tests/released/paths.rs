@@ -27,6 +27,37 @@ fn an_old_folder_stands_for_all_programs_of_its_server() {
 }
 
 #[test]
+fn only_links_into_the_mirrored_folder_are_followed() {
+    let top = folder("released_mirror");
+    for name in ["mirror", "real/inner", "other/inner"] {
+        std::fs::create_dir_all(top.join(name)).unwrap();
+        file(&top.join(name), "a.pasc", "message A {}\n");
+    }
+    file(&top.join("real"), "main.pasc", "message A {}\n");
+    for (target, name) in [
+        ("real/main.pasc", "main.pasc"),
+        ("real/inner", "inner"),
+        ("other/inner", "other"),
+    ] {
+        std::os::unix::fs::symlink(top.join(target), top.join("mirror").join(name)).unwrap();
+    }
+    assert_has(
+        pasc(&["fmt", "--check", &text(&top.join("mirror"))]).summary(),
+        "3 files",
+    );
+}
+
+/// Those messages belong to the node, so a program cannot choose other names for them.
+#[test]
+fn a_program_that_uses_the_store_can_still_declare_messages_of_the_node() {
+    let uses = "use \"./paxos/store.pasc\"\nuse \"./paxos/node.pasc\"\non Booted {}\n";
+    let folder = folder("released_store");
+    crate::common::copy_server("paxos", &folder);
+    let ran = pasc(&["check", &file(&folder, "own.pasc", uses)]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
 fn simulator_files_work_under_their_old_names() {
     let events = |file: &str| {
         let ran = pasc(&["sim", file, "--for", "50ms", "--log", "-"]);

@@ -208,3 +208,11 @@ fn stores_keep_their_data_if_all_nodes_crash_together() {
     let (code, report) = sim(&format!("{args} --seed {seed} --seeds 2"));
     assert_eq!((code, kind(&report)), (0, "nothing"), "{report}");
 }
+
+/// The tests above name their files. This one also finds new files.
+#[test]
+#[ignore = "second tier: slow"]
+fn the_tests_in_all_files_of_paxos_pass() {
+    let ran = pasc(&["test", "servers/paxos"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}

@@ -256,7 +256,8 @@ impl<D: Disk> Store<D> {
             let text = "a batch is not where it was written, or it has changed";
             return Err(io::Error::new(ErrorKind::InvalidData, text));
         }
-        // What was written is what is still here. If that is damaged, recovery passes it over, so nobody must know of it.
+        // The file equals these bytes, so checking them checks the file. Recovery would skip a damaged batch, so no output that
+        // depends on it may leave.
         let Some(sealed) = Sealed::parse(bytes).filter(|_| self.last == !self.before) else {
             let text = "a record was damaged in memory before it was written";
             return Err(io::Error::new(ErrorKind::InvalidData, text));

@@ -1,4 +1,4 @@
-//! The log of a running node, and the outputs that wait for it.
+//! The journal of a running node, which holds its redo records in the files `log-N`, and the outputs that wait for it.
 //!
 //! Records gather in a batch while a job writes and syncs the previous one. The journal holds each output back until
 //! the records before it are on disk. Methods that return bytes return the outputs that may leave now, in order.
@@ -43,7 +43,8 @@ const MAX_LAZY_BYTES: usize = 32 << 20;
 /// A disk that takes longer for one batch counts as hung.
 const HUNG: Duration = Duration::from_secs(5);
 
-/// A batch is squashed if each of its bytes has taken this many microseconds to gather, which shows that the node has time for that.
+/// Squashing a batch combines its redo records into fewer, which saves disk space but takes time. So the node does it only if it is
+/// nearly idle: if the batch has grown by less than one byte in this many microseconds.
 const QUIET_BYTE: u64 = 4;
 const MAX_SQUASHED_BYTES: usize = 512 << 10;
 /// The pause between two attempts to replace damaged files on a full disk, in microseconds.

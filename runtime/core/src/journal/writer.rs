@@ -21,7 +21,8 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// The least time between two syncs of the mark, or two looks at the free space.
+/// The least time between two syncs of the file that says where the journal ends (`pasc_host::mark`), or
+/// two looks at the free space.
 const UPKEEP: Duration = Duration::from_secs(1);
 /// On a slow disk, the time between them is this many times what they take.
 const UPKEEP_RATIO: u32 = 100;

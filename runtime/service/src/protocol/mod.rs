@@ -27,7 +27,7 @@ messages! {
     ModuleMessage {
         // From the gateway or the node. The host passes these on to the module.
 
-        /// A decided slot of the log. No other input changes the state.
+        /// A decided slot of the log. No other input from outside changes the state.
         named PascApply {}
         /// Asks for the version that this member was started with. The host replaces it with `PascCandidate`.
         named PascPropose {}

@@ -3,7 +3,8 @@
 //! The input first goes to the module. The module's outputs are either messages that leave the replica, or requests to this code,
 //! its *host*: run a handler of the program, fire the timers that are due, hash the state. The host works through them in order, and
 //! depth first: it finishes all that follows from one request before it starts the next. One input with all that follows is a
-//! [`Turn`]. Only a turn that begins with `PascApply` commits anything; in any other, a handler that would change the state is undone.
+//! [`Turn`]. Only a turn that executes a slot (`PascApply`) or ends a switch commits anything. In any other, a handler that would
+//! change the state is undone.
 //!
 //! This code runs once, outside the machine's two lanes. So it builds every frame twice, compares the results, and then checks the
 //! CRC of the frame that they came from again.
