@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import SERVERS, PASC, ROOT, argument_parser, isolate, pasc_json, serving
+from harness import PASC, ROOT, SERVERS, argument_parser, isolate, pasc_json, serving
 from harness.node import built
 from harness.simplekv import SimpleKv, cluster, wait_until_serving
 

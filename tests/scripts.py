@@ -158,7 +158,7 @@ def forgotten_scripts() -> list[str]:
     for folder, subfolders, names in os.walk(ROOT):
         subfolders[:] = set(subfolders) - {".git", ".venv", "node_modules", "target"}
         files = (Path(folder, name) for name in names if name.endswith(".py"))
-        found += [str(file.relative_to(ROOT)) for file in files if is_script(file.read_text())]
+        found += [str(file.relative_to(ROOT)) for file in files if not file.is_symlink() and is_script(file.read_text())]
     return sorted(set(found) - listed)
 
 

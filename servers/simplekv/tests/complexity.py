@@ -10,7 +10,7 @@ import re
 import subprocess
 import sys
 
-from harness import SERVERS, PASC
+from harness import PASC, SERVERS
 
 SIZE = 20_000
 REPEATS = 20

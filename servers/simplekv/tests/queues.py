@@ -14,7 +14,7 @@ import os
 import time
 
 import balancer
-from harness import SERVERS, ROOT, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness import ROOT, SERVERS, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for
 from harness.sandbox import process_group
 from harness.simplekv import Redis, cluster
 

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from client import OPEN, Connection, buffer, number, text
 from configured import Configured, snapshot
-from harness import SERVERS, PASC, argument_parser, free_ports, isolate, released, serving, verdict, wait_for
+from harness import PASC, SERVERS, argument_parser, free_ports, isolate, released, serving, verdict, wait_for
 
 NODES = [(f"/entry-{i:05}", b"replica-%05d" % i, 0) for i in range(3000)]
 DATE_MS = 0x0189_ABCD_EF12

@@ -14,7 +14,7 @@ import sys
 
 from client import OPEN, Connection, acl, buffer, number, text, vector
 from compare import ANN, Reader, Requests, World
-from harness import SERVERS, isolate, serving
+from harness import EXAMPLES, isolate, serving
 from harness.zookeeper import Debian, Pasc, ensemble
 
 LOGIN = ["--auth", "super:test"]
@@ -64,7 +64,7 @@ def ask(client, kind, body, fields):
 
 
 def run_import(*arguments):
-    done = subprocess.run([sys.executable, SERVERS / "zookeeper/import.py", *arguments], capture_output=True, text=True)
+    done = subprocess.run([sys.executable, EXAMPLES / "zookeeper/import.py", *arguments], capture_output=True, text=True)
     return done.returncode, done.stdout + done.stderr
 
 

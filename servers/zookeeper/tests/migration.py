@@ -22,7 +22,7 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.exceptions import KazooException
 from kazoo.security import make_acl, make_digest_acl
 
-from harness import SERVERS, PASC, PATIENCE_SECONDS, free_ports, isolate, new_directory, serving, wait_for
+from harness import PASC, PATIENCE_SECONDS, SERVERS, free_ports, isolate, new_directory, serving, wait_for
 from harness.zookeeper import QUICK_JAVA, Debian, class_path
 
 IDS = [2, 7, 200]  # the sessions of the last one have negative ids
