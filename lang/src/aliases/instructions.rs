@@ -90,13 +90,13 @@ impl Tracer<'_> {
             I::MapEntry { dst, map, key, .. } => {
                 self.read(map, Extent::Word(0));
                 self.read(key, Extent::Whole);
-                self.derive(dst, None, map, |path| path.inside(Key::Visited));
+                self.visit(dst, map);
             }
             I::MapFirst { dst, map }
             | I::MapNth { dst, map, .. }
             | I::MapSample { dst, map, .. } => {
                 self.read(map, Extent::Word(0));
-                self.derive(dst, None, map, |path| path.inside(Key::Visited));
+                self.visit(dst, map);
             }
             I::MapNext { dst, entry } | I::MapPrevious { dst, entry } => {
                 self.read(entry, Extent::Word(0));
@@ -117,6 +117,15 @@ impl Tracer<'_> {
         let loans = self.registers.loans(base).iter();
         let loans: Vec<Loan> = loans.map(|loan| loan.derived(false, &go)).collect();
         self.set(dst, term, &loans);
+    }
+
+    /// `dst` gets an entry of a map. An empty literal lies nowhere, but the verifier still wants its keys left unchanged.
+    fn visit(&mut self, dst: Reg, map: Reg) {
+        let entry = |path: Path| path.inside(Key::Visited);
+        match self.registers.loans(map) {
+            [] => self.set(dst, None, &[Loan::new(entry(Path::whole(Root::Frozen)))]),
+            _ => self.derive(dst, None, map, entry),
+        }
     }
 
     fn load(&mut self, dst: Reg, term: Option<Term>, base: &[Loan], offset: u32) {

@@ -4,6 +4,7 @@
 //! seldom have those, so this part of the search leaves nothing to chance.
 
 mod actions;
+mod empty;
 mod operands;
 mod replaced;
 mod settings;
