@@ -14,7 +14,7 @@ from harness.released import add_release, release
 from members import Service, request, token_of, working
 
 PROGRAM = """
-use std.date
+use std.bytes
 message Add   {}
 message Fail  {}
 message Read  {}
@@ -25,7 +25,7 @@ on Add {
     short_lists.push([total])
     reply Total { total, upgrades }
 }
-on Fail { total = date.days_in_month(2000, total + 13) }
+on Fail { total = bytes.framed(b"", total + 9).len() }
 on Read { reply Total { total, upgrades } }
 on upgrade { upgrades += 1 }
 """
@@ -57,7 +57,7 @@ def main() -> None:
         headers = {"Authorization": f"Bearer {token_of('ann')}", "Content-Type": "application/json", "Idempotency-Key": f"f{next(numbers)}"}
         status, text = request(random.choice(service.members).port, "POST", "/Fail", "{}", headers)
         if status != 503:
-            assert "there is no month" in str(text), f"{status} {text}"
+            assert "argument out of range" in str(text), f"{status} {text}"
             failures.append(status)
 
     def versions() -> set[int]:
