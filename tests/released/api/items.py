@@ -78,7 +78,8 @@ class Crates:
 
         def walk(path: str, item: Item, parents: tuple[Item, ...]) -> Iterator[tuple[str, Item]]:
             yield path, item
-            if item.kind == "module" and item not in parents:
+            # Of a crate that is hidden as a whole, only its name is public.
+            if item.kind == "module" and not item.hidden and item not in parents:
                 for name, child in self.exports(item):
                     yield from walk(f"{path}::{name}", child, (*parents, item))
 

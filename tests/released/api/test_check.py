@@ -52,13 +52,13 @@ class Checker(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def test_reports_the_breaks_and_nothing_else(self) -> None:
-        sources = {"base": BASE, "tiny": version("-") + MACROS, "gone": ""}
+        sources = {"base": BASE, "tiny": version("-") + MACROS, "gone": "", "internal": "#![doc(hidden)] pub fn old() {}"}
         old = document(self.folder / "old", sources, {"default": ["a"], "a": [], "b": []})
         write(self.folder, "old", describe(*old, None))
         _, release = read(self.folder)
         self.assertEqual(list(breaks(release, describe(*old, release))), [])
 
-        sources = {"base": BASE + "pub struct Moved;", "tiny": version("+")}
+        sources = {"base": BASE + "pub struct Moved;", "tiny": version("+"), "internal": "#![doc(hidden)] pub fn new() {}"}
         new = document(self.folder / "new", sources, {"default": [], "a": [], "c": []})
         found = list(breaks(release, describe(*new, release)))
         planted = {f"tiny::{name}::{item}" for name, item, _ in CASES if item}
