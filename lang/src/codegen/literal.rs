@@ -71,7 +71,7 @@ impl Code<'_, '_> {
     /// A message that is sent at once.
     pub(super) fn message_body(&mut self, literal: &MessageLiteral) -> Operand {
         let before = self.open.len();
-        self.block_statements(&literal.before);
+        self.declarations(&literal.before);
         let width = self.module().types.width(literal.record);
         let body = self.new_words(width, None, literal.span);
         let fields: Vec<Option<&Expr>> = literal.fields.iter().map(Option::as_ref).collect();

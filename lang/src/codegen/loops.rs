@@ -41,7 +41,7 @@ impl Code<'_, '_> {
     pub(super) fn turn(&mut self, turns: &Turns<'_, Self>, bind: impl FnOnce(&mut Self)) {
         let before = self.open.len();
         bind(self);
-        self.block_statements(&turns.clause.parts);
+        self.declarations(&turns.clause.parts);
         if let Some(condition) = &turns.clause.condition {
             self.branch(condition, turns.next, false);
         }

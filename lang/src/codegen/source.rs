@@ -75,7 +75,7 @@ impl Code<'_, '_> {
     pub(super) fn derived_length(&mut self, list: &Expr, wanted: Option<Reg>) -> Option<Operand> {
         let (first, base, shape) = self.derived(list)?;
         let (before, span) = (self.open.len(), list.span);
-        self.block_statements(first);
+        self.declarations(first);
         let values = self.value(base);
         let [from, to] = self.range_of(values.register, base.ty, shape, span);
         self.release(values);
@@ -138,7 +138,7 @@ impl Code<'_, '_> {
         let is_made = derived.is_some() && self.choice(site) == Choice::Copy;
         let (first, base, shape) = derived.filter(|_| !is_made).unwrap_or(whole);
         let before = self.open.len();
-        self.block_statements(first);
+        self.declarations(first);
         let mut noted = self.noted(site, base.ty, span);
         let copied = self.copied_type(base.ty, shape, turns);
         let is_dear = copied.is_some_and(|ty| has_containers(&self.module().types, ty));

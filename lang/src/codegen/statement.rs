@@ -16,7 +16,7 @@ impl Code<'_, '_> {
         self.close(before);
     }
 
-    /// Statements whose variables stay open.
+    /// Statements whose variables stay open. Those that control never reaches are left out.
     pub(super) fn block_statements(&mut self, statements: &[Statement]) {
         let mut rest = statements;
         while let (true, [statement, after @ ..]) = (self.reachable, rest) {
@@ -27,6 +27,14 @@ impl Code<'_, '_> {
                     after
                 }
             };
+        }
+    }
+
+    /// Statements that declare what the rest of an expression reads. The rest is made even if control never gets there, so
+    /// these are too.
+    pub(super) fn declarations(&mut self, statements: &[Statement]) {
+        for statement in statements {
+            self.narrowed(Part::Statement(statement), |code| code.statement(statement));
         }
     }
 
