@@ -3,6 +3,7 @@
 //! Exits 1 if one failed, and 6 if a run reached a limit before there was a verdict.
 
 mod generated;
+mod host_faults;
 pub(crate) mod model;
 mod one;
 mod replay;
@@ -30,7 +31,8 @@ Examples:
   pasc sim cluster.toml --seeds 100             try up to 100 seeds, until one fails
   pasc sim cluster.toml --seed 17 --log -       show everything that happens with seed 17
   pasc sim cluster.toml --seed 17 --shrink bug  find a smaller run with the same failure
-  pasc sim --replay bug/seed-17.toml            repeat the smaller run";
+  pasc sim --replay bug/seed-17.toml            repeat the smaller run
+  pasc sim shop.pasc --host-faults 1000         flip bits in the code that runs around the machine";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -87,6 +89,8 @@ pub(crate) struct SimArgs {
     pub(crate) record_outputs: Option<PathBuf>,
     #[command(flatten)]
     service: ServiceArgs,
+    #[command(flatten)]
+    host: host_faults::HostFaultArgs,
 }
 
 /// The most runs at a time: each has a stack for walks that a fault made long.
@@ -113,6 +117,9 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         until: args.until.map(|until| until.0),
         ..Settings::default()
     };
+    if args.host.is_wanted() {
+        return host_faults::run(args, &cluster, settings);
+    }
     if one::is_wanted(args) || one::has_debug(&cluster) {
         one::show(
             &cluster,

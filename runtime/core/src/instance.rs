@@ -43,6 +43,7 @@ impl Instance {
     }
 
     /// Like [`Instance::handle`], but `run` calls the machine of an ordinary process. The simulator injects faults there.
+    #[inline(never)]
     pub fn handle_with(
         &mut self,
         input: &[u8],

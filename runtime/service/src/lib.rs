@@ -45,4 +45,5 @@ pub use check::{Refusal, is_reserved, refusals, routes, sent_messages};
 pub use error::{BadFrame, Error};
 pub use pasc_host::version::{Version, is_replicated, max_state_words};
 pub use replica::{Allowance, Replica, Step};
+pub use rules::failure_answer;
 pub use versions::{active_version, offered_version, retired_version};

@@ -89,6 +89,12 @@ impl Rules {
     }
 }
 
+/// The body of the answer to a call that has just failed on this machine, for the simulator's model.
+pub fn failure_answer(error: &RuntimeError, machine: &pasc_host::machine::Machine) -> Vec<u8> {
+    let failure = LATEST.failure(error, &machine.program().debug, machine.error_offsets());
+    failure.answer()
+}
+
 /// The module gets the answers that it must keep for idempotency keys once they take this much.
 pub(crate) const MAX_KEPT_BYTES: usize = 1 << 20;
 /// Less free memory than this is reclaimed only if the state is full.

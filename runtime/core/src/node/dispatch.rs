@@ -18,6 +18,7 @@ use std::hint::black_box;
 /// Inputs.
 impl Core {
     /// Delivers a frame from another node or a tool, if it is for a process. Otherwise returns its route.
+    #[inline(never)]
     pub fn receive(
         &mut self,
         driver: &mut impl Driver,
@@ -225,6 +226,7 @@ impl Core {
     }
 
     /// Ends a connection after the outputs that its process has produced so far.
+    #[inline(never)]
     pub fn hang_up(&mut self, driver: &mut impl Driver, client: usize) -> Result<(), Halt> {
         let (closed, marker) = driver.hang_up(client, &self.processes);
         if let Some(closed) = closed {

@@ -3,6 +3,8 @@
 //!
 //! A driver calls [`Core::begin_turn`], delivers its inputs if [`Core::takes_inputs`], and calls [`Core::run_due`] and
 //! [`Core::end_turn`]. The next turn is due after [`Core::idle_time`], when an input arrives, or when a job wakes the loop.
+//!
+//! These entry points are never inlined, because `pasc sim --host-faults` finds the core's instructions by the names of its functions.
 
 mod announce;
 mod audit;
@@ -79,6 +81,7 @@ pub struct Core {
 
 impl Core {
     /// Follows the clock and the disk. Returns whether a [`TICK`] has passed, so that the driver can do its own housekeeping.
+    #[inline(never)]
     pub fn begin_turn(&mut self, driver: &mut impl Driver) -> Result<bool, Halt> {
         self.finish_start(driver)?;
         if let Some(why) = self.membership.dispute()? {
@@ -98,6 +101,7 @@ impl Core {
     }
 
     /// Handles the inputs that come from within the node.
+    #[inline(never)]
     pub fn run_due(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         if self.takes_inputs() {
             self.fire_timers(driver)?;
@@ -107,6 +111,7 @@ impl Core {
     }
 
     /// Hands the batch to the disk.
+    #[inline(never)]
     pub fn end_turn(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         self.answer_backup_requests(driver)?;
         self.answer_copy_inquiries(driver)?;
@@ -129,6 +134,7 @@ impl Core {
     }
 
     /// The inputs of the start come before all others.
+    #[inline(never)]
     pub fn finish_start(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         if self.phase == Phase::Starting {
             self.phase = Phase::Serving;

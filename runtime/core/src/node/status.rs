@@ -23,6 +23,7 @@ pub enum Reach {
 
 impl Core {
     /// Sends `Observe` to each process that declares it.
+    #[inline(never)]
     pub fn observe(&mut self, driver: &mut impl Driver) -> Result<Vec<ProcessStatus>, Halt> {
         let mut statuses = Vec::new();
         for index in 0..self.processes.count() {

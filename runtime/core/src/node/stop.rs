@@ -25,6 +25,7 @@ pub enum Phase {
 
 impl Core {
     /// Takes the next step towards stopping. Repeat it until the node has stopped.
+    #[inline(never)]
     pub fn stop(&mut self, driver: &mut impl Driver) -> Result<Phase, Halt> {
         self.finish_start(driver)?;
         if self.phase == Phase::Serving {

@@ -19,6 +19,7 @@
 //! | `campaign` | draws faults, injects them and judges the outcomes |
 //! | `attach` | flips bits in a real server while a client checks its answers |
 //! | `host` | flips bits in real nodes outside the lanes, restarts them, and checks what they acknowledged |
+//! | `simulated` | flips bits in the host's code of simulated nodes, and lets the simulator judge the cluster |
 
 mod error;
 mod report;
@@ -33,6 +34,9 @@ mod child;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[doc(hidden)]
 pub mod host;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[doc(hidden)]
+pub mod simulated;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tracer;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

@@ -9,4 +9,6 @@ pub(crate) mod numbers;
 pub(crate) mod outcome;
 pub(crate) mod outputs;
 pub mod resume;
+#[doc(hidden)]
+pub mod watch;
 pub mod workers;

@@ -3,6 +3,7 @@
 use super::errors::Call;
 use super::{Computer, Ending, Os, jobs};
 use pasc_core::system::{Access, File, FileSystem, Metadata};
+use pasc_inject::framework::watch;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::MutexGuard;
@@ -48,6 +49,9 @@ impl Os {
 
     fn call(&self, call: Call, path: &Path) -> io::Result<MutexGuard<'_, Computer>> {
         let mut computer = self.begin(call)?;
+        if call != Call::Lookup {
+            watch::note_effect(0, path.as_os_str().as_encoded_bytes());
+        }
         if computer.errors.is_some() {
             computer.check(
                 call,
@@ -137,6 +141,7 @@ impl FileSystem for Os {
 
     fn truncate(&self, path: &Path, length: u64) -> io::Result<()> {
         let disk = &mut self.call(Call::Write, path)?.disk;
+        watch::note_effect(length, &[]);
         disk.resize(disk.find(path)?, length)
     }
 
@@ -194,6 +199,7 @@ impl Handle {
     /// A write that fails may have written a part.
     fn write_at(&self, bytes: &[u8], offset: usize) -> io::Result<usize> {
         let mut computer = self.os.begin(Call::Write)?;
+        watch::note_effect(self.inode << 32 ^ offset as u64, bytes);
         let checked = computer.check_file(Call::Write, self.inode);
         let length = if checked.is_ok() {
             bytes.len()
@@ -226,6 +232,7 @@ impl File for Handle {
 
     fn sync_data(&self) -> io::Result<()> {
         let mut computer = self.os.begin(Call::Sync)?;
+        watch::note_effect(self.inode, &[]);
         let checked = computer.check_file(Call::Sync, self.inode);
         match checked {
             Ok(()) => computer.disk.sync(self.inode),
@@ -243,6 +250,7 @@ impl File for Handle {
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
+        watch::note_effect(self.inode << 32 ^ length, &[]);
         self.call(Call::Write)?.disk.resize(self.inode, length)
     }
 

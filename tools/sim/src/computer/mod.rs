@@ -17,6 +17,7 @@ use crate::random::Random;
 use jobs::Spawned;
 use pasc_core::system::{Bell, Level, System, Task, Work};
 use pasc_host::machine::Machine;
+use pasc_inject::framework::watch;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -261,18 +262,21 @@ impl System for Os {
     }
 
     fn note_loaded(&self, address: &str, machine: &mut Machine) {
+        let _scope = watch::enter_simulator();
         if let Some(states) = &self.0.site.states {
             lock(states).check(address, machine);
         }
     }
 
     fn note_reclaimed(&self, machine: &mut Machine) {
+        let _scope = watch::enter_simulator();
         if let Some(states) = &self.0.site.states {
             lock(states).add(machine, true);
         }
     }
 
     fn note_made(&self, machine: &mut Machine) {
+        let _scope = watch::enter_simulator();
         if let Some(states) = &self.0.site.states {
             lock(states).add(machine, false);
         }

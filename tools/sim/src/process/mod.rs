@@ -116,6 +116,7 @@ impl<'c> Process<'c> {
     }
 
     /// Handles an input, with the fault that `hit` decides.
+    #[inline(never)]
     pub(crate) fn run(
         &mut self,
         machine: &mut Machine,

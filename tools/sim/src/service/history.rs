@@ -31,6 +31,8 @@ pub(crate) struct History {
     by_digest: HashMap<u64, usize>,
     /// The points that wait for a switch, each with the time of its last commit. By position and time of the log, which a switch keeps.
     by_position: HashMap<[u64; 2], (usize, u64)>,
+    /// The digest after each slot, by the id of the active version and the position and time of the log.
+    by_slot: HashMap<(u64, [u64; 2]), u64>,
     pub(crate) refused_switches: u64,
 }
 
@@ -71,6 +73,7 @@ impl History {
             points: vec![root],
             by_digest: HashMap::new(),
             by_position: HashMap::new(),
+            by_slot: HashMap::new(),
             refused_switches: 0,
         }
     }
@@ -163,6 +166,15 @@ impl History {
                 .insert(position(machine)?, (point, machine.last_input().1));
         }
         Some(point)
+    }
+
+    /// Whether the state after a slot differs from the one that a member had there before, even if nobody has answered from it.
+    pub(crate) fn forks(&mut self, machine: &mut Machine) -> bool {
+        let version = number(machine, module::VERSION_ID).filter(|it| *it != 0);
+        let (Some(slot), Ok(digest)) = (version.zip(position(machine)), machine.digest()) else {
+            return false;
+        };
+        *self.by_slot.entry(slot).or_insert(digest) != digest
     }
 
     fn add(&mut self, point: Point) -> usize {

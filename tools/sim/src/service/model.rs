@@ -7,6 +7,7 @@ use pasc_core::copy::TIME;
 use pasc_host::machine::{End, Machine, Restoring};
 use pasc_service::calls::Outcome;
 use pasc_service::{Step, Version};
+use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input, Outputs};
 use pasc_vm::program::marks::Marks;
@@ -52,6 +53,15 @@ pub(crate) struct Model {
     /// Whether timers may fire at any time.
     ignores_time: bool,
     outputs: Batch,
+}
+
+/// The answer to a call that has failed. If it has reached a limit, only the error's code: the model is compiled without the service's
+/// module, so it can reach that limit at another place.
+pub(crate) fn comparable_failure(answer: &[u8]) -> Vec<u8> {
+    use ErrorCode::{ArenaFull, CallDepth, OutOfFuel, StateFull};
+    let codes = [ArenaFull, CallDepth, OutOfFuel, StateFull].map(|it| it.code().into_bytes());
+    let limit = codes.into_iter().find(|code| answer.starts_with(code));
+    limit.unwrap_or_else(|| answer.to_vec())
 }
 
 fn impossible(why: impl ToString) -> Flaw {
@@ -212,7 +222,8 @@ impl Model {
                     error.code.code(),
                     error.code
                 ));
-                Outcome::Failed
+                let answer = pasc_service::failure_answer(&error, machine);
+                return Ok((Outcome::Failed, 0, comparable_failure(&answer)));
             }
             (Some(End::Refused(_)), _) => Outcome::Refused,
         };

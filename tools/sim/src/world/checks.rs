@@ -9,6 +9,7 @@ use crate::log::Sort;
 use pasc_core::error::Halt;
 use pasc_host::machine::Machine;
 use pasc_inject::catch_quietly;
+use pasc_inject::framework::watch;
 use pasc_vm::Value;
 use pasc_vm::frame::Frame;
 use pasc_vm::types::Type;
@@ -145,6 +146,7 @@ impl World<'_> {
         member: usize,
         machine: &mut Machine,
     ) -> Result<(), Halt> {
+        let _scope = watch::enter_simulator();
         // The model checks those of a service, whichever version is active.
         if self.hosts[member].spoilt
             || self.cluster.config.checks.invariants_every == 0

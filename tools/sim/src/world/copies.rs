@@ -10,6 +10,7 @@ use crate::schedule::{Aim, Happening};
 use pasc_core::copy::wire::Ask;
 use pasc_core::copy::{Connect, Inquiry, respond};
 use pasc_core::system::{Pending, System, Task};
+use pasc_inject::framework::watch;
 use std::io::Cursor;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::time::Duration;
@@ -99,6 +100,7 @@ impl World<'_> {
                 let mut bytes = Vec::new();
                 os.sleep(takes);
                 _ = respond(decision, &address, &mut bytes);
+                watch::note_effect(0, &bytes);
                 _ = mail.send((connection, Mail::Response(bytes)));
             });
         });

@@ -17,6 +17,7 @@ use pasc_core::settings::{Peer, Resident, Settings};
 use pasc_host::control::Event;
 use pasc_host::guard::Damaged;
 use pasc_host::machine::End;
+use pasc_inject::framework::watch;
 use pasc_vm::process::Batch;
 
 /// What the driver keeps for one run of a node.
@@ -80,7 +81,9 @@ impl Wires<'_, '_> {
     }
 }
 
+/// None of this may be inlined into the core, or faults that are aimed at the core would hit the simulator.
 impl Driver for Wires<'_, '_> {
+    #[inline(never)]
     fn execute(
         &mut self,
         process: usize,
@@ -89,6 +92,7 @@ impl Driver for Wires<'_, '_> {
         now: u64,
         results: &mut Batch,
     ) -> Result<End, Halt> {
+        let _scope = watch::enter_simulator();
         let member = self.member(process);
         if let Some(index) = self
             .ports
@@ -105,6 +109,7 @@ impl Driver for Wires<'_, '_> {
         self.world.execute(member, hosted, input, now, results)
     }
 
+    #[inline(never)]
     fn may_reclaim(&self, process: usize) -> bool {
         let member = self.member(process);
         !self.world.hosts[member].is_probed()
@@ -114,7 +119,9 @@ impl Driver for Wires<'_, '_> {
         &mut self.ports.routes
     }
 
+    #[inline(never)]
     fn expect(&mut self, output: &Output) -> bool {
+        let _scope = watch::enter_simulator();
         let (from, frame) = (self.member(output.process), output.frame);
         match output.route {
             Some(Route::Process(to)) => {
@@ -136,9 +143,11 @@ impl Driver for Wires<'_, '_> {
         true
     }
 
+    #[inline(never)]
     fn send(&mut self, route: Route, frame: &[u8], _was_held: bool) {
+        let _scope = watch::enter_simulator();
         let world = &mut *self.world;
-
+        watch::note_effect(world.time, frame);
         let members = &world.nodes[self.node].members;
         // A fault may have damaged the sender.
         let from = members
@@ -153,6 +162,7 @@ impl Driver for Wires<'_, '_> {
     }
 
     /// The number of a connection holds its process and its client.
+    #[inline(never)]
     fn clients_of(&self, process: usize) -> Vec<usize> {
         let open = self
             .world
@@ -163,7 +173,9 @@ impl Driver for Wires<'_, '_> {
             .collect()
     }
 
+    #[inline(never)]
     fn hang_up(&mut self, connection: usize, processes: &Processes) -> (Option<Input>, Vec<u8>) {
+        let _scope = watch::enter_simulator();
         let (process, client) = (connection / MAX_ENDPOINTS, connection % MAX_ENDPOINTS);
         self.world
             .unread
@@ -183,6 +195,7 @@ impl Driver for Wires<'_, '_> {
         )
     }
 
+    #[inline(never)]
     fn set_link(
         &mut self,
         link: usize,
@@ -190,6 +203,7 @@ impl Driver for Wires<'_, '_> {
         _place: &str,
         _processes: &Processes,
     ) -> Result<(), Damaged> {
+        let _scope = watch::enter_simulator();
         if link == self.ports.links.len() {
             self.ports.links.push(find_node(self.world.cluster, &peer));
             self.ports.greets = true;
@@ -197,12 +211,15 @@ impl Driver for Wires<'_, '_> {
         Ok(())
     }
 
+    #[inline(never)]
     fn connector(&mut self, link: usize) -> Result<Connect, CopyFailure> {
+        let _scope = watch::enter_simulator();
         let connect =
             self.ports.links[link].and_then(|source| self.world.connector(self.node, source));
         connect.ok_or_else(|| "its node is not connected".into())
     }
 
+    #[inline(never)]
     fn announce_identity(&mut self, _membership: &Membership) -> Result<(), Damaged> {
         self.world.links.note_change(self.node);
         Ok(())
@@ -216,14 +233,19 @@ impl Driver for Wires<'_, '_> {
         std::mem::take(&mut self.ports.backup_requests)
     }
 
+    #[inline(never)]
     fn note(&mut self, process: usize, occurrence: Occurrence) {
+        let _scope = watch::enter_simulator();
         let (member, world) = (self.member(process), &mut *self.world);
         match occurrence {
             Occurrence::Reported(event, line) => {
                 world.at(member, Sort::Host, format!("reports {event:?}: {line}"));
                 match event {
                     Event::Alarm => world.count("alarms"),
-                    Event::Diverged => world.count("diverged"),
+                    Event::Diverged => {
+                        world.count("diverged");
+                        world.check_confinement(self.node, line);
+                    }
                     // Without an operator, the run cannot recover.
                     Event::Misconfigured if world.service.is_none() => world.violate(
                         Wrong::Errors,

@@ -43,12 +43,14 @@ impl World<'_> {
             self.take_hit(member, hosted, input),
             hosted.machine().pages(),
         );
+        let exposed = self.expose(node);
         let host = &mut self.hosts[member];
         let end = catch_quietly(|| {
             hosted.handle_with(input, now, results, |machine, input, results| {
                 host.run(machine, input, results, hit)
             })
         });
+        drop(exposed);
         let mut end = end.unwrap_or_else(crashed);
         let grown = hosted.machine().pages().saturating_sub(pages);
         if grown > 0

@@ -26,6 +26,7 @@ mod service;
 mod start;
 mod steps;
 mod stream;
+mod watched;
 
 use crate::check::history::{Outcome, Violation, Wrong};
 use crate::client::Client;
@@ -309,7 +310,7 @@ impl<'c> World<'c> {
             let Some((time, event)) = self.queue.pop() else {
                 break;
             };
-            if self.settings.until.is_some_and(|until| time > until) {
+            if self.settings.until.is_some_and(|until| time > until) || !self.obey_watcher(time) {
                 break;
             }
             self.time = time;

@@ -16,6 +16,7 @@ use pasc_core::node::{Core, Phase, STOP_PAUSE};
 use pasc_core::system::{Level, System};
 use pasc_host::machine::Machine;
 use pasc_inject::catch_quietly;
+use pasc_inject::framework::watch;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The wall clocks of a service begin this late, so that they can be a year behind. All times are in microseconds.
@@ -190,12 +191,14 @@ impl<'c> World<'c> {
         let state = &mut self.nodes[node];
         state.set_clocks(state.os.as_ref()?, self.time);
         let mut running = state.running.take()?;
+        let exposed = self.expose(node);
         let mut wires = Wires {
             world: self,
             node,
             ports: &mut running.ports,
         };
         let result = catch_quietly(|| work(&mut running.core, &mut wires));
+        drop(exposed);
         self.nodes[node].running = Some(running);
         match result {
             Some(Ok(value)) => return Some(value),
@@ -207,7 +210,10 @@ impl<'c> World<'c> {
                     format!("{name} reports corruption, but no bit has flipped: {why}"),
                 );
             }
-            Some(Err(Halt::Corrupted(why))) => self.fail(node, &why),
+            Some(Err(Halt::Corrupted(why))) => {
+                self.check_confinement(node, &why);
+                self.fail(node, &why);
+            }
             Some(Err(Halt::Failed(failed))) => self.fail(node, &explain(&failed)),
             None => self.die(node, Ending::Panic),
         }
@@ -306,9 +312,14 @@ impl<'c> World<'c> {
         } = &mut self.nodes[node]
             && !self.over
         {
-            let due = running
-                .jobs
-                .run(self.time)
+            let exposed = self
+                .cluster
+                .at_risk
+                .contains(&node)
+                .then(|| watch::enter_node(node));
+            let due = running.jobs.run(self.time);
+            drop(exposed);
+            let due = due
                 .map_err(|error| format!("no memory for a job: {error}"))?
                 .min(*turn_at);
             if !os.is_alive() {
@@ -372,10 +383,6 @@ impl<'c> World<'c> {
         self.nudge(node);
     }
 
-    fn is_touched(&self, node: usize) -> bool {
-        self.members_of(node).any(|it| self.hosts[it].is_touched())
-    }
-
     pub(super) fn die(&mut self, node: usize, ending: Ending) {
         if ending == Ending::Panic && !self.is_touched(node) {
             self.violate(
@@ -402,6 +409,7 @@ impl<'c> World<'c> {
 
     /// A node has ended by itself. Its supervisor waits longer after each start that fails.
     pub(super) fn fail(&mut self, node: usize, why: &str) {
+        watch::watcher().inspect(|it| it.note_stop(node));
         self.count("stopped");
         let down = self.cluster.config.faults.restart.draw(&mut self.chance);
         self.halt(node, why, down << self.nodes[node].failed_starts.min(4));

@@ -18,6 +18,7 @@ use pasc_host::compact::EPOCH_GAP;
 use pasc_host::compact::Origin;
 use pasc_host::members::Members;
 use pasc_inject::catch_quietly;
+use pasc_inject::framework::watch;
 use pasc_vm::process::Options;
 use std::cell::Cell;
 use std::time::Duration;
@@ -154,6 +155,7 @@ impl World<'_> {
         self.empty_stopped_processes(node, &os, &residents);
         let (jobs, failed_calls) = (Jobs::new(&os), os.computer().failed_calls);
         let started = catch_quietly(|| {
+            let _exposed = self.expose(node);
             Core::start(
                 os.system(),
                 &settings,
@@ -200,7 +202,11 @@ impl World<'_> {
 
     /// In a service, the operator deals with a node that does not start.
     fn refuse_start(&mut self, node: usize, why: &str, is_excused: bool) {
-        match is_excused || self.nodes[node].troubles > 0 || self.service.is_some() {
+        match is_excused
+            || self.nodes[node].troubles > 0
+            || watch::victim() == Some(node)
+            || self.service.is_some()
+        {
             true => self.fail(node, &format!("its node cannot start: {why}")),
             false => self.violate(
                 Wrong::Recovery,

@@ -8,7 +8,7 @@
 mod held;
 mod host;
 pub(crate) mod protocol;
-mod sandbox;
+pub(crate) mod sandbox;
 
 use held::{FRAMES, Held, Number, RECORDS, STARTS, keep};
 use host::{Host, Subject};
@@ -211,7 +211,7 @@ fn run(given: Given, mut subject: Box<dyn Subject>) -> Result<(), ()> {
     EVENTS.hold(given.events);
     SUBJECT.hold(subject);
     raise(Signal::SIGSTOP).map_err(drop)?;
-    sandbox::confine()?;
+    sandbox::confine(&[])?;
     while turn()? {}
     note(&Entry::End(SUBJECT.with(|subject| subject.end())?));
     Ok(())

@@ -38,8 +38,8 @@ const ALLOWED: [i64; 18] = [
     libc::SYS_sched_yield,
 ];
 
-/// Confines the calling process for good.
-pub(crate) fn confine() -> Result<(), ()> {
+/// Confines the calling process for good. It may also make the `further` calls.
+pub(crate) fn confine(further: &[i64]) -> Result<(), ()> {
     for (resource, most) in [
         (Resource::RLIMIT_AS, MAX_MEMORY),
         (Resource::RLIMIT_FSIZE, MAX_WRITTEN),
@@ -47,19 +47,35 @@ pub(crate) fn confine() -> Result<(), ()> {
     ] {
         setrlimit(resource, most, most).map_err(drop)?;
     }
-    let filter: BpfProgram = filter().map_err(drop)?;
+    let filter: BpfProgram = filter(further).map_err(drop)?;
     seccompiler::apply_filter(&filter).map_err(drop)
 }
 
-fn filter() -> Result<BpfProgram, seccompiler::BackendError> {
+/// Makes every attempt to open a file fail, where [`confine`] would end the process. The allocator reads a setting of the kernel when
+/// it first returns memory from a thread's heap, and can do without it.
+pub(crate) fn hide_files() -> Result<(), ()> {
+    let filter = SeccompFilter::new(
+        [(libc::SYS_openat, Vec::new())].into(),
+        SeccompAction::Allow,
+        SeccompAction::Errno(libc::EACCES.cast_unsigned()),
+        std::env::consts::ARCH.try_into().map_err(drop)?,
+    );
+    let filter: BpfProgram = filter.and_then(TryInto::try_into).map_err(drop)?;
+    seccompiler::apply_filter(&filter).map_err(drop)
+}
+
+fn filter(further: &[i64]) -> Result<BpfProgram, seccompiler::BackendError> {
     let is = |argument, value| {
         SeccompCondition::new(argument, SeccompCmpArgLen::Qword, SeccompCmpOp::Eq, value)
     };
     let marked = SeccompRule::new(vec![is(0, COPY)?, is(4, FORK)?])?;
     let copy = (libc::SYS_clone, vec![marked]);
-    let rules = ALLOWED.iter().map(|call| (*call, Vec::new()));
+    let rules = ALLOWED
+        .iter()
+        .chain(further)
+        .map(|call| (*call, Vec::new()));
     let filter = SeccompFilter::new(
-        rules.chain([copy]).collect(),
+        [copy].into_iter().chain(rules).collect(),
         SeccompAction::Trap,
         SeccompAction::Allow,
         std::env::consts::ARCH.try_into()?,

@@ -216,7 +216,7 @@ fn decode(piece: &Piece, address: u64) -> Option<Instruction> {
 }
 
 /// The flags of the decoder as bits of the register.
-fn flags(read: u32) -> Vec<u16> {
+pub(crate) fn flags(read: u32) -> Vec<u16> {
     use iced_x86::RflagsBits as Bits;
     let table = [
         (Bits::CF, 0),

@@ -7,12 +7,13 @@ use crate::log::Sort;
 use crate::service::MAX_MEMBERS;
 use crate::service::history::{ROOT, refusal};
 use crate::service::ledger::{Conflict, Nodes};
-use crate::service::model::{Expected, Flaw};
+use crate::service::model::{Expected, Flaw, comparable_failure};
 use crate::world::backup::Backup;
 use crate::world::start::DIRECTORY;
 use pasc_core::header::{self, build_frame};
 use pasc_core::instance::Instance;
 use pasc_host::control::{Control, HOST};
+use pasc_inject::framework::watch;
 use pasc_service::Step;
 use pasc_service::calls::{Answer, Outcome};
 use pasc_vm::frame::Frame;
@@ -91,6 +92,12 @@ impl World<'_> {
                     self.time,
                 )
                 .or(member.point);
+            if watch::watcher().is_some() && served.history.forks(hosted.machine()) {
+                let name = &self.cluster.nodes[node];
+                let text =
+                    format!("{name} has another state than a member had after the same slot");
+                return self.violate(Wrong::Agreement, text);
+            }
         }
         for Answer { id, .. } in Outputs::new(&results.frames).filter_map(Answer::parse) {
             let read = steps
@@ -126,13 +133,17 @@ impl World<'_> {
         if let Some(owner) = served.workers.owner(answer.id).cloned() {
             return self.judge_letters(served, node, owner, &answer);
         }
-        if matches!(
-            answer.outcome,
-            Outcome::Busy | Outcome::Full | Outcome::Outdated
-        ) || member.stray > Some(self.time)
-        {
+        if member.stray > Some(self.time) {
             return Ok(());
         }
+        if let Outcome::Busy | Outcome::Full | Outcome::Outdated = answer.outcome {
+            // A call with a key is sent again, and may run then.
+            if served.request(answer.id).is_some_and(|it| !it.has_key) {
+                served.turned_away.push(answer.id);
+            }
+            return Ok(());
+        }
+        let member = &mut served.members[node];
         let (Some((point, read)), Some(request)) =
             (member.answers.remove(&answer.id), served.request(answer.id))
         else {
@@ -150,6 +161,7 @@ impl World<'_> {
         }
         let given = match answer.outcome {
             Outcome::Replied => (answer.outcome, answer.fingerprint, answer.body.to_vec()),
+            Outcome::Failed => (answer.outcome, 0, comparable_failure(answer.body)),
             outcome => (outcome, 0, Vec::new()),
         };
         if self.log.is_some()
@@ -181,6 +193,7 @@ impl World<'_> {
                 ),
             ));
         }
+        served.check_turned_away()?;
         if point > served.ledger.tip() {
             self.check_saved(served, node, point, answer.id)?;
             served
@@ -361,6 +374,21 @@ impl Served<'_> {
         }
     }
 
+    /// An answer such as `busy` promises that the call has not run, and never will.
+    fn check_turned_away(&self) -> Verdict {
+        let has_run = |id: &&u64| {
+            let outcome = self.model.results.get(id).map(|it| it.0);
+            matches!(outcome, Some(Outcome::Replied | Outcome::Silent))
+        };
+        match self.turned_away.iter().find(has_run) {
+            Some(id) => Err((
+                Wrong::Kept,
+                format!("{} was turned away, but has run", self.describe(*id)),
+            )),
+            None => Ok(()),
+        }
+    }
+
     fn show(&self, (outcome, fingerprint, body): &Expected) -> String {
         let frame = build_frame(*fingerprint, "service", "caller", body);
         let reply = self
@@ -368,7 +396,10 @@ impl Served<'_> {
             .versions
             .iter()
             .find_map(|it| label::of_program(&it.ordinary, &Frame::parse(&frame).ok()?));
-        reply.unwrap_or_else(|| format!("{outcome:?}").to_lowercase())
+        reply.unwrap_or_else(|| match outcome {
+            Outcome::Failed => format!("the error {:?}", String::from_utf8_lossy(body)),
+            _ => format!("{outcome:?}").to_lowercase(),
+        })
     }
 
     pub(super) fn timer_name(&self, order: &[u8]) -> String {

@@ -4,6 +4,7 @@
 
 use super::{Served, World};
 use crate::cluster::label;
+use crate::computer::Ending;
 use crate::log::Sort;
 use crate::world::driver::front_of;
 use pasc_service::bundle;
@@ -63,7 +64,13 @@ impl World<'_> {
                     .map_err(|it| it.to_string())?,
             );
         }
-        let bundles = bundle(&frames).map_err(|damaged| damaged.to_string())?;
+        let exposed = self.expose(node);
+        let bundles = pasc_inject::catch_quietly(|| bundle(&frames));
+        drop(exposed);
+        let Some(Ok(bundles)) = bundles else {
+            self.die(node, Ending::Panic);
+            return Ok(());
+        };
         Outputs::new(&bundles).try_for_each(|frame| self.hand(gateway, frame, None))
     }
 

@@ -89,6 +89,8 @@ pub(super) struct Served<'c> {
     backup: Option<Backup>,
     /// The id of a call is derived from its index.
     calls: Vec<callers::Request>,
+    /// The ids of the calls without a key that were told that they have not run.
+    turned_away: Vec<u64>,
     workers: workers::Workers,
     history: History,
     ledger: Ledger,
@@ -120,6 +122,7 @@ impl<'c> Served<'c> {
             attempt: None,
             backup: None,
             calls: Vec::new(),
+            turned_away: Vec::new(),
             workers: Default::default(),
             history: History::new(),
             ledger: Ledger::default(),

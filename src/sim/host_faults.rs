@@ -1,0 +1,171 @@
+//! `pasc sim --host-faults`: flips bits in the nodes' own code while a cluster runs, and reports those that do harm.
+
+use clap::Args;
+use pasc_console::exit::{Code, Failed};
+use pasc_sim::{Cluster, Settings, Span};
+
+#[derive(Args)]
+#[command(next_help_heading = "Faults in the host")]
+#[group(conflicts_with_all = ["replay", "seeds", "all", "shrink", "log", "chart", "json", "record", "compare"])]
+pub(crate) struct HostFaultArgs {
+    /// Flip this many bits in the nodes' own code around the machine, each in a copy of a run; needs Linux on x86-64
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
+    host_faults: Option<u64>,
+    /// With `--host-faults`: stop after this much real time, such as `30m`
+    #[arg(long, value_name = "DURATION", value_parser = Span::parse, requires = "host_faults")]
+    stop_after: Option<Span>,
+    /// Repeat one fault that `--host-faults` has reported
+    #[arg(long, value_name = "FAULT", conflicts_with = "host_faults")]
+    replay_fault: Option<String>,
+}
+
+impl HostFaultArgs {
+    pub(super) fn is_wanted(&self) -> bool {
+        self.host_faults.is_some() || self.replay_fault.is_some()
+    }
+}
+
+pub(super) use campaign::run;
+
+#[cfg(not(all(feature = "inject", target_os = "linux", target_arch = "x86_64")))]
+mod campaign {
+    use super::{Cluster, Code, Failed, Settings};
+
+    pub(in crate::sim) fn run(
+        _: &crate::sim::SimArgs,
+        _: &Cluster,
+        _: Settings,
+    ) -> Result<Code, Failed> {
+        Err(Failed::usage(
+            "faults in the host need Linux on x86-64, and a build with the Cargo feature `inject`",
+        ))
+    }
+}
+
+#[cfg(all(feature = "inject", target_os = "linux", target_arch = "x86_64"))]
+mod campaign {
+    use super::{Cluster, Code, Failed, Settings};
+    use crate::sim::{SimArgs, processors};
+    use pasc_console::output::print;
+    use pasc_console::progress::Shared;
+    use pasc_console::report::{count_grouped, grouped};
+    use pasc_inject_native::simulated::{self, Effect, Fault, Finding, Plan, Verdict};
+    use pasc_sim::{Schedule, Worker, Wrong};
+    use std::collections::BTreeMap;
+    use std::ops::ControlFlow;
+    use std::time::Instant;
+
+    const EFFECTS: [(Effect, &str, &str); 6] = [
+        (
+            Effect::Masked,
+            "masked",
+            "the nodes sent and wrote the same as without it",
+        ),
+        (
+            Effect::Stopped,
+            "stopped",
+            "the node trapped, crashed or hung before it did anything different",
+        ),
+        (
+            Effect::Tolerated,
+            "tolerated",
+            "the run took another course, and all checks held",
+        ),
+        (
+            Effect::Stalled,
+            "stalled",
+            "nothing was wrong, but the cluster stopped serving",
+        ),
+        (
+            Effect::Undecided,
+            "undecided",
+            "the run took another course, and crashed before it was judged",
+        ),
+        (
+            Effect::Silent,
+            "silent",
+            "a wrong answer, a wrong state, or harm to another node",
+        ),
+    ];
+
+    fn plan(args: &SimArgs) -> Result<Plan, Failed> {
+        Ok(match &args.host.replay_fault {
+            Some(name) => Plan::Replay(Fault::parse(name).ok_or_else(|| {
+                Failed::usage(format!(
+                    "`{name}` is not the name of a fault, such as `1/5210/8f3c21`"
+                ))
+            })?),
+            None => Plan::Draw {
+                first_seed: args.seed,
+                faults: args.host.host_faults.unwrap_or(1),
+                workers: args.threads.map_or_else(|| processors() as u64, u64::from),
+            },
+        })
+    }
+
+    fn judge(cluster: &Cluster, seed: u64, settings: Settings) -> Result<Verdict, String> {
+        let (outcome, _) = Worker::new(cluster).run(&Schedule::draw(cluster, seed), settings)?;
+        let Some(violation) = outcome.violations.first() else {
+            return Ok(Verdict::Sound);
+        };
+        let text = format!("{}: {}", violation.title(), violation.text.trim_end());
+        Ok(match violation.wrong {
+            Wrong::Progress | Wrong::Recovery | Wrong::Available | Wrong::Sessions => {
+                Verdict::Stalled(text)
+            }
+            _ => Verdict::Wrong(text),
+        })
+    }
+
+    fn describe(finding: &Finding, number: u64) -> String {
+        let row = EFFECTS.iter().find(|it| it.0 == finding.effect);
+        let mut text = format!(
+            "{}: fault {}, `--replay-fault {}`\n  {}\n",
+            row.map_or("", |it| it.1),
+            grouped(number),
+            finding.fault,
+            finding.place
+        );
+        text.extend(finding.problem.lines().map(|line| format!("  {line}\n")));
+        text
+    }
+
+    pub(in crate::sim) fn run(
+        args: &SimArgs,
+        cluster: &Cluster,
+        settings: Settings,
+    ) -> Result<Code, Failed> {
+        let (plan, began, progress) = (plan(args)?, Instant::now(), Shared::new());
+        let (mut counts, mut total) = (BTreeMap::<Effect, u64>::new(), 0);
+        let mut report = |finding: Finding| {
+            *counts.entry(finding.effect).or_default() += 1;
+            total += 1;
+            progress.show(|_| count_grouped(total, "fault"));
+            let is_shown = finding.effect >= Effect::Stalled || matches!(plan, Plan::Replay(_));
+            let is_late = |limit: pasc_sim::Span| began.elapsed().as_micros() >= limit.0.into();
+            match is_shown && print(describe(&finding, total)).is_err()
+                || args.host.stop_after.is_some_and(is_late)
+            {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        };
+        simulated::run(&plan, &|seed| judge(cluster, seed, settings), &mut report)
+            .map_err(|error| Failed::usage(error.to_string()))?;
+        drop(progress);
+        let count = |effect| counts.get(&effect).copied().unwrap_or(0);
+        let mut text = String::from_iter(EFFECTS.map(|(effect, name, meaning)| {
+            format!("  {:>9}  {name}: {meaning}\n", grouped(count(effect)))
+        }));
+        let silent = count(Effect::Silent);
+        text += &format!(
+            "{}  {} in the host within {:.0} s: {} silent\n",
+            if silent == 0 { "PASS" } else { "FAIL" },
+            count_grouped(total, "fault"),
+            began.elapsed().as_secs_f64(),
+            grouped(silent),
+        );
+        print(text)?;
+        Ok(if silent == 0 { Code::Done } else { Code::Found })
+    }
+}

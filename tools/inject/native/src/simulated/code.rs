@@ -1,0 +1,143 @@
+//! The machine code of this process: which instructions belong to the host, and breakpoints on them.
+
+use super::system;
+use crate::error::NativeError;
+use iced_x86::{Decoder, DecoderOptions, Instruction};
+use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
+use std::ops::Range;
+use std::sync::OnceLock;
+
+const BREAKPOINT: u8 = 0xcc;
+const PAGE_BYTES: u64 = 4096;
+
+/// Parts of function names. The host includes the code of the machine that runs once, around the lanes.
+const HOST: [&str; 4] = [
+    "pasc_core::",
+    "pasc_host::",
+    "pasc_service::",
+    "pasc_vm::process::",
+];
+/// A fault in these would hit the simulator.
+const SIMULATOR: [&str; 4] = [
+    "pasc_sim::",
+    "pasc_inject",
+    "pasc_vm_probed::",
+    "corosensei::",
+];
+/// All simulated nodes share one allocator.
+const ALLOCATOR: [&str; 2] = ["pasc_node::memory", "__rust"];
+
+/// Addresses are those in the executable's file, unless they are called *live*.
+pub(super) struct Code {
+    /// What makes an address live.
+    base: u64,
+    /// The end of the executable's code, constants and static variables.
+    end: u64,
+    text: Range<u64>,
+    /// The code without breakpoints.
+    bytes: Vec<u8>,
+    /// Each name with its address, in that order.
+    functions: Vec<(u64, String)>,
+    /// The instructions of the host that read a value.
+    pub(super) targets: Vec<u64>,
+}
+
+static CODE: OnceLock<Code> = OnceLock::new();
+
+pub(super) fn loaded() -> Option<&'static Code> {
+    CODE.get()
+}
+
+pub(super) fn load() -> Result<&'static Code, NativeError> {
+    let file = std::fs::read("/proc/self/exe").map_err(system("read the executable"))?;
+    let file = object::File::parse(&*file).map_err(system("read the executable"))?;
+    let stripped = || NativeError::Stripped("pasc".to_owned());
+    let text = file.section_by_name(".text").ok_or_else(stripped)?;
+    // SAFETY: this only reads a number that the kernel has passed to the process.
+    let live_entry = unsafe { libc::getauxval(libc::AT_ENTRY) };
+    let ends = file.segments().map(|it| it.address() + it.size());
+    let mut code = Code {
+        base: live_entry - file.entry(),
+        end: ends.max().unwrap_or(0),
+        text: text.address()..text.address() + text.size(),
+        bytes: text.data().map_err(|_| stripped())?.to_vec(),
+        functions: Vec::new(),
+        targets: Vec::new(),
+    };
+    for symbol in file.symbols().filter(|it| it.kind() == SymbolKind::Text) {
+        let name = addr2line::demangle_auto(symbol.name().unwrap_or_default().into(), None);
+        if mentions(&name, &HOST) && !mentions(&name, &SIMULATOR) {
+            let all = code.decode(symbol.address());
+            let own = all.take_while(|it| it.ip() < symbol.address() + symbol.size());
+            let targets = Vec::from_iter(own.filter(super::operand::may_read).map(|it| it.ip()));
+            code.targets.extend(targets);
+        }
+        code.functions.push((symbol.address(), name.into_owned()));
+    }
+    code.functions.sort();
+    code.targets.sort_unstable();
+    code.targets.dedup();
+    match code.targets.is_empty() {
+        true => Err(stripped()),
+        false => Ok(CODE.get_or_init(|| code)),
+    }
+}
+
+fn mentions(name: &str, parts: &[&str]) -> bool {
+    parts.iter().any(|it| name.contains(it))
+}
+
+impl Code {
+    /// `None` in a shared library.
+    pub(super) fn place_of(&self, live: u64) -> Option<u64> {
+        live.checked_sub(self.base)
+            .filter(|it| self.text.contains(it))
+    }
+
+    /// Whether a live address is in the executable's code, constants or static variables. All simulated nodes share those.
+    pub(super) fn is_shared(&self, live: u64) -> bool {
+        (self.base..self.base + self.end).contains(&live)
+    }
+
+    /// The instructions from an address on.
+    pub(super) fn decode(&self, place: u64) -> impl Iterator<Item = Instruction> {
+        let bytes = self
+            .bytes
+            .get(place.wrapping_sub(self.text.start) as usize..);
+        Decoder::with_ip(64, bytes.unwrap_or_default(), place, DecoderOptions::NONE).into_iter()
+    }
+
+    /// The name of the function around an address, and the distance from its start.
+    pub(super) fn function(&self, place: u64) -> (&str, u64) {
+        let before = &self.functions[..self.functions.partition_point(|it| it.0 <= place)];
+        before
+            .last()
+            .map_or(("", 0), |(start, name)| (name, place - start))
+    }
+
+    pub(super) fn is_simulator(&self, place: u64) -> bool {
+        mentions(self.function(place).0, &SIMULATOR)
+    }
+
+    pub(super) fn is_allocator(&self, place: u64) -> bool {
+        mentions(self.function(place).0, &ALLOCATOR)
+    }
+
+    /// Call this before the first [`Code::set_breakpoint`].
+    pub(super) fn make_writable(&self) -> nix::Result<()> {
+        let start = (self.base + self.text.start) / PAGE_BYTES * PAGE_BYTES;
+        let length = (self.base + self.text.end - start) as usize;
+        let access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
+        // SAFETY: the pages only gain a right. Their mapping is private, so the file does not change.
+        nix::errno::Errno::result(unsafe { libc::mprotect(start as *mut _, length, access) })
+            .map(drop)
+    }
+
+    /// `place` must be one of the targets.
+    pub(super) fn set_breakpoint(&self, place: u64, is_set: bool) {
+        let original = self.bytes[(place - self.text.start) as usize];
+        let byte = if is_set { BREAKPOINT } else { original };
+        // SAFETY: an instruction begins there, and the handler of the breakpoint puts the original back before it runs.
+        unsafe { ((self.base + place) as *mut u8).write_volatile(byte) };
+    }
+}
