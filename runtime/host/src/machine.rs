@@ -7,8 +7,8 @@ use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::{Reclaim, Usage};
 use pasc_vm::process::{
-    self, Batch, Damage, Failure, Input, Location, Lockstep, Options, Owner, Plain, Process,
-    Sequential, StartError, Statistics,
+    self, Batch, Damage, Described, Failure, Input, Location, Lockstep, Options, Owner, Plain,
+    Process, Receipt, Sequential, StartError, Statistics,
 };
 use pasc_vm::program::HandlerId;
 use pasc_vm::record::bytes_variable;
@@ -135,11 +135,7 @@ impl Machine {
     /// Changes the limits. What the state already uses stays within them.
     #[doc(hidden)]
     pub fn set_limits(&mut self, limits: &Limits) {
-        /// The word of the state that says where the memory in use ends.
-        const TOP: usize = 4;
-        let copies = each!(Machine, self, process => process.copies());
-        let used = copies.iter().filter_map(|copy| copy.get(TOP)).max();
-        let state_words = limits.state_words.max(used.copied().unwrap_or(0));
+        let state_words = limits.state_words.max(self.top());
         each!(Machine, self, process => process.set_limits(&Limits { state_words, ..*limits }));
     }
 
@@ -273,8 +269,28 @@ impl Machine {
         each!(Machine, self, process => process.trap())
     }
 
-    pub fn error_offsets(&self) -> &[u32] {
-        each!(Machine, self, process => process.error_offsets())
+    pub fn last_error(&self, side: usize) -> Option<&Described> {
+        each!(Machine, self, process => process.last_error(side))
+    }
+
+    pub fn is_hardened(&self) -> bool {
+        each!(Machine, self, process => process.is_hardened())
+    }
+
+    pub fn receipt(&self) -> Option<Receipt> {
+        each!(Machine, self, process => process.receipt())
+    }
+
+    pub fn digests(&mut self) -> Result<[u64; 2], Failure> {
+        each!(Machine, self, process => process.digests())
+    }
+
+    pub fn program_of(&self, side: usize) -> &Program {
+        each!(Machine, self, process => process.program_of(side))
+    }
+
+    pub fn top(&mut self) -> u64 {
+        each!(Machine, self, process => process.top())
     }
 
     pub fn fuel_left(&self, side: usize) -> u64 {
@@ -285,7 +301,11 @@ impl Machine {
         each!(Machine, self, process => process.usage_after_query())
     }
 
-    pub fn reclaim(&mut self, reclaim: Reclaim) -> Result<Option<Vec<u8>>, Failure> {
+    pub fn is_reclaim_due(&mut self, reclaim: &Reclaim) -> Result<bool, Failure> {
+        each!(Machine, self, process => process.is_reclaim_due(reclaim))
+    }
+
+    pub fn reclaim(&mut self, reclaim: &Reclaim) -> Result<Option<Vec<u8>>, Failure> {
         each!(Machine, self, process => process.reclaim(reclaim))
     }
 

@@ -1,7 +1,7 @@
 //! Why a replica must stop, or why it cannot switch to another version.
 
 use pasc_host::guard::Damaged;
-use pasc_vm::error::{ErrorCode, Refusal, RuntimeError};
+use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::process::Failure;
 use pasc_vm::recovery::RecoverError;
 
@@ -20,9 +20,8 @@ pub enum Error {
     /// This member lacks memory for a handler that the others may complete.
     #[error("{}", ErrorCode::OutOfMemory)]
     OutOfMemory,
-    /// The module has refused a message, which must have been damaged.
-    #[error("{0}")]
-    ModuleRefused(Refusal),
+    #[error("the service has refused one of its own messages, which must have been damaged")]
+    ModuleRefused,
     /// A handler of the module has failed, for example because the state has reached its greatest size.
     #[error("{0}")]
     ModuleFailed(Box<RuntimeError>),

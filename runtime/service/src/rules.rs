@@ -15,7 +15,8 @@
 
 use crate::released;
 use pasc_host::revision::Revision;
-use pasc_vm::error::{ErrorCode, RuntimeError};
+use pasc_vm::error::ErrorCode;
+use pasc_vm::process::Described;
 use pasc_vm::program::Debug;
 
 /// What differs between revisions.
@@ -69,13 +70,8 @@ impl Rules {
         }
     }
 
-    /// `offsets` are those of [`pasc_host::machine::Machine::error_offsets`].
-    pub(crate) fn failure(
-        &self,
-        error: &RuntimeError,
-        debug: &Debug,
-        offsets: &[u32],
-    ) -> HandlerFailure {
+    pub(crate) fn failure(&self, described: &Described, debug: &Debug) -> HandlerFailure {
+        let Described { error, offsets, .. } = described;
         let (failed, calls) = offsets.split_first().unwrap_or((&0, &[]));
         let cause = match (error.code, &error.values[..]) {
             (ErrorCode::Assertion, [message]) => message,
@@ -90,9 +86,9 @@ impl Rules {
 }
 
 /// The body of the answer to a call that has just failed on this machine, for the simulator's model.
-pub fn failure_answer(error: &RuntimeError, machine: &pasc_host::machine::Machine) -> Vec<u8> {
-    let failure = LATEST.failure(error, &machine.program().debug, machine.error_offsets());
-    failure.answer()
+pub fn failure_answer(machine: &pasc_host::machine::Machine) -> Vec<u8> {
+    let answer = |it| LATEST.failure(it, &machine.program().debug).answer();
+    machine.last_error(0).map(answer).unwrap_or_default()
 }
 
 /// The module gets the answers that it must keep for idempotency keys once they take this much.
@@ -196,8 +192,7 @@ mod tests {
         let mut machine =
             Machine::start(ModeName::Plain, &program, &Options::reproducible("p")).unwrap();
         let start = pasc_vm::timer::start_input();
-        let End::Failed(error) = machine.handle(Input::new(1, 0, &start), &mut Batch::default())
-        else {
+        let End::Failed(_) = machine.handle(Input::new(1, 0, &start), &mut Batch::default()) else {
             panic!("the handler must fail");
         };
         [
@@ -207,7 +202,7 @@ mod tests {
         ]
         .map(|revision| {
             let failure =
-                Rules::of(revision).failure(&error, &program.debug, machine.error_offsets());
+                Rules::of(revision).failure(machine.last_error(0).unwrap(), &program.debug);
             String::from_utf8(failure.answer()).unwrap()
         })
     }

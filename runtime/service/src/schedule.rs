@@ -16,7 +16,6 @@ use pasc_vm::process::Outputs;
 use pasc_vm::timer::{Order, Setting};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::hint::black_box;
 use std::ops::Bound::{Excluded, Unbounded};
 
 /// The status counts up to this many timers of one declaration, because counting takes time.
@@ -56,15 +55,27 @@ struct Failures {
     reason: String,
 }
 
+/// The timers that are set.
 #[derive(Default)]
-struct Table {
+pub(super) struct Schedule {
     /// Both maps have the number of the declaration as their key.
     orders: BTreeMap<u32, BTreeMap<Key, Box<[u8]>>>,
     failures: BTreeMap<u32, Failures>,
 }
 
-impl Table {
-    fn apply(&mut self, bytes: &[u8]) {
+impl Schedule {
+    /// `failures` is what [`Schedule::finish`] last returned.
+    pub(super) fn new(armed: &[u8], failures: &[u8]) -> Schedule {
+        let mut schedule = Schedule {
+            orders: BTreeMap::new(),
+            failures: postcard::from_bytes(failures).unwrap_or_default(),
+        };
+        Outputs::new(armed).for_each(|order| schedule.apply(order));
+        schedule
+    }
+
+    /// Sets or cancels a timer.
+    pub(super) fn apply(&mut self, bytes: &[u8]) {
         let Ok((order, _)) = Order::parse(bytes) else {
             return;
         };
@@ -75,7 +86,8 @@ impl Table {
         }
     }
 
-    fn next(&self) -> Option<(u64, &[u8])> {
+    /// The time of the next attempt, and its order.
+    pub(super) fn next(&self) -> Option<(u64, &[u8])> {
         let attempts = self.orders.iter().flat_map(|(timer, orders)| {
             let after = |key: Key| orders.range((Excluded(key), Unbounded)).next();
             let Some(failures) = self.failures.get(timer) else {
@@ -96,8 +108,14 @@ impl Table {
             .map(|(time, (_, order))| (time, &**order))
     }
 
-    /// Returns whether the failures have changed.
-    fn finish(&mut self, order: Order, time: u64, failed: Option<&FailedAttempt>) -> bool {
+    /// Notes how an attempt has ended. If the notes on failures have changed, returns them for the state.
+    pub(super) fn finish(
+        &mut self,
+        order: &[u8],
+        time: u64,
+        failed: Option<&FailedAttempt>,
+    ) -> Result<Option<Vec<u8>>, Damaged> {
+        let (order, _) = Order::parse(order).map_err(|_| Damaged("a timer"))?;
         let (timer, key) = (order.timer.0, key_of(order.now));
         let orders = self.orders.entry(timer).or_default();
         if failed.is_none() {
@@ -128,7 +146,52 @@ impl Table {
             }
             self.failures.insert(timer, failures);
         }
-        before.as_ref() != self.failures.get(&timer)
+        Ok((before.as_ref() != self.failures.get(&timer)).then(|| self.encoded_failures()))
+    }
+
+    fn encoded_failures(&self) -> Vec<u8> {
+        postcard::to_stdvec(&self.failures).unwrap_or_default()
+    }
+
+    /// Starts a new round at once for the timers that wait for room. Returns the notes on failures for the state.
+    pub(super) fn wake(&mut self) -> Vec<u8> {
+        let all = self.failures.values_mut();
+        for failures in all.filter(|it| it.lacks_room.contains(&true)) {
+            (failures.retried, failures.next_retry) = ((0, 0), 0);
+        }
+        self.encoded_failures()
+    }
+
+    /// Gives all failed timers a first attempt again.
+    pub(super) fn forget_failures(&mut self) {
+        self.failures.clear();
+    }
+
+    pub(super) fn backlog(&self, program: &Program, time: u64) -> Backlog {
+        let (Schedule { orders, failures }, mut backlog) = (self, Backlog::default());
+        for (timer, orders) in orders {
+            let (last, reason) = failures
+                .get(timer)
+                .map_or(((0, 0), ""), |it| (it.last, &it.reason));
+            backlog.due += orders
+                .range((Excluded(last), Unbounded))
+                .take(MAX_COUNTED)
+                .take_while(|it| it.0.0 <= time)
+                .count();
+            let failed = orders.range(..=last).take(MAX_COUNTED).count();
+            backlog.failed += failed;
+            if let (1.., Some(declared)) = (failed, program.timers.get(*timer as usize)) {
+                let count = if failed > 1 {
+                    format!(" ({failed} keys)")
+                } else {
+                    String::new()
+                };
+                backlog
+                    .problems
+                    .push(format!("the timer `{}`{count} {reason}", declared.name));
+            }
+        }
+        backlog
     }
 }
 
@@ -162,104 +225,6 @@ pub(super) struct Backlog {
     pub(super) problems: Vec<String>,
 }
 
-/// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
-#[derive(Default)]
-pub(super) struct Schedule([Table; 2]);
-
-fn same<T: PartialEq>([first, second]: [T; 2]) -> Result<T, Damaged> {
-    (first == second)
-        .then_some(first)
-        .ok_or(Damaged("the deadline of a timer"))
-}
-
-impl Schedule {
-    /// `failures` is what [`Schedule::finish`] last returned, read twice.
-    pub(super) fn new(armed: &[u8], failures: [&[u8]; 2]) -> Schedule {
-        let mut schedule = Schedule(failures.map(|it| Table {
-            failures: postcard::from_bytes(it).unwrap_or_default(),
-            ..Table::default()
-        }));
-        Outputs::new(armed).for_each(|order| schedule.apply(order));
-        schedule
-    }
-
-    /// Sets or cancels a timer.
-    pub(super) fn apply(&mut self, order: &[u8]) {
-        self.0
-            .iter_mut()
-            .for_each(|table| table.apply(black_box(order)));
-    }
-
-    /// The time of the next attempt, and its order.
-    pub(super) fn next(&self) -> Result<Option<(u64, &[u8])>, Damaged> {
-        same(self.0.each_ref().map(Table::next))
-    }
-
-    /// Notes how an attempt has ended. If the notes on failures have changed, returns both copies of them for the state.
-    pub(super) fn finish(
-        &mut self,
-        order: &[u8],
-        time: u64,
-        failed: Option<&FailedAttempt>,
-    ) -> Result<Option<[Vec<u8>; 2]>, Damaged> {
-        let finish = |table: &mut Table| {
-            Some(table.finish(Order::parse(black_box(order)).ok()?.0, time, failed))
-        };
-        let has_changed = same(self.0.each_mut().map(finish))?.ok_or(Damaged("a timer"))?;
-        Ok(has_changed.then(|| self.failures()))
-    }
-
-    fn failures(&self) -> [Vec<u8>; 2] {
-        self.0
-            .each_ref()
-            .map(|it| postcard::to_stdvec(&it.failures).unwrap_or_default())
-    }
-
-    /// Starts a new round at once for the timers that wait for room. Returns the notes on failures for the state.
-    pub(super) fn wake(&mut self) -> [Vec<u8>; 2] {
-        let all = self
-            .0
-            .iter_mut()
-            .flat_map(|table| table.failures.values_mut());
-        for failures in all.filter(|it| it.lacks_room.contains(&true)) {
-            (failures.retried, failures.next_retry) = ((0, 0), 0);
-        }
-        self.failures()
-    }
-
-    /// Gives all failed timers a first attempt again.
-    pub(super) fn forget_failures(&mut self) {
-        self.0.iter_mut().for_each(|table| table.failures.clear());
-    }
-
-    pub(super) fn backlog(&self, program: &Program, time: u64) -> Backlog {
-        let (Table { orders, failures }, mut backlog) = (&self.0[0], Backlog::default());
-        for (timer, orders) in orders {
-            let (last, reason) = failures
-                .get(timer)
-                .map_or(((0, 0), ""), |it| (it.last, &it.reason));
-            backlog.due += orders
-                .range((Excluded(last), Unbounded))
-                .take(MAX_COUNTED)
-                .take_while(|it| it.0.0 <= time)
-                .count();
-            let failed = orders.range(..=last).take(MAX_COUNTED).count();
-            backlog.failed += failed;
-            if let (1.., Some(declared)) = (failed, program.timers.get(*timer as usize)) {
-                let count = if failed > 1 {
-                    format!(" ({failed} keys)")
-                } else {
-                    String::new()
-                };
-                backlog
-                    .problems
-                    .push(format!("the timer `{}`{count} {reason}", declared.name));
-            }
-        }
-        backlog
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
@@ -280,25 +245,17 @@ mod tests {
 
     /// Lets `count` attempts fail from the time `start` on, and checks that a restart before any of them changes nothing.
     fn attempts(armed: &[u8], fuel: u64, start: u64, count: usize) -> Vec<(u64, u64)> {
-        let (mut running, mut saved, mut now) =
-            (Schedule::new(armed, [&[], &[]]), Vec::new(), start);
+        let (mut running, mut saved, mut now) = (Schedule::new(armed, &[]), Vec::new(), start);
         let failed = FailedAttempt {
             reason: String::new(),
             fuel,
             lacks_room: false,
         };
         let attempt = |_| {
-            assert_eq!(
-                Schedule::new(armed, [&saved, &saved]).next(),
-                running.next()
-            );
-            let (time, order) = running
-                .next()
-                .unwrap()
-                .map(|it| (it.0, it.1.to_vec()))
-                .unwrap();
+            assert_eq!(Schedule::new(armed, &saved).next(), running.next());
+            let (time, order) = running.next().map(|it| (it.0, it.1.to_vec())).unwrap();
             now = now.max(time);
-            [saved, _] = running.finish(&order, now, Some(&failed)).unwrap().unwrap();
+            saved = running.finish(&order, now, Some(&failed)).unwrap().unwrap();
             (
                 now / 100_000,
                 Order::parse(&order).unwrap().0.now.generation,

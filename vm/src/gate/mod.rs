@@ -23,7 +23,7 @@ pub(crate) mod stepped;
 mod threaded;
 
 use crate::base::cores::on_each;
-use crate::base::error::Stop;
+use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::drop_bytes;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
@@ -132,6 +132,9 @@ pub(crate) trait Gate: Sized + Send + Sync {
     /// has one; frames that it sent are appended to `out`.
     fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop>;
 
+    /// Checks that each lane has met this error in an input or a probe, and that they agree in all that led to it.
+    fn confirm_error(&self, code: ErrorCode) -> Result<(), Stop>;
+
     /// Drops what the lanes hold of a message that was not committed.
     fn abandon(&mut self) {
         self.parts_mut().0.iter_mut().for_each(Lane::clear);
@@ -179,7 +182,7 @@ fn append_with_crc(bytes: &[u8], crc: u32, out: &mut Vec<u8>) {
 }
 
 /// Whether applying a lane's log would change its copy of the state.
-fn would_change(lane: &Lane, copy: &StateCopy) -> bool {
+pub(crate) fn would_change(lane: &Lane, copy: &StateCopy) -> bool {
     lane.work.delta.pages().any(|page| {
         let (start, mut differs) = (page.number as usize * PAGE_WORDS as usize, false);
         page.each_word(|place, word| differs |= copy.words().get(start + place) != Some(&word));

@@ -83,7 +83,7 @@ mod sealed {
 /// The machine of each mode as a type without parameters: the compiler makes its code here, once,
 /// with the settings of this crate, and not again in each crate that names the mode.
 mod machines {
-    use crate::base::error::Stop;
+    use crate::base::error::{ErrorCode, Stop};
     use crate::codec::input::Input;
     use crate::gate::dispatch::Fastest;
     use crate::gate::hardened::HardenedGate;
@@ -115,6 +115,10 @@ mod machines {
 
                 fn rehearse(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<bool, Stop> {
                     self.0.rehearse(kind, prepare)
+                }
+
+                fn confirm_error(&self, code: ErrorCode) -> Result<(), Stop> {
+                    self.0.confirm_error(code)
                 }
 
                 fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {

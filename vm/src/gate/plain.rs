@@ -75,7 +75,7 @@ impl<D: Dispatcher> PlainGate<D> {
 
     fn commit(&mut self) -> Result<(), Stop> {
         if !self.copy.reserve(words_needed(&self.lane, &self.copy)?) {
-            return Err(Stop::error(ErrorCode::OutOfMemory));
+            return Err(self.lane.note_stop(ErrorCode::OutOfMemory.into()));
         }
         let stamp = self.lane.stamp();
         self.lane.work.delta.apply(stamp, &mut self.copy)
@@ -207,6 +207,10 @@ impl<D: Dispatcher> Gate for PlainGate<D> {
         } else {
             None
         })
+    }
+
+    fn confirm_error(&self, _: ErrorCode) -> Result<(), Stop> {
+        Ok(())
     }
 
     fn read(&mut self, ty: TypeId, place: StateOffset) -> Result<Value, Stop> {

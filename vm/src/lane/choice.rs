@@ -1,7 +1,7 @@
 //! Which handler a lane tries for its input, and what its guards must have returned on the way there.
 
 use super::Lane;
-use super::progress::{UNGUARDED, guard_step};
+use super::progress::{Reached, UNGUARDED, guard_step};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::program::{Handler, HandlerId, Program};
@@ -34,6 +34,7 @@ pub(crate) fn next_handler(lane: &Lane, tried: Option<HandlerId>) -> Option<Hand
 }
 
 /// What a lane's choice says of its way there.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Way {
     /// What its guards must have given: 0 for each handler before it, then 1, or [`UNGUARDED`] without one.
     pub(crate) trail: u64,
@@ -63,5 +64,56 @@ pub(crate) fn way_to_choice(lane: &Lane) -> Option<Way> {
         if is_chosen {
             return Some(way);
         }
+    }
+}
+
+/// The lane's way before each handler that it could try, and after the last, as long as no guard holds.
+fn ways_past_guards(lane: &Lane) -> impl Iterator<Item = Way> {
+    touch(&lane.start);
+    let start = Way {
+        trail: lane.start,
+        borders: 0,
+    };
+    let ways = std::iter::successors(Some((start, None)), |(way, tried)| {
+        let id = next_handler(lane, *tried)?;
+        let way = Way {
+            trail: guard_step(way.trail, id, 0),
+            borders: way.borders + 2,
+        };
+        Some((way, Some(id)))
+    });
+    ways.map(|(way, _)| way)
+}
+
+/// The way that the lane has noted, without the beginnings of `open` regions that have not ended.
+fn noted_way(lane: &Lane, open: u64) -> Way {
+    touch(&lane.trail);
+    touch(&lane.work.borders);
+    Way {
+        trail: lane.trail,
+        borders: lane.work.borders.wrapping_sub(open),
+    }
+}
+
+/// Whether the lane has tried every handler for its input, and no guard held.
+pub(crate) fn has_no_handler(lane: &Lane) -> bool {
+    lane.choice().is_none() && ways_past_guards(lane).last() == Some(noted_way(lane, 0))
+}
+
+/// Whether the lane has come to its error by the right guards, and has run each of them once.
+pub(crate) fn has_right_way_to_error(lane: &Lane) -> bool {
+    touch(&lane.kind);
+    match lane.reached() {
+        Some(Reached::Guards) => ways_past_guards(lane).any(|it| it == noted_way(lane, 1)),
+        // A probe is not chosen by guards.
+        Some(Reached::Body) if lane.kind.is_none() => noted_way(lane, 1).borders == 0,
+        Some(Reached::Body) => way_to_choice(lane).is_some_and(|way| {
+            let borders = way.borders - 2;
+            Way { borders, ..way } == noted_way(lane, 1)
+        }),
+        Some(Reached::Notes | Reached::Comparison) => {
+            way_to_choice(lane) == Some(noted_way(lane, 0))
+        }
+        _ => false,
     }
 }

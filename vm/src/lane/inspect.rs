@@ -13,7 +13,6 @@ use crate::program::host_value::Value;
 use crate::program::instructions::StateOffset;
 use crate::program::types::TypeId;
 use crate::program::{Program, TimerId};
-use crate::seam::copied;
 use crate::values;
 use crate::values::host::{self, reading_fuel};
 use crate::values::map::{self, MapType};
@@ -94,12 +93,10 @@ pub(crate) fn deadlines(lane: &mut Lane, copy: &StateCopy) -> Result<Vec<u64>, S
 
 /// Renders an operand for an error message, with as much fuel as it takes.
 pub(crate) fn render(lane: &mut Lane, copy: &StateCopy, ty: TypeId, value: u64) -> Option<Value> {
-    let program = lane.constants.program.clone();
-    copied!(program);
     let left = lane.work.fuel.left();
     lane.work.refuel(lane.constants.limits.instructions);
-    let memory = lane.memory::<Single>(copy, copy);
-    let rendered = host::read(memory, &program.types, ty, value).ok();
+    let memory = Memory::<Single>::new(&mut lane.work, &lane.constants.limits, copy, copy);
+    let rendered = host::read(memory, &lane.constants.program.types, ty, value).ok();
     lane.work.refuel(left);
     rendered
 }

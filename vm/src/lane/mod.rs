@@ -13,7 +13,7 @@ pub(crate) mod progress;
 mod receive;
 
 use crate::base::barrier::black_box;
-use crate::base::error::{ErrorPlace, Stop};
+use crate::base::error::{Cause, ErrorPlace, Stop};
 use crate::base::fill::{GROUP, drop_bytes, fill_words};
 use crate::base::limits::Limits;
 use crate::base::trap::Trap;
@@ -126,6 +126,8 @@ pub(crate) struct Lane {
     pub(crate) chosen: Option<HandlerId>,
     /// How many words of the arena hold sender and message.
     pub(crate) decoded_words: usize,
+    /// How many frames the last handler that completed has sent. Only a receipt reads it.
+    pub(crate) outputs: usize,
     /// The epoch of the lane's state copy when the message entered.
     pub(crate) epoch: u64,
     /// `halt` of the handler's body: the lane's token for the whole body.
@@ -201,6 +203,7 @@ impl Lane {
             kind: None,
             chosen: None,
             decoded_words: 0,
+            outputs: 0,
             epoch: 0,
             token: (0, 0),
             progress: poison,
@@ -398,18 +401,30 @@ impl Lane {
         touch(&self.ordinal);
         touch(&self.work.time);
         let (ordinal, time, sent) = (self.ordinal, self.work.time, self.outbox.len() as u64);
+        self.outputs = sent as usize;
         let memory = self.memory::<R>(own, other);
         const { assert!(TIME == ORDINAL + 1 && SENT == ORDINAL + 2) };
-        if sent == 0 {
-            memory.write_words(ORDINAL, &[ordinal, time])?;
-        } else {
-            let sent = memory.read(SENT)?.wrapping_add(sent);
-            memory.write_words(ORDINAL, &[ordinal, time, sent])?;
-        }
+        let written = match sent {
+            0 => memory.write_words(ORDINAL, &[ordinal, time]),
+            _ => memory.read(SENT).and_then(|before| {
+                memory.write_words(ORDINAL, &[ordinal, time, before.wrapping_add(sent)])
+            }),
+        };
+        written.map_err(|stop| self.note_stop(stop))?;
         if R::HARDENED {
             self.advance();
         }
         Ok(())
+    }
+
+    /// Notes a stop that no instruction has caused, if it is an error.
+    #[cold]
+    pub(crate) fn note_stop(&mut self, stop: Stop) -> Stop {
+        if let Cause::Error(code) = stop.cause() {
+            touch(&self.work.error_place);
+            self.work.error_place.code = code as u8;
+        }
+        stop
     }
 
     /// Whether what never changes is equal in both lanes.

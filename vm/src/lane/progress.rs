@@ -21,6 +21,20 @@ pub(crate) enum Stage {
     Apply = 6,
 }
 
+/// Where a lane of a hardened process stands when its input has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Reached {
+    /// It has begun to receive the input.
+    Entry,
+    Guards,
+    Body,
+    /// The body has ended, and the lane is on its way to the commit.
+    Notes,
+    /// A query ends here.
+    Comparison,
+    Commit,
+}
+
 /// The number of stages.
 const STAGES: u64 = Stage::Apply as u64 + 1;
 
@@ -81,6 +95,28 @@ impl Lane {
             return Err(Trap::Stage.into());
         }
         Ok(())
+    }
+
+    /// Whether the lane has dropped its input, as it does after an error.
+    pub(crate) fn is_clear(&self) -> bool {
+        (self.progress, self.start) == (self.poison, !self.poison)
+    }
+
+    /// `None` if the lane has no input, or stands where none ends.
+    pub(crate) fn reached(&self) -> Option<Reached> {
+        touch(&self.start);
+        touch(&self.progress);
+        // Each stage has two steps.
+        Some(match self.progress.wrapping_sub(self.start) {
+            _ if self.is_clear() => return None,
+            1 => Reached::Entry,
+            2 => Reached::Guards,
+            3 => Reached::Body,
+            5 | 6 => Reached::Notes,
+            10 => Reached::Comparison,
+            14 => Reached::Commit,
+            _ => return None,
+        })
     }
 
     /// How far the lane is from the end of the message's last stage: 0 if it completed every one.

@@ -53,8 +53,10 @@ impl CallStack {
     /// Where the callers go on, the last one first.
     pub(crate) fn returns(&self) -> Vec<u32> {
         let mut positions = Vec::new();
+        touch(&self.end);
         let mut end = self.end;
         while let Some(mark) = end.checked_sub(1).and_then(|last| self.words.get(last)) {
+            touch(mark);
             positions.push(*mark as u32);
             let entry = (mark >> 32) as usize + 1;
             end = end.saturating_sub(entry);

@@ -24,7 +24,7 @@ const STEP_WORDS: u64 = 4 << 20;
 const LARGE_CLASSES: Range<u64> = SHORTEST - 1..CLASSES;
 
 /// When reclaiming is worth its time.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Hash, Debug)]
 pub struct Reclaim {
     /// At least this much must have been freed.
     pub least_words: u64,

@@ -20,6 +20,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
         kind,
         chosen,
         decoded_words,
+        outputs: _,
         epoch,
         token,
         progress,

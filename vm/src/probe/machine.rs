@@ -46,7 +46,7 @@ pub enum Judged {
     Unhandled,
     /// The input was not accepted.
     Refused(Refusal),
-    /// The handler failed; the code of the error.
+    /// The handler failed; the whole text of the error.
     Error(String),
     /// The machine trapped.
     Trap(Trap),
@@ -98,7 +98,7 @@ impl<M: Mode> Machine<M> {
             Ok(Handled::Done { outputs, .. }) => Ok(outputs.bytes().to_vec()),
             Ok(Handled::Unhandled(_)) => Err(Judged::Unhandled),
             Ok(Handled::Refused(refusal)) => Err(Judged::Refused(refusal)),
-            Err(Failure::Error(error)) => Err(Judged::Error(error.code.code())),
+            Err(Failure::Error(error)) => Err(Judged::Error(error.to_string())),
             Err(Failure::Trap(trap)) => Err(Judged::Trap(trap)),
             Err(Failure::Stopped) => Err(Judged::Trap(Trap::ControlFlow)),
         };
@@ -147,11 +147,11 @@ impl<M: Mode> Machine<M> {
             has_unsaved_version: _,
             gate,
             out,
-            error_offsets: _, // only describes an error
-            trap: _,          // set once the machine has stopped; a second fault would be needed
-            statistics: _,    // counts for people
-            heartbeat: _,     // the host's
-            damage: _,        // reports for people
+            errors: _,     // written after the last point of an input
+            trap: _,       // set once the machine has stopped; a second fault would be needed
+            statistics: _, // counts for people
+            heartbeat: _,  // the host's
+            damage: _,     // reports for people
         } = &mut self.process;
         let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);

@@ -45,6 +45,7 @@ impl Visit for Lane {
             kind,
             chosen,
             decoded_words,
+            outputs: _, // only for receipts
             epoch,
             token,
             progress,

@@ -1,7 +1,7 @@
 //! Many inputs in one call: what they give is appended to buffers of the host.
 //!
 //! In: inputs. Out: redo records, which the host writes to its log, and frames, which leave after them.
-//! Nothing damaged gets into the buffers: if a fault spoilt a record or a frame, or lost one, the process
+//! Nothing damaged gets into the buffers: if a fault spoilt a record, a frame or an error, or lost one, the process
 //! stops, and the buffers hold what the inputs before gave.
 
 use super::{Failure, Handled, Input, Mode, Outputs, Process};
@@ -79,8 +79,12 @@ impl<M: Mode> Process<M> {
                 Err(Failure::Error(error)) => End::Failed(error),
                 Err(failure) => return Err(failure),
             };
-            if let End::Handled(_) = end {
-                self.append(sent, lengths, batch)?;
+            match &end {
+                End::Handled(_) => self.append(sent, lengths, batch)?,
+                End::Failed(error) if !self.vouches_for(error, input.ordinal) => {
+                    return Err(self.fail(Trap::Error.into()));
+                }
+                _ => {}
             }
             batch.ends.push(end);
         }

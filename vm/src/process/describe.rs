@@ -11,7 +11,7 @@ use crate::program::instructions::{Instruction, Reg, Word};
 use crate::program::natives::{Native, NativeType};
 use crate::program::types::{Type, TypeId};
 use crate::program::{Debug, Program};
-use crate::seam::copied;
+use crate::seam::touch;
 use crate::values::{bytes, list};
 
 /// An error in the words of the source, and the source offsets of the failed instruction and of the calls that led to it.
@@ -20,28 +20,50 @@ pub(crate) fn describe(
     lane: &mut Lane,
     copy: &StateCopy,
 ) -> (RuntimeError, Vec<u32>) {
+    touch(&lane.work.error_place);
+    touch(&lane.frame);
+    touch(lane.frame.as_slice());
     let error = lane.work.error_place;
-    let program = lane.constants.program.clone();
-    copied!(program);
+    let values = operands(code, lane, copy);
+    let program = &lane.constants.program;
     let debug = &program.debug;
-    let places = places(&program, error.position, lane.work.local.calls.returns());
+    let places = places(program, error.position, lane.work.local.calls.returns());
     let start = places.first().copied().unwrap_or(0);
     let chosen = lane
-        .chosen
+        .choice()
         .and_then(|id| program.handlers.get(id.0 as usize));
     let handler = program
         .handler_at(error.position)
         .or(chosen)
         .map_or("", |handler| &handler.name);
+    let message = describe_message(program, &lane.frame);
+    let described = RuntimeError {
+        code,
+        handler: handler.to_owned(),
+        place: place(debug, start),
+        source_line: debug.line_at(start).trim().to_owned()
+            + &call_sites(debug, places.get(1..).unwrap_or_default()),
+        values,
+        message: shortened(message),
+        in_probe: false,
+    };
+    (described, places)
+}
+
+/// The values that the failed instruction could not work with.
+fn operands(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Vec<String> {
+    let error = lane.work.error_place;
     let [left, right] = error.operands;
     let (left_int, right_int) = (left.cast_signed(), right.cast_signed());
-    let word = program
+    let word = lane
+        .constants
+        .program
         .code
         .get(error.position as usize)
         .copied()
         .unwrap_or(0);
     let binary = |operator: &str| vec![format!("{left_int} {operator} {right_int}")];
-    let values = match (code, Instruction::decode(Word(word))) {
+    match (code, Instruction::decode(Word(word))) {
         (ErrorCode::Overflow, Some(Instruction::Add { .. })) => binary("+"),
         (ErrorCode::Overflow, Some(Instruction::Sub { .. })) => binary("-"),
         (ErrorCode::Overflow, Some(Instruction::Mul { .. })) => binary("*"),
@@ -70,31 +92,23 @@ pub(crate) fn describe(
             binary("%")
         }
         (ErrorCode::MissingKey, Some(Instruction::MapAt { ty, .. })) => {
-            let key = match program.types.get(ty) {
+            let key = match lane.constants.program.types.get(ty) {
                 Some(Type::Map { key, .. } | Type::OrderedMap { key, .. }) => *key,
                 _ => TypeId(u32::MAX),
             };
             let value = render(lane, copy, key, right);
-            let text =
-                |value: Value| shortened(format!("key {}", value.display(&program.types, key)));
+            let text = |value: Value| {
+                shortened(format!(
+                    "key {}",
+                    value.display(&lane.constants.program.types, key)
+                ))
+            };
             value.map(text).into_iter().collect()
         }
         (ErrorCode::Assertion, _) => Vec::from_iter(assertion_message(lane, copy)),
         (_, Some(instruction)) => arguments(code, instruction, lane, copy),
         _ => Vec::new(),
-    };
-    let message = describe_message(&program, &lane.frame);
-    let described = RuntimeError {
-        code,
-        handler: handler.to_owned(),
-        place: place(debug, start),
-        source_line: debug.line_at(start).trim().to_owned()
-            + &call_sites(debug, places.get(1..).unwrap_or_default()),
-        values,
-        message: shortened(message),
-        in_probe: false,
-    };
-    (described, places)
+    }
 }
 
 /// The offsets in the source of an instruction, and of the calls that led to it. Code without a place in the source is a
@@ -152,7 +166,7 @@ fn call_sites(debug: &Debug, calls: &[u32]) -> String {
 }
 
 /// The message of the `assert` at which the lane has failed, if it has one.
-pub(super) fn assertion_message(lane: &mut Lane, copy: &StateCopy) -> Option<String> {
+fn assertion_message(lane: &mut Lane, copy: &StateCopy) -> Option<String> {
     let (program, error) = (&lane.constants.program, lane.work.error_place);
     let Instruction::Native { which, .. } =
         Instruction::decode(Word(*program.code.get(error.position as usize)?))?
@@ -178,7 +192,11 @@ fn arguments(
     copy: &StateCopy,
 ) -> Vec<String> {
     use Instruction as I;
-    let word = |register: Reg| lane.registers[usize::from(register.0)];
+    let word = |register: Reg| {
+        let word = &lane.registers[usize::from(register.0)];
+        touch(word);
+        *word
+    };
     let int = |register: Reg| word(register).cast_signed();
     let index = |register: Reg| format!("index {}", int(register));
     let range = |from: Reg, to: Reg| format!("range {}..{}", int(from), int(to));
@@ -308,31 +326,4 @@ fn shortened(mut text: String) -> String {
         text.push('…');
     }
     text
-}
-
-impl ErrorCode {
-    /// Whether the instruction can fail with this error. Errors of many instructions, such as those of
-    /// limits, are taken to come from any.
-    pub(crate) fn is_from(self, instruction: Option<Instruction>) -> bool {
-        use Instruction as I;
-        match self {
-            ErrorCode::BadBound => matches!(instruction, Some(I::Random { .. })),
-            ErrorCode::BadDelay => matches!(instruction, Some(I::TimerSet { .. })),
-            ErrorCode::MissingKey => matches!(instruction, Some(I::MapAt { .. })),
-            ErrorCode::CallDepth => matches!(instruction, Some(I::Call { .. } | I::Attempt { .. })),
-            ErrorCode::BadAddress => matches!(instruction, Some(I::Send { .. } | I::Native { .. })),
-            ErrorCode::DoesNotFit => matches!(instruction, Some(I::Native { .. } | I::Pack { .. })),
-            ErrorCode::BadArgument
-            | ErrorCode::NotText
-            | ErrorCode::Assertion
-            | ErrorCode::NotANumber => {
-                matches!(instruction, Some(I::Native { .. }))
-            }
-            ErrorCode::DivisionByZero => matches!(
-                instruction,
-                Some(I::Div { .. } | I::Rem { .. } | I::DivImm { .. } | I::RemImm { .. })
-            ),
-            _ => true,
-        }
-    }
 }

@@ -9,9 +9,11 @@
 mod batch;
 mod describe;
 mod extents;
+mod failure;
 #[doc(hidden)]
 pub mod loader;
 mod query;
+mod receipt;
 pub mod recovery;
 mod repair;
 mod switch;
@@ -20,7 +22,7 @@ pub mod trial;
 mod upkeep;
 
 use crate::base::error::Cause;
-use crate::base::error::{ErrorCode, Refusal, RuntimeError, Stop};
+use crate::base::error::{Refusal, RuntimeError};
 use crate::base::trap::{Trap, TrapKind};
 pub use crate::codec::input::Input;
 use crate::codec::{frame, params};
@@ -32,14 +34,17 @@ pub use crate::lane::options::Options;
 use crate::memory::state::{ORDINAL, SENT, STARTED, StateCopy, TIME};
 use crate::program::abi::{MAX_ADDRESS_BYTES, ROOT};
 use crate::program::host_value::Value;
-use crate::program::instructions::{Instruction, StateOffset, Word};
+use crate::program::instructions::StateOffset;
 use crate::program::types::TypeId;
 use crate::program::verify::{self, Verified};
 use crate::program::{HandlerId, HandlerKind, Program};
 use crate::storage::snapshot;
 pub use batch::{Batch, End};
-use describe::describe;
 pub use extents::{Extent, MemoryUse};
+#[doc(hidden)]
+pub use failure::Described;
+#[doc(hidden)]
+pub use receipt::{Ending, Receipt};
 pub use repair::Owner;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -164,8 +169,8 @@ pub struct Process<M: Mode> {
     pub(crate) out: Emission,
     /// Set once the process has stopped.
     pub(crate) trap: Option<TrapKind>,
-    /// See [`Process::error_offsets`].
-    pub(crate) error_offsets: Vec<u32>,
+    /// The last runtime error, as each lane describes it.
+    pub(crate) errors: Vec<Described>,
     pub(crate) statistics: Statistics,
     pub(crate) heartbeat: Option<Arc<AtomicU64>>,
     /// What was found since the host last asked.
@@ -251,7 +256,7 @@ impl<M: Mode> Process<M> {
             gate,
             out: Emission::default(),
             trap: None,
-            error_offsets: Vec::new(),
+            errors: Vec::new(),
             statistics: Statistics::default(),
             heartbeat: options.heartbeat.clone(),
             damage: Vec::new(),
@@ -358,7 +363,7 @@ impl<M: Mode> Process<M> {
                 self.statistics.refused += 1;
                 Ok(Handled::Refused(refusal))
             }
-            Err(stop) => Err(self.fail(stop)),
+            Err(stop) => Err(self.fail_input(stop)),
         }
     }
 
@@ -386,7 +391,7 @@ impl<M: Mode> Process<M> {
             )),
             Err(stop) => {
                 let failed = self.statistics.failed;
-                let mut failure = self.fail(stop);
+                let mut failure = self.fail_input(stop);
                 if let Failure::Error(error) = &mut failure {
                     error.in_probe = true;
                     self.statistics.failed = failed;
@@ -441,46 +446,6 @@ impl<M: Mode> Process<M> {
     fn beat(&self) {
         if let Some(heartbeat) = &self.heartbeat {
             heartbeat.fetch_add(1, Ordering::Relaxed);
-        }
-    }
-
-    /// Whether the instruction at which the handler failed can fail with this error.
-    fn can_raise(&mut self, code: ErrorCode) -> bool {
-        let lane = self.gate.first().0;
-        let program = &lane.constants.program;
-        let position = lane.work.error_place.position as usize;
-        let word = program.code.get(position).copied().unwrap_or(0);
-        code.is_from(Instruction::decode(Word(word)))
-    }
-
-    /// Notes a failure: a trap stops the process.
-    pub(crate) fn fail(&mut self, stop: Stop) -> Failure {
-        match stop.cause() {
-            Cause::Trap(kind) => {
-                self.trap = Some(kind);
-                Failure::Trap(kind.trap())
-            }
-            // The code is one word that both lanes agreed on, so a later fault can change it.
-            Cause::Error(code) if self.gate.parts_mut().0.len() > 1 && !self.can_raise(code) => {
-                self.fail(Trap::Error.into())
-            }
-            Cause::Error(code) => {
-                self.statistics.failed += 1;
-                let (lane, copy) = self.gate.first();
-                let described;
-                (described, self.error_offsets) = describe(code, lane, copy);
-                // Callers of a service get this message, so both lanes must vouch for it.
-                if let (ErrorCode::Assertion, ([_, lane], [_, copy])) =
-                    (code, self.gate.parts_mut())
-                    && describe::assertion_message(lane, copy).as_slice() != described.values
-                {
-                    return self.fail(Trap::Error.into());
-                }
-                self.gate.abandon();
-                Failure::Error(Box::new(described))
-            }
-            // Only messages can be refused.
-            Cause::Refused(_) => self.fail(Trap::Input.into()),
         }
     }
 }

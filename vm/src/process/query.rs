@@ -8,7 +8,7 @@ use crate::base::seeded::SplitMix64;
 use crate::base::trap::Trap;
 use crate::gate::{Gate, Outcome, record};
 use crate::memory::checksum;
-use crate::memory::state::{EPOCH, PAGE_WORDS, SENT, StateCopy};
+use crate::memory::state::{EPOCH, PAGE_WORDS, SENT, StateCopy, TOP};
 use crate::program::Program;
 use crate::program::host_value::Value;
 
@@ -32,7 +32,7 @@ impl<M: Mode> Process<M> {
             Ok(Some(Outcome::Unhandled(Some(kind)))) => End::Unhandled(kind),
             Ok(Some(_)) => return Err(self.fail(Trap::Handler.into())),
             Err(stop) if let Cause::Refused(refusal) = stop.cause() => End::Refused(refusal),
-            Err(stop) => match self.fail(stop) {
+            Err(stop) => match self.fail_input(stop) {
                 Failure::Error(error) => End::Failed(error),
                 failure => return Err(failure),
             },
@@ -59,11 +59,6 @@ impl<M: Mode> Process<M> {
             .collect()
     }
 
-    /// For the last runtime error, the offsets in the source of the failed instruction and of each call that led to it, innermost first.
-    pub fn error_offsets(&self) -> &[u32] {
-        &self.error_offsets
-    }
-
     /// The fuel that the last input has left in one lane.
     pub fn fuel_left(&self, side: usize) -> u64 {
         let lanes = self.gate.parts().0;
@@ -72,15 +67,21 @@ impl<M: Mode> Process<M> {
 
     /// A hash of the state, apart from the numbers of commits and outputs. It is fast if the process keeps checksums of its pages.
     pub fn digest(&mut self) -> Result<u64, Failure> {
-        let digest = self.repairing(|process| {
+        self.digests().map(|[first, _]| first)
+    }
+
+    /// The digests of the first copy and of the last. They are equal, unless a fault hits them on their way.
+    pub fn digests(&mut self) -> Result<[u64; 2], Failure> {
+        let digests = self.repairing(|process| {
             let mut digests = process.gate.parts().1.iter().map(digest_of);
             let first = digests.next().ok_or(Trap::State)?;
-            match digests.all(|other| other == first) {
-                true => Ok(first),
-                false => Err(Trap::State.into()),
+            let both = [first, digests.next().unwrap_or(first)];
+            match black_box(both) {
+                [first, last] if first == last => Ok(both),
+                _ => Err(Trap::State.into()),
             }
         });
-        digest.map_err(|stop| self.fail(stop))
+        digests.map_err(|stop| self.fail(stop))
     }
 
     /// Changes the limits for the inputs that follow.
@@ -93,6 +94,17 @@ impl<M: Mode> Process<M> {
     /// The program that it runs.
     pub fn program(&self) -> &Program {
         &self.gate.parts().0[0].constants.program
+    }
+
+    /// The program as one lane has it.
+    pub fn program_of(&self, side: usize) -> &Program {
+        let lanes = self.gate.parts().0;
+        &lanes[side % lanes.len()].constants.program
+    }
+
+    /// Where the memory in use ends, in words.
+    pub fn top(&mut self) -> u64 {
+        self.bookkeeping(TOP)
     }
 
     /// The value of a variable of the state, if the program has one with this name.

@@ -1,6 +1,7 @@
 //! Starting and recovering a process with sealed options, and how it fails.
 
 use super::*;
+use crate::base::error::ErrorCode;
 use crate::base::limits::Limits;
 use crate::process::recovery::{RecoverError, Recovery, Released};
 use crate::program::types::{Field, Type, TypeTable};
@@ -172,7 +173,7 @@ fn a_snapshot_goes_on_under_other_options_with_its_own_key_and_seed() {
 
 fn fail<M: Mode>(code: ErrorCode) -> Failure {
     let mut process = Process::<M>::start(&program(), &options()).expect("it starts");
-    process.fail(code.into())
+    process.fail_input(code.into())
 }
 
 #[test]
@@ -186,14 +187,11 @@ fn a_new_kind_of_trap_is_reported_as_a_released_one_and_named_exactly() {
 }
 
 #[test]
-fn an_error_that_the_code_cannot_raise_is_a_trap() {
+fn an_error_that_the_lanes_have_not_met_is_a_trap() {
     let trap = Failure::Trap(Trap::Error);
-    assert_eq!(fail::<Hardened>(ErrorCode::BadBound), trap);
-    assert_eq!(fail::<Hardened>(ErrorCode::DivisionByZero), trap);
-    assert!(matches!(
-        fail::<Hardened>(ErrorCode::OutOfMemory),
-        Failure::Error(_)
-    ));
+    for code in ErrorCode::ALL {
+        assert_eq!(fail::<Hardened>(*code), trap);
+    }
     assert!(matches!(
         fail::<Plain>(ErrorCode::BadBound),
         Failure::Error(_)

@@ -35,8 +35,14 @@ impl<M: Mode> Process<M> {
         })
     }
 
+    /// Whether [`Process::reclaim`] would take a step.
+    pub fn is_reclaim_due(&mut self, reclaim: &Reclaim) -> Result<bool, Failure> {
+        let step = self.repairing(|process| due_step(process.gate.parts().1, reclaim));
+        step.map(|it| it.is_some()).map_err(|stop| self.fail(stop))
+    }
+
     /// Takes the next step in reclaiming free memory, if one is due, and returns its redo record.
-    pub fn reclaim(&mut self, reclaim: Reclaim) -> Result<Option<Vec<u8>>, Failure> {
+    pub fn reclaim(&mut self, reclaim: &Reclaim) -> Result<Option<Vec<u8>>, Failure> {
         if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
@@ -145,19 +151,25 @@ impl<M: Mode> Process<M> {
     }
 }
 
+/// Each lane reads `reclaim` by itself.
+fn due_step(copies: &[StateCopy], reclaim: &Reclaim) -> Result<Option<Step>, Stop> {
+    let due = |side: usize| Ok(Heap(copies[side].words()).due_step(*black_box(reclaim)));
+    agree(due(0), due(copies.len() - 1), Trap::State)
+}
+
 /// Each lane plans the step on its own copy, and both must arrive at the same record.
 fn plan(
     (lanes, copies): (&[Lane], &[StateCopy]),
-    reclaim: Reclaim,
+    reclaim: &Reclaim,
 ) -> Result<Option<Vec<u8>>, Stop> {
     let last = copies.len() - 1;
-    let due = |side: usize| Ok(Heap(copies[side].words()).due_step(black_box(reclaim)));
-    let Some(step) = agree(due(0), due(last), Trap::State)? else {
+    let Some(step) = due_step(copies, reclaim)? else {
         return Ok(None);
     };
     let record = |side: usize| {
-        Heap(copies[side].words())
-            .plan(black_box(step))
+        let heap = Heap(copies[side].words());
+        heap.due_step(*black_box(reclaim))
+            .and_then(|step| heap.plan(step))
             .and_then(|edits| record_of(&lanes[side], &copies[side], edits))
             .ok_or(Stop::from(Trap::State))
     };

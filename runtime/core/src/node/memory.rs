@@ -288,7 +288,7 @@ impl Core {
         }
         // A program's own merge logs far more.
         let merges = self.is_disk_full || !self.memory.shares.get()?[process].merges_itself;
-        let record = self.processes.machine(process).reclaim(Reclaim {
+        let record = self.processes.machine(process).reclaim(&Reclaim {
             least_words,
             is_urgent: self.is_disk_full || least_words == 0,
             merges,

@@ -120,7 +120,7 @@ records! {
 }
 
 /// The fingerprints of the module's messages in one program. That of a message which the program lacks is 0.
-#[derive(Hash)]
+#[derive(PartialEq)]
 pub(crate) struct Fingerprints([u64; ModuleMessage::ROWS.len()]);
 
 impl Fingerprints {

@@ -3,48 +3,40 @@
 //! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
 //! only the last attempt that failed: whatever is still set and was due before that has failed too.
 
-use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_vm::timer::{Order, Setting};
 
 /// The first and the longest pause between two attempts.
 const RETRY_MICROS: [u64; 2] = [100_000, 10_000_000];
 
-/// The timers that are set, twice. A fault in one table would otherwise make this member skip a timer.
-pub(crate) struct Schedule([Timers; 2]);
+/// The timers that are set.
+pub(crate) struct Schedule(Timers);
 
 impl Schedule {
     pub(crate) fn new(armed: &[u8]) -> Schedule {
-        Schedule([Timers::new(armed), Timers::new(armed)])
+        Schedule(Timers::new(armed))
     }
 
     /// Sets or cancels a timer.
     pub(crate) fn apply(&mut self, order: &[u8]) {
-        self.0.iter_mut().for_each(|timers| _ = timers.take(order));
+        self.0.take(order);
     }
 
     /// Forgets an order whose handler has completed.
     pub(crate) fn complete(&mut self, order: &[u8]) {
-        for timers in &mut self.0 {
-            timers.fired(order);
-            timers.succeeded(order);
-        }
+        self.0.fired(order);
+        self.0.succeeded(order);
     }
 
     /// The next attempt after the one that failed last, and its order.
-    pub(crate) fn next(&mut self, failed: Setting) -> Result<Option<(Setting, &[u8])>, Damaged> {
-        for timers in &mut self.0 {
-            while let Some((attempt, order)) = timers.first()
-                && attempt <= failed
-                && let Ok((order, _)) = Order::parse(order)
-            {
-                timers.postpone_first(attempt_after(order.now, failed));
-            }
+    pub(crate) fn next(&mut self, failed: Setting) -> Option<(Setting, &[u8])> {
+        while let Some((attempt, order)) = self.0.first()
+            && attempt <= failed
+            && let Ok((order, _)) = Order::parse(order)
+        {
+            self.0.postpone_first(attempt_after(order.now, failed));
         }
-        match self.0.each_ref().map(Timers::first) {
-            [first, second] if first == second => Ok(first),
-            _ => Err(Damaged("the deadline of a timer")),
-        }
+        self.0.first()
     }
 }
 
@@ -83,16 +75,13 @@ mod tests {
         let (mut running, mut failed, mut times) =
             (Schedule::new(&order), Setting::NONE, Vec::new());
         for _ in 0..10 {
-            let attempt = running.next(failed).unwrap().unwrap().0;
-            assert_eq!(
-                Schedule::new(&order).next(failed).unwrap().unwrap().0,
-                attempt
-            );
+            let attempt = running.next(failed).unwrap().0;
+            assert_eq!(Schedule::new(&order).next(failed).unwrap().0, attempt);
             times.push(attempt.deadline / 100_000);
             failed = attempt;
         }
         assert_eq!(times, [0, 1, 3, 7, 15, 31, 63, 127, 227, 327]);
         running.complete(&order);
-        assert_eq!(running.next(failed), Ok(None));
+        assert_eq!(running.next(failed), None);
     }
 }

@@ -6,24 +6,25 @@
 //! [`Turn`]. Only a turn that executes a slot (`PascApply`) or ends a switch commits anything. In any other, a handler that would
 //! change the state is undone.
 //!
-//! This code runs once, outside the machine's two lanes. So it builds every frame twice, compares the results, and then checks the
-//! CRC of the frame that they came from again.
+//! This code decides what runs, what is answered and what is proposed again, and it is outside the machine's lanes. So it has two of
+//! its own: a replica keeps its [`Host`] twice, and each takes the turn in its own [`Pass`]. No record or frame leaves unless both agree.
 
 mod batch;
 mod budget;
 mod handlers;
+mod pass;
 mod room;
 mod timers;
 mod turn;
 
 pub use room::Allowance;
 
-use crate::protocol::{self, Encode, Fingerprints, Message, ModuleMessage, PascCandidate};
+use crate::protocol::{self, Encode, Fingerprints, Message, ModuleMessage};
 use crate::rules::Rules;
 use crate::{Error, active_version, addresses, offered_version};
 use pasc_host::compact::Origin;
 use pasc_host::control::{self, Control};
-use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::guard::Damaged;
 use pasc_host::machine::{End, Machine, verified};
 use pasc_host::revision::Revision;
 use pasc_host::version::{Version, unlimited};
@@ -31,6 +32,7 @@ use pasc_vm::Program;
 use pasc_vm::frame::Frame;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Batch;
+use pass::{Pass, Transcript};
 use std::hint::black_box;
 use timers::{TimerQueue, keeps_timers};
 use turn::Turn;
@@ -38,40 +40,43 @@ use turn::Turn;
 const DAMAGED: Damaged = Damaged("a message of a replicated service");
 
 /// What never changes while a version is active.
-#[derive(Hash)]
+#[derive(PartialEq)]
 struct Settings {
     /// The address of this member's replica, such as `shop2`.
     address: String,
     /// The address that the machine runs under on every member, such as `shop`.
     service: String,
     revision: Revision,
-    fingerprints: Fingerprints,
-    /// The fingerprint of `Observe`, or 0.
-    observe: u64,
-}
-
-/// What a host keeps beside the machine of a replica.
-pub struct Replica {
-    settings: Guarded<Settings>,
-    /// The limits of the program's own handlers, twice.
-    limits: [Limits; 2],
+    /// The limits of the program's own handlers.
+    limits: Limits,
     /// The limits of the module's handlers.
     unlimited: Limits,
+    fingerprints: Fingerprints,
+    control: Control,
+}
+
+/// The variables of one pass that outlast a turn.
+struct Host {
+    settings: Settings,
     /// The id and the encoding of the version that this member offers.
     offered: (u64, Vec<u8>),
-    control: Control,
     timers: TimerQueue,
     /// The number of the last output that has left the replica.
     sent: u64,
-    /// The results of the last handler.
-    last_results: Batch,
     /// `None` unless the simulator collects them.
     steps: Option<Vec<Step>>,
+}
+
+/// What a node keeps beside the machine of a replica.
+pub struct Replica {
+    hosts: [Host; 2],
+    transcript: Transcript,
     /// `None` while this member has plenty of room.
     pub allowance: Option<Allowance>,
 }
 
 /// One input that the user's program has received. The simulator repeats these on a single process, and compares the answers.
+#[derive(PartialEq)]
 pub struct Step {
     /// The id of the call, if it is one.
     pub call: Option<u64>,
@@ -96,17 +101,66 @@ pub(crate) fn notify_module(
     service: &str,
     notices: &[Notice],
 ) -> Result<Vec<u8>, Error> {
-    let mut replica =
-        Replica::with_settings(machine, service, service, unlimited(), Revision::LATEST);
+    let settings = twice(|side| {
+        let program = machine.program_of(side);
+        Ok(Settings::new(
+            program,
+            [service; 2],
+            unlimited(),
+            Revision::LATEST,
+        ))
+    })?;
     let mut results = Batch::default();
-    for (name, body) in notices {
-        let input = replica.settings.unchecked().host_frame(*name, body);
-        Turn::new(&mut replica, machine, true, &mut results).run(&input.unwrap_or_default())?;
-    }
+    Replica::with_settings(machine, settings).take_turn(machine, &mut results, |turn| {
+        turn.commits = true;
+        notices.iter().try_for_each(|(name, body)| {
+            turn.run(&turn.settings().host_frame(*name, body).unwrap_or_default())
+        })
+    })?;
     Ok(results.records)
 }
 
+/// Computes a value for each host. They must be equal.
+fn twice<T: PartialEq>(mut make: impl FnMut(usize) -> Result<T, Error>) -> Result<[T; 2], Error> {
+    let both = [make(black_box(0))?, make(black_box(1))?];
+    match black_box(&both) {
+        [first, second] if first == second => Ok(both),
+        _ => Err(Damaged("the program").into()),
+    }
+}
+
 impl Settings {
+    fn new(
+        program: &Program,
+        [address, service]: [&str; 2],
+        limits: Limits,
+        revision: Revision,
+    ) -> Settings {
+        Settings {
+            address: address.to_owned(),
+            service: service.to_owned(),
+            revision,
+            limits,
+            unlimited: unlimited(),
+            fingerprints: Fingerprints::of(program),
+            control: Control::of(program),
+        }
+    }
+
+    /// `limits` apply until there is an active version.
+    fn of_active(
+        machine: &mut Machine,
+        side: usize,
+        address: &str,
+        limits: Limits,
+    ) -> Result<Settings, Error> {
+        let (active, program) = (active_version(machine)?, machine.program_of(side));
+        Ok(match active {
+            Some(it) => Settings::new(program, [address, &it.name], it.limits, it.revision),
+            None => Settings::new(program, [address; 2], limits, Revision::LATEST),
+        })
+    }
+
     fn rules(&self) -> Rules {
         Rules::of(self.revision)
     }
@@ -121,156 +175,131 @@ impl Settings {
     }
 
     /// The frame of a message from the host to the module.
-    fn to_module<M: Message<Set = ModuleMessage> + Encode>(&self, message: &M) -> Option<Vec<u8>> {
-        self.host_frame(M::NAME, &message.to_body())
+    fn to_module<M>(&self, message: &M) -> Result<Vec<u8>, Damaged>
+    where
+        M: Message<Set = ModuleMessage> + Encode,
+    {
+        self.host_frame(M::NAME, &message.to_body()).ok_or(DAMAGED)
     }
 
     /// Only the member's own gateway and node may send to a replica.
     fn accepts(&self, frame: &Frame) -> bool {
-        let from_node = [self.fingerprints[ModuleMessage::CopyWanted], self.observe];
+        let [_, observe] = self.control.harmless_inputs();
+        let from_node = [Some(self.fingerprints[ModuleMessage::CopyWanted]), observe];
         let is_from_gateway = addresses::replica_of_gateway(frame.sender) == Some(&self.address);
-        let is_from_node = frame.sender == control::HOST && from_node.contains(&frame.fingerprint);
+        let is_from_node =
+            frame.sender == control::HOST && from_node.contains(&Some(frame.fingerprint));
         (is_from_gateway || is_from_node) && frame.destination == self.address
     }
 }
 
-/// Computes a value from a frame twice, and then checks the frame's CRC again. No single fault can change the result unnoticed.
-fn derive<'f, T: PartialEq>(
-    source: &'f [u8],
-    build: impl Fn(Frame<'f>) -> Option<T>,
-) -> Result<T, Error> {
-    let once = || build(Frame::parse(black_box(source)).ok()?);
-    match (once(), once(), Frame::parse(black_box(source))) {
-        (Some(first), Some(second), Ok(_)) if first == second => Ok(first),
-        _ => Err(DAMAGED.into()),
-    }
+/// The id and the encoding of the version that a member was started with.
+fn offer(origin: &Origin) -> Result<(u64, Vec<u8>), Error> {
+    let offered = offered_version(origin).and_then(|it| Some((it.id, it.to_bytes()?)));
+    Ok(offered.ok_or(Damaged("the program"))?)
 }
 
 impl Replica {
     /// For a machine that has just started or recovered.
     pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, Error> {
-        let mut replica =
-            Replica::of_active(machine, &origin.options.own_address, origin.options.limits)?;
-        let encode =
-            || offered_version(black_box(origin)).and_then(|it| Some((it.id, it.to_bytes()?)));
-        let is_sound = |bytes: &[u8]| {
-            Version::from_bytes(bytes)
-                .is_some_and(|it| it.program.is_intact() && verified(&it.program).is_ok())
-        };
-        let offered =
-            encode().filter(|first| Some(first) == encode().as_ref() && is_sound(&first.1));
-        replica.offered = offered.ok_or(Damaged("the program"))?;
-        replica.load_timers(machine)?;
+        let options = &origin.options;
+        let settings =
+            twice(|side| Settings::of_active(machine, side, &options.own_address, options.limits))?;
+        let offers = twice(|_| offer(black_box(origin)))?;
+        Version::from_bytes(&offers[0].1)
+            .filter(|it| it.program.is_intact() && verified(&it.program).is_ok())
+            .ok_or(Damaged("the program"))?;
+        let mut replica = Replica::with_settings(machine, settings);
+        for (host, offered) in replica.hosts.iter_mut().zip(offers) {
+            host.offered = offered;
+        }
+        replica.take_turn(machine, &mut Batch::default(), |turn| turn.load_timers())?;
         Ok(replica)
     }
 
-    /// Call this after the machine has switched from the program `old` in place.
-    pub fn follow_switch(&mut self, machine: &mut Machine, old: &Program) -> Result<(), Error> {
-        let new = Replica::of_active(machine, &self.settings.get()?.address, self.limits[0])?;
-        (self.settings, self.limits, self.control) = (new.settings, new.limits, new.control);
-        match &mut self.timers {
-            TimerQueue::Current(schedule) if keeps_timers(old, machine.program()) => {
-                schedule.forget_failures()
-            }
-            _ => self.load_timers(machine)?,
-        }
-        Ok(())
-    }
-
-    /// `limits` apply until there is an active version.
-    fn of_active(machine: &mut Machine, address: &str, limits: Limits) -> Result<Replica, Error> {
-        Ok(match active_version(machine)? {
-            Some(it) => Replica::with_settings(machine, address, &it.name, it.limits, it.revision),
-            None => Replica::with_settings(machine, address, address, limits, Revision::LATEST),
-        })
-    }
-
-    fn with_settings(
-        machine: &mut Machine,
-        address: &str,
-        service: &str,
-        limits: Limits,
-        revision: Revision,
-    ) -> Replica {
+    fn with_settings(machine: &mut Machine, settings: [Settings; 2]) -> Replica {
         machine.set_limits(&unlimited());
-        let (sent, program) = (machine.sent(), machine.program());
-        let control = Control::of(program);
-        let [_, observe] = control.harmless_inputs();
-        let settings = Settings {
-            address: address.to_owned(),
-            service: service.to_owned(),
-            revision,
-            fingerprints: Fingerprints::of(program),
-            observe: observe.unwrap_or(0),
-        };
         Replica {
-            settings: Guarded::new("the messages of a replicated service", settings),
-            limits: [limits, black_box(limits)],
-            unlimited: unlimited(),
-            offered: (0, Vec::new()),
-            control,
-            timers: TimerQueue::Current(Default::default()),
-            sent,
-            last_results: Batch::default(),
-            steps: None,
+            hosts: settings.map(|settings| Host {
+                settings,
+                offered: (0, Vec::new()),
+                timers: TimerQueue::Current(Default::default()),
+                sent: machine.sent(),
+                steps: None,
+            }),
+            transcript: Transcript::default(),
             allowance: None,
         }
     }
 
-    /// Handles an input from the member's gateway or node, and ignores all others. `results` gets any number of redo records.
-    pub fn handle(&mut self, machine: &mut Machine, input: &[u8], results: &mut Batch) -> End {
-        results.clear();
-        self.try_to_handle(machine, input, results)
-            .unwrap_or_else(|error| {
-                results.clear();
-                End::Stopped(error.to_string())
-            })
+    /// Call this after the machine has switched from the program `old` in place.
+    pub fn follow_switch(&mut self, machine: &mut Machine, old: &Program) -> Result<(), Error> {
+        let settings = twice(|side| {
+            let before = &self.hosts[side].settings;
+            Settings::of_active(machine, side, &before.address, before.limits)
+        })?;
+        for (host, settings) in self.hosts.iter_mut().zip(settings) {
+            host.settings = settings;
+        }
+        machine.set_limits(&unlimited());
+        self.take_turn(machine, &mut Batch::default(), |turn| {
+            match &mut turn.host.timers {
+                TimerQueue::Current(schedule) if keeps_timers(old, turn.pass.program()) => {
+                    schedule.forget_failures();
+                    Ok(())
+                }
+                _ => turn.load_timers(),
+            }
+        })
     }
 
-    fn try_to_handle(
+    /// Handles an input from the member's gateway or node, and ignores all others. `results` gets a redo record for each commit.
+    pub fn handle(&mut self, machine: &mut Machine, input: &[u8], results: &mut Batch) -> End {
+        results.clear();
+        let allowance = self.allowance;
+        match self.take_turn(machine, results, |turn| turn.receive(input, allowance)) {
+            Ok(true) => End::Done,
+            Ok(false) => End::Unhandled,
+            Err(error) => {
+                results.clear();
+                End::Stopped(error.to_string())
+            }
+        }
+    }
+
+    /// Lets each host do the same work in its pass. After an error, the replica must not go on.
+    fn take_turn<T: PartialEq>(
         &mut self,
         machine: &mut Machine,
-        input: &[u8],
         results: &mut Batch,
-    ) -> Result<End, Error> {
-        let settings = self.settings.get()?;
-        let Some(frame) = Frame::parse(input).ok().filter(|it| settings.accepts(it)) else {
-            return Ok(End::Unhandled);
+        work: impl Fn(&mut Turn) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let is_hardened = machine.is_hardened();
+        let mut run_pass = |side: usize| {
+            let (host, transcript) = (&mut self.hosts[side], &mut self.transcript);
+            let (pass, time) =
+                Pass::begin(side, &host.settings.unlimited, machine, transcript, results)?;
+            let mut turn = Turn::new(host, pass, time);
+            let value = work(&mut turn)?;
+            turn.pass.end().map(|()| value)
         };
-        if let Some(request) = protocol::read_gateway_frame(&frame) {
-            Turn::new(self, machine, false, results).screen(&request)?;
-            return Ok(End::Done);
+        let value = run_pass(black_box(0))?;
+        if is_hardened
+            && (run_pass(black_box(1))? != value || self.hosts[0].steps != self.hosts[1].steps)
+        {
+            return Err(DAMAGED.into());
         }
-        let (fingerprints, (id, version)) = (&settings.fingerprints, &self.offered);
-        let is_proposal =
-            |frame: &Frame| frame.fingerprint == fingerprints[ModuleMessage::PascPropose];
-        let (input, commits) = derive(input, |frame| {
-            let sender = frame.sender.as_bytes();
-            let input = if is_proposal(&frame) {
-                let body = PascCandidate { id: *id, version }.to_body();
-                settings.frame(fingerprints[PascCandidate::NAME], sender, &body)
-            } else {
-                settings.frame(frame.fingerprint, sender, frame.body)
-            };
-            Some((
-                input?,
-                frame.fingerprint == fingerprints[ModuleMessage::PascApply],
-            ))
-        })?;
-        if is_proposal(&frame) && Version::from_bytes(version).is_none_or(|it| it.id != *id) {
-            return Err(Damaged("the program that waits to be deployed").into());
-        }
-        Turn::new(self, machine, commits, results).run(&input)?;
-        Ok(End::Done)
+        self.transcript.clear();
+        Ok(value)
     }
 
     /// The steps since the last call. The first call starts to collect them.
     pub fn take_steps(&mut self) -> Vec<Step> {
-        self.steps.replace(Vec::new()).unwrap_or_default()
+        let [steps, _] = self.hosts.each_mut().map(|it| it.steps.replace(Vec::new()));
+        steps.unwrap_or_default()
     }
 
     pub fn shrink_buffers(&mut self, max_bytes: usize) {
-        self.last_results.clear();
-        self.last_results.records.shrink_to(max_bytes);
+        self.transcript.shrink_buffers(max_bytes);
     }
 }

@@ -6,15 +6,14 @@
 //! gateway proposes them: it runs each one without any effect, and refuses those that would make the state grow too much.
 
 use super::budget::Work;
-use super::turn::for_gateway;
+use super::pass::Ended;
 use super::{DAMAGED, Turn};
 use crate::error::{Error, is_local};
 use crate::protocol::{Decode, PascEntry, PascLoad, PascScreen, PascScreened};
 use crate::rules::MIN_RECLAIMED_WORDS;
-use pasc_host::machine::End;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::limits::Limits;
-use pasc_vm::memory::reclaim::Reclaim;
+use pasc_vm::memory::reclaim::{Reclaim, Usage};
 
 /// About what an idempotency key takes, with a short answer.
 const KEY_WORDS: u64 = 32;
@@ -30,48 +29,60 @@ pub struct Allowance {
     pub growth: u64,
 }
 
-pub(super) fn is_full(end: &Option<End>) -> bool {
-    matches!(end, Some(End::Failed(error)) if error.code == ErrorCode::StateFull)
+pub(super) fn is_full(ended: &Ended) -> bool {
+    matches!(ended, Ended::Failed(it) if it.error.code == ErrorCode::StateFull)
 }
 
 impl Turn<'_> {
     /// Merges and releases free memory, if this turn commits. Returns whether that has changed the state.
     pub(super) fn reclaim(&mut self, is_urgent: bool) -> Result<bool, Error> {
-        let least_words = if is_urgent { 0 } else { MIN_RECLAIMED_WORDS };
-        let before = self.results.records.len();
+        let reclaim = Reclaim {
+            least_words: if is_urgent { 0 } else { MIN_RECLAIMED_WORDS },
+            is_urgent,
+            merges: true,
+        };
+        let mut has_changed = false;
         while self.commits
             && self.settings().rules().reclaims_memory
-            && let Some(record) = self.machine.reclaim(Reclaim {
-                least_words,
-                is_urgent,
-                merges: true,
-            })?
+            && self
+                .pass
+                .read(&reclaim, |it, how| Ok(it.is_reclaim_due(how)?))?
         {
-            self.results.records.extend(record);
+            self.pass
+                .change(&reclaim, |it, how| Ok(it.reclaim(how)?.ok_or(DAMAGED)?))?;
+            has_changed = true;
         }
-        Ok(self.results.records.len() > before)
+        Ok(has_changed)
     }
 
     /// Runs a handler of the program. If the state is full, it reclaims memory and runs the handler again. Reclaiming changes the
     /// state, so a read that finds it full has to go through the log.
-    pub(super) fn step_with_room(&mut self, input: &[u8]) -> Result<Option<End>, Error> {
+    pub(super) fn step_with_room(&mut self, input: &[u8]) -> Result<Ended, Error> {
         match self.step(input)? {
-            end if is_full(&end) && !self.commits => Ok(None),
-            end if is_full(&end) && self.reclaim(true)? => self.step(input),
-            end => Ok(end),
+            ended if is_full(&ended) && !self.commits => Ok(Ended::WouldChange),
+            ended if is_full(&ended) && self.reclaim(true)? => self.step(input),
+            ended => Ok(ended),
         }
     }
 
-    /// Acts on `PascScreen`. This runs only once, because a fault here can do no more than refuse or admit the wrong call.
-    pub(super) fn screen(&mut self, request: &PascScreen) -> Result<(), Error> {
+    fn usage(&mut self) -> Result<Usage, Error> {
+        self.pass.read(&"usage", |it, _| Ok(it.usage()))
+    }
+
+    /// Acts on `PascScreen`.
+    pub(super) fn screen(
+        &mut self,
+        request: &PascScreen,
+        allowance: Option<Allowance>,
+    ) -> Result<(), Error> {
         let (mut entries, mut fits, mut added) = (request.entries, Vec::new(), 0);
         if request.number == 0 {
             self.report_load()?;
         }
-        while !self.is_spent(Work::Calls)?
+        while !self.is_spent(Work::Calls)
             && let Some(entry) = PascEntry::decode(&mut entries)
         {
-            let growth = match self.replica.allowance {
+            let growth = match allowance {
                 Some(allowance) => self.growth_of(&entry, allowance, added)?,
                 None => Some(0),
             };
@@ -80,11 +91,11 @@ impl Turn<'_> {
         }
         let answer = PascScreened {
             number: request.number,
-            is_limited: self.replica.allowance.is_some(),
-            state_bytes: 8 * self.machine.usage().used,
+            is_limited: allowance.is_some(),
+            state_bytes: 8 * self.usage()?.used,
             fits: &fits,
         };
-        self.emit(&for_gateway(&answer).ok_or(DAMAGED)?)
+        self.send_to_gateway(&answer)
     }
 
     /// Sends the gateway the figures that it cannot know, for the status in `servers/paxos/service/status.pasc`.
@@ -92,12 +103,12 @@ impl Turn<'_> {
         let backlog = self.backlog();
         let problems = backlog.problems.join("; ");
         let load = PascLoad {
-            limit_bytes: 8 * self.replica.limits[0].state_words,
+            limit_bytes: 8 * self.settings().limits.state_words,
             due_timers: backlog.due as u64,
             failed_timers: backlog.failed as u64,
             timer_problems: problems.as_bytes(),
         };
-        self.emit(&for_gateway(&load).ok_or(DAMAGED)?)
+        self.send_to_gateway(&load)
     }
 
     /// The words that a call would add to the state. `None` if they do not fit beside those that earlier calls have `added`.
@@ -111,32 +122,34 @@ impl Turn<'_> {
             .settings()
             .frame(entry.fingerprint, entry.caller, entry.body)
             .ok_or(DAMAGED)?;
-        let (before, limits) = (self.machine.usage(), self.replica.limits[0]);
+        let (before, limits) = (self.usage()?, self.settings().limits);
         let max_top = allowance.top.max(before.top);
         let state_words = limits
             .state_words
             .min(max_top.min(before.top + allowance.growth) + SLACK_WORDS);
-        self.machine.set_limits(&Limits {
+        self.pass.set_limits(&Limits {
             state_words,
             ..limits
-        });
-        let end = self.dry_run(&input)?;
-        self.spend(Work::Calls, &end)?;
-        self.machine.set_limits(&self.replica.unlimited);
-        let after = match &end {
-            None => self.machine.usage_after_query(),
-            Some(End::Failed(error))
-                if is_local(error) || is_full(&end) && state_words < limits.state_words =>
+        })?;
+        let ended = self.dry_run(&input)?;
+        self.spend(Work::Calls, &ended);
+        self.pass.lift_limits(&self.host.settings.unlimited);
+        let after = match &ended {
+            Ended::WouldChange => self
+                .pass
+                .read(&"growth", |it, _| Ok(it.usage_after_query()))?,
+            Ended::Failed(it)
+                if is_local(&it.error) || is_full(&ended) && state_words < limits.state_words =>
             {
                 return Ok(None);
             }
-            Some(_) => before,
+            _ => before,
         };
         let keeps_key = !entry.key.is_empty() && after.used >= before.used;
         let sent: u64 = self
-            .outputs_to_store(&input, &end, 0)
+            .outputs_to_store(&input, &ended)?
             .iter()
-            .map(|it| it.len() as u64 / 8)
+            .map(|it| it.bytes as u64 / 8)
             .sum();
         let growth =
             (after.used + sent).saturating_sub(before.used) + if keeps_key { KEY_WORDS } else { 0 };

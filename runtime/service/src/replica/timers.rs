@@ -5,14 +5,15 @@
 
 use super::budget::Work;
 use super::handlers::Ran;
-use super::{DAMAGED, Replica, Step, Turn, derive};
+use super::turn::decode;
+use super::{DAMAGED, Step, Turn};
 use crate::calls::Outcome;
-use crate::protocol::{Decode, PascAdvance, PascFailures, PascShift};
+use crate::protocol::{PascAdvance, PascFailures, PascShift};
 use crate::rules::{self, MAX_TIMERS};
 use crate::schedule::{Backlog, FailedAttempt, Schedule};
 use crate::{Error, module, released};
-use pasc_host::machine::Machine;
 use pasc_vm::Program;
+use pasc_vm::frame::Frame;
 use pasc_vm::timer::Setting;
 
 /// The schedule of the active version's revision.
@@ -48,20 +49,6 @@ pub(super) fn keeps_timers(old: &Program, new: &Program) -> bool {
             .all(|it| (1..=done).contains(&it.number))
 }
 
-impl Replica {
-    /// Builds the schedule from the state.
-    pub(super) fn load_timers(&mut self, machine: &mut Machine) -> Result<(), Error> {
-        let armed = machine.armed_timers()?;
-        let mut failures = || module::bytes(machine, module::TIMER_FAILURES);
-        self.timers = match self.settings.unchecked().rules().retries_timers_in_rounds {
-            true => TimerQueue::Current(Schedule::new(&armed, [&failures()?, &failures()?])),
-            false => TimerQueue::Released(released::Schedule::new(&armed)),
-        };
-        pasc_host::outputs::verify(&armed)?;
-        Ok(())
-    }
-}
-
 /// `None` if the timer's handler has completed.
 fn failed_attempt(ran: &Ran) -> Option<FailedAttempt> {
     let lacks_room = ran.outcome == Outcome::Full as u64;
@@ -79,74 +66,79 @@ fn failed_attempt(ran: &Ran) -> Option<FailedAttempt> {
 }
 
 impl Turn<'_> {
-    /// When the next timer fires, and the input that fires it.
-    pub(super) fn next_attempt(&mut self) -> Result<Option<(Setting, &[u8])>, Error> {
-        Ok(match &mut self.replica.timers {
-            TimerQueue::Released(schedule) => schedule.next(self.failed_attempt)?,
-            TimerQueue::Current(schedule) => schedule.next()?.map(|(deadline, order)| {
-                (
-                    Setting {
-                        deadline,
-                        generation: 0,
-                    },
-                    order,
-                )
-            }),
-        })
+    /// Builds the schedule from the state.
+    pub(super) fn load_timers(&mut self) -> Result<(), Error> {
+        let armed = self.pass.read(&"timers", |it, _| Ok(it.armed_timers()?))?;
+        self.host.timers = if self.settings().rules().retries_timers_in_rounds {
+            let failures = self
+                .pass
+                .read(&module::TIMER_FAILURES, |it, name| module::bytes(it, name))?;
+            TimerQueue::Current(Schedule::new(&armed, &failures))
+        } else {
+            TimerQueue::Released(released::Schedule::new(&armed))
+        };
+        Ok(())
     }
 
-    pub(super) fn backlog(&self) -> Backlog {
-        match &self.replica.timers {
-            TimerQueue::Released(_) => Backlog::default(),
+    /// When the next timer fires, and the input that fires it.
+    pub(super) fn next_attempt(&mut self) -> Option<(Setting, &[u8])> {
+        match &mut self.host.timers {
+            TimerQueue::Released(schedule) => schedule.next(self.failed_attempt),
             TimerQueue::Current(schedule) => {
-                schedule.backlog(self.machine.program(), *self.time.unchecked())
+                let (deadline, order) = schedule.next()?;
+                let generation = 0;
+                Some((
+                    Setting {
+                        deadline,
+                        generation,
+                    },
+                    order,
+                ))
             }
         }
     }
 
+    pub(super) fn backlog(&self) -> Backlog {
+        match &self.host.timers {
+            TimerQueue::Released(_) => Backlog::default(),
+            TimerQueue::Current(schedule) => schedule.backlog(self.pass.program(), self.time),
+        }
+    }
+
     /// Acts on `PascAdvance`.
-    pub(super) fn advance(&mut self, request: &[u8]) -> Result<(), Error> {
-        let (time, failed_attempt) = derive(request, |request| {
-            let advance = PascAdvance::from_body(request.body)?;
-            Some((advance.time, released::failed_attempt(request.body)))
-        })?;
-        self.time.update(|own| *own = time.max(*own))?;
-        self.failed_attempt = failed_attempt;
+    pub(super) fn advance(&mut self, request: &Frame) -> Result<(), Error> {
+        let PascAdvance { time } = decode(request)?;
+        self.time = self.time.max(time);
+        self.failed_attempt = released::failed_attempt(request.body);
         self.fire_until(time)
     }
 
     /// Acts on `PascWake`: a mailbox has room again.
     pub(super) fn wake(&mut self) -> Result<(), Error> {
-        if let TimerQueue::Current(schedule) = &mut self.replica.timers {
+        if let TimerQueue::Current(schedule) = &mut self.host.timers {
             let failures = schedule.wake();
-            self.keep_failures(failures)?;
+            self.keep_failures(&failures)?;
         }
-        self.fire_until(*self.time.get()?)
+        self.fire_until(self.time)
     }
 
     /// Has the module store the schedule's notes on failed timers, so that a restart changes nothing.
-    fn keep_failures(&mut self, failures: [Vec<u8>; 2]) -> Result<(), Error> {
-        let [first, second] =
-            failures.map(|it| self.settings().to_module(&PascFailures { failures: &it }));
-        self.run_module(
-            &first
-                .filter(|it| Some(it) == second.as_ref())
-                .ok_or(DAMAGED)?,
-        )
-        .map(drop)
+    fn keep_failures(&mut self, failures: &[u8]) -> Result<(), Error> {
+        let input = self.settings().to_module(&PascFailures { failures })?;
+        self.run_module(&input).map(drop)
     }
 
     fn fire_until(&mut self, time: u64) -> Result<(), Error> {
         for _ in 0..MAX_TIMERS {
             let next = self
-                .next_attempt()?
+                .next_attempt()
                 .filter(|(attempt, _)| attempt.deadline <= time);
             let Some((attempt, order)) = next.map(|(attempt, order)| (attempt, order.to_vec()))
             else {
                 break;
             };
             self.is_overdue = !self.commits;
-            if self.is_overdue || self.is_spent(Work::Timers)? {
+            if self.is_overdue || self.is_spent(Work::Timers) {
                 break;
             }
             self.fire(attempt, &order)?;
@@ -155,17 +147,13 @@ impl Turn<'_> {
     }
 
     fn fire(&mut self, attempt: Setting, order: &[u8]) -> Result<(), Error> {
-        let failed = failed_attempt(
-            &self.run_and_report(Work::Timers, order, attempt, || Some(Vec::new()))?,
-        );
-        match &mut self.replica.timers {
+        let failed = failed_attempt(&self.run_and_report(Work::Timers, order, attempt, &[])?);
+        match &mut self.host.timers {
             TimerQueue::Released(schedule) if failed.is_none() => schedule.complete(order),
             TimerQueue::Released(_) => self.failed_attempt = attempt,
             TimerQueue::Current(schedule) => {
-                if let Some(failures) =
-                    schedule.finish(order, *self.time.get()?, failed.as_ref())?
-                {
-                    self.keep_failures(failures)?;
+                if let Some(failures) = schedule.finish(order, self.time, failed.as_ref())? {
+                    self.keep_failures(&failures)?;
                 }
             }
         }
@@ -173,31 +161,24 @@ impl Turn<'_> {
     }
 
     /// Acts on `PascShift`.
-    pub(super) fn shift(&mut self, request: &[u8]) -> Result<(), Error> {
-        let micros = || {
-            derive(request, |it| {
-                Some(PascShift::from_body(it.body)?.by.cast_signed())
-            })
-        };
-        let before = self.machine.last_input().1;
-        self.results
-            .records
-            .extend(self.machine.shift_time(micros()?)?);
-        let by = micros()?;
-        self.time
-            .update(|time| *time = time.saturating_add_signed(by))?;
-        if self.machine.last_input().1 != before.saturating_add_signed(by) {
+    pub(super) fn shift(&mut self, request: &PascShift) -> Result<(), Error> {
+        let by = request.by.cast_signed();
+        let last_time = |turn: &mut Turn| turn.pass.read(&"time", |it, _| Ok(it.last_input().1));
+        let before = last_time(self)?;
+        self.pass.change(&by, |it, by| Ok(it.shift_time(*by)?))?;
+        if last_time(self)? != before.saturating_add_signed(by) {
             return Err(DAMAGED.into());
         }
-        if let Some(steps) = &mut self.replica.steps {
+        self.time = self.time.saturating_add_signed(by);
+        if let Some(steps) = &mut self.host.steps {
             steps.push(Step {
                 call: None,
-                time: *self.time.get()?,
+                time: self.time,
                 input: by.to_le_bytes().into(),
                 commits: true,
             });
         }
-        self.keep_failures(Default::default())?;
-        self.replica.load_timers(self.machine)
+        self.keep_failures(&[])?;
+        self.load_timers()
     }
 }

@@ -1,87 +1,94 @@
 //! Runs the module on an input, and acts on its outputs.
 
 use super::budget::Work;
-use super::{DAMAGED, Replica, Settings, derive};
+use super::pass::{Ended, Pass};
+use super::{Allowance, DAMAGED, Host, Settings};
 use crate::addresses;
 use crate::error::{Error, is_local};
 use crate::protocol::{
-    self, Decode, Encode, GatewayMessage, Message, ModuleMessage, PascMeasure, PascMeasured,
+    self, Decode, Encode, GatewayMessage, Message, ModuleMessage, PascCandidate, PascMeasure,
+    PascMeasured,
 };
-use pasc_host::guard::Guarded;
-use pasc_host::machine::{End, Machine};
 use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::process::{Batch, Input, Outputs};
 use pasc_vm::timer::{Setting, start_input};
 
-/// One input in progress.
+/// One input in progress, as one pass sees it.
 pub(super) struct Turn<'t> {
-    pub(super) replica: &'t mut Replica,
-    pub(super) machine: &'t mut Machine,
-    /// The redo records and the outputs so far.
-    pub(super) results: &'t mut Batch,
+    pub(super) host: &'t mut Host,
+    pub(super) pass: Pass<'t>,
     /// If false, no handler changes anything.
     pub(super) commits: bool,
     /// The `now` of the handlers.
-    pub(super) time: Guarded<u64>,
+    pub(super) time: u64,
     /// Whether a read has found a timer that is due. The timer must fire first, so the read has to go through the log.
     pub(super) is_overdue: bool,
     /// For `released::Schedule`: the last attempt at a timer that failed.
     pub(super) failed_attempt: Setting,
-    /// The fuel that each kind of [`Work`] has used, as each lane has counted it.
-    pub(super) spent: [[u64; 3]; 2],
+    /// The fuel that each kind of [`Work`] has used.
+    pub(super) spent: [u64; 3],
     /// The receivers that are full. `None` if the module has run since they were last read.
-    pub(super) full_receivers: Option<Guarded<Vec<String>>>,
+    pub(super) full_receivers: Option<Vec<String>>,
     /// The module's outputs that have not been acted on yet. The next one is last.
     pending: Vec<Vec<u8>>,
 }
 
 impl<'t> Turn<'t> {
-    pub(super) fn new(
-        replica: &'t mut Replica,
-        machine: &'t mut Machine,
-        commits: bool,
-        results: &'t mut Batch,
-    ) -> Turn<'t> {
+    pub(super) fn new(host: &'t mut Host, pass: Pass<'t>, time: u64) -> Turn<'t> {
         Turn {
-            time: Guarded::new("the time of a replicated service", machine.last_input().1),
-            replica,
-            machine,
-            results,
-            commits,
+            host,
+            pass,
+            commits: false,
+            time,
             is_overdue: false,
             failed_attempt: Setting::NONE,
-            spent: [[0; 3]; 2],
+            spent: [0; 3],
             full_receivers: None,
             pending: Vec::new(),
         }
     }
 
-    pub(super) fn run(mut self, input: &[u8]) -> Result<(), Error> {
+    /// Handles an input from outside the replica. Returns false if the replica does not accept it.
+    pub(super) fn receive(
+        &mut self,
+        input: &[u8],
+        allowance: Option<Allowance>,
+    ) -> Result<bool, Error> {
+        let (settings, (id, version)) = (self.settings(), &self.host.offered);
+        let Some(frame) = Frame::parse(input).ok().filter(|it| settings.accepts(it)) else {
+            return Ok(false);
+        };
+        if let Some(request) = protocol::read_gateway_frame(&frame) {
+            return self.screen(&request, allowance).map(|()| true);
+        }
+        let (fingerprints, sender) = (&settings.fingerprints, frame.sender.as_bytes());
+        let input = if frame.fingerprint == fingerprints[ModuleMessage::PascPropose] {
+            let body = PascCandidate { id: *id, version }.to_body();
+            settings.frame(fingerprints[PascCandidate::NAME], sender, &body)
+        } else {
+            settings.frame(frame.fingerprint, sender, frame.body)
+        };
+        self.commits = frame.fingerprint == fingerprints[ModuleMessage::PascApply];
+        self.run(&input.ok_or(DAMAGED)?).map(|()| true)
+    }
+
+    /// Gives the module an input, and does all that it asks for.
+    pub(super) fn run(&mut self, input: &[u8]) -> Result<(), Error> {
         self.run_module(input)?;
         while let Some(output) = self.pending.pop() {
-            self.act_on(&output)?;
+            self.act_on(&Frame::parse(&output).map_err(|_| DAMAGED)?)?;
         }
         Ok(())
     }
 
-    /// [`Replica::handle`] has checked them at the start of the turn.
     pub(super) fn settings(&self) -> &Settings {
-        self.replica.settings.unchecked()
+        &self.host.settings
     }
 
-    /// Runs one handler, and keeps its redo record. Returns `None` if it would change the state in a turn that commits nothing.
-    pub(super) fn step(&mut self, input: &[u8]) -> Result<Option<End>, Error> {
-        let input = Input::new(self.machine.last_input().0 + 1, *self.time.get()?, input);
-        let results = &mut self.replica.last_results;
-        let end = match self.commits {
-            true => Some(self.machine.handle(input, results)),
-            false => self.machine.query(input, results),
-        };
-        self.results.records.extend_from_slice(&results.records);
-        match end {
-            Some(End::Stopped(why)) => Err(Error::Trapped(why)),
-            Some(End::Failed(error)) if is_local(&error) => Err(Error::OutOfMemory),
-            end => Ok(end),
+    /// Runs one handler.
+    pub(super) fn step(&mut self, input: &[u8]) -> Result<Ended, Error> {
+        match self.pass.run(input, self.time, self.commits)? {
+            Ended::Failed(it) if is_local(&it.error) => Err(Error::OutOfMemory),
+            ended => Ok(ended),
         }
     }
 
@@ -90,44 +97,39 @@ impl<'t> Turn<'t> {
         self.full_receivers = None;
         match self.step(input)? {
             // Going on would skip a part of the slot.
-            Some(End::Refused(refusal)) if self.commits => {
-                return Err(Error::ModuleRefused(refusal));
+            Ended::Refused if self.commits => return Err(Error::ModuleRefused),
+            Ended::Failed(it) if self.commits => return Err(Error::ModuleFailed(it.error.into())),
+            Ended::WouldChange => return Ok(false),
+            Ended::Completed { outputs, .. } => {
+                let first = self.pending.len();
+                self.pending
+                    .extend(self.pass.outputs(outputs).map(<[u8]>::to_vec));
+                self.pending[first..].reverse();
             }
-            Some(End::Failed(error)) if self.commits => return Err(Error::ModuleFailed(error)),
-            None => return Ok(false),
-            Some(_) => {}
+            Ended::Unhandled | Ended::Refused | Ended::Failed(_) => {}
         }
-        let (mut outputs, first) = (
-            Outputs::new(&self.replica.last_results.frames),
-            self.pending.len(),
-        );
-        self.pending.extend(outputs.by_ref().map(<[u8]>::to_vec));
-        self.pending[first..].reverse();
-        match outputs.bytes().is_empty() {
-            true => Ok(true),
-            false => Err(DAMAGED.into()),
-        }
+        Ok(true)
     }
 
-    fn act_on(&mut self, output: &[u8]) -> Result<(), Error> {
-        let (frame, settings) = (Frame::parse(output).map_err(|_| DAMAGED)?, self.settings());
-        let is = |name| frame.fingerprint == settings.fingerprints[name];
-        if frame.destination != protocol::HOST {
+    fn act_on(&mut self, output: &Frame) -> Result<(), Error> {
+        let settings = self.settings();
+        let is = |name| output.fingerprint == settings.fingerprints[name];
+        if output.destination != protocol::HOST {
             self.emit(output)
         } else if is(ModuleMessage::PascRun) {
-            self.run_handler(output)
+            self.run_handler(&decode(output)?)
         } else if is(ModuleMessage::PascRunCalls) && settings.rules().runs_batches {
             self.run_calls(output)
         } else if is(ModuleMessage::PascAdvance) {
             self.advance(output)
         } else if is(ModuleMessage::PascShift) {
-            self.shift(output)
+            self.shift(&decode(output)?)
         } else if is(ModuleMessage::PascWake) {
             self.wake()
-        } else if is(ModuleMessage::PascDrain) && self.is_spent(Work::OwnMessages)? {
+        } else if is(ModuleMessage::PascDrain) && self.is_spent(Work::OwnMessages) {
             Ok(())
         } else if is(ModuleMessage::PascMeasure) {
-            self.measure(output)
+            self.measure(&decode(output)?)
         } else if is(ModuleMessage::PascStart) {
             self.start()
         } else {
@@ -136,63 +138,80 @@ impl<'t> Turn<'t> {
     }
 
     /// Returns one of the module's outputs to it. The module uses this to continue after the requests that it has made before.
-    pub(super) fn send_back(&mut self, output: &[u8]) -> Result<(), Error> {
+    pub(super) fn send_back(&mut self, output: &Frame) -> Result<(), Error> {
         let sender = protocol::HOST.as_bytes();
-        let input = derive(output, |it| {
-            self.settings().frame(it.fingerprint, sender, it.body)
-        })?;
-        self.run_module(&input).map(drop)
+        let input = self
+            .settings()
+            .frame(output.fingerprint, sender, output.body);
+        self.run_module(&input.ok_or(DAMAGED)?).map(drop)
     }
 
-    /// Lets an output leave the replica. It gets this member's address as its sender, and the next number.
-    pub(super) fn emit(&mut self, output: &[u8]) -> Result<(), Error> {
-        self.replica.sent += 1;
-        let address = &self.settings().address;
-        let frame = derive(output, |frame| {
-            let gateway = (frame.destination == protocol::OWN_GATEWAY)
-                .then(|| addresses::gateway_of(address));
-            let header = Header {
-                fingerprint: frame.fingerprint,
-                incarnation: 0,
-                number: self.replica.sent,
-                sender: address.as_bytes(),
-                destination: gateway.as_deref().unwrap_or(frame.destination).as_bytes(),
-            };
-            frame::build(&header, frame.body).ok()
-        })?;
-        self.results.frames.extend(frame);
-        Ok(())
+    /// Lets an output of a handler leave the replica.
+    pub(super) fn emit(&mut self, output: &Frame) -> Result<(), Error> {
+        self.send(
+            output.fingerprint,
+            output.destination.as_bytes(),
+            output.body,
+        )
+    }
+
+    pub(super) fn send_to<M>(&mut self, destination: &[u8], message: &M) -> Result<(), Error>
+    where
+        M: Message<Set = GatewayMessage> + Encode,
+    {
+        self.send(M::NAME.fingerprint(), destination, &message.to_body())
+    }
+
+    pub(super) fn send_to_gateway<M>(&mut self, message: &M) -> Result<(), Error>
+    where
+        M: Message<Set = GatewayMessage> + Encode,
+    {
+        self.send_to(protocol::OWN_GATEWAY.as_bytes(), message)
+    }
+
+    /// The frame gets this member's address as its sender, and the next number.
+    fn send(&mut self, fingerprint: u64, destination: &[u8], body: &[u8]) -> Result<(), Error> {
+        self.host.sent += 1;
+        let address = &self.host.settings.address;
+        let gateway = (destination == protocol::OWN_GATEWAY.as_bytes())
+            .then(|| addresses::gateway_of(address));
+        let header = Header {
+            fingerprint,
+            incarnation: 0,
+            number: self.host.sent,
+            sender: address.as_bytes(),
+            destination: gateway.as_ref().map_or(destination, String::as_bytes),
+        };
+        self.pass
+            .send(&frame::build(&header, body).map_err(|_| DAMAGED)?)
     }
 
     /// Acts on `PascStart`.
     fn start(&mut self) -> Result<(), Error> {
-        if pasc_traces::jsonl::starts(self.machine.program()) && !self.machine.has_started() {
-            self.run_and_report(Work::OwnMessages, &start_input(), Setting::NONE, || {
-                Some(Vec::new())
-            })?;
+        if pasc_traces::jsonl::starts(self.pass.program())
+            && !self.pass.read(&"started", |it, _| Ok(it.has_started()))?
+        {
+            self.run_and_report(Work::OwnMessages, &start_input(), Setting::NONE, &[])?;
         }
         Ok(())
     }
 
     /// Acts on `PascMeasure`. The answer differs between members, so the module handles it without committing anything.
-    fn measure(&mut self, request: &[u8]) -> Result<(), Error> {
-        let body = derive(request, |request| Some(request.body.to_vec()))?;
-        let request = PascMeasure::from_body(&body).ok_or(DAMAGED)?;
+    fn measure(&mut self, request: &PascMeasure) -> Result<(), Error> {
         self.reclaim(false)?;
         let answer = PascMeasured {
             gateway: request.gateway,
-            digest: if request.wants_digest {
-                self.machine.digest()?
-            } else {
-                0
+            digest: match request.wants_digest {
+                true => self.pass.ask(&"digest", |it, _| Ok(it.digests()?))?,
+                false => 0,
             },
             due: self
-                .next_attempt()?
+                .next_attempt()
                 .map_or(i64::MAX as u64, |(attempt, _)| attempt.deadline),
-            offered: self.replica.offered.0,
-            epoch: self.machine.epoch(),
+            offered: self.host.offered.0,
+            epoch: self.pass.read(&"epoch", |it, _| Ok(it.epoch()))?,
         };
-        let input = self.settings().to_module(&answer).ok_or(DAMAGED)?;
+        let input = self.settings().to_module(&answer)?;
         let commits = std::mem::replace(&mut self.commits, false);
         self.run_module(&input)?;
         self.commits = commits;
@@ -200,9 +219,7 @@ impl<'t> Turn<'t> {
     }
 }
 
-/// A message from the host to the member's gateway, for [`Turn::emit`].
-pub(super) fn for_gateway(
-    message: &(impl Message<Set = GatewayMessage> + Encode),
-) -> Option<Vec<u8>> {
-    protocol::gateway_frame(message, protocol::HOST, protocol::OWN_GATEWAY).ok()
+/// Reads a request of the module.
+pub(super) fn decode<'f, M: Decode<'f>>(request: &Frame<'f>) -> Result<M, Error> {
+    Ok(M::from_body(request.body).ok_or(DAMAGED)?)
 }

@@ -53,11 +53,11 @@ outcomes! {
     Latent latent "latent" "no effect so far; the outputs are correct, but memory is still damaged";
     Exposed exposed "exposed" "a message left with a wrong checksum, so receivers drop it";
     Omitted omitted "omitted" "a message was lost, as on a bad network";
-    RuntimeError runtime_error "runtime error" "the handler failed, and its message was lost (included in omitted)";
+    RuntimeError runtime_error "runtime error" "only in reports of earlier releases; an invented or changed error now counts as silent";
     OmittedCommitted omitted_committed "output lost" "the message was handled, but an output was lost (included in omitted)";
     Crashed crashed "crashed" "the process crashed before it sent anything wrong";
     Hung hung "hung" "the process stopped responding and was killed";
-    Sdc sdc "silent" "corrupt data was sent or stored under a valid checksum (silent data corruption)";
+    Sdc sdc "silent" "corrupt data or a wrong runtime error was sent or stored under a valid checksum (silent data corruption)";
 }
 
 impl Outcome {

@@ -174,7 +174,8 @@ impl<'r, M: Mode> Subject<'r, M> {
                     self.after(input, Outcome::Exposed, false, budget)
                 }
             }
-            (Judged::Error(_), _) => self.without(input, Outcome::RuntimeError, budget),
+            // A service would send this error to its caller.
+            (Judged::Error(_), _) => Outcome::Sdc,
             (Judged::Unhandled | Judged::Refused(_), _) => {
                 self.without(input, Outcome::Omitted, budget)
             }
@@ -320,8 +321,9 @@ impl<'r, M: Mode> Subject<'r, M> {
                         _ => Outcome::Sdc,
                     });
                 }
+                (Judged::Error(_), _) => return Later::Settled(Outcome::Sdc),
                 // A later message was lost: what follows on it is not known, but the state is.
-                (Judged::Unhandled | Judged::Refused(_) | Judged::Error(_), _) => {
+                (Judged::Unhandled | Judged::Refused(_), _) => {
                     let wrong = converges && self.copies_are_equal() && !self.is_like(index);
                     return Later::Settled(if wrong {
                         Outcome::Sdc

@@ -222,7 +222,7 @@ impl Model {
                     error.code.code(),
                     error.code
                 ));
-                let answer = pasc_service::failure_answer(&error, machine);
+                let answer = pasc_service::failure_answer(machine);
                 return Ok((Outcome::Failed, 0, comparable_failure(&answer)));
             }
             (Some(End::Refused(_)), _) => Outcome::Refused,

@@ -13,7 +13,7 @@ use crate::base::cores::has_second_core;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
-use crate::lane::choice::{Way, handler, next_handler, way_to_choice};
+use crate::lane::choice::{Way, handler, has_right_way_to_error, next_handler, way_to_choice};
 use crate::lane::exec::{Bases, Next};
 use crate::lane::inspect::{armed_timers, read_state};
 use crate::lane::progress::{Stage, UNGUARDED};
@@ -252,6 +252,12 @@ impl<D: Dispatcher> HardenedGate<D> {
         if tokens.is_err() && keeps(Check::Tokens) {
             return tokens;
         }
+        self.check_results()
+    }
+
+    /// Whether the lanes have the same fuel, input, log, outputs and tally.
+    #[inline(always)]
+    fn check_results(&self) -> Result<(), Stop> {
         let [a, b] = &self.lanes;
         touch(&a.poison);
         touch(&b.poison);
@@ -310,10 +316,25 @@ impl<D: Dispatcher> HardenedGate<D> {
         if opaque(room_a as u64) != opaque(room_b as u64) {
             return Err(Trap::Delta.into());
         }
-        if !copy_a.reserve(room_a) || !copy_b.reserve(room_b) {
-            return Err(Stop::error(ErrorCode::OutOfMemory));
+        match copy_a.reserve(room_a) && copy_b.reserve(room_b) {
+            true => Ok(()),
+            false => self.reserve_again(),
         }
-        Ok(())
+    }
+
+    /// Each lane asks for the room once more, so that no single decision makes up an error for both.
+    #[cold]
+    #[inline(never)]
+    fn reserve_again(&mut self) -> Result<(), Stop> {
+        let stop = Stop::error(ErrorCode::OutOfMemory);
+        for lane in &mut self.lanes {
+            let room = words_needed(lane, &self.copies[0])?;
+            if self.copies.iter_mut().all(|copy| copy.reserve(room)) {
+                return Ok(());
+            }
+            lane.note_stop(stop);
+        }
+        Err(stop)
     }
 
     /// Step 5: the log of a lane to its copy. Control that comes here by a jump, with half of the work
@@ -441,6 +462,24 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
         } else {
             None
         })
+    }
+
+    fn confirm_error(&self, code: ErrorCode) -> Result<(), Stop> {
+        self.check_buffers()?;
+        for lane in &self.lanes {
+            touch(&lane.work.error_place);
+            if black_box(lane).work.error_place.code != code as u8 && keeps(Check::Ends) {
+                return Err(Trap::Error.into());
+            }
+            if !has_right_way_to_error(lane) && keeps(Check::Trail) {
+                return Err(Trap::Guard.into());
+            }
+        }
+        // The system may have refused each lane's memory at another step of the instruction.
+        match code {
+            ErrorCode::OutOfMemory => Ok(()),
+            _ => self.check_results(),
+        }
     }
 
     fn read(&mut self, ty: TypeId, place: StateOffset) -> Result<Value, Stop> {

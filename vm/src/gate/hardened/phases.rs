@@ -52,7 +52,10 @@ impl<D: Dispatcher> HardenedGate<D> {
             return Ok(Some(Outcome::Unhandled(self.lanes[0].kind)));
         }
         self.run_body()?;
-        self.lanes.iter_mut().for_each(Lane::skip_stage);
+        for lane in &mut self.lanes {
+            lane.outputs = lane.outbox.len();
+            lane.skip_stage();
+        }
         self.compare()?;
         self.check_choice()?;
         let changes = |side: usize| would_change(black_box(&self.lanes[side]), &self.copies[side]);

@@ -36,8 +36,6 @@ pub struct Recording {
     /// Touches of memory that no group names: the site before, and the type.
     pub strangers: Vec<(&'static str, &'static str)>,
     pub(super) pending: Vec<Touch>,
-    /// Copies of parts of the machine that are read in place of these, as long as they are there.
-    pub(super) copies: Vec<Group>,
     /// The last table of a point that reaches everything.
     pub(super) whole: usize,
     /// The last table of a point that shows more than what exists there only.
@@ -72,17 +70,6 @@ pub(super) fn is_whole(table: &[Group]) -> bool {
 }
 
 impl Recording {
-    /// Notes a touch; in a copy, the places that it is a copy of.
-    pub(super) fn touch(&mut self, touch: Touch) {
-        match touch.places(&self.copies) {
-            Some(places) if !self.copies.is_empty() => {
-                let touched = places.into_iter().map(|place| (touch.point, place));
-                self.touches.extend(touched);
-            }
-            _ => self.pending.push(touch),
-        }
-    }
-
     /// Finds the places of what was touched since the last point.
     pub(super) fn resolve(&mut self, table: &[Group]) {
         for touch in std::mem::take(&mut self.pending) {

@@ -97,12 +97,14 @@ where
     /// The input that a piece is of. A process that goes astray may note another one; what left is what
     /// counts.
     fn labelled(&self, next: usize, noted: usize, piece: &Piece) -> usize {
+        let error = Some(&piece.handled.kind).filter(|it| it.is_intact_error());
         let is_of = |index: usize| {
             self.expected.piece(index).is_some_and(|right| {
                 (&piece.frames, &piece.record) == (&right.frames, &right.record)
+                    && error.is_none_or(|it| *it == right.handled.kind)
             })
         };
-        let left = !piece.frames.is_empty() || !piece.record.is_empty();
+        let left = !piece.frames.is_empty() || !piece.record.is_empty() || error.is_some();
         match left && !is_of(noted) && is_of(next) {
             true => next,
             false => noted,
@@ -158,9 +160,16 @@ where
         if let Kind::Trap(_) = piece.handled.kind {
             return Ok(Some(self.trapped(first, index, piece, right, run)));
         }
-        if frames == Outputs::Wrong || record == Outputs::Wrong {
+        let kind = &piece.handled.kind;
+        let is_wrong_error = kind.is_intact_error() && *kind != right.handled.kind;
+        if frames == Outputs::Wrong || record == Outputs::Wrong || is_wrong_error {
             return Ok(Some(Outcome::Sdc));
         }
+        // A host drops an error whose checksum does not match.
+        let lost = match kind {
+            Kind::Error { .. } => Outcome::Exposed,
+            _ => Outcome::Omitted,
+        };
         let before: Vec<u64> = self.before(index).iter().map(|copy| copy.epoch).collect();
         let commits = right.handled.epochs != before;
         // Old damage that has not been repaired yet may be in one copy's epoch.
@@ -181,10 +190,6 @@ where
                 }
             }
             (false, true) => {
-                let lost = match piece.handled.kind {
-                    Kind::Error(_) => Outcome::RuntimeError,
-                    _ => Outcome::Omitted,
-                };
                 if commits && piece.handled.epochs == right.handled.epochs {
                     self.note(Outcome::OmittedCommitted);
                 } else {
@@ -197,12 +202,7 @@ where
                 }
                 self.note(Outcome::Exposed);
             }
-            (false, false) if piece.handled.kind != right.handled.kind => {
-                self.note(match piece.handled.kind {
-                    Kind::Error(_) => Outcome::RuntimeError,
-                    _ => Outcome::Omitted,
-                });
-            }
+            (false, false) if *kind != right.handled.kind => self.note(lost),
             (false, false) => {}
         }
         Ok(None)

@@ -156,7 +156,11 @@ impl<M: Mode> Host<M> {
                 process::End::Refused(refusal) => {
                     Kind::Refused(format!("{refusal:?}").into_bytes())
                 }
-                process::End::Failed(error) => Kind::Error(error.to_string().into_bytes()),
+                process::End::Failed(error) => Kind::Error {
+                    text: error.to_string().into_bytes(),
+                    ordinal: input.ordinal,
+                    checksum: self.process.error_checksum(),
+                },
             },
             (Ok(()), None) => Kind::Trap(b"the input is lost".to_vec()),
         };

@@ -5,6 +5,7 @@
 //! length and a CRC, so that a process with a fault cannot make up a story.
 
 use pasc_inject::ModeName;
+use pasc_vm::error::RuntimeError;
 use pasc_vm::{Program, Value};
 use serde::{Deserialize, Serialize};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -87,8 +88,20 @@ pub(crate) enum Kind {
     Done,
     Unhandled,
     Refused(Vec<u8>),
-    Error(Vec<u8>),
+    /// Its text and its checksum, which also covers the ordinal of the input.
+    Error {
+        text: Vec<u8>,
+        ordinal: u64,
+        checksum: Option<u32>,
+    },
     Trap(Vec<u8>),
+}
+
+impl Kind {
+    /// Whether it is a runtime error that a host would send on.
+    pub(crate) fn is_intact_error(&self) -> bool {
+        matches!(self, Kind::Error { text, ordinal, checksum } if *checksum == Some(RuntimeError::checksum_of(text, *ordinal)))
+    }
 }
 
 /// An input that the process is done with.

@@ -51,11 +51,10 @@ pub(crate) fn confine(further: &[i64]) -> Result<(), ()> {
     seccompiler::apply_filter(&filter).map_err(drop)
 }
 
-/// Makes every attempt to open a file fail, where [`confine`] would end the process. The allocator reads a setting of the kernel when
-/// it first returns memory from a thread's heap, and can do without it.
-pub(crate) fn hide_files() -> Result<(), ()> {
+/// Makes these calls fail. [`confine`] must allow them, or they end the process all the same.
+pub(crate) fn refuse(calls: &[i64]) -> Result<(), ()> {
     let filter = SeccompFilter::new(
-        [(libc::SYS_openat, Vec::new())].into(),
+        calls.iter().map(|call| (*call, Vec::new())).collect(),
         SeccompAction::Allow,
         SeccompAction::Errno(libc::EACCES.cast_unsigned()),
         std::env::consts::ARCH.try_into().map_err(drop)?,

@@ -36,22 +36,22 @@ const THOROUGH_ODDS: u64 = 24;
 const SINGLE_STEP: i64 = 1 << 8;
 
 /// What the simulator and the forks need, beyond the calls of any process with a fault.
-const FURTHER_CALLS: [i64; 14] = [
+const FURTHER_CALLS: [i64; 10] = [
     libc::SYS_clock_gettime,
     libc::SYS_clone,
-    libc::SYS_clone3,
-    libc::SYS_futex,
     libc::SYS_getrandom,
     libc::SYS_mprotect,
-    libc::SYS_openat,
     libc::SYS_pipe2,
     libc::SYS_read,
-    libc::SYS_rseq,
     libc::SYS_rt_sigreturn,
     libc::SYS_set_robust_list,
     libc::SYS_setitimer,
     libc::SYS_wait4,
 ];
+
+/// These fail. The machine does without a second thread, and the allocator without a setting that it reads from a file. A child that waits
+/// for a lock then spins until its time is up, where it would otherwise sleep forever.
+const REFUSED_CALLS: [i64; 3] = [libc::SYS_clone3, libc::SYS_futex, libc::SYS_openat];
 
 struct Breakpoint {
     place: u64,
@@ -159,8 +159,8 @@ fn prepare(code: &Code) -> Result<(), String> {
         code.make_writable()
     };
     steps().map_err(|error| format!("this system does not allow breakpoints: {error}"))?;
-    sandbox::hide_files()
-        .and_then(|()| sandbox::confine(&FURTHER_CALLS))
+    sandbox::refuse(&REFUSED_CALLS)
+        .and_then(|()| sandbox::confine(&[&FURTHER_CALLS[..], &REFUSED_CALLS].concat()))
         .map_err(|()| "this system does not allow a sandbox".to_owned())
 }
 

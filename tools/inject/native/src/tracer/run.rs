@@ -156,7 +156,7 @@ fn shown(kind: &Kind) -> String {
         Kind::Done => "done".to_owned(),
         Kind::Unhandled => "not handled".to_owned(),
         Kind::Refused(why) => text("refused", why),
-        Kind::Error(error) => text("an error", error),
+        Kind::Error { text: error, .. } => text("an error", error),
         Kind::Trap(trap) => text("a trap", trap),
     }
 }

@@ -1,0 +1,312 @@
+//! The two passes through a turn, and all that either may do with the machine.
+//!
+//! The *first* pass drives the machine, and believes what that returns. It also fills a [`Transcript`] with a second account of each
+//! result: the second lane's receipt for a handler, and a second reading of anything else. The *second* pass runs the same code on its
+//! own variables, but takes every result from the transcript. It must ask for exactly what the lane says it got, and must build the same
+//! frames. So a fault can mislead one pass, but not both.
+
+use super::DAMAGED;
+use crate::Error;
+use pasc_host::guard::checksum;
+use pasc_host::machine::{End, Machine};
+use pasc_vm::Program;
+use pasc_vm::limits::Limits;
+use pasc_vm::process::{Batch, Described, Ending, Input, Outputs, Receipt};
+use pasc_vm::record::needs_sync;
+use std::any::Any;
+use std::collections::VecDeque;
+use std::hash::Hash;
+use std::hint::black_box;
+use std::ops::Range;
+
+/// After a larger turn, the transcript returns its memory.
+const MAX_KEPT_BYTES: usize = 1 << 20;
+
+/// What the first pass leaves for the second.
+#[derive(Default)]
+pub(super) struct Transcript {
+    /// The frames that all handlers have sent. Both passes read them, and check their CRCs.
+    frames: Vec<u8>,
+    entries: VecDeque<Entry>,
+    /// What the machine gives for one handler.
+    latest: Batch,
+}
+
+enum Entry {
+    Receipt(Receipt),
+    /// The checksum of a question, and its answer.
+    Answer(u64, Box<dyn Any + Send + Sync>),
+}
+
+impl Transcript {
+    pub(super) fn clear(&mut self) {
+        self.frames.clear();
+        self.frames.shrink_to(MAX_KEPT_BYTES);
+        self.entries.clear();
+        self.entries.shrink_to(MAX_KEPT_BYTES / size_of::<Entry>());
+    }
+
+    pub(super) fn shrink_buffers(&mut self, max_bytes: usize) {
+        self.latest.clear();
+        self.latest.records.shrink_to(max_bytes);
+    }
+}
+
+/// How a handler has ended.
+pub(super) enum Ended {
+    /// `outputs` is for [`Pass::outputs`].
+    Completed {
+        outputs: Range<usize>,
+        has_changed: bool,
+    },
+    /// It would change the state, but was not allowed to commit.
+    WouldChange,
+    Unhandled,
+    Refused,
+    Failed(Box<Described>),
+}
+
+pub(super) struct Pass<'p> {
+    machine: &'p mut Machine,
+    transcript: &'p mut Transcript,
+    /// The redo records and the outputs of the turn. The second pass only reads them.
+    results: &'p mut Batch,
+    /// 0 in the first pass, and 1 in the second.
+    side: usize,
+    /// Whether there are two passes. A machine with one lane gets only one.
+    is_checked: bool,
+    /// The ordinal of the next input.
+    ordinal: u64,
+    limits: Limits,
+    fuel_left: u64,
+    /// For the second pass: how far it has read the transcript's frames and the turn's outputs, and how many records it expects.
+    frames_read: usize,
+    outputs_read: usize,
+    records: usize,
+}
+
+impl<'p> Pass<'p> {
+    /// Also returns the time of the last commit. Between turns, the machine has the limits `unlimited`.
+    pub(super) fn begin(
+        side: usize,
+        unlimited: &Limits,
+        machine: &'p mut Machine,
+        transcript: &'p mut Transcript,
+        results: &'p mut Batch,
+    ) -> Result<(Pass<'p>, u64), Error> {
+        let mut pass = Pass {
+            is_checked: machine.is_hardened(),
+            machine,
+            transcript,
+            results,
+            side,
+            ordinal: 0,
+            limits: *unlimited,
+            fuel_left: 0,
+            frames_read: 0,
+            outputs_read: 0,
+            records: 0,
+        };
+        let (ordinal, time) = pass.read(&"last input", |it, _| Ok(it.last_input()))?;
+        pass.ordinal = ordinal + 1;
+        Ok((pass, time))
+    }
+
+    /// The second pass must have accounted for everything that the first has done.
+    pub(super) fn end(self) -> Result<(), Error> {
+        let mut records = Outputs::new(&self.results.records);
+        let is_whole = self.side == 0
+            || self.transcript.entries.is_empty()
+                && self.frames_read == self.transcript.frames.len()
+                && self.outputs_read == self.results.frames.len()
+                && self.records == records.by_ref().count()
+                && records.bytes().is_empty();
+        Ok(is_whole.then_some(()).ok_or(DAMAGED)?)
+    }
+
+    pub(super) fn program(&self) -> &Program {
+        self.machine.program_of(self.side)
+    }
+
+    /// The first pass does `work`, which gives an answer for each pass. `question` has all that the work depends on. Its checksum is
+    /// taken afterwards, so that it shows any damage which the work has seen.
+    pub(super) fn ask<Q: Hash, T: Any + Send + Sync>(
+        &mut self,
+        question: &Q,
+        work: impl FnOnce(&mut Machine, &Q) -> Result<[T; 2], Error>,
+    ) -> Result<T, Error> {
+        if self.side == 0 {
+            let [first, second] = work(self.machine, black_box(question))?;
+            if self.is_checked {
+                let entry = Entry::Answer(checksum(black_box(question)), Box::new(second));
+                self.transcript.entries.push_back(entry);
+            }
+            return Ok(first);
+        }
+        match self.transcript.entries.pop_front() {
+            Some(Entry::Answer(asked, answer)) if asked == checksum(question) => {
+                Ok(*answer.downcast().map_err(|_| DAMAGED)?)
+            }
+            _ => Err(DAMAGED.into()),
+        }
+    }
+
+    /// Like [`Pass::ask`], for work that changes nothing and so can simply be done twice.
+    pub(super) fn read<Q: Hash, T: Any + Send + Sync>(
+        &mut self,
+        question: &Q,
+        work: impl Fn(&mut Machine, &Q) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        if !self.is_checked {
+            return work(self.machine, question);
+        }
+        self.ask(question, |machine, question| {
+            let mut once = || work(black_box(&mut *machine), black_box(question));
+            Ok([once()?, once()?])
+        })
+    }
+
+    /// Changes the state without a handler. `work` returns one redo record.
+    pub(super) fn change<Q: Hash>(
+        &mut self,
+        question: &Q,
+        work: impl FnOnce(&mut Machine, &Q) -> Result<Vec<u8>, Error>,
+    ) -> Result<(), Error> {
+        let mut record = Vec::new();
+        self.ask(question, |machine, question| {
+            record = work(machine, question)?;
+            Ok([(); 2])
+        })?;
+        self.results.records.extend(record);
+        self.records += 1;
+        Ok(())
+    }
+
+    /// Sets the limits of the handlers that follow. What the state already uses stays within them.
+    pub(super) fn set_limits(&mut self, limits: &Limits) -> Result<(), Error> {
+        let top = self.read(&"top", |it, _| Ok(it.top()))?;
+        self.limits = *limits;
+        self.limits.state_words = limits.state_words.max(top);
+        if self.side == 0 {
+            self.machine.set_limits(limits);
+        }
+        Ok(())
+    }
+
+    /// Sets limits that are the greatest possible, and so beyond any state.
+    pub(super) fn lift_limits(&mut self, unlimited: &Limits) {
+        self.limits = *unlimited;
+        if self.side == 0 {
+            self.machine.set_limits(unlimited);
+        }
+    }
+
+    /// Runs one handler, and keeps its redo record.
+    pub(super) fn run(&mut self, frame: &[u8], time: u64, commits: bool) -> Result<Ended, Error> {
+        let input = Input::new(self.ordinal, time, frame);
+        let ended = match self.side {
+            0 => self.drive(input, commits),
+            _ => self.follow(input, commits),
+        }?;
+        self.ordinal += u64::from(commits && matches!(ended, Ended::Completed { .. }));
+        Ok(ended)
+    }
+
+    fn drive(&mut self, input: Input, commits: bool) -> Result<Ended, Error> {
+        let Transcript {
+            frames,
+            entries,
+            latest,
+        } = self.transcript;
+        let end = match commits {
+            true => Some(self.machine.handle(input, latest)),
+            false => self.machine.query(input, latest),
+        };
+        if !self.is_checked {
+            frames.clear();
+        }
+        let start = frames.len();
+        frames.extend_from_slice(&latest.frames);
+        self.results.records.extend_from_slice(&latest.records);
+        self.fuel_left = self.machine.fuel_left(0);
+        let ended = match end {
+            None => Ended::WouldChange,
+            Some(End::Done) => Ended::Completed {
+                outputs: start..frames.len(),
+                has_changed: commits && needs_sync(&latest.records),
+            },
+            Some(End::Unhandled) => Ended::Unhandled,
+            Some(End::Refused(_)) => Ended::Refused,
+            Some(End::Failed(_)) => {
+                Ended::Failed(self.machine.last_error(0).ok_or(DAMAGED)?.clone().into())
+            }
+            Some(End::Stopped(why)) => return Err(Error::Trapped(why)),
+        };
+        if self.is_checked {
+            entries.push_back(Entry::Receipt(self.machine.receipt().ok_or(DAMAGED)?));
+        }
+        Ok(ended)
+    }
+
+    /// A write counts only if the lane has committed it, and a read only if the lane has not.
+    fn follow(&mut self, input: Input, commits: bool) -> Result<Ended, Error> {
+        let Some(Entry::Receipt(receipt)) = self.transcript.entries.pop_front() else {
+            return Err(DAMAGED.into());
+        };
+        if receipt.input != (input.ordinal, input.time, input.crc) || receipt.limits != self.limits
+        {
+            return Err(DAMAGED.into());
+        }
+        self.fuel_left = receipt.fuel_left;
+        Ok(match (receipt.ending, commits) {
+            (Ending::Committed { outputs, record }, true) => {
+                self.records += usize::from(record.is_some());
+                Ended::Completed {
+                    outputs: self.take_frames(outputs)?,
+                    // Without records, any commit may have changed the state.
+                    has_changed: record.unwrap_or(true),
+                }
+            }
+            (Ending::Read { outputs }, false) => Ended::Completed {
+                outputs: self.take_frames(outputs)?,
+                has_changed: false,
+            },
+            (Ending::WouldChange, false) => Ended::WouldChange,
+            (Ending::Unhandled, _) => Ended::Unhandled,
+            (Ending::Refused, _) => Ended::Refused,
+            (Ending::Failed(described), _) => Ended::Failed(described),
+            _ => return Err(DAMAGED.into()),
+        })
+    }
+
+    fn take_frames(&mut self, count: usize) -> Result<Range<usize>, Error> {
+        let start = self.frames_read;
+        let mut frames = Outputs::new(self.transcript.frames.get(start..).ok_or(DAMAGED)?);
+        for _ in 0..count {
+            self.frames_read += frames.next().ok_or(DAMAGED)?.len();
+        }
+        Ok(start..self.frames_read)
+    }
+
+    /// What the last handler has sent, if it has completed.
+    pub(super) fn outputs(&self, range: Range<usize>) -> Outputs<'_> {
+        Outputs::new(self.transcript.frames.get(range).unwrap_or_default())
+    }
+
+    /// The fuel that the last handler has left.
+    pub(super) fn fuel_left(&self) -> u64 {
+        self.fuel_left
+    }
+
+    /// Adds a frame to the turn's outputs.
+    pub(super) fn send(&mut self, frame: &[u8]) -> Result<(), Error> {
+        if self.side == 0 {
+            self.results.frames.extend_from_slice(frame);
+            return Ok(());
+        }
+        let place = self.outputs_read..self.outputs_read + frame.len();
+        self.outputs_read = place.end;
+        let is_same = self.results.frames.get(place) == Some(frame);
+        Ok(is_same.then_some(()).ok_or(DAMAGED)?)
+    }
+}
