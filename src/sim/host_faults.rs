@@ -46,9 +46,8 @@ mod campaign {
 mod campaign {
     use super::{Cluster, Code, Failed, Settings};
     use crate::sim::{SimArgs, processors};
-    use pasc_console::output::print;
     use pasc_console::progress::Shared;
-    use pasc_console::report::{count_grouped, grouped};
+    use pasc_console::report::{count_grouped, grouped, say};
     use pasc_inject_native::simulated::{self, Effect, Fault, Finding, Plan, Verdict};
     use pasc_sim::{Schedule, Worker, Wrong};
     use std::collections::BTreeMap;
@@ -120,13 +119,13 @@ mod campaign {
     fn describe(finding: &Finding, number: u64) -> String {
         let row = EFFECTS.iter().find(|it| it.0 == finding.effect);
         let mut text = format!(
-            "{}: fault {}, `--replay-fault {}`\n  {}\n",
+            "{}: fault {}, `--replay-fault {}`\n  {}",
             row.map_or("", |it| it.1),
             grouped(number),
             finding.fault,
             finding.place
         );
-        text.extend(finding.problem.lines().map(|line| format!("  {line}\n")));
+        text.extend(finding.problem.lines().map(|line| format!("\n  {line}")));
         text
     }
 
@@ -141,11 +140,11 @@ mod campaign {
             *counts.entry(finding.effect).or_default() += 1;
             total += 1;
             progress.show(|_| count_grouped(total, "fault"));
-            let is_shown = finding.effect >= Effect::Stalled || matches!(plan, Plan::Replay(_));
+            if finding.effect >= Effect::Stalled || matches!(plan, Plan::Replay(_)) {
+                say(describe(&finding, total));
+            }
             let is_late = |limit: pasc_sim::Span| began.elapsed().as_micros() >= limit.0.into();
-            match is_shown && print(describe(&finding, total)).is_err()
-                || args.host.stop_after.is_some_and(is_late)
-            {
+            match args.host.stop_after.is_some_and(is_late) {
                 true => ControlFlow::Break(()),
                 false => ControlFlow::Continue(()),
             }
@@ -159,13 +158,13 @@ mod campaign {
         }));
         let silent = count(Effect::Silent);
         text += &format!(
-            "{}  {} in the host within {:.0} s: {} silent\n",
+            "{}  {} in the host within {:.0} s: {} silent",
             if silent == 0 { "PASS" } else { "FAIL" },
             count_grouped(total, "fault"),
             began.elapsed().as_secs_f64(),
             grouped(silent),
         );
-        print(text)?;
+        say(text);
         Ok(if silent == 0 { Code::Done } else { Code::Found })
     }
 }

@@ -8,3 +8,4 @@ mod expiry;
 mod host;
 mod native;
 mod run;
+mod simulated;

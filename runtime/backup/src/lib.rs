@@ -13,6 +13,7 @@ mod load;
 mod pending;
 mod restore;
 mod take;
+mod twice;
 
 pub use archive::{Archive, Saved};
 pub use load::{Figures, check, load};

@@ -4,16 +4,18 @@ use crate::archive::{Archive, Saved};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::recovery::{Error, Offline};
+use pasc_core::system::System;
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
 use pasc_host::members::Member;
-use pasc_node::{core_residents, offline_system};
+use pasc_node::offline_system;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Outputs;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 /// The address of a process, and its replies to `Observe` as JSON.
 pub type Figures = (String, Vec<serde_json::Value>);
@@ -70,11 +72,6 @@ pub fn check(plan: &Plan, archive: &Archive, saved: &Saved) -> Result<Vec<Figure
     figures().map_err(|error: io::Error| archive.error(error))
 }
 
-/// Starts the processes of a node with empty state.
-pub(crate) fn start_empty(plan: &Plan, node: usize) -> Result<Offline, Error> {
-    Offline::start(&offline_system(), &core_residents(&plan.residents(node)))
-}
-
 pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> Result<Offline, Error> {
     load_with_loss(plan, saved).map(|(offline, _)| offline)
 }
@@ -93,20 +90,18 @@ pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> Result<(Offline, Str
         };
         heirs.push((address.as_str(), origin));
     }
-    load_heirs(saved, &heirs)
+    load_heirs(&offline_system(), saved, &heirs)
 }
 
 pub(crate) fn load_heirs(
+    system: &Arc<dyn System>,
     saved: &Saved,
     heirs: &[(&str, Origin)],
 ) -> Result<(Offline, String), Error> {
     let (files, node) = (&saved.files, &saved.part.node);
     match saved.salvages {
-        true => Offline::salvage(&offline_system(), files, node, heirs),
-        false => Ok((
-            Offline::load(&offline_system(), files, node, heirs)?,
-            String::new(),
-        )),
+        true => Offline::salvage(system, files, node, heirs),
+        false => Ok((Offline::load(system, files, node, heirs)?, String::new())),
     }
 }
 

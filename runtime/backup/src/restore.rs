@@ -1,8 +1,9 @@
 //! Writes the data directories of nodes from a backup. State that is already there is never deleted, only moved aside.
 
 use crate::archive::{Archive, Saved};
-use crate::load::{is_subset, kinds_on, load_heirs, load_part, start_empty};
+use crate::load::{is_subset, kinds_on, load_heirs, load_part};
 use crate::pending::restore_each;
+use crate::twice::{Setting, prepare_twice};
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
 use pasc_core::recovery::{Error, Lineage, Offline};
@@ -148,11 +149,13 @@ impl<'r> Restore<'r> {
     fn write(&self, node: usize, backup: &str) -> Result<Restored<'r>, Failed> {
         let (name, directory) = (&self.plan.members.nodes[node], self.directory(node));
         let source = self.source(node);
-        let offline = match source {
-            Some(saved) => self.take_over(node, saved),
-            None => start_empty(self.plan, node),
-        };
-        let offline = offline.map_err(|error| self.archive.error(error))?;
+        let offline = prepare_twice(self.plan, node, |setting| {
+            let offline = match self.source(node) {
+                Some(saved) => self.take_over(setting, node, saved),
+                None => Offline::start(&setting.system, &setting.residents),
+            };
+            offline.map_err(|error| self.archive.error(error))
+        })?;
         let failed = |error| Failed::write(directory.display(), &error);
 
         let lineage = match self.rejoins {
@@ -175,16 +178,16 @@ impl<'r> Restore<'r> {
         })
     }
 
-    fn take_over(&self, node: usize, saved: &Saved) -> Result<Offline, Error> {
+    fn take_over(&self, setting: &Setting, node: usize, saved: &Saved) -> Result<Offline, Error> {
         let part = &saved.part;
         let (kinds, mut heirs) = (kinds_on(self.plan, node), Vec::new());
-        for resident in self.plan.residents(node) {
+        for resident in &setting.residents {
             let own = resident.address();
             let mut same = part.kinds.iter().filter(|it| Some(it.1) == kinds.get(&own));
             let found = same.find(|(address, _)| part.verdict.is_replica || **address == own);
-            heirs.extend(found.map(|(address, _)| (address.as_str(), resident.origin)));
+            heirs.extend(found.map(|(address, _)| (address.as_str(), resident.origin.clone())));
         }
-        let (mut offline, _) = load_heirs(saved, &heirs)?;
+        let (mut offline, _) = load_heirs(&setting.system, saved, &heirs)?;
         offline.restore(!self.rejoins)?;
         Ok(offline)
     }

@@ -4,6 +4,7 @@ use crate::archive::Archive;
 use crate::load::{Figures, check, is_subset, kinds_on};
 use pasc_cluster::{Plan, remote};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::report::say;
 use pasc_console::unfinished::Unfinished;
 use pasc_host::compact::snapshot_name;
 use pasc_node::backup::TARGET;
@@ -40,11 +41,31 @@ struct Output {
     unsynced_bytes: usize,
     /// Whether a node of this cluster has offered its files.
     has_offer: bool,
+    /// Whether bytes from a node have arrived with a wrong checksum.
+    has_damage: bool,
 }
 
 impl Take<'_> {
     /// Writes the backup, and returns it with the figures of each part.
+    ///
+    /// Damage in a buffer of the node or of this command looks like damage on the node's disk, but does not happen twice.
     pub fn run(&self, path: &Path) -> Result<(Archive, Vec<Vec<Figures>>), Failed> {
+        let mut is_damaged = false;
+        match self.attempt(path, &mut is_damaged) {
+            Err(_) if is_damaged => self.attempt(path, &mut is_damaged).inspect(|_| {
+                say("warning: a first attempt was damaged on its way, and the backup was taken again. \
+                     The node's files are intact; check the memory of its machine and of this one");
+            }),
+            taken => taken,
+        }
+    }
+
+    /// Sets `is_damaged` if a failure is about wrong bytes.
+    fn attempt(
+        &self,
+        path: &Path,
+        is_damaged: &mut bool,
+    ) -> Result<(Archive, Vec<Vec<Figures>>), Failed> {
         let failed = |error| Failed::write(path.display(), &error);
         let ((file, temporary), unfinished) = Unfinished::create(path, create).map_err(failed)?;
         let mut output = Output {
@@ -53,14 +74,17 @@ impl Take<'_> {
             error: None,
             unsynced_bytes: 0,
             has_offer: false,
+            has_damage: false,
         };
         format::write_start(&mut output.file).map_err(failed)?;
         let gaps = self.collect(&mut output);
         output.error.take().map_or(Ok(()), Err).map_err(failed)?;
+        *is_damaged = output.has_damage;
         let (parts, gaps) = (output.parts.len(), gaps?);
         let end = Item::End(End { parts, gaps }).write(&mut output.file);
         end.and_then(|()| output.file.sync_all()).map_err(failed)?;
 
+        *is_damaged = true;
         let archive = Archive::open(self.plan, &temporary)?;
         for saved in &archive.parts {
             saved.verify().map_err(|problem| {
@@ -75,6 +99,7 @@ impl Take<'_> {
         let loaded = archive.parts.iter().filter(|_| self.loads);
         let figures = loaded.map(|saved| check(self.plan, &archive, saved));
         let figures = figures.collect::<Result<_, _>>()?;
+        *is_damaged = false;
         unfinished.finish().map_err(failed)?;
         let directory = temporary.parent().filter(|it| *it != Path::new(""));
         let directory = File::open(directory.unwrap_or(Path::new(".")));
@@ -91,11 +116,20 @@ impl Take<'_> {
             if output.lacks(plan, node)
                 && let Err(error) = self.fetch(node, false, output)
             {
+                output.has_damage |= format::is_damaged(&error);
                 problems.insert(node, format!("{}: {error}", names[node]));
             }
         }
         problems.retain(|node, _| output.lacks(plan, *node));
         let mut gaps: Vec<String> = problems.values().cloned().collect();
+        if output.has_damage && !gaps.is_empty() {
+            let text = format!(
+                "no backup was written, because it was damaged on its way from the node. Check the memory of both machines, \
+                 and the network:\n  {}",
+                gaps.join("\n  ")
+            );
+            return Err(Failed::new(Code::Trap, text));
+        }
         for node in problems.keys().filter(|_| self.forces) {
             if output.lacks(plan, *node) {
                 // `gaps` already says what is wrong with this node.

@@ -33,6 +33,30 @@ pub fn is_unreadable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(libc::EIO)
 }
 
+/// Whether files were read without an error of the system, but seemed wrong. A bit may then have flipped in the reader's buffer.
+pub(crate) fn is_wrong_content(problem: &Unusable) -> bool {
+    !matches!(problem, Unusable::Io(_, error) if is_from_system(error))
+}
+
+/// Whether the system has refused something, and not merely delivered wrong bytes.
+pub(crate) fn is_from_system(error: &io::Error) -> bool {
+    let is_lack = is_full(error) || error.kind() == io::ErrorKind::OutOfMemory;
+    is_lack || causes(error).any(|it| it.raw_os_error().is_some())
+}
+
+/// An error and the I/O errors that it wraps.
+fn causes(error: &io::Error) -> impl Iterator<Item = &io::Error> {
+    let first: &(dyn Error + 'static) = error;
+    let all = std::iter::successors(Some(first), |error| {
+        match error.downcast_ref::<io::Error>() {
+            // `source` would skip the wrapped error itself.
+            Some(io) => io.get_ref().map(|it| it as _),
+            None => (*error).source(),
+        }
+    });
+    all.filter_map(|it| it.downcast_ref())
+}
+
 /// Keeps the kind of the error, which tells its cause.
 pub(crate) fn into_io(lost: impl Into<Lost>) -> io::Error {
     let lost = lost.into();
@@ -45,16 +69,7 @@ pub(crate) fn into_io(lost: impl Into<Lost>) -> io::Error {
 
 /// Whether the process or the system may open no more files. It also looks at the errors that this one wraps.
 pub fn lacks_descriptors(error: &io::Error) -> bool {
-    let mut cause: Option<&(dyn Error + 'static)> = Some(error);
-    while let Some(error) = cause {
-        cause = match error.downcast_ref::<io::Error>() {
-            Some(io) if let Some(libc::EMFILE | libc::ENFILE) = io.raw_os_error() => return true,
-            // `source` would skip the wrapped error itself.
-            Some(io) => io.get_ref().map(|it| it as _),
-            None => error.source(),
-        };
-    }
-    false
+    causes(error).any(|it| matches!(it.raw_os_error(), Some(libc::EMFILE | libc::ENFILE)))
 }
 
 /// Why the loop ends early.

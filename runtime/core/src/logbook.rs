@@ -61,6 +61,14 @@ impl Logbook {
         }
     }
 
+    /// Logs a problem with files that a second attempt on the same files did not have.
+    pub(crate) fn blame_memory(&self, problem: &str) {
+        let text = format!(
+            "a buffer was damaged in memory; the files are intact. Check this machine's memory. A first attempt had found: {problem}"
+        );
+        self.write(Level::Error, &text);
+    }
+
     /// Counts a failure of the node's environment that may pass by itself, and logs it unless it was logged recently.
     pub fn obstacle(&self, text: &str) {
         self.recent().obstacles += 1;

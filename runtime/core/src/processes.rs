@@ -137,6 +137,29 @@ impl Processes {
         });
     }
 
+    /// Checks what [`Processes::new`] has derived from these residents.
+    pub(crate) fn check_settings(&self, residents: &[Resident]) -> Result<(), Damaged> {
+        let fits = |(process, resident): (&Process, &Resident)| {
+            let program = &resident.origin.program;
+            process.address == resident.address()
+                && process.durability() == Ok(resident.durability)
+                && process.control == Control::of(program)
+                && process.hosted.is_replica() == pasc_service::is_replicated(program)
+        };
+        let is_right = self.all.len() == residents.len() && self.iter().zip(residents).all(fits);
+        is_right
+            .then_some(())
+            .ok_or(Damaged("a setting of a process"))
+    }
+
+    /// Call this after the node has changed a state by itself. Only the log may change that of a service's member.
+    pub(crate) fn check_ordinary(&self, process: usize) -> Result<(), Damaged> {
+        match std::hint::black_box(self)[process].hosted.is_replica() {
+            true => Err(Damaged("the number of a process")),
+            false => Ok(()),
+        }
+    }
+
     pub fn count(&self) -> usize {
         self.all.len()
     }

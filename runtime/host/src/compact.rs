@@ -11,10 +11,11 @@ use crate::machine::{Machine, Restoring, Saved, verified};
 use crate::merge::{self, Merge};
 use crate::version;
 use pasc_vm::Program;
-use pasc_vm::process::Options;
+use pasc_vm::process::{Failure, Options};
 use pasc_vm::record::contents::Contents;
 use pasc_vm::record::stream::{Image, Reader, flaw};
 use pasc_vm::recovery::{RecoverError, RecoveryError};
+use pasc_vm::trap::Trap;
 use std::fmt;
 use std::io::{self, Read};
 use std::ops::Range;
@@ -267,12 +268,10 @@ pub fn reseed(machine: Machine, origin: &Origin) -> Result<Machine, RecoverError
     let fresh = Machine::start(*mode, program, options).map_err(RecoverError::Start)?;
     let fresh = fresh.into_image().map_err(RecoverError::Failure)?;
     let image = machine.into_image().map_err(RecoverError::Failure)?;
-    let differences =
-        Vec::from_iter(RANDOM.map(|word| (word, image.words[word] ^ fresh.words[word])));
+    let generator = std::array::from_fn(|index| fresh.words[RANDOM.start + index]);
     let mut machine = origin.resume(image)?;
-    for (word, difference) in differences {
-        machine.flip_everywhere(word, difference);
-    }
+    let trap = |_| RecoverError::Failure(Failure::Trap(Trap::State));
+    machine.set_generator(&generator).map_err(trap)?;
     Ok(machine)
 }
 

@@ -42,6 +42,16 @@ impl<T: Hash> Guarded<T> {
         }
     }
 
+    /// Guards what `make` returns. The checksum comes from a second call, so a fault while the value is made shows too.
+    #[doc(hidden)]
+    pub fn made_twice(name: &'static str, make: impl Fn() -> T) -> Guarded<T> {
+        Guarded {
+            value: black_box(&make)(),
+            checksum: checksum(&black_box(&make)()),
+            name,
+        }
+    }
+
     /// Returns the value if it is intact.
     pub fn get(&self) -> Result<&T, Damaged> {
         match checksum(black_box(&self.value)) == self.checksum {

@@ -35,6 +35,7 @@ pub mod disk;
 #[doc(hidden)]
 pub mod extract;
 pub mod guard;
+mod header_words;
 #[doc(hidden)]
 pub mod known;
 pub mod log;

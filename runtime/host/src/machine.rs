@@ -236,7 +236,12 @@ impl Machine {
         others.iter().all(|other| other == first).then_some(*first)
     }
 
-    /// Flips these bits of a word in every copy of the state.
+    /// A word of one copy of the state, if both exist.
+    pub(crate) fn word(&mut self, copy: usize, word: usize) -> Option<u64> {
+        each!(Machine, self, process => process.copies().get(copy)?.get(word).copied())
+    }
+
+    /// Injects a fault: flips these bits of a word in every copy of the state.
     #[doc(hidden)]
     pub fn flip_everywhere(&mut self, word: usize, bits: u64) {
         for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {

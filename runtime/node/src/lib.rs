@@ -67,7 +67,9 @@ pub use tls::{Certificate, Role, read_certificates};
 #[doc(hidden)]
 pub use tls::{ClientChain, ServerTls, check_tls};
 #[doc(hidden)]
-pub use {setup::core_residents, system::offline as offline_system};
+pub use {
+    setup::core_residents, system::offline as offline_system, system::stopped as stopped_system,
+};
 
 /// Whether the compiler optimised this crate. The `pasc` crate cannot ask about itself, because even a release build leaves it unoptimised.
 #[doc(hidden)]

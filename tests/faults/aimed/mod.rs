@@ -50,15 +50,21 @@ fn the_programs_execute_every_instruction_and_native_function() {
     assert_eq!(natives, expected, "never executed");
 }
 
-/// A handler that fails sends nothing, so a fault in it would not show.
+/// A handler that fails shows only the values in its error, so only the program that is about errors may have any.
 #[test]
-fn every_handler_succeeds_and_sends_its_fuel() {
+fn every_handler_sends_its_fuel_or_is_meant_to_fail() {
     for (program, trace) in programs() {
         let ran = pasc(&["run", &program, "--trace", &trace]);
         let handled = format!("handled {},", ran.out.matches("\"fuel\": ").count());
+        let failed = if program.ends_with("errors.pasc") {
+            4
+        } else {
+            0
+        };
         let summary = ran.summary();
         assert!(
-            summary.starts_with(&handled) && summary.ends_with("refused 0, failed 0"),
+            summary.starts_with(&handled)
+                && summary.ends_with(&format!("refused 0, failed {failed}")),
             "{program}: {}",
             ran.err
         );

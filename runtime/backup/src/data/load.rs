@@ -1,4 +1,4 @@
-//! Founds a cluster with the data of a dump. Nothing is written before the new state has been compared with a second reading of the file.
+//! Founds a cluster with the data of a dump. Nothing is written unless two independent readings of the file give the same state.
 //!
 //! The members of a service must be equal word for word, also if each loads the dump on its own machine. So the key of the hashes and the
 //! random numbers come from a hash of the file's content.
@@ -8,24 +8,23 @@ use super::invalid::Invalid;
 use super::line::{self, END, FORMAT, HEADER};
 use super::rehearse::broken_invariants;
 use super::source::is_source;
-use crate::load::{kinds_on, start_empty};
+use crate::load::kinds_on;
 use crate::pending::restore_each;
 use crate::restore::{Restored, check_directory};
+use crate::twice::{Setting, prepare_twice};
 use pasc_cluster::Plan;
-use pasc_console::exit::{Code, Failed};
+use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
-use pasc_core::recovery::Lineage;
+use pasc_core::recovery::{Lineage, Offline};
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
-use pasc_host::guard::checksum;
 use pasc_host::machine::Machine;
 use pasc_service::{is_replicated, module, switch};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{Objects, brief};
 use pasc_vm::process::loader::Loader;
-use pasc_vm::record::contents::{Contents, Item, Part};
+use pasc_vm::record::contents::{Item, Part};
 use pasc_vm::record::stream::Image;
-use pasc_vm::types::Type;
 use pasc_vm::upgrade::Schema;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
@@ -87,56 +86,38 @@ pub fn restore<'p>(
         .iter()
         .try_for_each(|node| check_directory(plan, *node, replaces))?;
     let dump = Dump::survey(path)?;
-    let fit = |kind: &usize| {
-        let (program, parts) = (
-            &plan.programs[*kind],
-            Schema::of(&plan.programs[*kind]).parts(),
-        );
-        (
-            plan.config.process[*kind].durability != Durability::None,
-            dump.names
-                .iter()
-                .filter(|it| find(&parts, it).is_some())
-                .count(),
-            is_replicated(program),
-        )
-    };
-    let program = &plan.programs[(0..plan.programs.len()).max_by_key(fit).unwrap_or(0)];
+    let program = dump.program(plan);
+    if !nodes
+        .iter()
+        .any(|node| heirs(plan, *node, program).contains(&true))
+    {
+        return Err(dump.error(
+            "no process on the chosen nodes keeps this data. A node without such a process can start with an empty directory",
+        ));
+    }
     let write = |node: usize| {
-        let (name, residents, failed) =
-            (&plan.members.nodes[node], plan.residents(node), |error| {
-                Failed::file(path.display(), error)
-            });
-        let (mut offline, directory) = (
-            start_empty(plan, node).map_err(failed)?,
-            plan.directory().join(name),
-        );
-        for origin in residents
-            .into_iter()
-            .map(|it| it.origin)
-            .filter(|it| it.program == *program)
-        {
-            offline
-                .replace(origin.clone(), dump.machine(origin)?, dump.hash[3])
-                .map_err(failed)?;
-        }
-        offline.restore(true).map_err(failed)?;
-        let saved = offline.save(
-            &directory,
-            &plan.config.name,
-            name,
-            Lineage::Restored(&format!("{:016x}", dump.hash[3])),
-            replaces,
-        );
+        let load = |setting: &Setting| Dump::survey(path)?.load(plan, node, setting);
+        let offline = prepare_twice(plan, node, load)?;
+        let (name, has_data) = (&plan.members.nodes[node], offline.id().is_some());
+        let id = offline.id().unwrap_or(format!("{:016x}", dump.hash[3]));
+        let (directory, lineage) = (plan.directory().join(name), Lineage::Restored(&id));
+        let saved = offline.save(&directory, &plan.config.name, name, lineage, replaces);
         let aside = saved.map_err(|error| Failed::write(directory.display(), &error.into()))?;
         Ok(Restored {
             node: name,
-            source: Some("the dump"),
+            source: has_data.then_some("the dump"),
             directory,
             aside,
         })
     };
     restore_each(plan, &nodes, write, report)
+}
+
+/// For each process of a node, whether it runs this program and keeps its state.
+fn heirs(plan: &Plan, node: usize, program: Option<&Program>) -> Vec<bool> {
+    Vec::from_iter(plan.on(node).map(|(member, kind)| {
+        kind.durability != Durability::None && Some(&plan.programs[member.kind]) == program
+    }))
 }
 
 /// The fields of the `data` of `std.service` can become variables.
@@ -264,6 +245,33 @@ impl<'d> Dump<'d> {
         }
     }
 
+    /// The program that the data is for: among those that keep their state, the one with most of its variables.
+    fn program<'p>(&self, plan: &'p Plan) -> Option<&'p Program> {
+        let kinds = plan.programs.iter().zip(&plan.config.process);
+        let kept = kinds.filter(|(_, kind)| kind.durability != Durability::None);
+        kept.map(|(program, _)| program).max_by_key(|program| {
+            let parts = Schema::of(program).parts();
+            let known = self.names.iter().filter(|it| find(&parts, it).is_some());
+            (known.count(), is_replicated(program))
+        })
+    }
+
+    /// The processes of a node. Those that run the dump's program have its data.
+    fn load(&self, plan: &Plan, node: usize, setting: &Setting) -> Result<Offline, Failed> {
+        let failed = |error| Failed::file(self.path.display(), error);
+        let mut offline = Offline::start(&setting.system, &setting.residents).map_err(failed)?;
+        let heirs = heirs(plan, node, self.program(plan));
+        for (resident, _) in setting.residents.iter().zip(heirs).filter(|it| it.1) {
+            let machine = self.machine(resident.origin.clone())?;
+            let origin = resident.origin.clone();
+            offline
+                .replace(origin, machine, self.hash[3])
+                .map_err(failed)?;
+        }
+        offline.restore(true).map_err(failed)?;
+        Ok(offline)
+    }
+
     fn machine(&self, mut origin: Origin) -> Result<Machine, Failed> {
         self.check_migrations(&origin.program)?;
         let is_service = is_replicated(&origin.program);
@@ -272,7 +280,7 @@ impl<'d> Dump<'d> {
                 ([self.hash[0], self.hash[1]], self.hash[2] >> 1);
             origin.options = origin.options.sealed();
         }
-        let state = self.verified(&origin.program, self.build(&origin)?)?;
+        let state = self.build(&origin)?;
         let machine = if is_service {
             switch::activate_first(&origin, state)
         } else {
@@ -316,39 +324,6 @@ impl<'d> Dump<'d> {
                 &self.migrations.clone().unwrap_or_default(),
             )
             .map_err(|why| self.error(why))
-    }
-
-    /// Compares a checksum of each part with one from the file.
-    fn verified(&self, program: &Program, state: Image) -> Result<Image, Failed> {
-        let (crc, mut sums) = (state.tail.checksum, BTreeMap::<String, u64>::new());
-        self.each_item(program, "verified line", |part, item, _| {
-            add_to_sum(
-                sums.entry(part.name.clone()).or_default(),
-                program,
-                part,
-                item,
-            );
-            Ok(())
-        })?;
-        let contents = Contents::new(state).map_err(|why| self.error(why))?;
-        let is_equal = contents.schema.parts().iter().all(|part| {
-            sums.get(&part.name).is_none_or(|expected| {
-                let mut sum = 0;
-                contents
-                    .items(part)
-                    .flatten()
-                    .for_each(|item| add_to_sum(&mut sum, program, part, &item));
-                sum == *expected
-            })
-        });
-        let state = contents.into_image();
-        match is_equal && state.tail.checksum == crc {
-            true => Ok(state),
-            false => Err(Failed::new(
-                Code::Trap,
-                "the new state differs from the dump, so the file has changed or a bit has flipped; run it again",
-            )),
-        }
     }
 
     /// `visit` also learns whether an item is the first of its part. A collection in one line comes entry by entry.
@@ -420,15 +395,4 @@ fn order_of<'i>(part: &Part, item: &'i mut Item) -> Option<&'i mut i64> {
         [_, Value::Int(order)] if part.name.starts_with("timer ") => Some(order),
         _ => None,
     }
-}
-
-/// An ordered collection sorts its entries, so their order does not count there.
-fn add_to_sum(sum: &mut u64, program: &Program, part: &Part, item: &Item) {
-    *sum = match item {
-        Item::Whole(Value::List(_) | Value::Set(_) | Value::Map(_)) => *sum,
-        _ if program.types.get(part.ty).is_some_and(Type::is_sorted) => {
-            sum.wrapping_add(checksum(item))
-        }
-        _ => checksum(&(*sum, item)),
-    };
 }

@@ -2,7 +2,7 @@
 
 use super::messages::{CopyFailure, CopyRequest};
 use super::rebuild::Rebuilding;
-use super::receiver::{Receiver, SourceState};
+use super::receiver::{Prepared, Receiver, SourceState};
 use super::wire::{self, Answer, Ask, PieceReader};
 use crate::header::closed;
 use crate::identity::Identity;
@@ -97,10 +97,14 @@ impl Fetch {
         let (mut source, mut prepared) = (Some(source), None);
         self.system
             .catch_panic(&mut || prepared = source.take().map(|it| receiver.prepare(it)));
-        let change = self
-            .adopter
-            .stage(address, &mut prepared.ok_or("the copy is damaged")??)?;
-        let mut machine = receiver.load(Image::read(&mut change.snapshot(address)?)?)?;
+        let Prepared {
+            mut machine,
+            digest,
+        } = prepared.ok_or("the copy is damaged")??;
+        receiver.check_announced(&machine)?;
+        let change = self.adopter.stage(address, &mut machine)?;
+        drop(machine);
+        let mut machine = receiver.load(Image::read(&mut change.snapshot(address)?)?, digest)?;
         self.system.note_made(&mut machine);
         if self.repairs {
             machine.enable_repair();

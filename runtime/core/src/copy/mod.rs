@@ -15,7 +15,7 @@ pub(crate) use fetch::{Outcome, Path, Source};
 pub use messages::CopyFailure;
 pub(crate) use messages::{CopyMessages, CopyRequest};
 pub(crate) use rebuild::{Rebuilder, Rebuilding, SwitchProblem};
-pub use receiver::{TIME, epoch_of};
+pub use receiver::epoch_of;
 pub use send::{Decision, Grant, Inquiry, respond};
 
 use crate::header;

@@ -5,19 +5,17 @@
 
 use super::messages::{CopyFailure, CopyMessages, CopyRequest};
 use pasc_host::batch::word;
-use pasc_host::compact::{EPOCH, EPOCH_AT, EPOCH_GAP, RANDOM};
+use pasc_host::compact::{EPOCH_AT, EPOCH_GAP};
 use pasc_host::config::ModeName;
 use pasc_host::control::Control;
+use pasc_host::guard::Damaged;
 use pasc_host::machine::{End, Machine, Restoring, Saved};
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Batch, Input, Options};
+use pasc_vm::process::{Batch, Ending, Input, Options};
 use pasc_vm::record::stream::Image;
 use pasc_vm::verify::Verified;
 use std::hint::black_box;
 use std::io;
-
-/// The word of the state with the time of the last input; see [`pasc_vm::record`].
-pub const TIME: usize = 6;
 
 /// `Copied` may have to check the whole state, so its limits grow by this much for each word.
 const INSTRUCTIONS_PER_WORD: u64 = 1_000;
@@ -69,9 +67,16 @@ pub(super) struct Receiver<'r> {
     pub(super) entropy: [u64; 4],
 }
 
+/// A copy that has been made this process's own.
+pub(super) struct Prepared {
+    pub(super) machine: Machine,
+    /// For a member of a service, the digest of the source's state.
+    pub(super) digest: Option<u64>,
+}
+
 impl Receiver<'_> {
     /// Turns the state of the source into one for this process.
-    pub(super) fn prepare(&self, source: SourceState) -> Result<Machine, CopyFailure> {
+    pub(super) fn prepare(&self, source: SourceState) -> Result<Prepared, CopyFailure> {
         let restoring = Restoring::of_saved(
             self.mode,
             self.program,
@@ -89,7 +94,9 @@ impl Receiver<'_> {
             return Err(unusable("its last changes are missing"));
         }
 
-        self.take_over(&mut machine);
+        let digest = self.is_replica().then(|| machine.digest());
+        let digest = digest.transpose().map_err(unusable)?;
+        self.take_over(&mut machine).map_err(unusable)?;
         if !self.is_replica() {
             machine.set_limits(&self.roomy_limits(machine.usage().top));
             self.announce(&mut machine, &source.closings)?;
@@ -100,11 +107,30 @@ impl Receiver<'_> {
         {
             return Err(unusable("its heap is damaged"));
         }
-        Ok(machine)
+        Ok(Prepared { machine, digest })
     }
 
-    /// Loads the snapshot of what [`Receiver::prepare`] has returned.
-    pub(super) fn load(&self, snapshot: Image) -> Result<Machine, CopyFailure> {
+    /// Checks by the second lane's receipt that the copy has got `Copied`, if it is a copy that needs it.
+    pub(super) fn check_announced(&self, machine: &Machine) -> Result<(), CopyFailure> {
+        let messages = CopyMessages::of(self.program.program());
+        let copied = messages.copied(&self.options.own_address, self.request);
+        let Some(frame) = copied.filter(|_| machine.is_hardened() && !self.is_replica()) else {
+            return Ok(());
+        };
+        let is_announced = machine.receipt().is_some_and(|receipt| {
+            let input = Input::new(receipt.input.0, self.now, &frame);
+            receipt.input == (input.ordinal, input.time, input.crc)
+                && matches!(receipt.ending, Ending::Committed { .. } | Ending::Unhandled)
+        });
+        is_announced.then_some(()).ok_or_else(damaged)
+    }
+
+    /// Loads the snapshot of what [`Receiver::prepare`] has returned, and checks that against its `digest`.
+    pub(super) fn load(
+        &self,
+        snapshot: Image,
+        digest: Option<u64>,
+    ) -> Result<Machine, CopyFailure> {
         let restoring = Restoring::of_saved(
             self.mode,
             self.program,
@@ -113,10 +139,13 @@ impl Receiver<'_> {
         );
         let mut machine = restoring.and_then(Restoring::finish).map_err(unusable)?;
         let own = black_box(self);
-        let has_own_time = own.is_replica() || machine.last_input().1 == own.now;
-        match machine.epoch() >= own.epoch + EPOCH_GAP && has_own_time {
+        let is_right = match own.is_replica() {
+            true => Some(machine.digest().map_err(unusable)?) == digest,
+            false => machine.last_input().1 == own.now && digest.is_none(),
+        };
+        match machine.epoch() >= own.epoch + EPOCH_GAP && is_right {
             true => Ok(machine),
-            false => Err(unusable("it was damaged in memory")),
+            false => Err(damaged()),
         }
     }
 
@@ -134,15 +163,15 @@ impl Receiver<'_> {
     }
 
     /// Gives the copy the epoch and the time of this process, and new random numbers if it wants them.
-    fn take_over(&self, machine: &mut Machine) {
-        let mut differences = vec![(EPOCH, machine.epoch() ^ (self.epoch + EPOCH_GAP))];
+    fn take_over(&self, machine: &mut Machine) -> Result<(), Damaged> {
+        machine.set_epoch(self.epoch + EPOCH_GAP)?;
         if !self.is_replica() {
-            differences.push((TIME, machine.last_input().1 ^ self.now));
+            machine.set_time(self.now)?;
         }
-        differences.extend(RANDOM.zip(self.entropy).filter(|_| self.request.reseeds));
-        for (word, difference) in differences {
-            machine.flip_everywhere(word, difference);
+        if self.request.reseeds {
+            machine.set_generator(&self.entropy)?;
         }
+        Ok(())
     }
 
     /// Closes the source's connections, and lets the copy judge itself. Its other outputs go nowhere.
@@ -177,4 +206,8 @@ impl Receiver<'_> {
 
 fn unusable(why: impl std::fmt::Display) -> CopyFailure {
     format!("the copy cannot be used: {why}").into()
+}
+
+fn damaged() -> CopyFailure {
+    unusable("it was damaged in memory")
 }

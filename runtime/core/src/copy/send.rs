@@ -5,6 +5,7 @@
 
 use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES};
 use super::{CopyFailure, released};
+use crate::error::is_wrong_content;
 use crate::journal::Adopter;
 use crate::refusal::Refusal;
 use crate::storage::cut::Cut;
@@ -36,18 +37,19 @@ pub struct Inquiry {
 pub fn respond(decision: Decision, source: &str, out: &mut impl Write) -> io::Result<()> {
     let Grant {
         offer,
-        cut,
+        mut cut,
         adopter,
         takes_sparse,
     } = match decision {
         Ok(granted) => granted,
         Err(failure) => return wire::write_json(&Answer::Refusal(failure), out),
     };
-    match send(offer, cut, source, takes_sparse, out) {
+    match send(offer, &mut cut, source, takes_sparse, out) {
         Ok(()) => out.flush(),
         Err(Broken::Connection(error)) => Err(error),
         Err(Broken::Files(problem)) => {
-            adopter.report_damage(&problem.to_string());
+            let is_memory = is_wrong_content(&problem) && cut.verify(&|_| ()).is_ok();
+            adopter.report_damage(&problem.to_string(), is_memory);
             Err(io::Error::other(problem))
         }
     }
@@ -67,7 +69,7 @@ impl From<Unusable> for Broken {
 
 fn send(
     offer: Offer,
-    Cut(mut files): Cut,
+    Cut(files): &mut Cut,
     source: &str,
     takes_sparse: bool,
     out: &mut impl Write,
@@ -93,8 +95,8 @@ fn send(
         false => released::send_snapshot(snapshot, out).map_err(Broken::Connection)?,
     }
     let files = files
-        .into_iter()
-        .map(|(name, length, file)| (name, file.take(length)));
+        .iter_mut()
+        .map(|(name, length, file)| (name.clone(), file.take(*length)));
     let mut send_record = |record: &[u8]| match takes_sparse {
         true => wire::write_piece(record, out),
         false => released::send_record(record, out),

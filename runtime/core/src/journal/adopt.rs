@@ -92,10 +92,12 @@ impl Adopter {
         change.commit()
     }
 
-    /// Has files replaced that turned out to be damaged while they were sent.
-    pub fn report_damage(&self, problem: &str) {
-        if let Ok(shared) = self.shared() {
-            shared.found_damage(&format!("found damaged files: {problem}"));
+    /// Reports files that seemed damaged while they were sent. Unless that was the fault of the memory, they are replaced.
+    pub fn report_damage(&self, problem: &str, is_memory: bool) {
+        match self.shared() {
+            Ok(shared) if is_memory => shared.needs.logbook.blame_memory(problem),
+            Ok(shared) => shared.found_damage(&format!("found damaged files: {problem}")),
+            Err(_) => {}
         }
     }
 }

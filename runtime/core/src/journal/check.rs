@@ -2,15 +2,14 @@
 
 use super::Journal;
 use super::writer::Shared;
-use crate::error::lacks_descriptors;
+use crate::error::{is_wrong_content, lacks_descriptors};
 use crate::storage::cut::Cut;
 use crate::storage::files::Files;
 use crate::storage::notes::MANIFEST;
 use crate::system::{Bell, Level, Next, Pending, System, Task};
 use pasc_host::guard::Damaged;
 use pasc_host::log::Unusable;
-use pasc_host::verify::verify;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, ErrorKind};
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -88,11 +87,19 @@ fn check(shared: &Weak<Shared>, files: &Files, cut: io::Result<Cut>) -> bool {
             .flat_map(|cut| &cut.0)
             .map(|(name, ..)| name.clone()),
     );
+    for name in &names {
+        system.drop_from_cache(&files.path().join(name));
+    }
+    let pace = |bytes| system.sleep(TIME_PER_BYTE * bytes as u32);
     let verified = match cut {
-        Ok(Cut(all)) => verify(all.into_iter().map(|(name, length, file)| {
-            system.drop_from_cache(&files.path().join(&name));
-            (name, Slow(file.take(length), system))
-        })),
+        Ok(mut cut) => cut.verify(&pace).or_else(|problem| {
+            if is_wrong_content(&problem) && cut.verify(&pace).is_ok() {
+                let shared = shared.upgrade();
+                shared.inspect(|it| it.needs.logbook.blame_memory(&problem.to_string()));
+                return Ok(());
+            }
+            Err(problem)
+        }),
         Err(error) => Err(Unusable::Io("the data directory".to_owned(), error)),
     };
     let shared = shared.upgrade();
@@ -128,14 +135,4 @@ fn check_manifest(shared: &Shared, names: &[String]) -> Result<(), Unusable> {
         );
     }
     Ok(())
-}
-
-struct Slow<'s, R>(R, &'s dyn System);
-
-impl<R: Read> Read for Slow<'_, R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.read(into)?;
-        self.1.sleep(TIME_PER_BYTE * count as u32);
-        Ok(count)
-    }
 }

@@ -1,7 +1,7 @@
 //! Decides when the log is merged into the snapshots, and has a job do it.
 
 use super::writer::Shared;
-use crate::error::{MEMORY_ADVICE, into_io, is_full, lacks_descriptors};
+use crate::error::{MEMORY_ADVICE, into_io, is_from_system, is_full, lacks_descriptors};
 use crate::storage::change::{Change, Pace};
 use crate::storage::files::Files;
 use crate::storage::room::{MARGIN, Space};
@@ -169,7 +169,7 @@ impl Compactor {
         shared.needs.volume.room.set_merging(true);
         let job = Pending::spawn(self.shared.system(), Task::Compaction, move || {
             let refusals = shared.system().memory_refusals();
-            let merged = shared.merge(before, cause).map_err(|error| {
+            let merged = shared.merge_or_repeat(before, cause).map_err(|error| {
                 match shared.system().memory_refusals() == refusals {
                     true => error,
                     false => io::Error::new(
@@ -186,6 +186,18 @@ impl Compactor {
 }
 
 impl Shared {
+    /// If a second attempt succeeds, the first has failed because of this machine's memory and not because of the files.
+    fn merge_or_repeat(&self, before: u64, cause: Cause) -> io::Result<()> {
+        match self.merge(before, cause) {
+            Err(error) if !is_from_system(&error) => {
+                self.merge(before, cause)?;
+                self.needs.logbook.blame_memory(&error.to_string());
+                Ok(())
+            }
+            merged => merged,
+        }
+    }
+
     fn merge(&self, before: u64, cause: Cause) -> io::Result<()> {
         let _no_adoption = self.lock_snapshots();
         let (volume, origins) = (&self.needs.volume, &self.needs.origins);

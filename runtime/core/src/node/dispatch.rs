@@ -9,11 +9,26 @@ use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
 use pasc_host::control::Event;
+use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_service::switch::Order;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Outputs};
 use std::hint::black_box;
+
+/// What happens to an output.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Way {
+    /// It is for the host.
+    Control,
+    /// It is for this process of the node.
+    Queue(usize),
+    /// It leaves at once.
+    Send(Route),
+    /// It waits for the disk.
+    Hold,
+    Nowhere,
+}
 
 /// Inputs.
 impl Core {
@@ -104,26 +119,35 @@ impl Core {
             };
             let route = self.route(driver, frame);
             let is_held = durability == Durability::Synced;
-            if !driver.expect(&Output {
+            let is_expected = driver.expect(&Output {
                 process,
                 number,
                 frame,
                 route,
                 is_held,
-            }) {
-                self.confirm_route(driver, frame, route)?;
-            }
-            match route {
-                Some(Route::Host) => self.handle_control(driver, process, frame)?,
-                Some(Route::Process(to))
-                    if to == process && self.processes[to].control().waits_for_disk(frame) =>
-                {
-                    self.journal.hold(frame)
+            });
+            let confirm = |core: &Core, driver: &mut _, way| {
+                core.confirm_way(driver, process, frame, route.filter(|_| is_expected), way)
+            };
+            // Each arm confirms its own way, so that a fault cannot lead into another one.
+            match self.way_of(process, frame, route)? {
+                Way::Control => {
+                    confirm(self, driver, Way::Control)?;
+                    self.handle_control(driver, process, frame)?;
                 }
-                Some(Route::Process(to)) => self.processes.enqueue(to, frame.to_vec(), None),
-                Some(route) if durability != Durability::Synced => driver.send(route, frame, false),
-                Some(_) => self.journal.hold(frame),
-                None => {}
+                Way::Queue(to) => {
+                    self.processes.enqueue(to, frame.to_vec(), None);
+                    confirm(self, driver, Way::Queue(to))?;
+                }
+                Way::Send(route) => {
+                    confirm(self, driver, Way::Send(route))?;
+                    driver.send(route, frame, false);
+                }
+                Way::Hold => {
+                    self.journal.hold(frame);
+                    confirm(self, driver, Way::Hold)?;
+                }
+                Way::Nowhere => confirm(self, driver, Way::Nowhere)?,
             }
         }
         Ok(())
@@ -158,22 +182,42 @@ impl Core {
         })
     }
 
-    /// Confirms that an output is not for a connected client. If a fault had misled the first lookup, the client would
-    /// miss this answer, and mistake the next one for it.
-    fn confirm_route(
+    #[inline]
+    fn way_of(&self, process: usize, frame: &[u8], route: Option<Route>) -> Result<Way, Damaged> {
+        let sender = &self.processes[process];
+        Ok(match route {
+            Some(Route::Host) => Way::Control,
+            Some(Route::Process(to)) if to == process && sender.control().waits_for_disk(frame) => {
+                Way::Hold
+            }
+            Some(Route::Process(to)) => Way::Queue(to),
+            Some(route) if sender.durability()? != Durability::Synced => Way::Send(route),
+            Some(_) => Way::Hold,
+            None => Way::Nowhere,
+        })
+    }
+
+    /// Decides the way of an output again. A wrong way could let a vote leave before it is saved, or make a client miss an answer and
+    /// mistake the next one for it. `client` is the route of an output that the driver expects, and therefore checks itself.
+    #[inline]
+    fn confirm_way(
         &self,
         driver: &mut impl Driver,
+        process: usize,
         frame: &[u8],
-        route: Option<Route>,
-    ) -> Result<(), Halt> {
-        let again = self.route(driver, black_box(frame));
-        let is_for_client =
-            matches!(again, Some(Route::Client(client)) if driver.is_connected(client));
-        if again != route || is_for_client || again.is_none() && Frame::parse(frame).is_err() {
-            let why = "the destination of an output was damaged in memory";
-            return Err(Halt::Corrupted(why.to_owned()));
-        }
-        Ok(())
+        client: Option<Route>,
+        way: Way,
+    ) -> Result<(), Damaged> {
+        let frame = black_box(frame);
+        let route = client.or_else(|| self.route(driver, frame));
+        let is_unexpected = client.is_none()
+            && matches!(route, Some(Route::Client(client)) if driver.is_connected(client));
+        let is_right = black_box(self).way_of(process, frame, route)? == way
+            && !is_unexpected
+            && (route.is_some() || Frame::parse(frame).is_ok());
+        is_right
+            .then_some(())
+            .ok_or(Damaged("the destination of an output"))
     }
 
     /// Acts on a message from a process to its host.

@@ -97,7 +97,7 @@ impl Memory {
             }
         };
         Memory {
-            shares: Guarded::new("a limit", residents.iter().map(share).collect()),
+            shares: Guarded::made_twice("a limit", || residents.iter().map(share).collect()),
             min_reclaimed_words: settings.log_bytes / 512,
             state_bytes: 0,
             due: 0,
@@ -265,6 +265,8 @@ impl Core {
         let took = self.clock.now() - began;
         self.memory.next_defragmenting = self.clock.now() + (DEFRAGMENTING_RATIO * took).max(TICK);
         if defragmented.map_err(|why| Halt::Corrupted(format!("{address}: {why}")))? {
+            self.processes.check_ordinary(process)?;
+            let machine = self.processes.machine(process);
             self.journal.require_snapshots();
             self.system.note_reclaimed(machine);
             let (megabytes, seconds) = (
@@ -299,6 +301,7 @@ impl Core {
         else {
             return Ok(false);
         };
+        self.processes.check_ordinary(process)?;
         self.system.note_reclaimed(self.processes.machine(process));
         self.save_records(driver, process, &record).map(|()| true)
     }

@@ -83,6 +83,8 @@ impl Core {
         core.audit = Audit::new(core.settings_checksum());
         core.checker =
             FileChecker::start(&core.journal, settings.scrub_files).map_err(Failed::Disk)?;
+        let checked = core.processes.check_settings(residents);
+        checked.map_err(|damaged| Failed::Disk(damaged.into()))?;
         check_settings(residents)?;
         core.warn_of_clock_offset();
         if !opened.is_end_certain {

@@ -76,9 +76,8 @@ impl Core {
             _ if switch.which.get()?.slot != order.slot => Ok(()),
             (Action::Describe, _) => self.report_switch(driver, process, Ok(0)),
             (Action::Abort(problem), _) => {
-                let records =
-                    switch::abort(self.processes.machine(process), order.replica, problem)?;
-                confirm(Action::Abort(problem))?;
+                let orders = [Some(order), Order::parse(black_box(frame))];
+                let records = switch::abort(self.processes.machine(process), orders)?;
                 self.log.write(
                     Level::Error,
                     &format!(

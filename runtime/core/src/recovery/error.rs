@@ -14,13 +14,15 @@ pub enum Error {
     Files(#[from] Lost),
     #[error("`{0}`: {1}")]
     Process(String, ProcessError),
-    /// Not even a salvage can use the files. It names the snapshot that is to blame.
+    /// Not even a salvage can use the files. The text names the damaged snapshot.
     #[error("{0}. The log is of no use without it, so nothing can be salvaged")]
     NothingLeft(String),
     #[error("it lacks the identity of the cluster `{0}`")]
     NoIdentity(String),
     #[error("it already holds the state of a node")]
     HasState,
+    #[error("the new state was damaged in memory")]
+    Differs,
     /// The new directory cannot be written.
     #[error(transparent)]
     Io(#[from] io::Error),

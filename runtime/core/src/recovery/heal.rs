@@ -16,8 +16,7 @@ use crate::storage::notes::{self, IDENTITY};
 use crate::storage::view::View;
 use crate::storage::volume::Volume;
 use crate::system::Level;
-use pasc_host::compact::{EPOCH, EPOCH_GAP};
-use pasc_host::compact::{Lost, Origin};
+use pasc_host::compact::{EPOCH_GAP, Lost, Origin};
 use pasc_host::config::Durability;
 use pasc_host::control::Control;
 use pasc_host::disk::Disk;
@@ -51,7 +50,8 @@ pub(super) fn may_start_empty(resident: &Resident) -> bool {
 pub(super) fn start_after(log: &Log, origin: &Origin) -> Result<Machine, Failed> {
     let (mut machine, address) = (start(origin)?, &origin.options.own_address);
     let reached = log.epochs(std::slice::from_ref(address), log.last())[0];
-    machine.flip_everywhere(EPOCH, machine.epoch() ^ (reached + EPOCH_GAP));
+    let is_set = machine.set_epoch(reached + EPOCH_GAP);
+    is_set.map_err(|damaged| Failed::Disk(damaged.into()))?;
     Ok(machine)
 }
 
@@ -69,12 +69,17 @@ pub fn empty_process(files: &Files, origin: &Origin) -> Result<(), Failed> {
 impl Opener<'_> {
     /// Repeats an attempt while the disk fails, and once after other damage: a bit may have flipped while the files were being read.
     pub(super) fn retrying<T>(&self, attempt: impl Fn() -> Result<T, Failed>) -> Result<T, Failed> {
+        let mut doubt = None;
         for (round, pause_ms) in PAUSES_MS.into_iter().enumerate() {
             match attempt() {
                 Err(Failed::Lost(_, lost)) if is_disk_error(&lost) => self
                     .logbook
                     .remind(Level::Warning, &format!("{lost}; trying again")),
-                Err(Failed::Lost(_, lost)) if is_damage(&lost) && round == 0 => {}
+                Err(Failed::Lost(_, lost)) if is_damage(&lost) && round == 0 => doubt = Some(lost),
+                Ok(value) => {
+                    doubt.inspect(|lost| self.logbook.blame_memory(&lost.to_string()));
+                    return Ok(value);
+                }
                 result => return result,
             }
             for name in self.files.list().unwrap_or_default() {

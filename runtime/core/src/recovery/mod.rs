@@ -8,5 +8,5 @@ mod partial;
 
 pub use error::{Error, ProcessError};
 pub use heal::{Peers, empty_process};
-pub use offline::{Lineage, Offline, saved_contents, saved_node, saved_processes};
+pub use offline::{Lineage, Offline, Summary, saved_contents, saved_node, saved_processes};
 pub(crate) use open::Opener;

@@ -25,7 +25,7 @@ use pasc_host::machine::{End, Machine};
 use pasc_service::addresses::server_of;
 use pasc_service::module;
 use pasc_vm::Value;
-use pasc_vm::process::Batch;
+use pasc_vm::process::{Batch, Failure};
 use pasc_vm::record::contents::Contents;
 use pasc_vm::timer::start_input;
 use std::path::{Path, PathBuf};
@@ -50,6 +50,16 @@ pub struct Offline {
     /// The number of the last batch, if the processes were loaded.
     last_batch: Option<u64>,
     results: Batch,
+    /// What the new files must hold; see [`Offline::expect`].
+    expected: Option<Summary>,
+}
+
+/// Stands for all words of an [`Offline`]'s processes.
+#[derive(PartialEq)]
+pub struct Summary {
+    last_batch: Option<u64>,
+    /// For each process: its address, its digest, and the checksum that its snapshot ends with.
+    processes: Vec<(String, u64, u32)>,
 }
 
 struct Process {
@@ -104,6 +114,7 @@ impl Offline {
             identity: None,
             last_batch: None,
             results: Batch::default(),
+            expected: None,
         }
     }
 
@@ -311,6 +322,28 @@ impl Offline {
         Ok(())
     }
 
+    pub fn summary(&mut self) -> Result<Summary, Error> {
+        let summarise = |process: &mut Process| {
+            let (address, machine) = (process.address(), process.hosted.machine());
+            let trapped = |why: Failure| ProcessError::Trapped(why.to_string()).of(&address);
+            let digest = machine.digest().map_err(trapped)?;
+            let checksum = machine.snapshot_parts().map_err(trapped)?.2.checksum;
+            Ok((address, digest, checksum))
+        };
+        let processes = self.processes.iter_mut().map(summarise);
+        Ok(Summary {
+            processes: processes.collect::<Result<_, Error>>()?,
+            last_batch: self.last_batch,
+        })
+    }
+
+    /// Checks that the processes equal those of an independent run. [`Offline::save`] then checks its files against that run too.
+    pub fn expect(&mut self, other: Summary) -> Result<(), Error> {
+        let is_same = self.summary()? == other;
+        self.expected = Some(other);
+        is_same.then_some(()).ok_or(Error::Differs)
+    }
+
     /// Checks that [`Lineage::Same`] is possible.
     pub fn check_rejoin(&self, cluster: &str, node: &str) -> Result<(), Error> {
         self.identity_for(cluster, node, Lineage::Same).map(drop)
@@ -388,13 +421,19 @@ impl Offline {
         }
         change.put_note(IDENTITY, identity)?;
         change.put_note(CLOCK, &None::<Anchor>)?;
+        let addresses = || Vec::from_iter(self.processes.iter().map(Process::address));
         change.put_log(
             &Log::new(self.system.random()),
-            self.processes.iter().map(Process::address).collect(),
+            addresses(),
             Vec::new(),
             None,
         )?;
         change.verify()?;
+        for (address, _, checksum) in self.expected.iter().flat_map(|it| &it.processes) {
+            if !addresses().contains(address) || change.state_checksum(address)? != *checksum {
+                return Err(Error::Differs);
+            }
+        }
         let aside = reason
             .map(|reason| aside::keep(files, reason))
             .transpose()?;

@@ -132,6 +132,7 @@ impl Opener<'_> {
         for resident in self.residents.iter() {
             self.load_process(resident, empties, &mut loaded)?;
         }
+        self.check_epochs(&mut loaded)?;
         // Log format 1 has no epochs. But if nothing was ever compacted, its first file must be there.
         if let Some(oldest) = loaded.log.segments.first().map(|segment| &segment.header)
             && oldest.version == 1
@@ -145,6 +146,19 @@ impl Opener<'_> {
             return Err(self.lost(Unusable::Missing(log::name(oldest.file - 1))));
         }
         Ok(loaded)
+    }
+
+    /// Checks that each process has come as far as the log says. A fault could have skipped its records, or started it empty.
+    fn check_epochs(&self, loaded: &mut Loaded) -> Result<(), Failed> {
+        let reached = loaded.log.epochs(&self.addresses(), loaded.log.last());
+        let mut processes = loaded.processes.iter_mut();
+        for (resident, epoch) in self.residents.iter().zip(reached) {
+            let own = processes.next().map(|it| it.0.machine().epoch());
+            if own.is_none_or(|own| is_kept(resident) && own < epoch) {
+                return Err(self.lost(Unusable::Memory(snapshot_name(&resident.address()))));
+            }
+        }
+        Ok(())
     }
 
     fn load_process(

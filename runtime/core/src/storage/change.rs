@@ -208,6 +208,14 @@ impl Change {
             .readable(&staged_name(self.tag, &snapshot_name(address)))
     }
 
+    /// The checksum of the state in a staged snapshot that has been verified.
+    pub(crate) fn state_checksum(&self, address: &str) -> io::Result<u32> {
+        let (file, mut checksum) = (self.snapshot(address)?, [0; 4]);
+        // Only the CRC of the file follows it.
+        file.read_exact_at(&mut checksum, file.metadata()?.length.saturating_sub(8))?;
+        Ok(u32::from_le_bytes(checksum))
+    }
+
     /// Takes the snapshot of a process out again.
     pub(crate) fn withdraw(&mut self, address: &str) -> io::Result<()> {
         let name = snapshot_name(address);

@@ -7,8 +7,9 @@ use super::files::Files;
 use super::notes::IDENTITY;
 use super::volume::Volume;
 use pasc_host::compact::snapshot_name;
-use pasc_host::log::{MARK, mark, name};
+use pasc_host::log::{MARK, Unusable, mark, name};
 use pasc_host::store::Store;
+use pasc_host::verify::verify;
 use std::io::{self, Cursor, Read, Seek};
 
 /// Gets a cut in the job that writes the log, so it must not block.
@@ -42,16 +43,30 @@ impl Cut {
         Ok(cut)
     }
 
+    /// Checks that a restart could recover from these files. `pace` is called with the length of each piece that has been read.
+    pub(crate) fn verify(&mut self, pace: &dyn Fn(usize)) -> Result<(), Unusable> {
+        for (name, _, file) in &mut self.0 {
+            file.rewind()
+                .map_err(|error| Unusable::Io(name.clone(), error))?;
+        }
+        let files = self.0.iter_mut();
+        verify(files.map(|(name, length, file)| (name.clone(), Paced(file.take(*length), pace))))
+    }
+
     fn add(&mut self, files: &Files, name: String, max_bytes: u64) -> io::Result<()> {
-        let named = |error: io::Error| {
-            io::Error::new(
-                error.kind(),
-                pasc_host::log::Unusable::Io(name.clone(), error),
-            )
-        };
+        let named =
+            |error: io::Error| io::Error::new(error.kind(), Unusable::Io(name.clone(), error));
         let file = files.readable(&name).map_err(named)?;
         let length = file.metadata()?.length.min(max_bytes);
         self.0.push((name, length, Box::new(file)));
         Ok(())
+    }
+}
+
+struct Paced<'p, R>(R, &'p dyn Fn(usize));
+
+impl<R: Read> Read for Paced<'_, R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.0.read(into).inspect(|count| self.1(*count))
     }
 }

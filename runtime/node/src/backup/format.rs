@@ -130,7 +130,24 @@ fn fill(input: &mut dyn Read, bytes: &mut [u8]) -> io::Result<()> {
     })
 }
 
+#[derive(Debug)]
+struct WrongBytes;
+
+impl std::fmt::Display for WrongBytes {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("the backup is damaged")
+    }
+}
+
+impl std::error::Error for WrongBytes {}
+
 /// The error for wrong bytes.
 pub fn damaged() -> io::Error {
-    io::Error::other("the backup is damaged")
+    io::Error::other(WrongBytes)
+}
+
+/// Whether an error comes from [`damaged`].
+#[doc(hidden)]
+pub fn is_damaged(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|it| it.is::<WrongBytes>())
 }

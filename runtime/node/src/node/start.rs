@@ -41,6 +41,7 @@ impl Node {
         extras.scrubbing.checks_code = !extras.is_embedded;
         let poller = Poller::new().map_err(cannot_watch)?;
         let system = Arc::new(Os {
+            stopped_at: None,
             report: Some(std::mem::replace(&mut setup.report, Box::new(|_, _| ()))),
             waker: Some(poller.waker()),
             sync_latency: sync_latency(),

@@ -26,11 +26,21 @@ pub(crate) struct Os {
     pub(crate) report: Option<Report>,
     pub(crate) waker: Option<Arc<Waker>>,
     pub(crate) sync_latency: Option<Histogram>,
+    /// If set, the wall clock stands still at this time.
+    pub(crate) stopped_at: Option<u64>,
 }
 
 /// For work on files while no node is running.
 pub fn offline() -> Arc<dyn System> {
     Arc::new(Os::default())
+}
+
+/// Like [`offline`], but its wall clock stands still, so that work can be repeated with the same result.
+pub fn stopped() -> Arc<dyn System> {
+    Arc::new(Os {
+        stopped_at: Some(wall_time()),
+        ..Os::default()
+    })
 }
 
 pub(crate) fn sync_latency() -> Option<Histogram> {
@@ -52,7 +62,7 @@ impl System for Os {
     }
 
     fn wall_time(&self) -> u64 {
-        wall_time()
+        self.stopped_at.unwrap_or_else(wall_time)
     }
 
     fn boot(&self) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use super::budget::Work;
 use super::pass::Ended;
-use super::{DAMAGED, Step, Turn};
+use super::{DAMAGED, Turn};
 use crate::calls::Outcome;
 use crate::protocol::{Decode, Encode, Message, NEEDS_LOG, PascRan, PascRun, PascTicket};
 use crate::rules::HandlerFailure;
@@ -80,14 +80,7 @@ impl Turn<'_> {
             ran.fuel = self.spend(work, &ended);
         }
         self.pass.lift_limits(&self.host.settings.unlimited);
-        if let Some(steps) = &mut self.host.steps {
-            steps.push(Step {
-                call,
-                time: self.time,
-                input: input.to_vec(),
-                commits: self.commits,
-            });
-        }
+        self.note_step(call, input);
         (ran.outcome, ran.results) = match ended {
             Ended::WouldChange => (NEEDS_LOG, Vec::new()),
             Ended::Completed {

@@ -64,7 +64,7 @@ struct Host {
     /// The number of the last output that has left the replica.
     sent: u64,
     /// `None` unless the simulator collects them.
-    steps: Option<Vec<Step>>,
+    steps: Option<Vec<StepWords>>,
 }
 
 /// What a node keeps beside the machine of a replica.
@@ -76,7 +76,6 @@ pub struct Replica {
 }
 
 /// One input that the user's program has received. The simulator repeats these on a single process, and compares the answers.
-#[derive(PartialEq)]
 pub struct Step {
     /// The id of the call, if it is one.
     pub call: Option<u64>,
@@ -88,6 +87,10 @@ pub struct Step {
     pub commits: bool,
 }
 
+/// A [`Step`] as a pass notes it: its input, its call or 0, its time, and whether it commits. Any bits are valid here, so comparing the
+/// notes of the passes shows all damage to them.
+type StepWords = (Vec<u8>, [u64; 3]);
+
 /// A message from the host to the module, before it is known which program will get it.
 pub(crate) type Notice = (ModuleMessage, Vec<u8>);
 
@@ -95,11 +98,12 @@ pub(crate) fn notice<M: Message<Set = ModuleMessage> + Encode>(message: &M) -> N
     (M::NAME, message.to_body())
 }
 
-/// Sends messages to the module of a machine that runs under the address `service`. Returns the redo records.
+/// Sends messages to the module of a machine that runs under the address `service`. Each pass gets its own copy of them.
+/// Returns the redo records.
 pub(crate) fn notify_module(
     machine: &mut Machine,
     service: &str,
-    notices: &[Notice],
+    notices: [&[Notice]; 2],
 ) -> Result<Vec<u8>, Error> {
     let settings = twice(|side| {
         let program = machine.program_of(side);
@@ -113,15 +117,19 @@ pub(crate) fn notify_module(
     let mut results = Batch::default();
     Replica::with_settings(machine, settings).take_turn(machine, &mut results, |turn| {
         turn.commits = true;
-        notices.iter().try_for_each(|(name, body)| {
-            turn.run(&turn.settings().host_frame(*name, body).unwrap_or_default())
-        })
+        notices[turn.pass.side()]
+            .iter()
+            .try_for_each(|(name, body)| {
+                turn.run(&turn.settings().host_frame(*name, body).unwrap_or_default())
+            })
     })?;
     Ok(results.records)
 }
 
-/// Computes a value for each host. They must be equal.
-fn twice<T: PartialEq>(mut make: impl FnMut(usize) -> Result<T, Error>) -> Result<[T; 2], Error> {
+/// Computes a value for each pass. They must be equal.
+pub(crate) fn twice<T: PartialEq>(
+    mut make: impl FnMut(usize) -> Result<T, Error>,
+) -> Result<[T; 2], Error> {
     let both = [make(black_box(0))?, make(black_box(1))?];
     match black_box(&both) {
         [first, second] if first == second => Ok(both),
@@ -296,7 +304,13 @@ impl Replica {
     /// The steps since the last call. The first call starts to collect them.
     pub fn take_steps(&mut self) -> Vec<Step> {
         let [steps, _] = self.hosts.each_mut().map(|it| it.steps.replace(Vec::new()));
-        steps.unwrap_or_default()
+        let step = |(input, [call, time, commits]): StepWords| Step {
+            call: (call != 0).then_some(call),
+            time,
+            input,
+            commits: commits != 0,
+        };
+        steps.into_iter().flatten().map(step).collect()
     }
 
     pub fn shrink_buffers(&mut self, max_bytes: usize) {

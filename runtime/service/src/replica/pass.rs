@@ -124,6 +124,10 @@ impl<'p> Pass<'p> {
         Ok(is_whole.then_some(()).ok_or(DAMAGED)?)
     }
 
+    pub(super) fn side(&self) -> usize {
+        self.side
+    }
+
     pub(super) fn program(&self) -> &Program {
         self.machine.program_of(self.side)
     }

@@ -6,7 +6,7 @@
 use super::budget::Work;
 use super::handlers::Ran;
 use super::turn::decode;
-use super::{DAMAGED, Step, Turn};
+use super::{DAMAGED, Turn};
 use crate::calls::Outcome;
 use crate::protocol::{PascAdvance, PascFailures, PascShift};
 use crate::rules::{self, MAX_TIMERS};
@@ -170,14 +170,7 @@ impl Turn<'_> {
             return Err(DAMAGED.into());
         }
         self.time = self.time.saturating_add_signed(by);
-        if let Some(steps) = &mut self.host.steps {
-            steps.push(Step {
-                call: None,
-                time: self.time,
-                input: by.to_le_bytes().into(),
-                commits: true,
-            });
-        }
+        self.note_step(None, &by.to_le_bytes());
         self.keep_failures(&[])?;
         self.load_timers()
     }

@@ -84,6 +84,16 @@ impl<'t> Turn<'t> {
         &self.host.settings
     }
 
+    /// Tells the simulator of an input to the user's program.
+    pub(super) fn note_step(&mut self, call: Option<u64>, input: &[u8]) {
+        if let Some(steps) = &mut self.host.steps {
+            steps.push((
+                input.to_vec(),
+                [call.unwrap_or(0), self.time, self.commits.into()],
+            ));
+        }
+    }
+
     /// Runs one handler.
     pub(super) fn step(&mut self, input: &[u8]) -> Result<Ended, Error> {
         match self.pass.run(input, self.time, self.commits)? {

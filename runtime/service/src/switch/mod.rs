@@ -15,13 +15,13 @@ pub(crate) use orders::ACTIONS;
 pub use orders::{Action, Order, PendingSwitch};
 
 use crate::protocol::PascActivate;
-use crate::replica::{Notice, notice, notify_module};
+use crate::replica::{Notice, notice, notify_module, twice};
 use crate::rules::Rules;
 use crate::versions::earlier_versions;
 use crate::{Error, active_version, module, offered_version, released};
-use pasc_host::compact::{EPOCH, EPOCH_GAP, Origin, RESIDUE};
+use pasc_host::compact::{EPOCH_GAP, Origin, RESIDUE};
 use pasc_host::config::ModeName;
-use pasc_host::guard::{Damaged, Guarded, checksum};
+use pasc_host::guard::{Damaged, checksum};
 use pasc_host::machine::{Machine, Restoring, Saved, verified};
 use pasc_host::records::{CRC_BYTES, RECORD_HEADER};
 use pasc_host::version::Version;
@@ -42,11 +42,13 @@ pub enum Rule {
     Released = 2,
 }
 
-/// The new version as the log has it, and the messages that tell its module that it is active.
-#[derive(PartialEq, Hash)]
+/// The new version as the log has it, and the messages that tell its module that it is active. A switch keeps two.
+#[derive(PartialEq)]
 struct Activation {
     version: Vec<u8>,
     notices: Vec<Notice>,
+    /// The id of the active version, or 0.
+    replaces: u64,
 }
 
 pub enum Prepared {
@@ -56,12 +58,12 @@ pub enum Prepared {
 }
 
 pub struct InPlace {
-    activation: Guarded<Activation>,
+    activation: [Activation; 2],
     record: Vec<u8>,
 }
 
 pub struct Rebuild {
-    activation: Guarded<Activation>,
+    activation: [Activation; 2],
     /// `None` for the first version.
     old: Option<Image>,
     epoch: u64,
@@ -77,11 +79,14 @@ fn encode(origin: &Origin) -> Result<Vec<u8>, Error> {
         .ok_or(DAMAGED)?)
 }
 
-/// Decodes a version's options twice, because a fault before they are sealed would reach both lanes.
-fn options(version: &[u8]) -> Result<pasc_vm::Options, Error> {
-    let once = || Version::from_bytes(black_box(version)).map(|it| it.options());
-    Ok(once()
-        .filter(|first| once().is_some_and(|it| it.digest == first.digest))
+/// Decodes the options from each copy of the new version, because a fault before they are sealed would reach both lanes.
+fn options(activation: &[Activation; 2]) -> Result<pasc_vm::Options, Error> {
+    let [first, second] = activation
+        .each_ref()
+        .map(|it| decode(&it.version).map(|it| it.options()));
+    let (first, second) = (first?, second?);
+    Ok((first.digest == second.digest)
+        .then_some(first)
         .ok_or(DAMAGED)?)
 }
 
@@ -124,15 +129,15 @@ fn outcome(machine: &mut Machine, id: u64, version: &[u8], problem: &str) -> Res
     }))
 }
 
-/// Lets the old version go on. Returns the redo records.
-pub fn abort(machine: &mut Machine, replica: &str, problem: &str) -> Result<Vec<u8>, Error> {
+/// Lets the old version go on. `orders` are two readings of the order to abort. Returns the redo records.
+pub fn abort(machine: &mut Machine, orders: [Option<Order>; 2]) -> Result<Vec<u8>, Error> {
+    let notices = twice(|side| match orders[side].map(|it| it.action) {
+        Some(Action::Abort(problem)) => Ok([outcome(machine, 0, &[], problem)?]),
+        _ => Err(DAMAGED.into()),
+    })?;
+    let replica = orders[0].ok_or(DAMAGED)?.replica;
     let service = active_version(machine)?.map_or(replica.to_owned(), |it| it.name);
-    let message = outcome(machine, 0, &[], problem)?;
-    let records = notify_module(machine, &service, std::slice::from_ref(&message))?;
-    match message == outcome(machine, 0, &[], problem)? {
-        true => Ok(records),
-        false => Err(DAMAGED.into()),
-    }
+    notify_module(machine, &service, [&notices[0], &notices[1]])
 }
 
 /// Prepares the switch that a state waits for. `has_memory` says whether the node could get that many more bytes.
@@ -151,7 +156,7 @@ fn prepare_for(
 ) -> Result<Prepared, Error> {
     let (next, activation, epoch) = (
         decode(version)?,
-        Activation::new(machine, version)?,
+        twice(|_| Activation::new(machine, version))?,
         machine.epoch(),
     );
     let Some(active) = active_version(machine)? else {
@@ -166,7 +171,7 @@ fn prepare_for(
         released::note_lineage(machine, &active, &earlier);
     }
     if let Some(record) =
-        machine.prepare_switch(verified(&next.executable())?, &options(version)?)?
+        machine.prepare_switch(verified(&next.executable())?, &options(&activation)?)?
     {
         return Ok(Prepared::InPlace(InPlace { activation, record }));
     }
@@ -186,46 +191,35 @@ fn prepare_for(
 }
 
 impl Activation {
-    fn new(machine: &mut Machine, version: &[u8]) -> Result<Guarded<Activation>, Error> {
-        let mut once = || -> Result<Activation, Error> {
-            let next = decode(version)?;
-            let mut notices = vec![outcome(machine, next.id, version, "")?];
-            if Rules::of(next.revision).commits_switches {
-                let before = Vec::from_iter(
-                    active_version(machine)?
-                        .into_iter()
-                        .chain(earlier_versions(machine)?),
-                );
-                notices.push(notice(&stored::inheritance(machine, &before, &next)?));
-            }
-            let version = version.to_vec();
-            Ok(Activation { version, notices })
-        };
-        let first = Guarded::new(DAMAGED.0, once()?);
-        match *first.unchecked() == once()? {
-            true => Ok(first),
-            false => Err(DAMAGED.into()),
+    fn new(machine: &mut Machine, version: &[u8]) -> Result<Activation, Error> {
+        let next = decode(version)?;
+        let mut notices = vec![outcome(machine, next.id, version, "")?];
+        if Rules::of(next.revision).commits_switches {
+            let before = Vec::from_iter(
+                active_version(machine)?
+                    .into_iter()
+                    .chain(earlier_versions(machine)?),
+            );
+            notices.push(notice(&stored::inheritance(machine, &before, &next)?));
         }
+        Ok(Activation {
+            version: version.to_vec(),
+            notices,
+            replaces: module::number(machine, module::VERSION_ID)?,
+        })
     }
 }
 
 /// Tells the module of the new version that it is active. Returns the redo records.
-fn activate(machine: &mut Machine, activation: &Guarded<Activation>) -> Result<Vec<u8>, Error> {
-    let Activation { version, notices } = activation.unchecked();
-    let records = notify_module(machine, &decode(version)?.name, notices)?;
-    activation.get()?;
-    Ok(records)
+fn activate(machine: &mut Machine, [first, second]: &[Activation; 2]) -> Result<Vec<u8>, Error> {
+    let name = decode(&first.version)?.name;
+    notify_module(machine, &name, [&first.notices, &second.notices])
 }
 
 impl InPlace {
     /// What the members compare. Never 0.
     pub fn digest(&self) -> u64 {
-        let notices = self
-            .activation
-            .unchecked()
-            .notices
-            .iter()
-            .map(|it| it.1.as_slice());
+        let notices = self.activation[0].notices.iter().map(|it| it.1.as_slice());
         // The header of the record has the epoch, which differs between members.
         let parts = notices.chain([&self.record[RECORD_HEADER..self.record.len() - CRC_BYTES]]);
         checksum(&Vec::from_iter(parts)) | 1
@@ -233,10 +227,10 @@ impl InPlace {
 
     /// Returns the redo records. After an error, the machine must not go on.
     pub fn commit(self, machine: &mut Machine) -> Result<Vec<u8>, Error> {
-        let version = &self.activation.unchecked().version;
+        let version = &self.activation[0].version;
         let record = machine.switch(
             verified(&decode(version)?.executable())?,
-            &options(version)?,
+            &options(&self.activation)?,
             self.record,
         )?;
         Ok([record, activate(machine, &self.activation)?].concat())
@@ -245,20 +239,38 @@ impl InPlace {
 
 impl Rebuild {
     /// Builds the new machine. Like a copy, it gets an epoch that is ahead of all redo records of the old one.
-    pub fn run(self, mode: ModeName) -> Result<Machine, Error> {
-        let version = &self.activation.unchecked().version;
-        let (next, options) = (decode(version)?, &options(version)?);
-        let program = next.executable();
+    pub fn run(mut self, mode: ModeName) -> Result<Machine, Error> {
+        let mut machine = match self.old.take() {
+            Some(old) => self.build(mode, Some(old))?,
+            // The members do not compare the first version's state by a vote, so each builds it twice.
+            None => {
+                let digest = self.build(mode, None)?.digest()?;
+                let mut machine = black_box(&self).build(mode, None)?;
+                (machine.digest()? == digest)
+                    .then_some(machine)
+                    .ok_or(DAMAGED)?
+            }
+        };
+        machine.set_epoch(self.epoch + EPOCH_GAP)?;
+        Ok(machine)
+    }
+
+    fn build(&self, mode: ModeName, old: Option<Image>) -> Result<Machine, Error> {
+        let next = decode(&self.activation[0].version)?;
+        let (program, options) = (next.executable(), &options(&self.activation)?);
         let program = verified(&program)?;
-        let mut machine = match self.old {
+        let mut machine = match old {
             Some(old) => Machine::rebuild(mode, program, options, old, next.limits),
             None if Rules::of(next.revision).commits_switches => {
                 Machine::start_with_room(mode, program, options).map_err(RecoverError::Start)
             }
             None => Machine::start_verified(mode, program, options).map_err(RecoverError::Start),
         }?;
+        // A fault that hid the old state would make the service begin again without its data.
+        if module::number(&mut machine, module::VERSION_ID)? != self.activation[1].replaces {
+            return Err(DAMAGED.into());
+        }
         activate(&mut machine, &self.activation)?;
-        machine.flip_everywhere(EPOCH, machine.epoch() ^ (self.epoch + EPOCH_GAP));
         Ok(machine)
     }
 }
@@ -282,6 +294,6 @@ pub fn activate_first(origin: &Origin, state: Image) -> Result<Machine, Error> {
     }
     let mut machine =
         Restoring::of_version(origin.mode, &decode(&version)?, Saved::Image(state))?.finish()?;
-    let activation = Activation::new(&mut machine, &version)?;
+    let activation = twice(|_| Activation::new(&mut machine, &version))?;
     activate(&mut machine, &activation).map(|_| machine)
 }

@@ -3,7 +3,6 @@
 use super::Service;
 use super::history::{Change, History, ROOT};
 use crate::config::ModeName;
-use pasc_core::copy::TIME;
 use pasc_host::machine::{End, Machine, Restoring};
 use pasc_service::calls::Outcome;
 use pasc_service::{Step, Version};
@@ -112,8 +111,7 @@ impl Model {
             None => Machine::start(ModeName::Plain, program, &options).map_err(impossible)?,
             Some(mut old) => {
                 // `on upgrade` sees the time of the last commit, which may have been one of the service's own.
-                let difference = old.last_input().1 ^ time;
-                old.flip_everywhere(TIME, difference);
+                old.set_time(time).map_err(impossible)?;
                 let restoring = Restoring::new(
                     ModeName::Plain,
                     program,

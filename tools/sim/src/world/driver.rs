@@ -32,6 +32,7 @@ pub(super) struct Ports {
     pub(super) backup_requests: Vec<BackupRequest>,
     /// For the log: the messages on their way within the node, with their numbers.
     local: Vec<(Vec<u8>, u32)>,
+    pub(super) answers: super::watched::Answers,
 }
 
 pub(super) struct Wires<'w, 'c> {
@@ -123,6 +124,9 @@ impl Driver for Wires<'_, '_> {
     fn expect(&mut self, output: &Output) -> bool {
         let _scope = watch::enter_simulator();
         let (from, frame) = (self.member(output.process), output.frame);
+        if self.world.is_watched_answer(self.node, frame) {
+            self.ports.answers.expect(frame, output.number);
+        }
         match output.route {
             Some(Route::Process(to)) => {
                 self.world.watch_leader(from, frame);
@@ -147,6 +151,9 @@ impl Driver for Wires<'_, '_> {
     fn send(&mut self, route: Route, frame: &[u8], _was_held: bool) {
         let _scope = watch::enter_simulator();
         let world = &mut *self.world;
+        if world.is_watched_answer(self.node, frame) && !self.ports.answers.admit(frame) {
+            return;
+        }
         watch::note_effect(world.time, frame);
         let members = &world.nodes[self.node].members;
         // A fault may have damaged the sender.

@@ -14,6 +14,7 @@ use crate::story::Story;
 use pasc_core::error::{Failed, Halt};
 use pasc_core::node::{Core, Phase, STOP_PAUSE};
 use pasc_core::system::{Level, System};
+use pasc_host::guard::Damaged;
 use pasc_host::machine::Machine;
 use pasc_inject::catch_quietly;
 use pasc_inject::framework::watch;
@@ -197,8 +198,11 @@ impl<'c> World<'c> {
             node,
             ports: &mut running.ports,
         };
-        let result = catch_quietly(|| work(&mut running.core, &mut wires));
+        let mut result = catch_quietly(|| work(&mut running.core, &mut wires));
         drop(exposed);
+        if running.ports.answers.is_broken {
+            result = Some(Err(Damaged("an answer").into()));
+        }
         self.nodes[node].running = Some(running);
         match result {
             Some(Ok(value)) => return Some(value),

@@ -28,10 +28,11 @@ pub(super) fn checks_states(cluster: &Cluster, schedule: &Schedule, story: &Stor
         .any(|it| matches!(it.what, Happening::Asc { .. } | Happening::Corrupt { .. }));
     cluster.service.is_some()
         || !corrupts
-            && story
-                .steps
-                .iter()
-                .any(|step| matches!(step.act, Act::DiskErrors(_) | Act::Interrupt { .. }))
+            && (pasc_inject::framework::watch::watcher().is_some()
+                || story
+                    .steps
+                    .iter()
+                    .any(|step| matches!(step.act, Act::DiskErrors(_) | Act::Interrupt { .. })))
 }
 
 impl World<'_> {

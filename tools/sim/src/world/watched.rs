@@ -2,12 +2,55 @@
 
 use super::World;
 use crate::check::history::Wrong;
+use pasc_core::header;
 use pasc_inject::framework::watch::{self, Scope, Wish};
+use pasc_vm::frame::Frame;
+use std::collections::{HashMap, VecDeque};
 
 /// How long a node stays down when the campaign restarts it, in microseconds.
 const DOWN: u64 = 100_000;
 
+/// A real node checks the answers on each client's connection, and stops if one is missing, repeated or damaged. That code comes with
+/// the sockets, which the simulator lacks, so this imitates it.
+#[derive(Default)]
+pub(super) struct Answers {
+    /// By process and client, the numbers of the outputs that have not left yet.
+    expected: HashMap<(Vec<u8>, Vec<u8>), VecDeque<u64>>,
+    pub(super) is_broken: bool,
+}
+
+impl Answers {
+    fn queue(&mut self, frame: &[u8]) -> &mut VecDeque<u64> {
+        let [from, to] = [header::sender(frame), header::destination(frame)];
+        let key = (
+            from.unwrap_or_default().into(),
+            to.unwrap_or_default().into(),
+        );
+        self.expected.entry(key).or_default()
+    }
+
+    pub(super) fn expect(&mut self, frame: &[u8], number: u64) {
+        self.queue(frame).push_back(number);
+    }
+
+    /// Whether this answer may leave.
+    pub(super) fn admit(&mut self, frame: &[u8]) -> bool {
+        let expected = self.queue(frame).pop_front();
+        self.is_broken |= expected != Frame::parse(frame).ok().map(|it| it.number);
+        !self.is_broken
+    }
+}
+
 impl World<'_> {
+    /// Whether a frame goes from a server to a client, or to a process that stands for one, in a run that checks [`Answers`].
+    pub(super) fn is_watched_answer(&self, node: usize, frame: &[u8]) -> bool {
+        let is_server = |node: usize| self.cluster.at_risk.contains(&node);
+        let receiver = || self.directory.get(header::destination(frame)?);
+        watch::watcher().is_some()
+            && is_server(node)
+            && receiver().is_some_and(|it| !is_server(self.homes[usize::from(*it)].into()))
+    }
+
     /// Does what the campaign wants before an event at this time. Returns whether the run goes on.
     pub(super) fn obey_watcher(&mut self, time: u64) -> bool {
         match watch::watcher().map_or(Wish::GoOn, |it| it.before_event(time)) {

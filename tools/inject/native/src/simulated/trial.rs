@@ -12,8 +12,8 @@ use std::time::Duration;
 
 // Virtual microseconds after the fault. A quick trial ends unless the run has taken another course by then.
 const QUICK_END: u64 = 400_000;
-const RESTART: u64 = 2_500_000;
-const END: u64 = 6_000_000;
+const RESTART: u64 = 1_200_000;
+const END: u64 = 3_200_000;
 
 /// A line in the parent's pipe must stay below `PIPE_BUF`, or the workers' lines would mix.
 const MAX_CHARACTERS: usize = 400;

@@ -154,7 +154,11 @@ fn rewriting_from_memory() {
     rig.flip("manifest");
     assert!(!check(&rig, &[Launch::new()], |rig| {
         _ = rig.start(&launch).map(|mut node| {
-            node.core.journal.adopter().unwrap().report_damage("a test");
+            node.core
+                .journal
+                .adopter()
+                .unwrap()
+                .report_damage("a test", false);
             node.run(1_200_000)
         });
     }));

@@ -232,3 +232,24 @@ fn an_input_that_is_handled_again_must_be_refused() {
     );
     assert_eq!(again(Kind::Done, frame(0)), Outcome::Sdc);
 }
+
+#[test]
+fn an_invented_error_is_silent_unless_its_checksum_does_not_match() {
+    let invented = |damage: u32| {
+        judge(move |run| {
+            let mut piece = run.pieces[0].clone();
+            let checksum = pasc_vm::error::RuntimeError::checksum_of(b"R03", 1) ^ damage;
+            piece.handled.kind = Kind::Error {
+                text: b"R03".to_vec(),
+                ordinal: 1,
+                checksum: Some(checksum),
+            };
+            piece.handled.epochs = vec![0; 2];
+            (piece.frames, piece.record) = (Vec::new(), Vec::new());
+            *run = right(&[0]);
+            run.pieces.insert(0, piece);
+        })
+    };
+    assert_eq!(invented(0), Outcome::Sdc);
+    assert_eq!(invented(1), Outcome::Exposed);
+}
