@@ -130,10 +130,10 @@ impl Instance {
 
 /// These do nothing for an ordinary process.
 impl Instance {
-    /// Tells a replica how much room it has.
-    pub fn allow(&mut self, allowance: Option<Allowance>) {
+    /// Tells a replica how much room it has, by two estimates.
+    pub fn allow(&mut self, estimates: [Option<Allowance>; 2]) {
         if let Instance::Replica { replica, .. } = self {
-            replica.allowance = allowance;
+            replica.allow(estimates);
         }
     }
 

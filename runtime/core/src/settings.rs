@@ -113,7 +113,7 @@ impl Settings {
     }
 
     /// Leaves out the residents' programs and other options, which the machine verifies.
-    pub(crate) fn checksum(&self, residents: &[Resident]) -> u64 {
+    pub fn checksum(&self, residents: &[Resident]) -> u64 {
         let settings = |it: &Resident| (it.address(), it.durability, it.anew);
         let (all, residents) = black_box((self, residents));
         checksum(&(all, Vec::from_iter(residents.iter().map(settings))))

@@ -2,7 +2,7 @@
 
 use crate::config::ModeName;
 use crate::known;
-use crate::version::{self, VERSION, Version};
+use crate::version::{self, VERSION};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::{Reclaim, Usage};
@@ -14,7 +14,7 @@ use pasc_vm::program::HandlerId;
 use pasc_vm::record::bytes_variable;
 use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
-use pasc_vm::trap::TrapKind;
+use pasc_vm::trap::{Trap, TrapKind};
 use pasc_vm::upgrade::{NO_DATA, drop_variables};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
@@ -146,7 +146,18 @@ impl Machine {
 
     #[doc(hidden)]
     pub fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
-        each!(Machine, self, process => process.variable(name))
+        let value = each!(Machine, self, process => process.variable(name))?;
+        // Both lanes have read at the place that the first one's program gives.
+        let place = |side| {
+            let program = self.program_of(side);
+            let fields = program.types.fields(program.state_record);
+            let index = fields.iter().position(|it| it.name == name)?;
+            Some((fields[index].ty, program.state_offset(index)))
+        };
+        match place(0) == place(1) {
+            true => Ok(value),
+            false => Err(Failure::Trap(Trap::Constant)),
+        }
     }
 
     /// The whole state as bytes; an error if its copies differ.
@@ -452,8 +463,8 @@ impl Restoring {
             Saved::Bytes(snapshot) => bytes_variable(snapshot, VERSION),
             Saved::Image(image) => image.bytes_variable(VERSION),
         };
-        if let Some(active) = version::active_in(variable)? {
-            return Restoring::of_version(mode, &active, saved);
+        if let Some((active, options)) = version::active_in(variable)? {
+            return Restoring::exactly(mode, verified(&active.executable())?, &options, saved);
         }
         // Until the log names the first version, a member can change its program freely.
         let (mut program, mut options) = (program.program().clone(), options.clone());
@@ -465,15 +476,11 @@ impl Restoring {
     #[doc(hidden)]
     pub fn of_version(
         mode: ModeName,
-        version: &Version,
+        version: &[u8],
         saved: Saved,
     ) -> Result<Restoring, RecoverError> {
-        Restoring::exactly(
-            mode,
-            verified(&version.executable())?,
-            &version.options(),
-            saved,
-        )
+        let (version, options) = version::decode_for_machine(version)?;
+        Restoring::exactly(mode, verified(&version.executable())?, &options, saved)
     }
 
     fn exactly(
@@ -503,8 +510,8 @@ impl Restoring {
     pub fn finish(mut self) -> Result<Machine, RecoverError> {
         each!(Restoring, &mut self, recovery => {
             // A replicated service has switched in place since its snapshot.
-            if let Some(bytes) = recovery.variable_after_switch(VERSION) && let Some(active) = version::active_in(Some(bytes))? {
-                recovery.replace_program(verified(&active.executable())?, &active.options())?;
+            if let Some(bytes) = recovery.variable_after_switch(VERSION) && let Some((active, options)) = version::active_in(Some(bytes))? {
+                recovery.replace_program(verified(&active.executable())?, &options)?;
             }
         });
         Ok(match self {

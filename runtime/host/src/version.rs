@@ -4,10 +4,13 @@
 
 use crate::revision::Revision;
 use pasc_vm::limits::Limits;
+use pasc_vm::process::Failure;
 use pasc_vm::process::Options;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
+use pasc_vm::trap::Trap;
 use pasc_vm::{Program, Value, file};
 use std::borrow::Cow;
+use std::hint::black_box;
 
 /// The variable that holds the active [`Version`].
 pub const VERSION: &str = "pasc_version";
@@ -153,13 +156,28 @@ pub fn max_state_words(program: &Program, options: &Options) -> u64 {
     }
 }
 
+/// Decodes a version and its options. It does so twice, because a fault before the options are sealed would reach both lanes.
+pub(crate) fn decode_for_machine(bytes: &[u8]) -> Result<(Version, Options), RecoverError> {
+    let once = || {
+        let version = Version::from_bytes(black_box(bytes));
+        let version = version.ok_or(RecoverError::Data(RecoveryError::Version))?;
+        let options = version.options();
+        Ok::<_, RecoverError>((version, options))
+    };
+    let (first, second) = (once()?, once()?);
+    match (first.0.revision, first.1.digest) == (second.0.revision, second.1.digest) {
+        true => Ok(first),
+        false => Err(RecoverError::Failure(Failure::Trap(Trap::Constant))),
+    }
+}
+
 /// The version in the variable [`VERSION`] of a saved state; `None` until the log has named the first one.
-pub(crate) fn active_in(variable: Option<&[u8]>) -> Result<Option<Version>, RecoverError> {
+pub(crate) fn active_in(
+    variable: Option<&[u8]>,
+) -> Result<Option<(Version, Options)>, RecoverError> {
     match variable {
         Some([]) => Ok(None),
-        Some(bytes) => {
-            (Version::from_bytes(bytes).map(Some)).ok_or(RecoverError::Data(RecoveryError::Version))
-        }
+        Some(bytes) => decode_for_machine(bytes).map(Some),
         None => {
             let problem = "it was saved by a process that is not replicated";
             Err(RecoverError::Upgrade(vec![problem.to_owned()]))

@@ -17,7 +17,7 @@
 //! | `module.rs`, `check.rs` | the module's files and variables, and which programs can be replicated |
 //! | `protocol/` | the table of all messages between this crate and the `.pasc` half |
 //! | `calls.rs`, `bundle.rs` | calls and answers, for a front such as the HTTP server |
-//! | `replica/`, `schedule.rs` | executes the log: calls, timers and messages to `self` |
+//! | `replica/`, `schedule.rs` | executes the log, in two passes: calls, timers and messages to `self` |
 //! | `versions.rs`, `switch/` | versions of the program, and a member's part in a deploy |
 //! | `rules.rs` | everything that must not change without a new revision |
 //! | `released/` | the rules of earlier revisions |

@@ -9,11 +9,12 @@ use crate::error::Halt;
 use crate::settings::{Resident, Settings};
 use crate::system::{Level, System};
 use pasc_host::config::ModeName;
-use pasc_host::guard::Guarded;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_service::{Allowance, is_replicated};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
 use std::hash::{Hash, Hasher};
+use std::hint::black_box;
 
 /// What a node needs besides its states.
 const OVERHEAD_BYTES: u64 = 150_000_000;
@@ -130,26 +131,39 @@ impl Core {
 
     /// Call this for a process that has just been loaded. One that is already too large gets room to finish what was decided.
     pub(super) fn limit_state(&mut self, process: usize) -> Result<(), Halt> {
-        let Share {
-            limits, max_words, ..
-        } = self.memory.shares.get()?[process];
         if self.processes[process].hosted().is_replica() {
             return self.renew_allowance(process);
         }
-        if let Some(words) = max_words {
-            let machine = self.processes.machine(process);
-            let state_words = words
-                .max(machine.usage().used / 3 * 4)
-                .min(limits.state_words);
-            machine.set_limits(&Limits {
-                state_words,
-                ..limits
-            });
+        let limits = self.lowered_limits(process)?;
+        if limits != self.lowered_limits(black_box(process))? {
+            return Err(Damaged("a limit").into());
         }
+        limits.inspect(|it| self.processes.machine(process).set_limits(it));
         Ok(())
     }
 
+    /// `None` if the container allows all that the cluster file does.
+    fn lowered_limits(&mut self, process: usize) -> Result<Option<Limits>, Damaged> {
+        let Share {
+            limits, max_words, ..
+        } = self.memory.shares.get()?[process];
+        let used = self.processes.machine(process).usage().used;
+        Ok(max_words.map(|words| Limits {
+            state_words: words.max(used / 3 * 4).min(limits.state_words),
+            ..limits
+        }))
+    }
+
     fn renew_allowance(&mut self, process: usize) -> Result<(), Halt> {
+        let estimates = [
+            self.estimate_room(process)?,
+            self.estimate_room(black_box(process))?,
+        ];
+        self.processes.hosted(process).allow(estimates);
+        Ok(())
+    }
+
+    fn estimate_room(&mut self, process: usize) -> Result<Option<Allowance>, Damaged> {
         let max_words = self.memory.shares.get()?[process].max_words;
         // Both copies grow by an eighth at a time.
         let beside = self.processes.machine(process).pages() as u64 * 512 / 4 + SPARE_BYTES;
@@ -170,10 +184,7 @@ impl Core {
             top: max_words.unwrap_or(u32::MAX.into()),
             growth,
         };
-        self.processes
-            .hosted(process)
-            .allow(is_limited.then_some(allowance));
-        Ok(())
+        Ok(is_limited.then_some(allowance))
     }
 
     /// Makes [`Core::tend_memory`] due.

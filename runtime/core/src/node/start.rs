@@ -21,16 +21,18 @@ use std::sync::Arc;
 const NOTABLE_OFFSET: u64 = 60_000_000;
 
 impl Core {
-    /// Waits for the disk. It calls `ask_peers` only if files stay unreadable.
+    /// Waits for the disk. It calls `ask_peers` only if files stay unreadable. `checksum` is [`Settings::checksum`], if possible of a
+    /// second copy.
     pub fn start(
         system: Arc<dyn System>,
         settings: &Settings,
         residents: &mut [Resident],
+        checksum: u64,
         log: Logbook,
         ask_peers: &dyn Fn() -> Peers,
     ) -> Result<Core, Failed> {
         // Recovery can take minutes, and the parts copy their settings only afterwards.
-        let given = Audit::new(settings.checksum(residents));
+        let given = Audit::new(checksum);
         let check_settings = |residents: &[Resident]| {
             let checked = given.check_settings(settings.checksum(residents));
             checked.map_err(|damaged| Failed::Disk(damaged.into()))

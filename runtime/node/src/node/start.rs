@@ -72,10 +72,12 @@ impl Node {
             core_residents(&setup.residents),
         );
         let ask_peers = || ask_readiness(&setup.peers, &extras.hosts);
+        let checksum = setup.core_settings(&extras).checksum(&residents);
         let core = Core::start(
             system.clone(),
             &settings,
             &mut residents,
+            checksum,
             log.clone(),
             &ask_peers,
         )?;

@@ -61,6 +61,8 @@ struct Host {
     /// The id and the encoding of the version that this member offers.
     offered: (u64, Vec<u8>),
     timers: TimerQueue,
+    /// `None` while this member has plenty of room.
+    allowance: Option<Allowance>,
     /// The number of the last output that has left the replica.
     sent: u64,
     /// `None` unless the simulator collects them.
@@ -71,8 +73,6 @@ struct Host {
 pub struct Replica {
     hosts: [Host; 2],
     transcript: Transcript,
-    /// `None` while this member has plenty of room.
-    pub allowance: Option<Allowance>,
 }
 
 /// One input that the user's program has received. The simulator repeats these on a single process, and compares the answers.
@@ -164,6 +164,10 @@ impl Settings {
     ) -> Result<Settings, Error> {
         let (active, program) = (active_version(machine)?, machine.program_of(side));
         Ok(match active {
+            // Errors name their place by it, and the program's digest leaves it out.
+            Some(it) if it.program.debug != program.debug => {
+                return Err(Damaged("the program").into());
+            }
             Some(it) => Settings::new(program, [address, &it.name], it.limits, it.revision),
             None => Settings::new(program, [address; 2], limits, Revision::LATEST),
         })
@@ -233,10 +237,10 @@ impl Replica {
                 offered: (0, Vec::new()),
                 timers: TimerQueue::Current(Default::default()),
                 sent: machine.sent(),
+                allowance: None,
                 steps: None,
             }),
             transcript: Transcript::default(),
-            allowance: None,
         }
     }
 
@@ -264,8 +268,7 @@ impl Replica {
     /// Handles an input from the member's gateway or node, and ignores all others. `results` gets a redo record for each commit.
     pub fn handle(&mut self, machine: &mut Machine, input: &[u8], results: &mut Batch) -> End {
         results.clear();
-        let allowance = self.allowance;
-        match self.take_turn(machine, results, |turn| turn.receive(input, allowance)) {
+        match self.take_turn(machine, results, |turn| turn.receive(input)) {
             Ok(true) => End::Done,
             Ok(false) => End::Unhandled,
             Err(error) => {
@@ -299,6 +302,13 @@ impl Replica {
         }
         self.transcript.clear();
         Ok(value)
+    }
+
+    /// Takes two estimates of this member's room. A fault in one cannot make it accept calls that do not fit.
+    pub fn allow(&mut self, estimates: [Option<Allowance>; 2]) {
+        for host in &mut self.hosts {
+            host.allowance = Allowance::of_both(black_box(&estimates));
+        }
     }
 
     /// The steps since the last call. The first call starts to collect them.

@@ -21,12 +21,26 @@ const KEY_WORDS: u64 = 32;
 const SLACK_WORDS: u64 = 128 << 10;
 
 /// How far this member can let the state grow, in words.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Allowance {
     /// The size of the state, with its free memory.
     pub top: u64,
     /// What one batch of calls may add.
     pub growth: u64,
+}
+
+impl Allowance {
+    /// What both estimates allow. `None` stands for plenty of room.
+    pub(super) fn of_both(estimates: &[Option<Allowance>; 2]) -> Option<Allowance> {
+        estimates
+            .iter()
+            .flatten()
+            .copied()
+            .reduce(|a, b| Allowance {
+                top: a.top.min(b.top),
+                growth: a.growth.min(b.growth),
+            })
+    }
 }
 
 pub(super) fn is_full(ended: &Ended) -> bool {
@@ -70,11 +84,8 @@ impl Turn<'_> {
     }
 
     /// Acts on `PascScreen`.
-    pub(super) fn screen(
-        &mut self,
-        request: &PascScreen,
-        allowance: Option<Allowance>,
-    ) -> Result<(), Error> {
+    pub(super) fn screen(&mut self, request: &PascScreen) -> Result<(), Error> {
+        let allowance = self.host.allowance;
         let (mut entries, mut fits, mut added) = (request.entries, Vec::new(), 0);
         if request.number == 0 {
             self.report_load()?;

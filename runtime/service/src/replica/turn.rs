@@ -2,7 +2,7 @@
 
 use super::budget::Work;
 use super::pass::{Ended, Pass};
-use super::{Allowance, DAMAGED, Host, Settings};
+use super::{DAMAGED, Host, Settings};
 use crate::addresses;
 use crate::error::{Error, is_local};
 use crate::protocol::{
@@ -48,17 +48,13 @@ impl<'t> Turn<'t> {
     }
 
     /// Handles an input from outside the replica. Returns false if the replica does not accept it.
-    pub(super) fn receive(
-        &mut self,
-        input: &[u8],
-        allowance: Option<Allowance>,
-    ) -> Result<bool, Error> {
+    pub(super) fn receive(&mut self, input: &[u8]) -> Result<bool, Error> {
         let (settings, (id, version)) = (self.settings(), &self.host.offered);
         let Some(frame) = Frame::parse(input).ok().filter(|it| settings.accepts(it)) else {
             return Ok(false);
         };
         if let Some(request) = protocol::read_gateway_frame(&frame) {
-            return self.screen(&request, allowance).map(|()| true);
+            return self.screen(&request).map(|()| true);
         }
         let (fingerprints, sender) = (&settings.fingerprints, frame.sender.as_bytes());
         let input = if frame.fingerprint == fingerprints[ModuleMessage::PascPropose] {

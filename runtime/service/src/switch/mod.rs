@@ -293,7 +293,7 @@ pub fn activate_first(origin: &Origin, state: Image) -> Result<Machine, Error> {
         return Err(Error::HasVersion);
     }
     let mut machine =
-        Restoring::of_version(origin.mode, &decode(&version)?, Saved::Image(state))?.finish()?;
+        Restoring::of_version(origin.mode, &version, Saved::Image(state))?.finish()?;
     let activation = twice(|_| Activation::new(&mut machine, &version))?;
     activate(&mut machine, &activation).map(|_| machine)
 }

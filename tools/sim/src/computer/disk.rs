@@ -335,15 +335,21 @@ impl Disk {
         self.count_links();
     }
 
+    pub(super) fn close_all(&mut self) {
+        for it in self.inodes.values_mut() {
+            (it.handles, it.is_locked) = (0, false);
+        }
+    }
+
     /// A copy of all files as they are now.
     pub(crate) fn image(&self) -> Disk {
         let mut image = Disk {
             capacity: None,
             ..self.clone()
         };
+        image.close_all();
         for it in image.inodes.values_mut() {
             it.sync();
-            (it.handles, it.is_locked) = (0, false);
         }
         image
     }

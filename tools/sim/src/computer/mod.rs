@@ -165,6 +165,14 @@ impl Os {
         self.0.is_alive.load(Relaxed)
     }
 
+    /// Ends the run without unwinding it, as the system does with a process that is killed.
+    pub(crate) fn kill(&self) {
+        let computer = &mut self.computer();
+        self.end(computer, Ending::Kill);
+        computer.spawned.drain(..).for_each(std::mem::forget);
+        computer.disk.close_all();
+    }
+
     /// Whether the loop has been woken since the last call.
     pub(crate) fn take_wake(&self) -> bool {
         self.0.is_woken.swap(false, Relaxed)

@@ -424,6 +424,11 @@ impl<'c> World<'c> {
     pub(super) fn halt(&mut self, node: usize, why: &str, down: u64) {
         self.take_lines(node);
         let state = &mut self.nodes[node];
+        // A real node would not free its memory either, which a fault may have made impossible.
+        if let Some(os) = state.os.as_ref().filter(|_| watch::victim() == Some(node)) {
+            os.kill();
+            std::mem::forget(state.running.take());
+        }
         self.down += u32::from(state.os.take().is_some());
         (state.running, state.stopping, state.backlog) = (None, None, None);
         (state.phase, state.wake_at) = (Phase::Serving, u64::MAX);

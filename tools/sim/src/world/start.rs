@@ -154,12 +154,14 @@ impl World<'_> {
         let ((settings, mut residents), os) = (self.settings_of(node)?, self.new_os(node));
         self.empty_stopped_processes(node, &os, &residents);
         let (jobs, failed_calls) = (Jobs::new(&os), os.computer().failed_calls);
+        let checksum = settings.checksum(&residents);
         let started = catch_quietly(|| {
             let _exposed = self.expose(node);
             Core::start(
                 os.system(),
                 &settings,
                 &mut residents,
+                checksum,
                 Logbook::new(os.system()),
                 &|| {
                     has_asked.set(true);

@@ -198,6 +198,7 @@ impl Rig {
             os.system(),
             &launch.settings,
             &mut residents,
+            launch.settings.checksum(&launch.residents),
             Logbook::new(os.system()),
             &|| launch.peers,
         );

@@ -42,6 +42,11 @@ impl World<'_> {
             .history
             .locate(hosted.machine(), served.service, self.time)
         else {
+            // The state may only be unreadable, because its lanes differ. The machine then stops, and takes no further input.
+            let machine = hosted.machine();
+            if watch::victim() == Some(node) && machine.scrub(0..1).is_err() {
+                return;
+            }
             let text = format!(
                 "{} has loaded a state that no member ever had",
                 self.cluster.nodes[node]
