@@ -13,6 +13,8 @@ mod run;
 #[cfg(feature = "sim")]
 mod sim;
 mod source;
+#[cfg(all(test, feature = "sim"))]
+mod tests;
 
 use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};

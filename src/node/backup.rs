@@ -2,8 +2,10 @@
 
 use crate::load::cluster;
 use clap::Args;
-use pasc_backup::commands::{self, RestoreRequest};
+use pasc_backup::commands::{self, Choices, DumpRequest, RestoreRequest};
+use pasc_backup::environment::ThisMachine;
 use pasc_backup::{Archive, Figures, Restored, Take};
+use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{grouped, say};
@@ -82,6 +84,9 @@ pub(crate) struct RestoreArgs {
     /// Move existing state aside, to NODE.replaced-N
     #[arg(long)]
     pub(crate) replace: bool,
+    /// Leave a service with the program in the backup, instead of converting its state for the given one
+    #[arg(long, conflicts_with = "rejoin")]
+    pub(crate) keep_program: bool,
     /// Override a setting of the cluster file, such as `nodes.directory=/data`
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
@@ -104,15 +109,20 @@ pub(crate) struct DumpArgs {
 
 /// Writes the data of a process as JSON Lines.
 pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
-    let (source, lines) =
-        commands::dump(&args.source, args.of.as_deref(), &args.output, args.replace)?;
-    warn_of_gaps(&source.gaps);
+    let request = DumpRequest {
+        source: &args.source,
+        address: args.of.as_deref(),
+        output: &args.output,
+        replaces: args.replace,
+    };
+    let summary = commands::dump(&ThisMachine::default(), &request)?;
+    warn_of_gaps(&summary.gaps);
     if args.output != Path::new("-") {
         say(format!(
             "{}: {} lines with the data of {}",
             args.output.display(),
-            grouped(lines),
-            source.address
+            grouped(summary.lines),
+            summary.address
         ));
     }
     Ok(Code::Done)
@@ -132,7 +142,7 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
             forces: args.force,
             loads: !args.no_load,
         };
-        commands::take(&take, &args.file, args.replace)?
+        commands::take(&ThisMachine::default(), &take, &args.file, args.replace)?
     };
     let mut out = Standard::new();
     out.write(describe(&args.file, &archive, &figures).as_bytes())?;
@@ -181,20 +191,41 @@ fn warn_of_gaps(gaps: &[String]) {
 
 /// Writes the directories of nodes.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Code, Failed> {
-    let plan = &cluster::plan(&args.cluster, &args.set)?;
+    restore_into(&cluster::plan(&args.cluster, &args.set)?, args, &|| Ok(()))
+}
+
+/// The same for a plan that has been made already. `before_change` is called once all checks have passed.
+pub(super) fn restore_into(
+    plan: &Plan,
+    args: &RestoreArgs,
+    before_change: &dyn Fn() -> Result<(), Failed>,
+) -> Result<Code, Failed> {
     let request = RestoreRequest {
         source: &args.backup,
         names: &args.name,
-        rejoins: args.rejoin,
         salvages: args.salvage,
-        replaces: args.replace,
+        choices: Choices {
+            rejoins: args.rejoin,
+            replaces: args.replace,
+            keeps_program: args.keep_program,
+        },
+        before_change,
     };
-    let summary = commands::restore(plan, &request, report)?;
+    let summary = commands::restore(&ThisMachine::default(), plan, &request, report);
+    let summary = summary.map_err(|stopped| stopped.failed)?;
     if args.rejoin {
         say("start the node now; it catches up with the others before it votes");
         return Ok(Code::Done);
     }
     warn_of_gaps(&summary.gaps);
+    if summary.is_converted {
+        say("converted the state for the given program and settings, which every member needs");
+    }
+    if args.keep_program {
+        say(
+            "warning: the backup's own program will run, and fire its timers, until a deploy replaces it",
+        );
+    }
     if summary.has_other_nodes {
         say(match summary.is_dump {
             true => {

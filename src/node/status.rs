@@ -227,12 +227,20 @@ fn health(status: &Json) -> Vec<String> {
         .filter_map(|reply| reply[WARNING].as_str())
         .filter(|text| !text.is_empty())
         .map(|text| format!("warns: {}", text.replace(char::is_control, " ")));
+    let set_aside = list("set_aside").filter_map(|it| {
+        let (path, bytes) = (it["path"].as_str()?, it["bytes"].as_u64()?);
+        Some(format!(
+            "keeps {} MiB of old files in {path}",
+            bytes.div_ceil(1 << 20)
+        ))
+    });
     readiness
         .into_iter()
         .chain(refusals)
         .chain(tls_problems)
         .chain(certificates)
         .chain(warnings)
+        .chain(set_aside)
         .collect()
 }
 

@@ -5,6 +5,7 @@ use super::serve::{FILE, Replacement, ServeArgs, is_in_use, warn};
 use crate::load::cluster;
 use clap::{Args, Command, FromArgMatches, Subcommand};
 use pasc_cluster::Plan;
+use pasc_cluster::orders::Asking;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_host::Span;
@@ -133,13 +134,13 @@ fn confirm(args: &ConfirmArgs) -> Result<(), Failed> {
     plan.endpoint(node)?;
     let [probe, message] = [&[][..], &args.ids]
         .map(|ids| serde_json::json!({"type": "ConfirmVoters", "body": {"ids": ids}}).to_string());
-    super::members::repeat(
-        &plan,
-        &[server],
-        [&probe, &message],
+    let asking = Asking::new(
+        vec![server.clone()],
+        0,
         args.wait,
         "the server does not answer",
-    )?;
+    );
+    super::members::repeat(&plan, asking, [&probe, &message])?;
     pasc_console::report::say(
         "the ensemble has these participants now; the other servers can be stopped",
     );

@@ -11,6 +11,7 @@ use pasc_lang::SourceFile;
 use pasc_run::cli::assignment;
 use pasc_sim::Cluster;
 use pasc_sim::service::{MAX_CALLS, MAX_MEMBERS, Remarks, Service, Topic, Version};
+use pasc_sim::story::count_pairs;
 use pasc_traces::{Reader, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -65,6 +66,10 @@ pub(crate) struct ServiceArgs {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=MAX_MEMBERS as i64))]
     #[serde(skip)]
     nodes: Option<u8>,
+    /// Let each seed try one pair of the operator's commands, and interrupt the first at one of its steps
+    #[arg(long, conflicts_with_all = ["faults", "nodes"])]
+    #[serde(skip)]
+    pairs: bool,
     /// Set a parameter of the program
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     param: Vec<(String, String)>,
@@ -113,6 +118,7 @@ impl ServiceArgs {
         if !self.faults.is_empty() {
             words.extend(["--faults".to_owned(), self.faults.join(",")]);
         }
+        words.extend(self.pairs.then(|| "--pairs".to_owned()));
         if let Some(count) = self.nodes {
             words.extend(["--nodes".to_owned(), count.to_string()]);
         }
@@ -162,7 +168,14 @@ impl ServiceArgs {
             remarks: Remarks::default(),
             topics: self.topics(),
             members: self.nodes.map(usize::from),
+            tries_pairs: self.pairs,
         });
+        if self.pairs {
+            say(format!(
+                "note: `--seeds {}` tries all pairs and steps",
+                count_pairs()
+            ));
+        }
         Ok(cluster)
     }
 
@@ -271,7 +284,26 @@ impl ServiceArgs {
                 calls: calls.clone(),
             });
         }
+        // The simulator's own versions lose nothing of the user's data on the way back.
+        if versions.len() > 1 + self.upgrade.len() {
+            versions.push(with_forced_rollback(&versions[0]));
+        }
         Ok(versions)
+    }
+}
+
+fn with_forced_rollback(version: &Version) -> Version {
+    let [ordinary, replicated] = [&version.ordinary, &version.replicated].map(|program| {
+        let mut program = program.clone();
+        pasc_vm::upgrade::force_rollback(&mut program);
+        program
+    });
+    Version {
+        name: format!("{} with `--force-rollback`", version.name),
+        ordinary,
+        replicated,
+        lists: Vec::new(),
+        calls: version.calls.clone(),
     }
 }
 

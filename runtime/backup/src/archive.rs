@@ -1,19 +1,23 @@
 //! Opens a backup file, or the data directory of a stopped node, for reading.
 
+use crate::environment::{Environment, Place, ThisMachine};
 use crate::load::{kinds_on, load_part, load_with_loss};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
+use pasc_core::storage::directory::{has_state, own_files};
+use pasc_core::system::{File, System};
 use pasc_host::disk::{Append, Disk};
 use pasc_host::log::{MARK, Unusable};
 use pasc_host::verify::verify;
 use pasc_node::backup::format::{self, Item, Part};
 use pasc_node::backup::saved_node;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, BufReader, ErrorKind, Read, Seek};
-use std::os::unix::fs::FileExt;
+use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 /// A backup whose checksums are right.
@@ -32,43 +36,61 @@ pub struct Saved {
     pub(crate) files: Files,
     /// Whether loading stops at the first damage, instead of failing.
     pub(crate) salvages: bool,
+    /// The machine that has the files.
+    pub(crate) system: Arc<dyn System>,
 }
+
+// These are part of the released API. The compiler cannot infer them through the core's traits.
+impl UnwindSafe for Saved {}
+impl RefUnwindSafe for Saved {}
 
 impl Archive {
     /// Reads a file once from end to end, or opens the files of a directory.
     pub fn open(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
-        Archive::open_as(plan, path, false)
+        let mut archive = Archive::open_at(plan, &ThisMachine::default().locate(path), false)?;
+        // A directory has no date of its own.
+        if let Ok(changed) = path.join(MARK).metadata().and_then(|it| it.modified()) {
+            let age = changed.duration_since(UNIX_EPOCH).unwrap_or_default();
+            archive.parts[0].part.taken = age.as_secs();
+        }
+        Ok(archive)
     }
 
     /// Like [`Archive::open`], but keeps what comes before any damage. The gaps say what is lost.
     pub fn salvage(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
-        let mut archive = Archive::open_as(plan, path, true)?;
-        for saved in &archive.parts {
-            let loss = load_with_loss(plan, saved)
-                .map_err(|error| archive.error(error))?
-                .1;
-            let gap = format!("{} was salvaged. {loss}", saved.part.node);
-            archive.gaps.push(gap);
+        Archive::open_at(plan, &ThisMachine::default().locate(path), true)
+    }
+
+    pub(crate) fn open_at(plan: &Plan, place: &Place, salvages: bool) -> Result<Archive, Failed> {
+        let opened = match place.is_directory() {
+            true => open_directory(plan, place, salvages),
+            false => open_file(place, salvages),
+        };
+        let failed = |error| Failed::file(place.path.display(), pasc_traces::reason(&error));
+        let mut archive = opened.map_err(failed)?;
+        if salvages {
+            archive.add_losses(plan, place)?;
+        }
+        Ok(archive)
+    }
+
+    fn add_losses(&mut self, plan: &Plan, Place { system, path }: &Place) -> Result<(), Failed> {
+        for saved in &self.parts {
+            let (_, loss) = load_with_loss(plan, saved).map_err(|error| self.error(error))?;
+            self.gaps
+                .push(format!("{} was salvaged. {loss}", saved.part.node));
         }
         let name = path.file_name().map(|name| path.with_file_name(name));
         let earlier = name.map(|path| path.with_added_extension("damaged-1"));
         let mut earlier = earlier.into_iter().chain([path.join("files.damaged-1")]);
-        if let Some(earlier) = earlier.find(|path| path.is_dir()) {
-            archive.gaps.push(format!(
+        if let Some(earlier) = earlier.find(|path| Place::new(system, path).is_directory()) {
+            self.gaps.push(format!(
                 "this node has replaced damaged files before. Unless it has caught up since, it lacks more; \
                  its log, or a salvage of {}, says what",
                 earlier.display()
             ));
         }
-        Ok(archive)
-    }
-
-    fn open_as(plan: &Plan, path: &Path, salvages: bool) -> Result<Archive, Failed> {
-        let opened = match path.is_dir() {
-            true => open_directory(plan, path, salvages),
-            false => open_file(path, salvages),
-        };
-        opened.map_err(|error| Failed::file(path.display(), pasc_traces::reason(&error)))
+        Ok(())
     }
 
     pub(crate) fn error(&self, problem: impl std::fmt::Display) -> Failed {
@@ -76,12 +98,13 @@ impl Archive {
     }
 }
 
-pub(crate) fn open_file(path: &Path, salvages: bool) -> io::Result<Archive> {
-    if !fs::metadata(path)?.is_file() {
+pub(crate) fn open_file(place: &Place, salvages: bool) -> io::Result<Archive> {
+    if !place.metadata()?.is_file {
         return Err(io::Error::other("a backup must be a regular file"));
     }
-    let file = Rc::new(File::open(path)?);
-    let mut input = BufReader::new(&*file);
+    let file: SharedFile = Rc::new(RefCell::new(place.open()?));
+    let mut borrowed = file.borrow_mut();
+    let mut input = BufReader::new(&mut *borrowed);
     format::read_start(&mut input)?;
     let mut parts = Vec::new();
     let end = loop {
@@ -103,27 +126,27 @@ pub(crate) fn open_file(path: &Path, salvages: bool) -> io::Result<Archive> {
             part,
             files,
             salvages,
+            system: place.system.clone(),
         });
     };
     if parts.is_empty() || end.parts != parts.len() || input.read(&mut [0])? > 0 {
         return Err(format::damaged());
     }
     Ok(Archive {
-        path: path.to_owned(),
+        path: place.path.clone(),
         parts,
         gaps: end.gaps,
     })
 }
 
-fn open_directory(plan: &Plan, path: &Path, salvages: bool) -> io::Result<Archive> {
-    let marks = [MARK, "manifest"].map(|name| path.join(name)).into_iter();
-    let mut marks = marks.chain((salvages && pasc_node::has_state(path)?).then(|| path.to_owned()));
-    let Some(mark) = marks.find_map(|path| fs::metadata(path).ok()) else {
-        return Err(io::Error::other(format!(
-            "this is not the directory of a node, which has the files `{MARK}` and `snapshot-…`"
-        )));
-    };
-    let files = Files::of_directory(path)?;
+fn open_directory(plan: &Plan, place: &Place, salvages: bool) -> io::Result<Archive> {
+    let is_marked = [MARK, "manifest"]
+        .iter()
+        .any(|name| place.join(name).metadata().is_ok());
+    if !(is_marked || salvages && has_state(&place.files())?) {
+        return Err(no_node());
+    }
+    let (path, files) = (&place.path, Files::of_directory(place)?);
     let by_name = || {
         Some(
             path.file_name()?
@@ -148,10 +171,8 @@ fn open_directory(plan: &Plan, path: &Path, salvages: bool) -> io::Result<Archiv
         let text = format!("it belongs to the node `{node}`, which the cluster file does not have");
         return Err(io::Error::other(text));
     };
-    let age = mark.modified()?.duration_since(UNIX_EPOCH);
     let part = Part {
         node,
-        taken: age.map_or(0, |age| age.as_secs()),
         kinds: kinds_on(plan, index),
         ..Part::default()
     };
@@ -159,12 +180,10 @@ fn open_directory(plan: &Plan, path: &Path, salvages: bool) -> io::Result<Archiv
         part,
         files,
         salvages,
+        system: place.system.clone(),
     };
     saved.part.verdict.is_replica = load_part(plan, &saved)?.is_replica()?;
-    let gap = format!(
-        "it is the directory of {}, which may have been behind the other nodes",
-        saved.part.node
-    );
+    let gap = directory_gap(&saved.part.node);
     Ok(Archive {
         path: path.to_owned(),
         parts: vec![saved],
@@ -172,9 +191,22 @@ fn open_directory(plan: &Plan, path: &Path, salvages: bool) -> io::Result<Archiv
     })
 }
 
+pub(crate) fn no_node() -> io::Error {
+    io::Error::other(format!(
+        "this is not the directory of a node, which has the files `{MARK}` and `snapshot-…`"
+    ))
+}
+
+/// Why the directory of one node may lack acknowledged writes.
+pub(crate) fn directory_gap(node: &str) -> String {
+    format!("it is the directory of {node}, which may have been behind the other nodes")
+}
+
+type SharedFile = Rc<RefCell<Box<dyn File>>>;
+
 /// A directory that can only be read. Each file is an open file, an offset and a length.
 #[derive(Clone, Default)]
-pub(crate) struct Files(BTreeMap<String, (Rc<File>, u64, u64)>);
+pub(crate) struct Files(BTreeMap<String, (SharedFile, u64, u64)>);
 
 impl Files {
     fn open_extent(&self, name: &str) -> Extent {
@@ -182,17 +214,18 @@ impl Files {
     }
 
     /// The files stay readable if a restore moves their directory aside.
-    pub(crate) fn of_directory(path: &Path) -> io::Result<Files> {
-        let directory = File::open(path)?;
-        if let Err(fs::TryLockError::WouldBlock) = directory.try_lock() {
+    pub(crate) fn of_directory(place: &Place) -> io::Result<Files> {
+        if place.is_locked() {
             let text = "a node is running in this directory; stop it, or use `pasc backup`";
             return Err(io::Error::other(text));
         }
         let mut files = Files::default();
-        for name in pasc_node::own_files(path)? {
-            let file = File::open(path.join(&name))?;
-            let length = file.metadata()?.len();
-            files.0.insert(name, (Rc::new(file), 0, length));
+        for name in own_files(&place.files())? {
+            let file = place.join(&name).open()?;
+            let length = file.metadata()?.length;
+            files
+                .0
+                .insert(name, (Rc::new(RefCell::new(file)), 0, length));
         }
         Ok(files)
     }
@@ -208,13 +241,15 @@ impl Saved {
 }
 
 /// A file among [`Files`], with its own position.
-struct Extent(Option<(Rc<File>, u64, u64)>);
+struct Extent(Option<(SharedFile, u64, u64)>);
 
 impl Read for Extent {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let (file, offset, length) = self.0.as_mut().ok_or(ErrorKind::NotFound)?;
         let most = into.len().min(*length as usize);
-        let count = file.read_at(&mut into[..most], *offset)?;
+        let mut file = file.borrow_mut();
+        file.seek(SeekFrom::Start(*offset))?;
+        let count = file.read(&mut into[..most])?;
         (*offset, *length) = (*offset + count as u64, *length - count as u64);
         Ok(count)
     }

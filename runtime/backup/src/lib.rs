@@ -9,15 +9,20 @@ mod archive;
 pub mod commands;
 #[doc(hidden)]
 pub mod data;
+#[doc(hidden)]
+pub mod environment;
+mod install;
 mod load;
 mod pending;
+mod released;
 mod restore;
 mod take;
 mod twice;
 
 pub use archive::{Archive, Saved};
+pub use install::Restored;
 pub use load::{Figures, check, load};
 #[doc(hidden)]
 pub use pending::check_no_restore_is_pending;
-pub use restore::{Restore, Restored};
+pub use restore::Restore;
 pub use take::Take;

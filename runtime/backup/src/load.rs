@@ -9,7 +9,6 @@ use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
 use pasc_host::members::Member;
-use pasc_node::offline_system;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Outputs;
 use std::collections::BTreeMap;
@@ -90,7 +89,7 @@ pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> Result<(Offline, Str
         };
         heirs.push((address.as_str(), origin));
     }
-    load_heirs(&offline_system(), saved, &heirs)
+    load_heirs(&saved.system, saved, &heirs)
 }
 
 pub(crate) fn load_heirs(
@@ -106,7 +105,7 @@ pub(crate) fn load_heirs(
 }
 
 /// The process of this kind that has this address, or else any other.
-pub(crate) fn member_for<'p>(plan: &'p Plan, address: &str, kind: &str) -> io::Result<&'p Member> {
+fn member_for<'p>(plan: &'p Plan, address: &str, kind: &str) -> io::Result<&'p Member> {
     let members = plan.members.all.iter();
     members
         .filter(|member| plan.config.process[member.kind].name == kind)

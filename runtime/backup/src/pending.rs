@@ -1,82 +1,79 @@
-//! Restores several nodes as one change.
+//! Keeps nodes from starting while their restore is unfinished.
 //!
-//! Each node is replaced atomically, but a command can be interrupted between two of them. Those with the old state could then
-//! form a majority, and serve it. So a file beside each directory keeps the node from starting until it has been restored.
+//! Each directory is replaced atomically, but a command can be interrupted before that, or between two nodes. A new directory would then
+//! start empty, and nodes with the old state could form a majority and serve it. So a restore first puts a mark into every directory,
+//! and removes each mark once that directory has its new state. If it fails before it has changed any, it takes the marks back.
 
+use crate::environment::{Environment, Place, ThisMachine};
+use crate::released;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_node::{has_state, replace_file};
-use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use pasc_core::storage::directory::{RESTORING, unfinished_restore};
+use pasc_core::storage::files::{Files, found, parent};
+use std::io;
 
-fn mark_name(plan: &Plan, node: usize) -> String {
-    format!("{}.restoring", plan.members.nodes[node])
+pub(crate) fn directory_of(environment: &dyn Environment, plan: &Plan, node: usize) -> Place {
+    environment.locate(&plan.directory().join(&plan.members.nodes[node]))
 }
 
-fn holds_state(plan: &Plan, node: usize) -> bool {
-    has_state(&plan.directory().join(&plan.members.nodes[node])).unwrap_or(true)
+pub(crate) struct Mark {
+    files: Files,
+    /// Whether this command has made the mark, or found that of an earlier one.
+    is_new: bool,
+    is_directory_new: bool,
 }
 
-fn mark(plan: &Plan, node: usize) -> Result<(), Failed> {
-    let (directory, name) = (plan.directory(), mark_name(plan, node));
-    let is_forbidden = |error: &io::Error| {
-        [ErrorKind::PermissionDenied, ErrorKind::ReadOnlyFilesystem].contains(&error.kind())
-    };
-    match replace_file(&directory, &name, b"") {
-        // The nodes' directories may be mount points, and the only places that can be written.
-        Err(error) if is_forbidden(&error) => Ok(()),
-        marked => marked.map_err(|error| Failed::write(directory.join(name).display(), &error)),
+impl Mark {
+    /// Changes nothing yet.
+    pub(crate) fn new(directory: &Place) -> io::Result<Mark> {
+        let files = directory.files();
+        Ok(Mark {
+            is_new: unfinished_restore(&files)?.is_none(),
+            is_directory_new: found(directory.metadata())?.is_none(),
+            files,
+        })
+    }
+
+    pub(crate) fn set(&self) -> io::Result<()> {
+        let above = self.files.at(parent(self.files.path()));
+        if self.is_directory_new {
+            above.create_directory()?;
+            self.files.system().create_directory(self.files.path())?;
+        }
+        if self.is_new {
+            self.files.create_file(RESTORING)?;
+        }
+        self.files.sync()?;
+        // This syncs the name of the directory.
+        self.files.create_directory()
+    }
+
+    pub(crate) fn remove(&self) -> io::Result<()> {
+        found(self.files.remove(RESTORING))?;
+        found(self.files.sync()).map(drop)
+    }
+
+    /// Leaves the directory as this command has found it.
+    pub(crate) fn withdraw(&self) -> io::Result<()> {
+        let (system, path) = (self.files.system(), self.files.path());
+        if self.is_new && found(self.files.metadata(RESTORING))?.is_some() {
+            self.remove()?;
+        }
+        if self.is_directory_new && found(system.list(path))?.is_some_and(|it| it.is_empty()) {
+            system.remove_directory(path)?;
+        }
+        Ok(())
     }
 }
 
-fn unmark(plan: &Plan, node: usize) -> Result<(), Failed> {
-    let file = plan.directory().join(mark_name(plan, node));
-    if !file.exists() {
-        return Ok(());
-    }
-    fs::remove_file(&file)
-        .and_then(|()| File::open(plan.directory())?.sync_all())
-        .map_err(|error| Failed::write(file.display(), &error))
-}
-
-/// Calls `restore` for each node, and `report` with its result.
-pub(crate) fn restore_each<T>(
-    plan: &Plan,
-    nodes: &[usize],
-    mut restore: impl FnMut(usize) -> Result<T, Failed>,
-    mut report: impl FnMut(T),
-) -> Result<(), Failed> {
-    let Some((&first, others)) = nodes.split_first() else {
-        return Ok(());
-    };
-    let is_marked = |node| plan.directory().join(mark_name(plan, node)).exists();
-    let mut unmarked = others.to_vec();
-    unmarked.retain(|node| holds_state(plan, *node) && !is_marked(*node));
-    let marked = unmarked.iter().try_for_each(|node| mark(plan, *node));
-    let restored = marked.and_then(|()| restore(first));
-    if restored.is_err() {
-        unmarked.iter().try_for_each(|node| unmark(plan, *node))?;
-    }
-    let restored = restored?;
-    unmark(plan, first)?;
-    report(restored);
-    for &node in others {
-        let restored = restore(node)?;
-        unmark(plan, node)?;
-        report(restored);
-    }
-    Ok(())
-}
-
-/// Refuses a node that still has the state which an interrupted restore was to replace.
+/// Refuses a node whose restore has not finished. The node does so itself, but a command may have work to do before it starts one.
 pub fn check_no_restore_is_pending(plan: &Plan, node: usize) -> Result<(), Failed> {
-    let file = plan.directory().join(mark_name(plan, node));
-    if !file.exists() || !holds_state(plan, node) {
-        return unmark(plan, node);
-    }
-    Err(Failed::usage(format!(
-        "a restore was interrupted before it reached {}. Repeat it with `--replace`. To keep this node's old state instead, delete {}",
-        plan.members.nodes[node],
-        file.display()
-    )))
+    let machine = ThisMachine::default();
+    let files = directory_of(&machine, plan, node).files();
+    // If the directory cannot be read, the node will say so.
+    let own = unfinished_restore(&files).ok().flatten();
+    let earlier = released::unfinished_restore(&machine, plan, node, &files);
+    let earlier = earlier.map_err(|error| Failed::read(files.path().display(), &error))?;
+    own.or(earlier)
+        .map_or(Ok(()), |why| Err(Failed::usage(why)))
 }

@@ -1,15 +1,14 @@
-//! Writes the data directories of nodes from a backup. State that is already there is never deleted, only moved aside.
+//! A backup, or the directory of a stopped node, as the source of a restore.
 
 use crate::archive::{Archive, Saved};
+use crate::environment::ThisMachine;
+use crate::install::{Choices, Installer, Restored, Source};
 use crate::load::{is_subset, kinds_on, load_heirs, load_part};
-use crate::pending::restore_each;
-use crate::twice::{Setting, prepare_twice};
-use pasc_cluster::{Plan, remote};
+use crate::twice::Setting;
+use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_core::recovery::{Error, Lineage, Offline};
-use pasc_node::has_state;
-use std::fs::{File, TryLockError};
-use std::path::PathBuf;
+use pasc_core::recovery::Offline;
+use std::path::Path;
 
 /// What to restore, and how.
 pub struct Restore<'r> {
@@ -25,37 +24,54 @@ pub struct Restore<'r> {
     pub replaces: bool,
 }
 
-/// A directory that was written.
-pub struct Restored<'r> {
-    /// The name of its node.
-    pub node: &'r str,
-    /// The node whose state it has; `None` if the backup has none for it.
-    pub source: Option<&'r str>,
-    /// The directory.
-    pub directory: PathBuf,
-    /// Where its earlier state is now.
-    pub aside: Option<PathBuf>,
-}
-
 impl<'r> Restore<'r> {
     /// Restores the nodes, and calls `report` after each. All checks come before the first change.
     pub fn run(&self, report: impl FnMut(Restored<'r>)) -> Result<(), Failed> {
-        let (plan, archive) = (self.plan, self.archive);
-        let keeps_state = |node: &&usize| !kinds_on(plan, **node).is_empty();
-        let nodes: Vec<usize> = self.nodes.iter().filter(keeps_state).copied().collect();
-        self.check_parts()?;
-        nodes.iter().try_for_each(|node| self.check_node(*node))?;
-        let mut backup = String::new();
+        let choices = Choices {
+            rejoins: self.rejoins,
+            replaces: self.replaces,
+            keeps_program: false,
+        };
+        let machine = ThisMachine::default();
+        let restored = Installer::run(&machine, self.plan, self.nodes, choices, |installer| {
+            let source = FromArchive::new(installer, self.archive)?;
+            installer.install(&source, &|| Ok(()), report)
+        });
+        restored.map(drop).map_err(|stopped| stopped.failed)
+    }
+}
+
+pub(crate) struct FromArchive<'r> {
+    plan: &'r Plan,
+    archive: &'r Archive,
+    id: String,
+}
+
+impl<'r> FromArchive<'r> {
+    /// Checks that the archive fits the cluster.
+    pub(crate) fn new(
+        installer: &Installer<'_, 'r>,
+        archive: &'r Archive,
+    ) -> Result<FromArchive<'r>, Failed> {
+        let (plan, id) = (installer.plan, String::new());
+        let mut source = FromArchive { plan, archive, id };
+        source.check_parts()?;
+        let lacking = installer
+            .nodes()
+            .into_iter()
+            .find(|it| source.source(*it).is_none());
+        if let Some(node) = lacking.filter(|_| installer.choices.rejoins) {
+            let name = &plan.members.nodes[node];
+            return Err(Failed::usage(format!(
+                "the backup has no state for {name}. Nothing was changed"
+            )));
+        }
         for saved in &archive.parts {
             let offline = load_part(plan, saved).map_err(|error| archive.error(error))?;
-            self.check_cluster(&offline)?;
-            backup = offline.id().unwrap_or_default();
+            source.check_cluster(installer, &offline)?;
+            source.id = offline.id().unwrap_or_default();
         }
-        restore_each(plan, &nodes, |node| self.write(node, &backup), report)
-    }
-
-    fn directory(&self, node: usize) -> PathBuf {
-        self.plan.directory().join(&self.plan.members.nodes[node])
+        Ok(source)
     }
 
     /// The part that a node gets. All nodes that can take over a replica get the same one.
@@ -106,31 +122,22 @@ impl<'r> Restore<'r> {
         Ok(())
     }
 
-    fn check_node(&self, node: usize) -> Result<(), Failed> {
-        check_directory(self.plan, node, self.replaces)?;
-        if self.rejoins && self.source(node).is_none() {
-            return Err(Failed::usage(format!(
-                "the backup has no state for {}. Nothing was changed",
-                self.plan.members.nodes[node]
-            )));
-        }
-        Ok(())
-    }
-
     /// Catches the choice of the wrong mode, as far as the other nodes answer. Otherwise, they refuse the node later.
-    fn check_cluster(&self, offline: &Offline) -> Result<(), Failed> {
+    fn check_cluster(&self, installer: &Installer, offline: &Offline) -> Result<(), Failed> {
         let (plan, old) = (self.plan, offline.cluster_identity());
-        if self.rejoins {
+        if installer.choices.rejoins {
             let checked = offline.check_rejoin(&plan.config.name, "");
             checked.map_err(|error| self.archive.error(error))?;
         }
         for (node, name) in plan.members.nodes.iter().enumerate() {
-            let endpoint = (!self.nodes.contains(&node)).then(|| plan.endpoint(node).ok());
-            let status = endpoint.flatten().and_then(|it| remote::status(&it).ok());
-            let Some(theirs) = status.as_ref().and_then(|it| it["identity"].as_str()) else {
+            let is_other = !installer.nodes().contains(&node);
+            let Some(theirs) = is_other
+                .then(|| installer.environment.cluster_of(plan, node))
+                .flatten()
+            else {
                 continue;
             };
-            let text = match (self.rejoins, old == Some(theirs)) {
+            let text = match (installer.choices.rejoins, old == Some(&theirs)) {
                 (false, true) => format!(
                     "{name} is still running in the cluster that the backup came from. Nothing was changed. \
                      To restore one member into that cluster, add `--rejoin`. To restore the whole cluster, stop all its nodes first"
@@ -145,70 +152,35 @@ impl<'r> Restore<'r> {
         }
         Ok(())
     }
+}
 
-    fn write(&self, node: usize, backup: &str) -> Result<Restored<'r>, Failed> {
-        let (name, directory) = (&self.plan.members.nodes[node], self.directory(node));
-        let source = self.source(node);
-        let offline = prepare_twice(self.plan, node, |setting| {
-            let offline = match self.source(node) {
-                Some(saved) => self.take_over(setting, node, saved),
-                None => Offline::start(&setting.system, &setting.residents),
-            };
-            offline.map_err(|error| self.archive.error(error))
-        })?;
-        let failed = |error| Failed::write(directory.display(), &error);
-
-        let lineage = match self.rejoins {
-            true => Lineage::Same,
-            false => Lineage::Restored(backup),
-        };
-        let saved = offline.save(
-            &directory,
-            &self.plan.config.name,
-            name,
-            lineage,
-            self.replaces,
-        );
-        let aside = saved.map_err(|error| failed(error.into()))?;
-        Ok(Restored {
-            node: name,
-            source: source.map(|saved| saved.part.node.as_str()),
-            directory,
-            aside,
-        })
+impl<'r> Source<'r> for FromArchive<'r> {
+    fn path(&self) -> &Path {
+        &self.archive.path
     }
 
-    fn take_over(&self, setting: &Setting, node: usize, saved: &Saved) -> Result<Offline, Error> {
-        let part = &saved.part;
-        let (kinds, mut heirs) = (kinds_on(self.plan, node), Vec::new());
+    fn id(&self) -> String {
+        self.id.clone()
+    }
+
+    fn origin_of(&self, node: usize) -> Option<&'r str> {
+        self.source(node).map(|saved| saved.part.node.as_str())
+    }
+
+    fn load(&self, node: usize, setting: &Setting) -> Result<Offline, Failed> {
+        let saved = self
+            .source(node)
+            .ok_or_else(|| self.archive.error("it has no state for this node"))?;
+        let (part, kinds, mut heirs) = (&saved.part, kinds_on(self.plan, node), Vec::new());
         for resident in &setting.residents {
             let own = resident.address();
             let mut same = part.kinds.iter().filter(|it| Some(it.1) == kinds.get(&own));
             let found = same.find(|(address, _)| part.verdict.is_replica || **address == own);
             heirs.extend(found.map(|(address, _)| (address.as_str(), resident.origin.clone())));
         }
-        let (mut offline, _) = load_heirs(&setting.system, saved, &heirs)?;
-        offline.restore(!self.rejoins)?;
-        Ok(offline)
+        let loaded = load_heirs(&setting.system, saved, &heirs);
+        loaded
+            .map(|(offline, _)| offline)
+            .map_err(|error| self.archive.error(error))
     }
-}
-
-/// Refuses a directory that is in use, or that holds state which is not to be replaced.
-pub(crate) fn check_directory(plan: &Plan, node: usize, replaces: bool) -> Result<(), Failed> {
-    let (name, directory) = (
-        &plan.members.nodes[node],
-        plan.directory().join(&plan.members.nodes[node]),
-    );
-    let refuse = |why: String| Err(Failed::usage(format!("{why}. Nothing was changed")));
-    let shown = directory.display();
-    let lock = File::open(&directory).map(|directory| directory.try_lock());
-    if let Ok(Err(TryLockError::WouldBlock)) = lock {
-        return refuse(format!("{name} is running in {shown}; stop it first"));
-    }
-    if !replaces && has_state(&directory).map_err(|error| Failed::read(&shown, &error))? {
-        return refuse(format!(
-            "{shown} already holds state; add `--replace` to move it aside"
-        ));
-    }
-    Ok(())
 }

@@ -1,22 +1,17 @@
 //! Takes a backup from running nodes. The file gets its name only when it is complete, synced and checked.
 
 use crate::archive::Archive;
+use crate::environment::{Environment, NewFile, ThisMachine};
 use crate::load::{Figures, check, is_subset, kinds_on};
-use pasc_cluster::{Plan, remote};
+use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
-use pasc_console::unfinished::Unfinished;
 use pasc_host::compact::snapshot_name;
-use pasc_node::backup::TARGET;
 use pasc_node::backup::format::{self, End, Item, Part};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
-
-/// How long a node may stay silent, beyond the time that it waits for its cluster.
-const PATIENCE: Duration = Duration::from_secs(15);
 
 /// How to take a backup.
 pub struct Take<'t> {
@@ -33,8 +28,9 @@ pub struct Take<'t> {
 }
 
 /// The file that is being written.
-struct Output {
-    file: File,
+struct Output<'e> {
+    environment: &'e dyn Environment,
+    new: NewFile,
     parts: Vec<Part>,
     /// Unlike the errors of a node, this one ends the backup.
     error: Option<io::Error>,
@@ -47,12 +43,19 @@ struct Output {
 
 impl Take<'_> {
     /// Writes the backup, and returns it with the figures of each part.
-    ///
-    /// Damage in a buffer of the node or of this command looks like damage on the node's disk, but does not happen twice.
     pub fn run(&self, path: &Path) -> Result<(Archive, Vec<Vec<Figures>>), Failed> {
+        self.run_in(&ThisMachine::default(), path)
+    }
+
+    /// Damage in a buffer of the node or of this command looks like damage on the node's disk, but does not happen twice.
+    pub(crate) fn run_in(
+        &self,
+        environment: &dyn Environment,
+        path: &Path,
+    ) -> Result<(Archive, Vec<Vec<Figures>>), Failed> {
         let mut is_damaged = false;
-        match self.attempt(path, &mut is_damaged) {
-            Err(_) if is_damaged => self.attempt(path, &mut is_damaged).inspect(|_| {
+        match self.attempt(environment, path, &mut is_damaged) {
+            Err(_) if is_damaged => self.attempt(environment, path, &mut is_damaged).inspect(|_| {
                 say("warning: a first attempt was damaged on its way, and the backup was taken again. \
                      The node's files are intact; check the memory of its machine and of this one");
             }),
@@ -63,29 +66,31 @@ impl Take<'_> {
     /// Sets `is_damaged` if a failure is about wrong bytes.
     fn attempt(
         &self,
+        environment: &dyn Environment,
         path: &Path,
         is_damaged: &mut bool,
     ) -> Result<(Archive, Vec<Vec<Figures>>), Failed> {
         let failed = |error| Failed::write(path.display(), &error);
-        let ((file, temporary), unfinished) = Unfinished::create(path, create).map_err(failed)?;
         let mut output = Output {
-            file,
+            environment,
+            new: environment.create(path).map_err(failed)?,
             parts: Vec::new(),
             error: None,
             unsynced_bytes: 0,
             has_offer: false,
             has_damage: false,
         };
-        format::write_start(&mut output.file).map_err(failed)?;
+        format::write_start(&mut output.new.file).map_err(failed)?;
         let gaps = self.collect(&mut output);
         output.error.take().map_or(Ok(()), Err).map_err(failed)?;
         *is_damaged = output.has_damage;
         let (parts, gaps) = (output.parts.len(), gaps?);
-        let end = Item::End(End { parts, gaps }).write(&mut output.file);
-        end.and_then(|()| output.file.sync_all()).map_err(failed)?;
+        Item::End(End { parts, gaps })
+            .write(&mut output.new.file)
+            .map_err(failed)?;
 
         *is_damaged = true;
-        let archive = Archive::open(self.plan, &temporary)?;
+        let archive = Archive::open_at(self.plan, &output.new.temporary, false)?;
         for saved in &archive.parts {
             saved.verify().map_err(|problem| {
                 let node = &saved.part.node;
@@ -100,10 +105,7 @@ impl Take<'_> {
         let figures = loaded.map(|saved| check(self.plan, &archive, saved));
         let figures = figures.collect::<Result<_, _>>()?;
         *is_damaged = false;
-        unfinished.finish().map_err(failed)?;
-        let directory = temporary.parent().filter(|it| *it != Path::new(""));
-        let directory = File::open(directory.unwrap_or(Path::new(".")));
-        directory.and_then(|it| it.sync_all()).map_err(failed)?;
+        output.new.finish().map_err(failed)?;
         Ok((archive, figures))
     }
 
@@ -165,10 +167,7 @@ impl Take<'_> {
 
     fn fetch(&self, node: usize, forces: bool, output: &mut Output) -> io::Result<()> {
         let wait = if forces { Duration::ZERO } else { self.wait };
-        let endpoint = self.plan.endpoint(node);
-        let endpoint = endpoint.map_err(|failed| io::Error::other(failed.text))?;
-        let target = format!("{TARGET}?{}", wait.as_millis());
-        let mut input = remote::get(&endpoint, &target, wait + PATIENCE)?;
+        let mut input = output.environment.request_backup(self.plan, node, wait)?;
         format::read_start(&mut input)?;
         let Item::Part(mut part) = Item::read(&mut input)? else {
             return Err(format::damaged());
@@ -193,7 +192,7 @@ impl Take<'_> {
     }
 }
 
-impl Output {
+impl Output<'_> {
     /// Whether a node keeps state that no part has.
     fn lacks(&self, plan: &Plan, node: usize) -> bool {
         let (name, kinds) = (&plan.members.nodes[node], kinds_on(plan, node));
@@ -205,13 +204,13 @@ impl Output {
 
     /// Appends a part, or nothing if the node breaks off.
     fn add(&mut self, part: Part, input: &mut dyn Read) -> io::Result<()> {
-        let start = self.file.stream_position()?;
+        let start = self.new.file.stream_position()?;
         let copied = self.copy(&part, input);
         if copied.is_ok() {
             self.parts.push(part);
         } else {
-            self.file.set_len(start)?;
-            self.file.seek(SeekFrom::Start(start))?;
+            self.new.file.set_len(start)?;
+            self.new.file.seek(SeekFrom::Start(start))?;
         }
         copied
     }
@@ -226,14 +225,14 @@ impl Output {
     }
 }
 
-impl Write for Output {
+impl Write for Output<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         // If a node shares this disk, its clients would wait for one large sync at the end.
         const MAX_UNSYNCED_BYTES: usize = 4 << 20;
-        let mut written = self.file.write_all(bytes);
+        let mut written = self.new.file.write_all(bytes);
         self.unsynced_bytes += bytes.len();
         if self.unsynced_bytes > MAX_UNSYNCED_BYTES {
-            (written, self.unsynced_bytes) = (written.and_then(|()| self.file.sync_data()), 0);
+            (written, self.unsynced_bytes) = (written.and_then(|()| self.new.file.sync_data()), 0);
         }
         match written {
             Ok(()) => Ok(bytes.len()),
@@ -244,12 +243,4 @@ impl Write for Output {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
-}
-
-fn create(path: &Path) -> io::Result<(File, PathBuf)> {
-    let mut options = OpenOptions::new();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let file = options.write(true).create_new(true).open(path)?;
-    Ok((file, path.to_owned()))
 }

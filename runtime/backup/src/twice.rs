@@ -8,7 +8,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_core::recovery::{Error, Offline};
 use pasc_core::settings::Resident;
 use pasc_core::system::System;
-use pasc_node::{core_residents, stopped_system};
+use pasc_node::core_residents;
 use std::sync::Arc;
 
 /// What both runs must share to give the same words: the time, and the random numbers of the processes.
@@ -17,19 +17,29 @@ pub(crate) struct Setting {
     pub(crate) residents: Vec<Resident>,
 }
 
+impl Setting {
+    pub(crate) fn new(plan: &Plan, node: usize, system: &Arc<dyn System>) -> Setting {
+        let mut residents = core_residents(&plan.residents(node));
+        // A simulated system must decide these numbers too.
+        for options in residents.iter_mut().map(|it| &mut it.origin.options) {
+            options.hash_key = [system.random(), system.random()];
+            options.random_seed = system.random() >> 1;
+            *options = options.clone().sealed();
+        }
+        Setting {
+            system: system.clone(),
+            residents,
+        }
+    }
+}
+
 /// Only one of the two results is in memory at a time.
-pub(crate) fn prepare_twice(
-    plan: &Plan,
-    node: usize,
-    prepare: impl Fn(&Setting) -> Result<Offline, Failed>,
-) -> Result<Offline, Failed> {
-    let setting = Setting {
-        system: stopped_system(),
-        residents: core_residents(&plan.residents(node)),
-    };
-    let first = prepare(&setting)?.summary().map_err(damaged)?;
-    let mut second = prepare(&setting).map_err(|failed| damaged_by(&failed.text))?;
-    second.expect(first).map_err(damaged)?;
+pub(crate) fn prepare_twice<T>(
+    prepare: impl Fn() -> Result<(Offline, T), Failed>,
+) -> Result<(Offline, T), Failed> {
+    let first = prepare()?.0.summary().map_err(damaged)?;
+    let mut second = prepare().map_err(|failed| damaged_by(&failed.text))?;
+    second.0.expect(first).map_err(damaged)?;
     Ok(second)
 }
 

@@ -7,6 +7,8 @@ pub mod authority;
 pub mod local;
 mod names;
 mod obstacles;
+#[doc(hidden)]
+pub mod orders;
 mod plan;
 pub mod remote;
 pub mod restart;

@@ -41,6 +41,12 @@ impl Unfinished {
         Ok((created?, new))
     }
 
+    /// Its temporary name, and the one that it is to get.
+    #[doc(hidden)]
+    pub fn names(&self) -> (&Path, &Path) {
+        (&self.path, &self.place)
+    }
+
     /// Gives it its name; it replaces a file of that name.
     pub fn finish(self) -> std::io::Result<()> {
         std::fs::rename(&self.path, &self.place)

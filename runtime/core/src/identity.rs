@@ -8,6 +8,10 @@
 //! coordinator, and nodes can start or upgrade in any order. Nodes that are restored from a backup found a new identity in the same
 //! way, so the nodes of the old cluster refuse them.
 //!
+//! A node that is restored late joins those that have the same backup. But if that backup was restored before, the nodes of the earlier
+//! restore have it too. So until it has settled, a restored node refuses every node that knew it under another token, and the cluster
+//! that its directory belonged to. The unsettled nodes that it meets refuse these as well.
+//!
 //! `membership.rs` decides when to settle, and `rivals.rs` what happens if two clusters meet.
 
 use crate::refusal::Refusal;
@@ -33,6 +37,12 @@ pub struct Identity {
     /// Whether this node got its state from that backup, and not from a peer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_restored: bool,
+    /// Until the identity is settled: the nodes that were restored into this cluster, with their tokens.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    restored: BTreeMap<String, String>,
+    /// Until then too: the founders' tokens in the directories that these restores have replaced, each with the restored node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    replaced: BTreeMap<String, String>,
     /// Whether the node has stopped because another cluster claims it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_disputed: bool,
@@ -75,6 +85,8 @@ impl Identity {
             met: BTreeMap::new(),
             backup: None,
             is_restored: false,
+            restored: BTreeMap::new(),
+            replaced: BTreeMap::new(),
             is_disputed: false,
             standing: None,
         }
@@ -88,11 +100,25 @@ impl Identity {
         has_state: bool,
         random: u64,
     ) -> Identity {
+        let new = Identity::new(cluster, node, DiskState::EmptyDirectory, random);
         Identity {
             backup: Some(backup.to_owned()),
             is_restored: has_state,
-            ..Identity::new(cluster, node, DiskState::EmptyDirectory, random)
+            restored: [(node.to_owned(), new.token.clone())].into(),
+            ..new
         }
+    }
+
+    /// Keeps a restored node out of the cluster that its directory had. It also stays out of those that an earlier restore has replaced.
+    pub(crate) fn replace(&mut self, old: &Identity) {
+        let founders = old.founders.iter().map(|(token, _)| token);
+        let tokens = founders.chain(old.replaced.keys());
+        self.replaced = tokens.map(|it| (it.clone(), self.node.clone())).collect();
+    }
+
+    /// Whether the cluster continues from a backup or a dump.
+    pub(crate) fn is_continued(&self) -> bool {
+        self.backup.is_some()
     }
 
     /// The identity of a node that returns to this cluster with old state. Its new token makes it no founder.
@@ -127,6 +153,10 @@ impl Identity {
         self.met.contains_key(node)
     }
 
+    pub(crate) fn knows_peers(&self) -> bool {
+        !self.met.is_empty()
+    }
+
     /// Whether it began with an empty directory, and not with older data or a backup.
     pub(crate) fn is_fresh(&self) -> bool {
         !self.inherited && self.backup.is_none()
@@ -154,6 +184,7 @@ impl Identity {
     /// Checks that another node may belong to the same cluster.
     pub fn check(&self, other: &Identity) -> Result<(), Refusal> {
         self.check_backup(other).and(other.check_backup(self))?;
+        self.check_restores(other).and(other.check_restores(self))?;
         let is_same = match self.settled && other.settled {
             true => self.shares_founder(other),
             // An embedder need not name its cluster.
@@ -216,6 +247,34 @@ impl Identity {
         }
     }
 
+    /// Refuses a node from an earlier restore of the same backup.
+    fn check_restores(&self, other: &Identity) -> Result<(), Refusal> {
+        if other.backup.is_none() {
+            return Ok(());
+        }
+        let is_outdated = |(node, token): &(&String, &String)| {
+            let known = other.tokens_of(node);
+            !known.is_empty() && !known.contains(token)
+        };
+        let outdated = self.restored.iter().find(is_outdated).map(|it| it.0);
+        let mut founders = other.founders.iter();
+        match outdated.or_else(|| founders.find_map(|(token, _)| self.replaced.get(token))) {
+            None => Ok(()),
+            Some(restored) => Err(Refusal::EarlierRestore {
+                restored: restored.clone(),
+                node: other.node.clone(),
+            }),
+        }
+    }
+
+    /// The tokens under which this node has known another, or itself.
+    fn tokens_of(&self, node: &str) -> Vec<&String> {
+        let founders = self.founders.iter().filter(|(_, name)| name == node);
+        let own = (self.node == node).then_some(&self.token);
+        let tokens = founders.map(|(token, _)| token).chain(own);
+        tokens.chain(self.met.get(node)).collect()
+    }
+
     /// A node may bring data without an identity only once, when it is upgraded from a release without identities. If it does so
     /// again, someone has replaced its directory, and the data could come from any cluster.
     fn check_data(&self, other: &Identity) -> Result<(), Refusal> {
@@ -244,8 +303,15 @@ impl Identity {
         }
         match (self.settled, other.settled) {
             (true, false) => {}
-            (false, true) => (self.founders, self.settled) = (other.founders.clone(), true),
-            _ => self.founders.extend(other.founders.iter().cloned()),
+            (false, true) => {
+                self.founders = other.founders.clone();
+                self.settle();
+            }
+            _ => {
+                self.founders.extend(other.founders.iter().cloned());
+                self.restored.extend(other.restored.clone());
+                self.replaced.extend(other.replaced.clone());
+            }
         }
     }
 
@@ -257,6 +323,8 @@ impl Identity {
 
     pub fn settle(&mut self) {
         self.settled = true;
+        self.restored.clear();
+        self.replaced.clear();
     }
 }
 
@@ -343,6 +411,26 @@ mod tests {
         let empty = Identity::new("prod", "c", DiskState::EmptyDirectory, token());
         assert_eq!(first.check(&empty), Ok(()));
         assert!(!founded(&[empty, first]).may_found(true));
+    }
+
+    #[test]
+    fn a_second_restore_of_a_backup_stays_apart_from_the_first() {
+        let restored = |node| Identity::restored("prod", node, "1", true, token());
+        let first = founded(&[restored("a"), restored("b")]);
+        // The first cluster has never heard of `c`, but `c` has belonged to it.
+        let (mut member, mut replacing) = (restored("c"), restored("c"));
+        member.meet(&first);
+        replacing.replace(&member);
+        let mut repeated = restored("c");
+        repeated.replace(&replacing);
+        // This one knows only from `b` that there is an earlier cluster.
+        let mut told = restored("d");
+        told.meet(&restored("b"));
+        for second in [restored("b"), replacing, repeated, told] {
+            assert!(second.check(&first).is_err() && first.check(&second).is_err());
+            assert_eq!(second.check(&restored("e")), Ok(()));
+        }
+        assert_eq!(restored("c").check(&first), Ok(()));
     }
 
     #[test]

@@ -52,6 +52,8 @@ pub struct Membership {
     bootstraps: bool,
     /// Whether [`Membership::take_founding`] has seen the identity settled.
     is_announced: bool,
+    /// Whether the processes have yet to hear that the cluster continues from a backup.
+    must_announce_backup: bool,
     /// Random for each start of the node.
     run: u64,
     /// The uptime at which this node first knew the tokens of a majority.
@@ -101,6 +103,7 @@ impl Membership {
             .filter(|peer| peer.has_disk)
             .map(|peer| &peer.name);
         Membership {
+            must_announce_backup: identity.is_continued(),
             identity: Guarded::new("the identity of the cluster", identity),
             voters: peers
                 .chain(notes.as_ref().map(|_| &settings.node))
@@ -304,6 +307,11 @@ impl Membership {
         Ok(identity.may_found(self.bootstraps))
     }
 
+    /// Whether the cluster continues from a backup or a dump. True at most once, as soon as the node knows.
+    pub(crate) fn take_continuation(&mut self) -> bool {
+        std::mem::take(&mut self.must_announce_backup)
+    }
+
     /// How many links were refused.
     pub fn refusals(&self) -> u64 {
         self.refusals
@@ -361,6 +369,7 @@ impl Membership {
         if *identity == before {
             return Ok(false);
         }
+        self.must_announce_backup |= identity.is_continued() && !before.is_continued();
         if let Some(notes) = &self.notes {
             notes.save(IDENTITY, identity);
         }

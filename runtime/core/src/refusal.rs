@@ -18,7 +18,7 @@ pub enum Refusal {
     #[error(
         "{restored} continues from the backup {ours}, but {node} from {theirs}. \
          If one of them serves clients, start the other with an empty directory. \
-         Otherwise, restore all nodes from the same backup, which discards all later writes"
+         Otherwise, restore all nodes from the same backup and with the same program, which discards all later writes"
     )]
     OtherBackup {
         restored: String,
@@ -36,6 +36,12 @@ pub enum Refusal {
         backup: String,
         node: String,
     },
+    #[error(
+        "{restored} was restored again, which made a new cluster, but {node} is from before that. \
+         To restore the whole cluster, restore {node} once more too. \
+         To keep the cluster of {node}, start {restored} with an empty directory"
+    )]
+    EarlierRestore { restored: String, node: String },
     #[error(
         "{node} has data of unknown origin: its directory lacks the identity that {node} had before. \
          Put the right directory back, or move this one aside so that {node} copies the data from its peers"

@@ -94,6 +94,13 @@ impl Batch {
         self.add(&[0]);
     }
 
+    /// Whether the last entry ends with these bytes.
+    #[doc(hidden)]
+    #[inline]
+    pub fn ends_with(&self, end: &[u8; 8]) -> bool {
+        self.bytes.last_chunk() == Some(end)
+    }
+
     /// Whether nothing was added.
     pub fn is_empty(&self) -> bool {
         self.bytes.len() == HEADER_BYTES

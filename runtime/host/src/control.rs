@@ -69,6 +69,7 @@ pub struct Control {
     backup_verdict: Option<u64>,
     restored: Option<u64>,
     founding: Option<u64>,
+    continued: Option<u64>,
     data_lost: Option<u64>,
     disk_full: Option<u64>,
     faulty: Option<u64>,
@@ -100,6 +101,7 @@ impl Control {
             ),
             restored: find("Restored", &[("is_new_cluster", Some(&Type::Bool))]),
             founding: find("Founding", &[]),
+            continued: find("PascContinued", &[]),
             data_lost: find("DataLost", &[("is_certain", Some(&Type::Bool))]),
             disk_full: find("DiskFull", &[("is_full", Some(&Type::Bool))]),
             faulty: find("HardwareFaulty", &[("is_faulty", Some(&Type::Bool))]),
@@ -181,6 +183,12 @@ impl Control {
     /// The input that allows a process to start a new cluster with a majority of its members.
     pub fn founding(&self, to: &str) -> Option<Vec<u8>> {
         input(self.founding, to, &[])
+    }
+
+    /// The input that says that the cluster continues from a backup or a dump.
+    #[doc(hidden)]
+    pub fn continued(&self, to: &str) -> Option<Vec<u8>> {
+        input(self.continued, to, &[])
     }
 
     /// The input that asks for a [`Roster`]. With `must_wait`, the process must not begin to vote on its own authority.

@@ -184,7 +184,13 @@ impl Catalog {
         out.push_str("{\"type\": ");
         json::quote(&program.types.name(record), out);
         out.push_str(", \"body\": ");
-        json::write_as(quotes_integers, &program.types, record, &value, out);
+        json::write_as(
+            json::Style::quoting(quotes_integers),
+            &program.types,
+            record,
+            &value,
+            out,
+        );
         out.push('}');
         Some(())
     }

@@ -109,7 +109,7 @@ impl<'p> Schemas<'p> {
                 Some(default) => {
                     let mut text = String::new();
                     json::write_as(
-                        self.quotes_integers,
+                        json::Style::quoting(self.quotes_integers),
                         &self.program.types,
                         field.ty,
                         &default.value,

@@ -2,7 +2,7 @@
 
 use crate::system::offline;
 use pasc_core::storage::aside;
-use pasc_core::storage::directory::{self, Lock};
+use pasc_core::storage::directory;
 use pasc_core::storage::files::Files;
 use pasc_host::disk::Disk;
 use std::io;
@@ -41,13 +41,6 @@ pub fn set_state_aside(directory: &Path) -> io::Result<PathBuf> {
 /// Deletes the saved state in these data directories, and nothing else. If a node is running in any of them, nothing is
 /// deleted.
 pub fn delete_state(directories: &[PathBuf]) -> Result<(), (&Path, io::Error)> {
-    let existing = || {
-        directories
-            .iter()
-            .map(PathBuf::as_path)
-            .filter(|path| path.exists())
-    };
-    let locks = existing().map(|path| Lock::new(&files(path)).map_err(|error| (path, error)));
-    let _locks = locks.collect::<Result<Vec<_>, _>>()?;
-    existing().try_for_each(|path| directory::blank(&files(path)).map_err(|error| (path, error)))
+    let all = Vec::from_iter(directories.iter().map(|path| files(path)));
+    directory::delete_state(&all).map_err(|(index, error)| (directories[index].as_path(), error))
 }

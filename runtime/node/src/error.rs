@@ -2,6 +2,7 @@
 
 use nix::libc::{EBADF, EINVAL, ENOTSOCK};
 use pasc_core::error::{self, is_full, is_unreadable, lacks_descriptors};
+use pasc_core::storage::aside;
 use pasc_host::compact::Lost;
 use pasc_host::guard::Damaged;
 use pasc_host::log::{MARK, Unusable};
@@ -60,8 +61,9 @@ Failed::Lost(directory, lost) if is_damage(lost) => write!(
             Failed::Lost(directory, Lost::Files(Unusable::Io(_, error))) if is_full(error) => write!(
                 f,
                 "{}: the disk is full, and the node's reserve is used up: {error}. Free some space or enlarge the disk, and start the node again. \
-                 If the other members are ready and have copies of all its data, an empty directory will also do",
-                directory.display()
+                 If the other members are ready and have copies of all its data, an empty directory will also do{}",
+                directory.display(),
+                aside::describe(&aside::list(&crate::directory::files(directory)))
             ),
             Failed::Lost(directory, lost) => write!(f, "{}: {lost}", directory.display()),
         }

@@ -19,6 +19,7 @@
 //! | `calls.rs`, `bundle.rs` | calls and answers, for a front such as the HTTP server |
 //! | `replica/`, `schedule.rs` | executes the log, in two passes: calls, timers and messages to `self` |
 //! | `versions.rs`, `switch/` | versions of the program, and a member's part in a deploy |
+//! | `saved.rs` | executes the rest of a stopped member's log, for a dump or a restore |
 //! | `rules.rs` | everything that must not change without a new revision |
 //! | `released/` | the rules of earlier revisions |
 #![doc(hidden)]
@@ -34,6 +35,7 @@ mod protocol;
 mod released;
 mod replica;
 mod rules;
+pub mod saved;
 mod schedule;
 pub mod switch;
 #[cfg(test)]

@@ -160,6 +160,7 @@ fn both_halves_have_the_same_constants() {
         ("pasc_calls.pasc", "outdated", Outcome::Outdated as u64),
         ("pasc_calls.pasc", "busy", Outcome::Busy as u64),
         ("pasc_calls.pasc", "full", Outcome::Full as u64),
+        ("pasc_calls.pasc", "restored", crate::saved::RESTORED),
         ("pasc_calls.pasc", "describe", DESCRIBE),
         ("pasc_calls.pasc", "mailbox", MAILBOX),
         ("pasc_calls.pasc", "acknowledge", ACKNOWLEDGE),

@@ -35,15 +35,28 @@ pub(crate) fn is_in_use(directory: &Path) -> bool {
     File::open(directory).is_ok_and(|it| matches!(it.try_lock(), Err(TryLockError::WouldBlock)))
 }
 
+fn text_of(layout: &Layout) -> String {
+    format!("{HEADING}{}\n{}", layout.role, layout.cluster_file)
+}
+
 /// Writes the cluster file, unless the directory belongs to a different server, which would seem to have lost its data.
 pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), Failed> {
-    let Layout { own_nodes, .. } = layout;
-    let text = format!("{HEADING}{}\n{}", layout.role, layout.cluster_file);
-    let cluster = &data.join(FILE);
+    set_damaged_file_aside(data, layout)?;
+    let (text, cluster) = (text_of(layout), &data.join(FILE));
+    if fs::read(cluster).is_ok_and(|found| found == text.as_bytes()) {
+        return Ok(());
+    }
+    check(data, layout, may_grow)?;
+    pasc_node::replace_file(data, FILE, text.as_bytes())
+        .map_err(|error| Failed::write(cluster.display(), &error))
+}
+
+pub(super) fn set_damaged_file_aside(data: &Path, layout: &Layout) -> Result<(), Failed> {
+    let (own_nodes, cluster) = (&layout.own_nodes, &data.join(FILE));
     let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
     let has_own_nodes =
         stored.len() == own_nodes.len() && own_nodes.iter().all(|node| stored.contains(node));
-    if has_own_nodes && fs::read(cluster).is_ok_and(|found| is_damaged(&found, &text)) {
+    if has_own_nodes && fs::read(cluster).is_ok_and(|found| is_damaged(&found, &text_of(layout))) {
         let aside = cluster.with_added_extension("damaged");
         fs::rename(cluster, &aside).map_err(|error| Failed::write(aside.display(), &error))?;
         say(format!(
@@ -51,12 +64,7 @@ pub(super) fn save(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), F
             aside.display()
         ));
     }
-    if fs::read(cluster).is_ok_and(|found| found == text.as_bytes()) {
-        return Ok(());
-    }
-    check(data, layout, may_grow)?;
-    pasc_node::replace_file(data, FILE, text.as_bytes())
-        .map_err(|error| Failed::write(cluster.display(), &error))
+    Ok(())
 }
 
 /// Fails if the directory belongs to a different server.

@@ -16,9 +16,10 @@ pub(crate) use options::ServeArgs;
 pub(crate) use program::cluster_file;
 pub(super) use zoo_cfg::{Replacement, warn};
 
-use super::backup::{RestoreArgs, restore};
+use super::backup::{RestoreArgs, restore_into};
 use super::up::UpArgs;
 use super::{NodeArgs, node, up};
+use crate::load::cluster;
 use layout::Layout;
 use options::Server;
 use pasc_console::exit::{Code, Failed};
@@ -41,12 +42,15 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
     };
     let _lock = directory::lock(&data)?;
     let last_start = forgotten::last_start(&data);
+    if let Some(backup) = &args.restore {
+        forgotten::warn(&last_start, &layout.cluster_file);
+        return restore_nodes(args, &data, &layout, may_grow, backup);
+    }
     directory::save(&data, &layout, may_grow)?;
     forgotten::warn(&last_start, &layout.cluster_file);
-    match (&args.restore, layout.own_nodes.as_slice()) {
-        (Some(backup), _) => restore_nodes(args, &data, &layout, backup),
-        (None, [name]) => node(&node_args(args, &data, name)),
-        (None, _) => up::up(&UpArgs {
+    match layout.own_nodes.as_slice() {
+        [name] => node(&node_args(args, &data, name)),
+        _ => up::up(&UpArgs {
             cluster: data.join(FILE),
             set: settings(args),
             fresh: false,
@@ -85,19 +89,26 @@ fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {
     }
 }
 
+/// The cluster file is written only once the restore is certain to go ahead.
 fn restore_nodes(
     args: &ServeArgs,
     data: &Path,
     layout: &Layout,
+    may_grow: bool,
     backup: &Path,
 ) -> Result<Code, Failed> {
-    restore(&RestoreArgs {
+    directory::set_damaged_file_aside(data, layout)?;
+    directory::check(data, layout, may_grow)?;
+    let restore = RestoreArgs {
         cluster: data.join(FILE),
         backup: backup.to_owned(),
         name: layout.own_nodes.clone(),
         rejoin: args.rejoin,
         salvage: args.salvage,
         replace: args.replace,
-        set: args.optimise.settings(&args.set),
-    })
+        keep_program: args.keep_program,
+        set: args.optimise.settings(&settings(args)),
+    };
+    let plan = cluster::plan_unsaved(&restore.cluster, layout.cluster_file.clone(), &restore.set)?;
+    restore_into(&plan, &restore, &|| directory::save(data, layout, may_grow))
 }

@@ -183,6 +183,10 @@ pub(crate) struct ServeArgs {
     #[arg(long, requires = "restore")]
     #[arg(help_heading = "Restoring")]
     pub(super) replace: bool,
+    /// With `--restore`: keep the program in the backup, instead of converting the state for the given one
+    #[arg(long, requires = "restore", conflicts_with = "rejoin")]
+    #[arg(help_heading = "Restoring")]
+    pub(super) keep_program: bool,
 }
 
 impl Server {
@@ -245,6 +249,7 @@ impl ServeArgs {
             ),
             ("--password-file", self.password_file.is_some(), simplekv),
             ("--force-rollback", self.force_rollback, PROGRAM),
+            ("--keep-program", self.keep_program, PROGRAM),
             ("--param", !self.param.is_empty(), PROGRAM),
             ("--limit", !self.limit.is_empty(), PROGRAM),
             ("--token-file", self.token_file.is_some(), PROGRAM),

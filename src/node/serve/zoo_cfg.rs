@@ -83,11 +83,11 @@ impl<'a> Replacement<'a> {
         if self.outgrows_standalone() && self.args.restore.is_none() {
             self.export_standalone()?;
         }
-        directory::save(&self.data, &self.layout, true)?;
         if let Some(backup) = &self.args.restore {
-            let code = restore_nodes(self.args, &self.data, &self.layout, backup)?;
+            let code = restore_nodes(self.args, &self.data, &self.layout, true, backup)?;
             return self.handover()?.keep_state().map(|()| code);
         }
+        directory::save(&self.data, &self.layout, true)?;
         node_after(&self.node_args(), |plan, node| {
             self.handover()?.take_over(plan, node)
         })

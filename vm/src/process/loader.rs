@@ -11,6 +11,7 @@ use crate::program::verify::Verified;
 use crate::storage::contents::{Item, Part, renew_log, write_item};
 use crate::storage::schema::{Schema, types_of};
 use crate::storage::stream::Image;
+use crate::storage::upgrade::Ancestry;
 use std::collections::BTreeMap;
 
 pub struct Loader {
@@ -34,6 +35,12 @@ impl Loader {
         let schema = Schema::from_bytes(&types_of(&lanes[0])).ok_or("the program is damaged")?;
         renew_log(&mut lanes[0], &mut copies[0], schema.types(), false).map_err(phrase)?;
         Ok(Loader { process, schema })
+    }
+
+    /// Makes the state remember the versions of another. `program` is the one that it is built for.
+    pub fn inherit(&mut self, ancestry: &Ancestry, program: &Program) {
+        let spare_words = self.schema.spare_words();
+        self.schema = ancestry.continued_by(program).with_spare_words(spare_words);
     }
 
     /// Replaces the value of a part, or adds an entry to it.

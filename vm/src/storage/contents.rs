@@ -11,7 +11,7 @@ use crate::base::trap::Trap;
 use crate::gate::record::version_of;
 use crate::lane::Lane;
 use crate::memory::reclaim::Heap;
-use crate::memory::state::{StateCopy, TIME};
+use crate::memory::state::{StateCopy, TIME, TIMERS_SET};
 use crate::program::abi::ROOT;
 use crate::program::host_value::Value;
 use crate::program::types::{Kind, Type, TypeId, TypeTable};
@@ -128,6 +128,11 @@ impl Contents {
     /// That of the last input.
     pub fn time(&self) -> u64 {
         Heap(self.copy.words()).word(TIME)
+    }
+
+    /// How often a timer has been set.
+    pub fn timers_set(&self) -> u64 {
+        Heap(self.copy.words()).word(TIMERS_SET)
     }
 
     pub fn used_bytes(&self) -> u64 {

@@ -176,10 +176,9 @@ impl Lineage {
     /// Counts further migrations as done, and as part of the current version.
     pub(super) fn add_migrations(&mut self, migrations: &BTreeMap<u32, String>) {
         self.migrations.extend(migrations.clone());
-        let level = self.done();
-        self.versions
-            .get_mut(self.current)
-            .into_iter()
-            .for_each(|it| it.level = level);
+        let last = migrations.last_key_value().map_or(0, |it| *it.0);
+        if let Some(current) = self.versions.get_mut(self.current) {
+            current.level = current.level.max(last);
+        }
     }
 }

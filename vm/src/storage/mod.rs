@@ -2,6 +2,7 @@
 //!
 //! Hosts own the files. Each lane restores its own copy, and the copies are compared before the process runs.
 
+mod ancestry;
 #[doc(hidden)]
 pub mod contents;
 pub(crate) mod convert;

@@ -4,6 +4,8 @@
 //! variable and which migrations run, or why the program cannot take the state over. `docs/operating/deploying-programs.md` has the rules.
 
 #[doc(hidden)]
+pub use super::ancestry::Ancestry;
+#[doc(hidden)]
 pub use super::lineage::is_own_variable;
 use super::lineage::{LATER_VERSIONS, Lineage, Version};
 pub use super::schema::Schema;

@@ -1,7 +1,9 @@
 //! Writes a state as JSON Lines. A first run checks that each line reads back as its value, and the second must give the same bytes.
 
-use super::line::{self, END, FORMAT, HEADER};
+use super::header::{END, Header, NEEDS_HEADER, OwnLines};
+use super::line;
 use super::source::{Source, active_version, has_variables};
+use crate::environment::Environment;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::progress::Progress;
@@ -9,9 +11,14 @@ use pasc_service::module;
 use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::record::contents::{Contents, Item, Part};
-use pasc_vm::upgrade::{Schema, is_own_variable};
-use serde_json::json;
+use pasc_vm::upgrade::{Ancestry, Schema, is_own_variable};
+use std::io::{BufWriter, Write};
 use std::path::Path;
+
+const BUFFER_BYTES: usize = 1 << 16;
+
+/// Takes a line, and returns whether it wants more.
+type Visit<'v> = &'v mut dyn FnMut(&str) -> Result<bool, Failed>;
 
 /// `std.service` replicates only `data`.
 pub(super) fn uses_std_service(schema: &Schema) -> bool {
@@ -19,36 +26,71 @@ pub(super) fn uses_std_service(schema: &Schema) -> bool {
 }
 
 /// Returns the number of lines.
-pub fn dump(source: &Source, output: &Path) -> Result<u64, Failed> {
-    let mut target = Target::create(output)?;
-    let (lines, checked) = each_line(source, "checked line", true, |_| Ok(true))?;
-    let (_, written) = each_line(source, "written line", false, |line| {
-        target.write(line.as_bytes()).map(|()| !target.is_closed())
-    })?;
-    if checked != written && !target.is_closed() {
-        return Err(Failed::new(
-            Code::Trap,
-            "two runs gave different dumps, so a bit flipped in memory; run it again",
-        ));
+pub(crate) fn dump(
+    environment: &dyn Environment,
+    source: &Source,
+    output: &Path,
+) -> Result<u64, Failed> {
+    let is_special = environment
+        .locate(output)
+        .metadata()
+        .is_ok_and(|it| !it.is_file);
+    if is_special || output == Path::new("-") {
+        let mut target = Target::create(output)?;
+        let lines = write_verified(source, &mut |line| {
+            target.write(line.as_bytes()).map(|()| !target.is_closed())
+        })?;
+        return target.finish().map(|()| lines);
     }
-    target.write(format!("{{\"{END}\": true}}\n").as_bytes())?;
-    target.finish().map(|()| lines + 1)
+    let failed = |error| Failed::write(output.display(), &error);
+    let mut new = environment.create(output).map_err(failed)?;
+    let mut out = BufWriter::with_capacity(BUFFER_BYTES, &mut new.file);
+    let lines = write_verified(source, &mut |line| {
+        out.write_all(line.as_bytes())
+            .map(|()| true)
+            .map_err(failed)
+    })?;
+    out.flush().map_err(failed)?;
+    drop(out);
+    new.finish().map(|()| lines).map_err(failed)
 }
 
-/// Goes on while `visit` returns true. Returns the number of lines and their CRC.
+/// The last line comes only if both runs agree.
+fn write_verified(source: &Source, write: Visit) -> Result<u64, Failed> {
+    let Some(checked) = each_line(source, "checked line", true, &mut |_| Ok(true))? else {
+        return Ok(0);
+    };
+    match each_line(source, "written line", false, write)? {
+        Some(written) if written != checked => Err(Failed::new(
+            Code::Trap,
+            "two runs gave different dumps, so a bit flipped in memory; run it again",
+        )),
+        Some(written) => write(&written.last_line).map(|_| written.count + 1),
+        None => Ok(checked.count + 1),
+    }
+}
+
+/// All lines but the last, and that one.
+#[derive(PartialEq)]
+struct Lines {
+    count: u64,
+    crc: u32,
+    last_line: String,
+}
+
+/// Returns `None` if `visit` has wanted no more.
 fn each_line(
     source: &Source,
     noun: &'static str,
     checks: bool,
-    mut visit: impl FnMut(&str) -> Result<bool, Failed>,
-) -> Result<(u64, u32), Failed> {
-    let (contents, mut progress, mut crc, mut count) = (
-        source.read()?,
-        Progress::of(noun),
-        crc32fast::Hasher::new(),
-        0,
+    visit: Visit,
+) -> Result<Option<Lines>, Failed> {
+    let (contents, mut progress) = (source.read()?, Progress::of(noun));
+    let (types, (mut text, last_line)) = (
+        contents.schema.types(),
+        first_and_last_line(source, &contents)?,
     );
-    let types = contents.schema.types();
+    let (mut crc, mut count) = (crc32fast::Hasher::new(), 0);
     let mut emit = |text: &mut String| {
         text.push('\n');
         let goes_on = visit(text);
@@ -58,9 +100,8 @@ fn each_line(
         progress.step();
         goes_on
     };
-    let mut text = header(&contents);
     emit(&mut text)?;
-    'parts: for part in parts(&contents.schema) {
+    for part in parts(&contents.schema) {
         for item in items(&contents, &part) {
             let item = item.map_err(|error| source.error(error))?;
             line::write(types, &part, &item, &mut text);
@@ -72,21 +113,49 @@ fn each_line(
                 )));
             }
             if !emit(&mut text)? {
-                break 'parts;
+                return Ok(None);
             }
         }
     }
-    Ok((count, crc.finalize()))
+    let crc = crc.finalize();
+    Ok(Some(Lines {
+        count,
+        crc,
+        last_line,
+    }))
 }
 
-fn header(contents: &Contents) -> String {
-    let migrations = Vec::from_iter(contents.schema.migrations().into_values());
-    let mut header = json!({ HEADER: FORMAT, "migrations": migrations });
-    // Without a time, `on start` runs after loading.
-    if !uses_std_service(&contents.schema) {
-        header["time"] = contents.time().into();
+/// Both depend on pasc's own lines.
+fn first_and_last_line(source: &Source, contents: &Contents) -> Result<(String, String), Failed> {
+    let (schema, ancestry) = (&contents.schema, Ancestry::of(&contents.schema));
+    let (mut own_lines, mut needs_header, mut text) =
+        (OwnLines::default(), ancestry.has_converted(), String::new());
+    let own = parts(schema)
+        .into_iter()
+        .filter(|it| is_own_variable(schema.variables(), &it.name));
+    for part in own {
+        for item in items(contents, &part) {
+            let item = item.map_err(|error| source.error(error))?;
+            // Keys, letters and messages to `self` are in collections.
+            needs_header |=
+                !matches!(item, Item::Whole(_)) && part.name != module::EARLIER_VERSIONS;
+            text.clear();
+            line::write(schema.types(), &part, &item, &mut text);
+            own_lines.add(&json::parse(&text).map_err(|error| source.error(error))?);
+        }
     }
-    header.to_string()
+    let header = Header {
+        migrations: ancestry.migrations_in_effect(),
+        time: Some(contents.time()).filter(|_| !uses_std_service(schema)),
+        timers_set: contents.timers_set(),
+        is_service: is_own_variable(schema.variables(), module::VERSION),
+        ancestry: Some(ancestry),
+    };
+    let last_line = match needs_header {
+        true => format!("{{\"{END}\": true, \"{NEEDS_HEADER}\": true}}\n"),
+        false => format!("{{\"{END}\": true}}\n"),
+    };
+    Ok((header.to_line(own_lines), last_line))
 }
 
 /// The program's own come first.

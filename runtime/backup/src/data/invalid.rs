@@ -1,17 +1,21 @@
 //! Why a line of a dump cannot be loaded.
 
-use super::line::{FORMAT, HEADER};
+use super::header::{FORMAT, HEADER};
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Invalid {
     #[error("a dump has one header, in its first line")]
     SecondHeader,
-    #[error("{HEADER}: expected the number {FORMAT}; a higher one needs a later release of pasc")]
+    #[error(
+        "{HEADER}: expected a number from 1 to {FORMAT}; a higher one needs a later release of pasc"
+    )]
     Format,
     #[error("time: expected microseconds since 1970")]
     Time,
     #[error("migrations: expected a list such as [\"migration 1 cents\"]")]
     Migrations,
+    #[error("the header is damaged: `{0}` is missing or invalid")]
+    Field(&'static str),
     #[error("expected an object with the name of a `variable` or a `timer`")]
     NoSubject,
     #[error("there are too many variables")]

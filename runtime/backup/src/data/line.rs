@@ -8,12 +8,6 @@ use pasc_vm::record::contents::{Item, Part};
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use serde_json::Value as Json;
 
-/// The key in the first line, and its value.
-pub(super) const HEADER: &str = "pasc_dump";
-pub(super) const FORMAT: u64 = 1;
-/// The key in the last line.
-pub(super) const END: &str = "end";
-
 /// The types of the elements or keys of a collection, and of its values.
 fn inner_types(types: &TypeTable, ty: TypeId) -> Option<(TypeId, Option<TypeId>)> {
     match types.get(ty)? {
@@ -34,7 +28,7 @@ pub(super) fn write(types: &TypeTable, part: &Part, item: &Item, out: &mut Strin
     let (first, second) = inner_types(types, part.ty).unwrap_or((part.ty, None));
     let mut field = |name, ty, value| {
         out.extend([", \"", name, "\": "]);
-        json::write(types, ty, value, out);
+        json::write_as(json::Style::Portable, types, ty, value, out);
     };
     match item {
         Item::Whole(value) => field("value", part.ty, value),
@@ -63,6 +57,11 @@ pub(super) fn subject(line: &Json) -> Result<String, Invalid> {
     }
 }
 
+/// A large number is in quotes.
+pub(super) fn whole_number(json: &Json) -> Option<u64> {
+    json.as_u64().or_else(|| json.as_str()?.parse().ok())
+}
+
 /// A timer without an order gets 0.
 pub(super) fn read(
     types: &TypeTable,
@@ -80,8 +79,8 @@ pub(super) fn read(
     };
     let number = |name: &'static str| {
         line.get(name)
-            .map_or(Some(0), Json::as_i64)
-            .filter(|it| *it >= 0)
+            .map_or(Some(0), whole_number)
+            .and_then(|it| i64::try_from(it).ok())
             .ok_or(Invalid::Number(name))
     };
     let expected = match inner_types(types, part.ty) {

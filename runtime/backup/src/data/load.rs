@@ -1,123 +1,93 @@
-//! Founds a cluster with the data of a dump. Nothing is written unless two independent readings of the file give the same state.
+//! A dump as the source of a restore.
 //!
 //! The members of a service must be equal word for word, also if each loads the dump on its own machine. So the key of the hashes and the
 //! random numbers come from a hash of the file's content.
 
 use super::dump::uses_std_service;
+use super::header::Header;
 use super::invalid::Invalid;
-use super::line::{self, END, FORMAT, HEADER};
+use super::line;
 use super::rehearse::broken_invariants;
-use super::source::is_source;
-use crate::load::kinds_on;
-use crate::pending::restore_each;
-use crate::restore::{Restored, check_directory};
-use crate::twice::{Setting, prepare_twice};
+use super::survey::{Survey, each_object};
+use crate::environment::Place;
+use crate::install::Source;
+use crate::twice::Setting;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_console::progress::Progress;
-use pasc_core::recovery::{Lineage, Offline};
+use pasc_core::recovery::Offline;
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::machine::Machine;
 use pasc_service::{is_replicated, module, switch};
+use pasc_traces::brief;
 use pasc_traces::near::did_you_mean;
-use pasc_traces::{Objects, brief};
 use pasc_vm::process::loader::Loader;
 use pasc_vm::record::contents::{Item, Part};
 use pasc_vm::record::stream::Image;
 use pasc_vm::upgrade::Schema;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
-use serde_json::Value as Json;
-use sha2::{Digest, Sha256};
-use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::fs::File;
-use std::io::BufReader;
+use std::collections::HashSet;
 use std::path::Path;
 
 /// Timers that have no order of their own, or one that is taken, are numbered from here.
 const FIRST_FREE_ORDER: i64 = 1 << 48;
-/// A file with more names is no dump of any program.
-const MAX_NAMES: usize = 100_000;
 
-/// Whether a file holds JSON, or is named so.
-pub fn is_dump(path: &Path) -> bool {
-    let has_object = || {
-        File::open(path).is_ok_and(|file| {
-            matches!(
-                Objects::new("").read(&mut BufReader::new(file)),
-                Ok(Some(Json::Object(_)))
-            )
-        })
-    };
-    path.is_file()
-        && !is_source(path)
-        && (path
-            .extension()
-            .is_some_and(|it| it == "jsonl" || it == "json")
-            || has_object())
-}
-
-/// What a first reading has found.
-struct Dump<'d> {
-    path: &'d Path,
-    time: Option<u64>,
-    /// `None` if the file has no header, and so fits the program as it is.
-    migrations: Option<BTreeMap<u32, String>>,
-    names: BTreeSet<String>,
-    hash: [u64; 4],
-}
-
-/// Writes the directories of these nodes.
-pub fn restore<'p>(
+pub(crate) struct Dump<'p> {
     plan: &'p Plan,
-    path: &Path,
-    nodes: &[usize],
-    replaces: bool,
-    report: impl FnMut(Restored<'p>),
-) -> Result<(), Failed> {
-    let nodes = Vec::from_iter(
-        nodes
-            .iter()
-            .copied()
-            .filter(|it| !kinds_on(plan, *it).is_empty()),
-    );
-    nodes
-        .iter()
-        .try_for_each(|node| check_directory(plan, *node, replaces))?;
-    let dump = Dump::survey(path)?;
-    let program = dump.program(plan);
-    if !nodes
-        .iter()
-        .any(|node| heirs(plan, *node, program).contains(&true))
-    {
-        return Err(dump.error(
-            "no process on the chosen nodes keeps this data. A node without such a process can start with an empty directory",
-        ));
-    }
-    let write = |node: usize| {
-        let load = |setting: &Setting| Dump::survey(path)?.load(plan, node, setting);
-        let offline = prepare_twice(plan, node, load)?;
-        let (name, has_data) = (&plan.members.nodes[node], offline.id().is_some());
-        let id = offline.id().unwrap_or(format!("{:016x}", dump.hash[3]));
-        let (directory, lineage) = (plan.directory().join(name), Lineage::Restored(&id));
-        let saved = offline.save(&directory, &plan.config.name, name, lineage, replaces);
-        let aside = saved.map_err(|error| Failed::write(directory.display(), &error.into()))?;
-        Ok(Restored {
-            node: name,
-            source: has_data.then_some("the dump"),
-            directory,
-            aside,
-        })
-    };
-    restore_each(plan, &nodes, write, report)
+    survey: Survey,
 }
 
-/// For each process of a node, whether it runs this program and keeps its state.
-fn heirs(plan: &Plan, node: usize, program: Option<&Program>) -> Vec<bool> {
-    Vec::from_iter(plan.on(node).map(|(member, kind)| {
-        kind.durability != Durability::None && Some(&plan.programs[member.kind]) == program
-    }))
+impl<'p> Dump<'p> {
+    /// Reads the file once, and checks that a process on one of these nodes takes its data.
+    pub(crate) fn new(plan: &'p Plan, place: &Place, nodes: &[usize]) -> Result<Dump<'p>, Failed> {
+        let survey = Survey::of(place)?;
+        if !nodes
+            .iter()
+            .any(|node| survey.heirs(plan, *node).contains(&true))
+        {
+            return Err(survey.error(
+                "no process on the chosen nodes keeps this data. A node without such a process can start with an empty directory",
+            ));
+        }
+        Ok(Dump { plan, survey })
+    }
+}
+
+impl<'r> Source<'r> for Dump<'_> {
+    fn path(&self) -> &Path {
+        &self.survey.place.path
+    }
+
+    fn id(&self) -> String {
+        format!("{:016x}", self.survey.hash[3])
+    }
+
+    fn origin_of(&self, node: usize) -> Option<&'r str> {
+        self.survey
+            .heirs(self.plan, node)
+            .contains(&true)
+            .then_some("the dump")
+    }
+
+    /// Each run surveys the file again, so that nothing is read only once.
+    fn load(&self, node: usize, setting: &Setting) -> Result<Offline, Failed> {
+        let (survey, failed) = (Survey::of(&self.survey.place)?, |error| {
+            Failed::file(self.path().display(), error)
+        });
+        let heirs = survey.heirs(self.plan, node);
+        if !heirs.contains(&true) || survey.hash != self.survey.hash {
+            return Err(survey.error("it has changed while it was being read, or a bit has flipped in this machine's memory"));
+        }
+        let mut offline = Offline::start(&setting.system, &setting.residents).map_err(failed)?;
+        for (resident, _) in setting.residents.iter().zip(heirs).filter(|it| it.1) {
+            let machine = survey.machine(resident.origin.clone())?;
+            offline
+                .replace(resident.origin.clone(), machine, survey.hash[3])
+                .map_err(failed)?;
+        }
+        Ok(offline)
+    }
 }
 
 /// The fields of the `data` of `std.service` can become variables.
@@ -126,123 +96,13 @@ fn find(parts: &[Part], name: &str) -> Option<usize> {
     position(name).or_else(|| position(name.strip_prefix("data.")?))
 }
 
-fn refusal(problem: impl std::fmt::Display) -> String {
-    let problem = problem.to_string();
-    format!(
-        "{problem}{} Nothing was written",
-        if problem.ends_with('?') { "" } else { "." }
-    )
-}
-
-fn each_object(
-    path: &Path,
-    noun: &'static str,
-    mut visit: impl FnMut(Json) -> Result<(), Invalid>,
-) -> Result<(), Failed> {
-    let name = path.display().to_string();
-    let mut input = BufReader::with_capacity(
-        1 << 20,
-        File::open(path).map_err(|error| Failed::read(&name, &error))?,
-    );
-    let (mut objects, mut progress) = (Objects::new(&name), Progress::of(noun));
-    while let Some(object) = objects.read(&mut input)? {
-        visit(object).map_err(|problem| {
-            Failed::file(format!("{name}:{}", objects.line()), refusal(problem))
-        })?;
-        progress.step();
-    }
-    Ok(())
-}
-
-impl<'d> Dump<'d> {
-    fn survey(path: &'d Path) -> Result<Dump<'d>, Failed> {
-        let mut dump = Dump {
-            path,
-            time: None,
-            migrations: None,
-            names: BTreeSet::new(),
-            hash: [0; 4],
-        };
-        let (mut hash, mut has_ended) = (Sha256::new(), false);
-        each_object(path, "read line", |object| {
-            hash.update(object.to_string());
-            match (object.get(HEADER), object.get(END)) {
-                (Some(_), _) if dump.migrations.is_some() || !dump.names.is_empty() => {
-                    return Err(Invalid::SecondHeader);
-                }
-                (Some(_), _) => dump.read_header(&object)?,
-                (_, Some(_)) => has_ended = true,
-                _ if dump.names.len() > MAX_NAMES => {
-                    return Err(Invalid::TooManyVariables);
-                }
-                _ => _ = dump.names.insert(line::subject(&object)?),
-            }
-            Ok(())
-        })?;
-        match dump.migrations {
-            Some(_) if !has_ended => {
-                return Err(dump.error(format!(
-                    "the dump is incomplete: it lacks the line {{\"{END}\": true}}"
-                )));
-            }
-            None if dump.names.is_empty() => return Err(dump.error("the file has no data")),
-            _ => {}
-        }
-        let hash = hash.finalize();
-        dump.hash = std::array::from_fn(|index| u64::from_le_bytes(hash.as_chunks().0[index]));
-        Ok(dump)
-    }
-
-    fn read_header(&mut self, header: &Json) -> Result<(), Invalid> {
-        if header[HEADER] != FORMAT {
-            return Err(Invalid::Format);
-        }
-        let time = header.get("time").map(|it| {
-            it.as_u64()
-                .filter(|it| *it <= pasc_traces::MAX_TIME)
-                .ok_or(Invalid::Time)
-        });
-        let numbered = |name: &Json| {
-            Some((
-                name.as_str()?
-                    .strip_prefix("migration ")?
-                    .split_once(' ')?
-                    .0
-                    .parse::<u16>()
-                    .ok()?
-                    .into(),
-                name.as_str()?.to_owned(),
-            ))
-        };
-        let migrations = header["migrations"]
-            .as_array()
-            .and_then(|names| names.iter().map(numbered).collect());
-        (self.time, self.migrations) = (
-            time.transpose()?,
-            Some(migrations.ok_or(Invalid::Migrations)?),
-        );
-        Ok(())
-    }
-
-    fn error(&self, problem: impl std::fmt::Display) -> Failed {
-        Failed::file(self.path.display(), refusal(problem))
-    }
-
-    /// Loading converts nothing, so the data must have had the program's migrations.
-    fn check_migrations(&self, program: &Program) -> Result<(), Failed> {
-        let Some(had) = self.migrations.as_ref().map(|it| it.values().next_back()) else {
-            return Ok(());
-        };
-        let last = had.map_or("none".to_owned(), |it| format!("`{}`", brief(it)));
-        match Schema::of(program).migrations().pop_last().map(|it| it.1) {
-            wanted if wanted.as_ref() == had => Ok(()),
-            Some(wanted) => Err(self.error(format!(
-                "the program expects data after `{wanted}`, but the dump's last migration is {last}; load it with the version that it came from, and then deploy this one"
-            ))),
-            None => Err(self.error(format!(
-                "the dump has had {last}, so a version from before that would misread it. If the program is a later one, add the line {last} to it"
-            ))),
-        }
+impl Survey {
+    /// For each process of a node, whether it runs the program that the data is for, and keeps its state.
+    fn heirs(&self, plan: &Plan, node: usize) -> Vec<bool> {
+        let program = self.program(plan);
+        Vec::from_iter(plan.on(node).map(|(member, kind)| {
+            kind.durability != Durability::None && Some(&plan.programs[member.kind]) == program
+        }))
     }
 
     /// The program that the data is for: among those that keep their state, the one with most of its variables.
@@ -256,24 +116,8 @@ impl<'d> Dump<'d> {
         })
     }
 
-    /// The processes of a node. Those that run the dump's program have its data.
-    fn load(&self, plan: &Plan, node: usize, setting: &Setting) -> Result<Offline, Failed> {
-        let failed = |error| Failed::file(self.path.display(), error);
-        let mut offline = Offline::start(&setting.system, &setting.residents).map_err(failed)?;
-        let heirs = heirs(plan, node, self.program(plan));
-        for (resident, _) in setting.residents.iter().zip(heirs).filter(|it| it.1) {
-            let machine = self.machine(resident.origin.clone())?;
-            let origin = resident.origin.clone();
-            offline
-                .replace(origin, machine, self.hash[3])
-                .map_err(failed)?;
-        }
-        offline.restore(true).map_err(failed)?;
-        Ok(offline)
-    }
-
     fn machine(&self, mut origin: Origin) -> Result<Machine, Failed> {
-        self.check_migrations(&origin.program)?;
+        self.check_fits(&origin.program)?;
         let is_service = is_replicated(&origin.program);
         if is_service {
             (origin.options.hash_key, origin.options.random_seed) =
@@ -296,7 +140,9 @@ impl<'d> Dump<'d> {
     }
 
     fn build(&self, origin: &Origin) -> Result<Image, Failed> {
-        let (program, mut timers_set) = (&origin.program, 0);
+        let no_header = Header::default();
+        let header = self.header.as_ref().unwrap_or(&no_header);
+        let (program, mut timers_set) = (&origin.program, header.timers_set);
         let mut options = pasc_service::offered_version(origin)
             .filter(|_| is_replicated(program))
             .map_or(origin.options.clone(), |it| it.options());
@@ -306,6 +152,9 @@ impl<'d> Dump<'d> {
             &options.sealed(),
         )
         .map_err(|why| self.error(why))?;
+        if let Some(ancestry) = &header.ancestry {
+            loader.inherit(ancestry, program);
+        }
         self.each_item(program, "loaded line", |part, item, is_first| {
             if is_first && !matches!(item, Item::Whole(_)) {
                 loader
@@ -316,13 +165,9 @@ impl<'d> Dump<'d> {
             timers_set = timers_set.max(order_of(part, item).map_or(0, |it| *it as u64));
             Ok(())
         })?;
-        let time = self.time.filter(|_| !uses_std_service(&loader.schema));
+        let time = header.time.filter(|_| !uses_std_service(&loader.schema));
         loader
-            .finish(
-                time,
-                timers_set,
-                &self.migrations.clone().unwrap_or_default(),
-            )
+            .finish(time, timers_set, &header.migrations)
             .map_err(|why| self.error(why))
     }
 
@@ -339,7 +184,7 @@ impl<'d> Dump<'d> {
             HashSet::new(),
         );
         let mut is_seen = vec![false; parts.len()];
-        each_object(self.path, noun, |object| {
+        each_object(&self.place, noun, |object| {
             let Ok(name) = line::subject(&object) else {
                 return Ok(());
             };

@@ -2,13 +2,18 @@
 //! it. Reading needs neither a cluster file nor the program. `docs/operating/backups.md` has the format.
 
 mod dump;
+mod header;
 mod invalid;
 mod line;
 mod load;
 mod rehearse;
 mod source;
+mod survey;
 
-pub use dump::dump;
-pub use load::{is_dump, restore};
-pub use rehearse::{Rehearsal, check_services, rehearse};
+pub(crate) use dump::dump;
+pub(crate) use load::Dump;
+pub use rehearse::{Rehearsal, rehearse};
+pub(crate) use source::{BEHIND, is_source_at};
 pub use source::{Source, active_version, is_source, without_service};
+pub use survey::is_dump;
+pub(crate) use survey::is_dump_at;

@@ -2,14 +2,11 @@
 
 use super::line;
 use super::source::{Source, active_version};
-use crate::archive::Archive;
-use crate::load::{load_part, member_for};
-use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::grouped;
 use pasc_host::compact::Origin;
 use pasc_host::machine::Machine;
-use pasc_service::{is_replicated, switch};
+use pasc_service::switch;
 use pasc_vm::limits::Limits;
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::contents::{Contents, Item, Part};
@@ -68,28 +65,6 @@ pub fn rehearse(
         changes: changes(&source.read()?, &new),
         broken_invariants,
     }))
-}
-
-/// A restored service goes on with the program in its state. This checks that the cluster file's could then take over.
-pub fn check_services(plan: &Plan, archive: &Archive) -> Result<(), Failed> {
-    for saved in &archive.parts {
-        for (address, kind) in &saved.part.kinds {
-            let member = member_for(plan, address, kind).map_err(|why| archive.error(why))?;
-            let origin = Origin {
-                program: plan.programs[member.kind].clone(),
-                mode: plan.config.process[member.kind].mode,
-                options: member.options.clone(),
-            };
-            if is_replicated(&origin.program)
-                && let Some(machine) = load_part(plan, saved)
-                    .map_err(|why| archive.error(why))?
-                    .machine(address)
-            {
-                switch::rehearse(machine, &origin).map_err(|why| archive.error(format!("it is intact, but the cluster file's program cannot take over its state: {why}")))?;
-            }
-        }
-    }
-    Ok(())
 }
 
 pub(super) fn broken_invariants(machine: &mut Machine) -> Result<Vec<String>, Failed> {

@@ -1,36 +1,51 @@
 //! Finds the state of one process in a backup or a directory.
 
-use crate::archive::{Files, open_file};
+use crate::archive::{Files, directory_gap, no_node, open_file};
+use crate::environment::{Environment, Place, ThisMachine};
 use pasc_console::exit::Failed;
-use pasc_core::recovery::{saved_contents, saved_processes};
+use pasc_core::recovery::{had_peers, saved_contents, saved_node, saved_processes};
+use pasc_host::compact::Origin;
+use pasc_host::config::ModeName;
 use pasc_host::log::MARK;
+use pasc_host::machine::Machine;
 use pasc_node::backup::format;
-use pasc_service::addresses::replica_of_server;
+use pasc_service::addresses::{replica_of_server, server_of};
+use pasc_service::saved::{self, SavedLog};
 use pasc_service::{Version, module};
 use pasc_vm::Program;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, drop_variables, is_own_variable};
-use std::fs::File;
+use std::cell::Cell;
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::Path;
+
+/// Why acknowledged writes may be missing.
+pub(crate) const BEHIND: &str =
+    "its member was far behind, and had not finished copying the state of another";
+const UNEXECUTED: &str = "its Paxos server may hold writes that the program had not saved. To include them, start the node and take a backup";
 
 pub struct Source {
-    pub(super) path: PathBuf,
+    place: Place,
     files: Files,
     pub address: String,
-    /// The reasons why acknowledged writes may be missing.
-    pub gaps: Vec<String>,
+    gaps: Vec<String>,
+    /// Reading finds this out.
+    is_behind: Cell<bool>,
 }
 
 /// Whether a path is a directory or a backup.
 pub fn is_source(path: &Path) -> bool {
+    is_source_at(&ThisMachine::default().locate(path))
+}
+
+pub(crate) fn is_source_at(place: &Place) -> bool {
     let mut magic = [0; 4];
-    path.is_dir()
-        || path.is_file()
-            && File::open(path)
-                .and_then(|mut file| file.read_exact(&mut magic))
-                .is_ok()
-            && magic == format::MAGIC
+    let mut read_magic = || {
+        place
+            .open()
+            .and_then(|mut file| file.read_exact(&mut magic))
+    };
+    place.is_directory() || place.is_file() && read_magic().is_ok() && magic == format::MAGIC
 }
 
 /// The version of a replicated service that a state belongs to.
@@ -48,55 +63,55 @@ pub fn without_service(program: &mut Program, state: &Schema) {
 }
 
 /// The directory of a node, which may be the only one in the given directory.
-fn node_directory(path: &Path) -> io::Result<PathBuf> {
-    let is_node = |path: &Path| path.join(MARK).is_file();
-    let inside = path.read_dir()?.flatten().map(|it| it.path());
-    let mut nodes = Vec::from_iter(inside.filter(|it| is_node(it) && it.extension().is_none()));
-    nodes.sort();
-    match &nodes[..] {
-        _ if is_node(path) => Ok(path.to_owned()),
-        [only] => Ok(only.clone()),
+fn node_directory(place: &Place) -> io::Result<Place> {
+    let is_node = |place: &Place| place.join(MARK).is_file();
+    let mut names = place.system.list(&place.path)?;
+    names.retain(|name| !name.contains('.') && is_node(&place.join(name)));
+    names.sort();
+    match &names[..] {
+        _ if is_node(place) => Ok(place.clone()),
+        [only] => Ok(place.join(only)),
         [first, ..] => Err(io::Error::other(format!(
             "it holds several nodes, of which some may be behind; take a backup, or name one, such as {}",
-            first.display()
+            place.path.join(first).display()
         ))),
-        [] => Err(io::Error::other(format!(
-            "this is not the directory of a node, which has the files `{MARK}` and `snapshot-…`"
-        ))),
+        [] => Err(no_node()),
     }
+}
+
+/// The files of each node, and the reasons why acknowledged writes may be missing.
+fn open_nodes(place: &Place) -> io::Result<(Vec<Files>, Vec<String>)> {
+    if !place.is_directory() {
+        let archive = open_file(place, false)?;
+        return Ok((
+            archive.parts.into_iter().map(|it| it.files).collect(),
+            archive.gaps,
+        ));
+    }
+    let files = Files::of_directory(&node_directory(place)?)?;
+    let node = saved_node(&files)?.unwrap_or_else(|| "one node".to_owned());
+    let gap = had_peers(&files)?.then(|| directory_gap(&node));
+    Ok((vec![files], Vec::from_iter(gap)))
 }
 
 impl Source {
     /// Without an address, it takes the only process that is no Paxos server.
     pub fn open(path: &Path, address: Option<&str>) -> Result<Source, Failed> {
-        let failed = |error| Failed::file(path.display(), pasc_traces::reason(&error));
-        let (nodes, gaps) = match path.is_dir() {
-            true => (
-                vec![
-                    node_directory(path)
-                        .and_then(|it| Files::of_directory(&it))
-                        .map_err(failed)?,
-                ],
-                Vec::new(),
-            ),
-            false => open_file(path, false)
-                .map(|it| (it.parts.into_iter().map(|it| it.files).collect(), it.gaps))
-                .map_err(failed)?,
-        };
-        let mut all = Vec::new();
+        Source::open_at(&ThisMachine::default().locate(path), address)
+    }
+
+    pub fn open_at(place: &Place, address: Option<&str>) -> Result<Source, Failed> {
+        let failed = |error| Failed::file(place.path.display(), pasc_traces::reason(&error));
+        let ((nodes, gaps), mut all) = (open_nodes(place).map_err(failed)?, Vec::new());
         for files in nodes {
-            let source = |address| Source {
-                path: path.to_owned(),
+            let addresses = saved_processes(&files).map_err(|error| failed(error.into()))?;
+            all.extend(addresses.into_iter().map(|address| Source {
+                place: place.clone(),
                 files: files.clone(),
                 address,
                 gaps: gaps.clone(),
-            };
-            all.extend(
-                saved_processes(&files)
-                    .map_err(|error| failed(error.into()))?
-                    .into_iter()
-                    .map(source),
-            );
+                is_behind: Cell::new(false),
+            }));
         }
         let names = Vec::from_iter(all.iter().map(|it| format!("`{}`", it.address))).join(", ");
         all.retain(|it| {
@@ -104,27 +119,73 @@ impl Source {
                 it.address == wanted
             })
         });
-        if all.len() > 1 {
-            all.retain(|it| {
-                !it.read()
-                    .is_ok_and(|it| has_variables(&it.schema, &["promised", "log", "stable"]))
-            });
+        let count = all.len();
+        if count > 1 {
+            let is_server =
+                |it: Contents| has_variables(&it.schema, &["promised", "log", "stable"]);
+            all.retain(|it| !it.read_process(&it.address).is_ok_and(is_server));
         }
-        all.pop().filter(|_| all.is_empty()).ok_or_else(|| {
-            Failed::in_file(
-                path,
-                format!("choose one of its processes with `--of`: {names}"),
-            )
-        })
+        let Ok([mut source]) = <[Source; 1]>::try_from(all) else {
+            let text = format!("choose one of its processes with `--of`: {names}");
+            return Err(Failed::in_file(&place.path, text));
+        };
+        // Only a service has its program in its state, and so can execute the rest of the log here.
+        if count > 1 && place.is_directory() {
+            source.gaps.push(UNEXECUTED.to_owned());
+        }
+        Ok(source)
     }
 
+    /// The reasons why the state that has been read may lack acknowledged writes.
+    pub fn gaps(&self) -> Vec<String> {
+        let behind = self.is_behind.get().then(|| BEHIND.to_owned());
+        self.gaps.iter().cloned().chain(behind).collect()
+    }
+
+    /// The state of the process. That of a service includes all that its Paxos server has saved.
     pub fn read(&self) -> Result<Contents, Failed> {
-        saved_contents(&self.files, &self.address)
+        let state = self.read_process(&self.address)?;
+        match state.bytes_variable(module::VERSION) {
+            None => Ok(state),
+            Some([]) => Err(self.error(
+                "its member had not saved any data of the service; use the files of another member",
+            )),
+            Some(_) => self.complete(state),
+        }
+    }
+
+    fn read_process(&self, address: &str) -> Result<Contents, Failed> {
+        saved_contents(&self.files, address)
             .map_err(|error| self.error(pasc_traces::reason(&error.into())))
     }
 
+    /// One copy of the state is enough, because those who store the result read it twice.
+    fn complete(&self, state: Contents) -> Result<Contents, Failed> {
+        let active = active_version(&state)
+            .ok_or_else(|| self.error(pasc_service::Error::UnknownActiveVersion))?;
+        let mut options = active.options();
+        options.own_address = self.address.clone();
+        let origin = Origin {
+            options: options.sealed(),
+            program: active.program,
+            mode: ModeName::Plain,
+        };
+        let mut machine = origin
+            .resume(state.into_image())
+            .map_err(|why| self.error(why))?;
+        let position = saved::position(&mut machine).map_err(|why| self.error(why))?;
+        let log = SavedLog::read(&self.read_process(&server_of(&self.address))?, position);
+        let observe =
+            |advance, machine: &mut Machine| self.place.system.note_advance(advance, machine);
+        let is_complete = log.and_then(|log| log.execute(&mut machine, &origin, &observe));
+        self.is_behind
+            .set(!is_complete.map_err(|why| self.error(why))?);
+        let image = machine.into_image().map_err(|why| self.error(why))?;
+        Contents::new(image).map_err(|why| self.error(why))
+    }
+
     pub(super) fn error(&self, problem: impl std::fmt::Display) -> Failed {
-        Failed::file(self.path.display(), problem)
+        Failed::file(self.place.path.display(), problem)
     }
 }
 

@@ -13,6 +13,7 @@ pub(crate) use check::FileChecker;
 pub(crate) use writer::{Needs, Snapshots};
 
 use crate::error::{Failed, Halt, is_full};
+use crate::storage::aside::{self, SetAside};
 use crate::storage::cut::CutReceiver;
 use crate::storage::directory::Lock;
 use crate::storage::files::Files;
@@ -28,6 +29,7 @@ use pasc_host::guard::Damaged;
 use pasc_host::log::Log;
 use pasc_host::records::squash;
 use pasc_host::store::Store;
+use pasc_vm::process::Outputs;
 use pasc_vm::record::needs_sync;
 use std::collections::BTreeSet;
 use std::io;
@@ -167,6 +169,18 @@ impl Journal {
         }
         self.awaited += usize::from(durability == Durability::Synced && needs_sync(record));
         earlier
+    }
+
+    /// Checks that these records end the current batch, and that outputs will wait for them if they need a sync.
+    #[inline]
+    pub(crate) fn confirm_appended(&self, records: &[u8]) -> Result<(), Damaged> {
+        let is_there = records
+            .last_chunk()
+            .is_none_or(|end| self.batch.ends_with(end));
+        let is_awaited = self.awaited > 0 || !Outputs::new(records).any(needs_sync);
+        (is_there && is_awaited)
+            .then_some(())
+            .ok_or(Damaged("a record on its way to the log"))
     }
 
     /// Moves the deferred entries into the current batch.
@@ -451,9 +465,19 @@ impl Journal {
                 && Duration::from_micros(now.saturating_sub(self.sync_started)) > HUNG;
         let seconds = HUNG.as_secs();
         is_hung.then(|| match self.lacks_room() {
-            true => "the disk is full, and answers wait until it has room; deleting data no longer helps".to_owned(),
+            true => format!(
+                "the disk is full, and answers wait until it has room; deleting data no longer helps{}",
+                aside::describe(&self.set_aside())
+            ),
             false => format!("a sync of the disk is taking more than {seconds} s"),
         })
+    }
+
+    /// The directories that hold files which were replaced.
+    pub fn set_aside(&self) -> Vec<SetAside> {
+        self.disk
+            .as_ref()
+            .map_or_else(Vec::new, |disk| disk.writer.set_aside())
     }
 
     pub fn syncs(&self) -> u64 {

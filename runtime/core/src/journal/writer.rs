@@ -3,7 +3,7 @@
 use super::adopt::Adoptions;
 use super::compactor::{Cause, Compactor};
 use crate::logbook::Logbook;
-use crate::storage::aside::{self, Reason};
+use crate::storage::aside::{self, Reason, SetAside};
 use crate::storage::change::Change;
 use crate::storage::cut::{Cut, CutReceiver};
 use crate::storage::files::Files;
@@ -18,7 +18,7 @@ use pasc_host::store::Store;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 /// The least time between two syncs of the file that says where the journal ends (`pasc_host::mark`), or
@@ -81,6 +81,9 @@ pub(super) struct Shared {
     pub(super) needs: Needs,
     /// Set when the disk is full and the node has caught up, so it no longer needs the files it set aside.
     pub(super) may_delete_aside: AtomicBool,
+    /// The directories that were set aside, as the job has last found them, and whether it should look again.
+    set_aside: Mutex<Vec<SetAside>>,
+    is_list_wanted: AtomicBool,
     pub(super) adoptions: Adoptions,
     is_damaged: AtomicBool,
     has_order: AtomicBool,
@@ -99,6 +102,8 @@ impl Writer {
 
         needs.volume.room.set_patience(true);
         let shared = Arc::new(Shared {
+            set_aside: Mutex::new(aside::list(&needs.volume.files)),
+            is_list_wanted: AtomicBool::new(false),
             needs,
             may_delete_aside: AtomicBool::new(false),
             adoptions: Adoptions::default(),
@@ -157,6 +162,15 @@ impl Writer {
             self.shared
                 .found_damage(&format!("`{name}` was deleted or moved"));
         }
+    }
+
+    /// The loop must not wait for the disk, so this returns the last list, and has the job make a new one.
+    pub(super) fn set_aside(&self) -> Vec<SetAside> {
+        let all = self.shared.lock_list().clone();
+        if !all.is_empty() && !self.shared.is_list_wanted.swap(true, Ordering::SeqCst) {
+            (self.bell)();
+        }
+        all
     }
 
     pub(super) fn allow_deleting_aside(&self) {
@@ -249,6 +263,9 @@ impl Worker {
 
     /// Syncs the mark and looks after the space if that is due, and returns when to do so again.
     fn keep_up(&mut self) -> io::Result<Next> {
+        if self.shared.is_list_wanted.load(Ordering::Relaxed) {
+            self.shared.list_aside();
+        }
         while self.is_mark_behind || self.compactor.needs_upkeep() {
             let now = self.shared.system().uptime();
             if now < self.next_upkeep {
@@ -345,6 +362,7 @@ impl Worker {
             Err(error) => format!("cannot keep the old files: {error}"),
         };
         self.shared.needs.logbook.write(Level::Warning, &text);
+        self.shared.list_aside();
         Ok(())
     }
 
@@ -376,6 +394,18 @@ impl Shared {
         self.files().system()
     }
 
+    fn lock_list(&self) -> MutexGuard<'_, Vec<SetAside>> {
+        self.set_aside
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn list_aside(&self) {
+        self.is_list_wanted.store(false, Ordering::SeqCst);
+        let all = aside::list(self.files());
+        *self.lock_list() = all;
+    }
+
     /// Makes room at the cost of files that were set aside. Returns whether there were any.
     pub(super) fn delete_aside(&self) -> bool {
         let Ok(Some(path)) = aside::delete_oldest(self.files()) else {
@@ -385,6 +415,7 @@ impl Shared {
             Level::Warning,
             &format!("deleted {} to make room", path.display()),
         );
+        self.list_aside();
         true
     }
 

@@ -4,6 +4,7 @@ use super::{Core, Driver, TICK};
 use crate::error::Halt;
 use crate::membership::MemberReport;
 use crate::routes::Route;
+use crate::storage::aside;
 use crate::system::Level;
 use pasc_host::control::Control;
 
@@ -30,13 +31,24 @@ impl Core {
             return Ok(());
         }
         self.review_memory();
-        match is_full { true => self.log.write(
-                Level::Error,
-                "the disk is full, so writes are refused or wait. Delete data or free some space; the node then continues by itself",
-            ),
-            false => self.log.write(Level::Info, "the disk has room again"),
+        if is_full {
+            let text = format!(
+                "the disk is full, so writes are refused or wait. Delete data or free some space; the node then continues by itself{}",
+                aside::describe(&self.journal.set_aside())
+            );
+            self.log.write(Level::Error, &text);
+        } else {
+            self.log.write(Level::Info, "the disk has room again");
         }
         self.announce(driver, |control, to| control.disk_full(to, is_full))
+    }
+
+    /// Sends `PascContinued` once the node knows that its cluster continues from a backup or a dump.
+    pub(super) fn announce_continuation(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+        match self.membership.take_continuation() {
+            true => self.announce(driver, Control::continued),
+            false => Ok(()),
+        }
     }
 
     /// Tells the processes if the wall clock has stepped.

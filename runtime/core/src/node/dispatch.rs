@@ -113,6 +113,7 @@ impl Core {
                 return Err(Halt::Corrupted("a record was damaged in memory".to_owned()));
             }
         }
+        self.confirm_saved(process, &results.records)?;
         for frame in Outputs::new(&results.frames) {
             let Some(number) = self.processes.count_output(process, frame)? else {
                 continue;
@@ -151,6 +152,16 @@ impl Core {
             }
         }
         Ok(())
+    }
+
+    /// Checks by their effect that the records of a `synced` process have reached the journal, because its outputs rely on them.
+    #[inline]
+    fn confirm_saved(&self, process: usize, records: &[u8]) -> Result<(), Damaged> {
+        let (core, records) = black_box((self, records));
+        match core.processes[process].durability()? {
+            Durability::Synced => core.journal.confirm_appended(records),
+            _ => Ok(()),
+        }
     }
 
     /// Appends records that belong to no input.

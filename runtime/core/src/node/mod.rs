@@ -87,6 +87,7 @@ impl Core {
         if let Some(why) = self.membership.dispute()? {
             return Err(Failed::Setup(why).into());
         }
+        self.announce_continuation(driver)?;
         self.follow_wall_clock(driver)?;
         let has_ticked = self.tick(driver)?;
         self.release_synced(driver)?;
@@ -140,6 +141,7 @@ impl Core {
             self.phase = Phase::Serving;
             self.limit_states()?;
             self.record_versions(driver)?;
+            self.announce_continuation(driver)?;
             // The processes must know whether to wait before they hear from each other.
             self.deliver_queued(driver, 0)?;
             self.follow_roster(driver)?;

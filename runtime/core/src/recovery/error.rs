@@ -26,6 +26,12 @@ pub enum Error {
     /// The new directory cannot be written.
     #[error(transparent)]
     Io(#[from] io::Error),
+    /// The directory may have its old state or the new one.
+    #[error(transparent)]
+    Commit(io::Error),
+    /// The given program of this service cannot take over its state.
+    #[error("the program of `{0}` cannot take over its state: {1}")]
+    Conversion(String, pasc_service::Error),
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -62,7 +68,7 @@ impl From<Unusable> for Error {
 impl From<Error> for io::Error {
     fn from(error: Error) -> io::Error {
         match error {
-            Error::Io(error) => error,
+            Error::Io(error) | Error::Commit(error) => error,
             error => io::Error::other(error),
         }
     }

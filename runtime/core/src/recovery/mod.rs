@@ -5,8 +5,12 @@ mod heal;
 mod offline;
 mod open;
 mod partial;
+mod services;
 
 pub use error::{Error, ProcessError};
 pub use heal::{Peers, empty_process};
-pub use offline::{Lineage, Offline, Summary, saved_contents, saved_node, saved_processes};
+pub use offline::{
+    Lineage, Offline, Summary, had_peers, saved_contents, saved_node, saved_processes,
+};
 pub(crate) use open::Opener;
+pub use services::Completed;

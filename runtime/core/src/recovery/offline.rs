@@ -24,6 +24,7 @@ use pasc_host::log::{Log, MARK, Unusable};
 use pasc_host::machine::{End, Machine};
 use pasc_service::addresses::server_of;
 use pasc_service::module;
+use pasc_service::saved::Advance;
 use pasc_vm::Value;
 use pasc_vm::process::{Batch, Failure};
 use pasc_vm::record::contents::Contents;
@@ -44,8 +45,8 @@ pub enum Lineage<'l> {
 
 /// The processes that keep their state.
 pub struct Offline {
-    system: Arc<dyn System>,
-    processes: Vec<Process>,
+    pub(super) system: Arc<dyn System>,
+    pub(super) processes: Vec<Process>,
     pub(super) identity: Option<Identity>,
     /// The number of the last batch, if the processes were loaded.
     last_batch: Option<u64>,
@@ -62,15 +63,15 @@ pub struct Summary {
     processes: Vec<(String, u64, u32)>,
 }
 
-struct Process {
-    origin: Origin,
-    hosted: Instance,
+pub(super) struct Process {
+    pub(super) origin: Origin,
+    pub(super) hosted: Instance,
     /// The addresses of the connections that it believes to be open.
     connections: Vec<String>,
 }
 
 impl Process {
-    fn address(&self) -> String {
+    pub(super) fn address(&self) -> String {
         self.origin.options.own_address.clone()
     }
 }
@@ -78,6 +79,11 @@ impl Process {
 /// The name of the node that saved these files. The first release with nodes did not record it.
 pub fn saved_node(disk: &impl Disk) -> Result<Option<String>, Error> {
     Ok(read_identity(&View::open(disk)?)?.map(|identity| identity.node))
+}
+
+/// Whether the node that saved these files knew of other nodes.
+pub fn had_peers(disk: &impl Disk) -> Result<bool, Error> {
+    Ok(read_identity(&View::open(disk)?)?.is_none_or(|identity| identity.knows_peers()))
 }
 
 /// The addresses of the processes whose state these files hold.
@@ -188,7 +194,7 @@ impl Offline {
         Ok(offline)
     }
 
-    fn add(
+    pub(super) fn add(
         &mut self,
         origin: Origin,
         machine: Machine,
@@ -205,7 +211,8 @@ impl Offline {
     }
 
     /// Gives a process the state from a dump. `id` tells dumps apart.
-    pub fn replace(&mut self, origin: Origin, machine: Machine, id: u64) -> Result<(), Error> {
+    pub fn replace(&mut self, origin: Origin, mut machine: Machine, id: u64) -> Result<(), Error> {
+        self.system.note_advance(Advance::Built, &mut machine);
         self.processes
             .retain(|it| it.address() != origin.options.own_address);
         self.last_batch = Some(id);
@@ -380,7 +387,7 @@ impl Offline {
         lineage: Lineage,
         replaces: bool,
     ) -> Result<Option<PathBuf>, Error> {
-        let (identity, files) = (
+        let (mut identity, files) = (
             self.identity_for(cluster, node, lineage)?,
             &Files::new(&self.system, directory),
         );
@@ -393,17 +400,22 @@ impl Offline {
             return Err(Error::HasState);
         }
         lock.claim(files)?;
-        // From here on, no node starts from the directory as if it were new.
-        if !is_taken {
+        // From here on, no node may start from the directory as if it were new. The mark of a restore already sees to that.
+        if !is_taken && directory::unfinished_restore(files)?.is_none() {
             directory::finish(files)?;
         }
+        let is_blank = directory::is_blank(files)?;
         let view = View::open_anyway(files)?;
-        self.write(
-            files,
-            &view,
-            &identity,
-            is_taken.then_some(Reason::Replaced),
-        )
+        // The old identity may be damaged. The other nodes then still know this one by its old token.
+        if let (Lineage::Restored(_), Ok(Some(old))) = (lineage, read_identity(&view)) {
+            identity.replace(&old);
+        }
+        let reason = is_taken.then_some(Reason::Replaced);
+        let aside = self.write(files, &view, &identity, reason)?;
+        if is_blank {
+            directory::finish(files).map_err(Error::Commit)?;
+        }
+        Ok(aside)
     }
 
     /// Begins a new history in a locked directory. Given a reason, it keeps the old files, and returns where.
@@ -437,7 +449,7 @@ impl Offline {
         let aside = reason
             .map(|reason| aside::keep(files, reason))
             .transpose()?;
-        change.commit()?;
+        change.commit().map_err(Error::Commit)?;
         Ok(aside)
     }
 }

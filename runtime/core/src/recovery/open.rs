@@ -24,17 +24,21 @@ use crate::time::Clock;
 use pasc_host::clock::{Anchor, follows_wall};
 use pasc_host::compact::{Lost, Origin, check_snapshot, load, snapshot_name};
 use pasc_host::config::Durability;
-use pasc_host::guard::checksum;
+use pasc_host::guard::{Damaged, checksum};
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
 use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::salvage::is_damage;
 use pasc_host::store::{Run, Store};
+use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
 
 /// Stands for the directory itself, in place of the name of a file.
 pub(super) const DIRECTORY: &str = ".";
+
+/// How far two computations of the time at a start may differ, in microseconds. The thread may be paused in one of them.
+const MAX_CLOCK_DIFFERENCE: u64 = 10_000_000;
 
 /// What a node begins with.
 pub(crate) struct Opened {
@@ -89,15 +93,15 @@ impl Opener<'_> {
                 is_end_certain: true,
             });
         }
-        let lock = self.retrying(|| {
-            self.files
-                .create_directory()
-                .and_then(|()| Lock::new(&self.files))
-                .map_err(|error| self.failed(error))
-        })?;
+        let lock = self.retrying(|| self.lock())?;
         let loaded = self.load_or_heal();
         // A damaged setting can make intact files look wrong, and must not decide what is written.
         (self.check_settings)(self.residents)?;
+        if self.files.path() != black_box(self.settings).directory {
+            return Err(Failed::Disk(
+                Damaged("the path of the data directory").into(),
+            ));
+        }
         let (loaded, is_healed) = loaded?;
         let mut opened = self.begin(loaded, lock)?;
         opened
@@ -107,6 +111,16 @@ impl Opener<'_> {
         Ok(opened)
     }
 
+    fn lock(&self) -> Result<Lock, Failed> {
+        let (files, failed) = (&self.files, |error| self.failed(error));
+        files.create_directory().map_err(failed)?;
+        let lock = Lock::new(files).map_err(failed)?;
+        match directory::unfinished_restore(files).map_err(failed)? {
+            Some(why) => Err(Failed::Setup(why)),
+            None => Ok(lock),
+        }
+    }
+
     /// Brings the processes back from their files, or starts those that have none. With `empties`, an `early` process whose
     /// snapshot is damaged starts too.
     pub(super) fn load(&self, empties: bool) -> Result<Loaded, Failed> {
@@ -114,6 +128,10 @@ impl Opener<'_> {
         let is_new = directory::own_files(files).map_err(failed)?.is_empty()
             || directory::is_blank(files).map_err(failed)?;
         if is_new {
+            // One flipped flag must not empty the directory.
+            if directory::has_state(black_box(files)).map_err(failed)? {
+                return Err(Failed::Disk(Damaged("the list of the node's files").into()));
+            }
             directory::blank(files).map_err(failed)?;
         }
         let view = View::open(files).map_err(|unusable| self.lost(unusable))?;
@@ -209,10 +227,14 @@ impl Opener<'_> {
             .take()
             .unwrap_or_else(|| self.new_identity(holdings));
         // Without an anchor, time continues from the wall clock or from the last saved input.
-        let mut clock = self.clock(
-            notes::read(&loaded.view, CLOCK).ok().flatten(),
-            &loaded.processes,
-        );
+        let [mut clock, again] = [&loaded; 2].map(|loaded| {
+            let anchor = notes::read(&black_box(loaded).view, CLOCK).ok().flatten();
+            self.clock(anchor, &loaded.processes)
+        });
+        // Time never goes back, so a flipped bit here would stay in every state.
+        if clock.now().abs_diff(again.now()) > MAX_CLOCK_DIFFERENCE {
+            return Err(Failed::Disk(Damaged("the clock").into()));
+        }
 
         lock.claim(&self.files).map_err(failed)?;
         let volume = Volume::open(&self.files, &loaded.view).map_err(failed)?;
@@ -229,7 +251,12 @@ impl Opener<'_> {
             )
             .map_err(failed)?;
         match loaded.is_new {
-            true => directory::finish(&self.files).map_err(failed)?,
+            // The names of new directories are synced a second time, in case a fault has skipped the first.
+            true => (self
+                .files
+                .sync_ancestors()
+                .and_then(|()| directory::finish(&self.files)))
+            .map_err(failed)?,
             false => self.logbook.write(
                 Level::Info,
                 &format!("recovered from {}", self.settings.directory.display()),
@@ -284,6 +311,7 @@ impl Opener<'_> {
             .filter_map(numbered)
             .collect();
         let beginning = change.put_log(&loaded.log, addresses, connections, Some(run))?;
+        self.confirm_log(volume, loaded)?;
         if !loaded.emptied.is_empty() {
             let aside = aside::keep(&self.files, Reason::Damaged)?;
             self.logbook.write(
@@ -293,6 +321,23 @@ impl Opener<'_> {
         }
         change.commit()?;
         beginning.open(volume.files.clone()).map_err(into_io)
+    }
+
+    /// Reads the log again before a new file continues it. A fault in the first reading could have cut it short for good.
+    fn confirm_log(&self, volume: &Volume, loaded: &mut Loaded) -> io::Result<()> {
+        let (again, addresses) = (
+            Log::outline(&volume.view()?).map_err(into_io)?,
+            self.addresses(),
+        );
+        let extent = |log: &Log| {
+            let files = log.segments.iter().map(|it| (it.header.file, it.last));
+            (Vec::from_iter(files), log.epochs(&addresses, log.last()))
+        };
+        match extent(&again) == extent(black_box(&loaded.log)) && self.check_epochs(loaded).is_ok()
+        {
+            true => Ok(()),
+            false => Err(Damaged("the outline of the log").into()),
+        }
     }
 
     fn has(&self, view: &View<Files>, name: &str) -> Result<bool, Failed> {

@@ -7,6 +7,7 @@ use super::manifest::STAGED;
 use super::room::RESERVE;
 use pasc_host::disk::Disk;
 use pasc_host::log::SPARE;
+use serde::Serialize;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -53,6 +54,45 @@ fn existing(files: &Files, reason: Reason) -> io::Result<Vec<(u64, PathBuf)>> {
     }
     all.sort();
     Ok(all)
+}
+
+/// A directory that was set aside.
+#[derive(Clone, Serialize)]
+pub struct SetAside {
+    pub path: String,
+    pub bytes: u64,
+}
+
+/// All directories that were set aside, as far as the disk tells.
+pub fn list(files: &Files) -> Vec<SetAside> {
+    let reasons = [Reason::Replaced, Reason::Damaged, Reason::Diverged];
+    let paths = reasons
+        .into_iter()
+        .flat_map(|it| existing(files, it).unwrap_or_default());
+    let measure = |(_, path): (u64, PathBuf)| {
+        let aside = files.at(&path);
+        let names = aside.list().unwrap_or_default();
+        let sizes = names.iter().filter_map(|name| aside.metadata(name).ok());
+        SetAside {
+            path: path.display().to_string(),
+            bytes: sizes.map(|it| it.length).sum(),
+        }
+    };
+    paths.map(measure).collect()
+}
+
+/// A further sentence for an error about a full disk. Empty if nothing was set aside.
+pub fn describe(all: &[SetAside]) -> String {
+    let each = all
+        .iter()
+        .map(|it| format!("{} ({} MiB)", it.path, it.bytes.div_ceil(1 << 20)));
+    match all {
+        [] => String::new(),
+        _ => format!(
+            ". Old files take room in {}",
+            Vec::from_iter(each).join(", ")
+        ),
+    }
 }
 
 /// The node's files, and snapshots whose first bytes are too damaged to tell.

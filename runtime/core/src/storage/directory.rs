@@ -16,6 +16,8 @@ use std::io::{self, Read};
 pub(super) const LOCK: &str = "lock";
 /// Exists while a directory is being set up or emptied. The other files then hold nothing of value.
 const BLANK: &str = "blank";
+/// Exists from the beginning of a restore until the directory has its new state. No node starts meanwhile.
+pub const RESTORING: &str = "restoring";
 
 /// Keeps other nodes out of a directory until it is dropped.
 pub struct Lock {
@@ -146,4 +148,28 @@ pub fn has_state(files: &Files) -> io::Result<bool> {
     let is_saved =
         |name: &String| name != LOCK && split_staged(name).is_none() && !name.ends_with(UNFINISHED);
     Ok(is_used && own_files(files)?.iter().any(is_saved))
+}
+
+/// Why no node may start in this directory, if a restore has not finished.
+pub fn unfinished_restore(files: &Files) -> io::Result<Option<String>> {
+    let explain = |_| {
+        format!(
+            "a restore of {} did not finish. Repeat it with `--replace`. To start with what the directory holds now, which can be \
+             the old data or nothing, delete {}",
+            files.path().display(),
+            files.path().join(RESTORING).display()
+        )
+    };
+    Ok(found(files.metadata(RESTORING))?.map(explain))
+}
+
+/// Deletes the saved state in these directories, unless a node is running in any of them. The error has the index of its directory.
+pub fn delete_state(all: &[Files]) -> Result<(), (usize, io::Error)> {
+    let existing = || all.iter().enumerate().filter(|(_, files)| files.exists());
+    let locks = existing().map(|(index, files)| Lock::new(files).map_err(|error| (index, error)));
+    let _locks = locks.collect::<Result<Vec<_>, _>>()?;
+    existing().try_for_each(|(index, files)| {
+        let deleted = blank(files).and_then(|()| found(files.remove(RESTORING)));
+        deleted.map(drop).map_err(|error| (index, error))
+    })
 }

@@ -114,6 +114,25 @@ impl Files {
         self.system.open(&self.directory, Access::Read)?.sync_all()
     }
 
+    /// A directory that is read-only or somebody else's needs no sync.
+    fn sync_if_allowed(&self) -> io::Result<()> {
+        match self.sync() {
+            Err(error) if error.raw_os_error() == Some(libc::EIO) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Gets every name in the directory's path to the disk.
+    pub(crate) fn sync_ancestors(&self) -> io::Result<()> {
+        let named = self
+            .directory
+            .ancestors()
+            .filter(|it| it.file_name().is_some());
+        named
+            .map(|it| self.at(parent(it)))
+            .try_for_each(|it| it.sync_if_allowed())
+    }
+
     /// Creates the directory and its missing parents, and syncs their names.
     pub fn create_directory(&self) -> io::Result<()> {
         let above = self.at(parent(&self.directory));
@@ -122,11 +141,8 @@ impl Files {
             .metadata(&self.directory)
             .is_ok_and(|it| it.is_directory)
         {
-            // Its creator may have been killed before the sync. A parent that is read-only or somebody else's needs none.
-            return match above.sync() {
-                Err(error) if error.raw_os_error() == Some(libc::EIO) => Err(error),
-                _ => Ok(()),
-            };
+            // Its creator may have been killed before the sync.
+            return above.sync_if_allowed();
         }
 
         if self.directory.parent().is_some() && above.directory != self.directory {

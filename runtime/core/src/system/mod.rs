@@ -8,6 +8,7 @@ pub use jobs::{Bell, Next, Pending, Task, Work};
 pub(crate) use jobs::{LOST_JOB, Promise, lock_patiently};
 
 use pasc_host::machine::Machine;
+use pasc_service::saved::Advance;
 use std::io;
 use std::time::Duration;
 
@@ -72,6 +73,9 @@ pub trait System: FileSystem + Send + Sync {
 
     /// Shows a state that has been made outside the loop, and is about to be saved.
     fn note_made(&self, _machine: &mut Machine) {}
+
+    /// Shows each state that a replica goes through outside a cluster, as in a restore.
+    fn note_advance(&self, _advance: Advance, _machine: &mut Machine) {}
 
     /// Shows a running state whose free memory has been reclaimed.
     fn note_reclaimed(&self, _machine: &mut Machine) {}

@@ -7,3 +7,5 @@ mod server;
 pub use offline::{Lineage, Offline, saved_node};
 pub(crate) use server::BackupServer;
 pub use server::TARGET;
+#[doc(hidden)]
+pub use server::write_offer;

@@ -25,6 +25,30 @@ const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 /// How long the loop and the disk may take for one attempt.
 const STUCK: Duration = Duration::from_secs(10);
 
+/// Writes a node's part of a backup. `time` is in microseconds since 1970.
+pub fn write_offer(
+    node: &str,
+    time: u64,
+    verdict: Verdict,
+    Cut(files): Cut,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    format::write_start(out)?;
+    let lengths = files.iter().map(|(name, bytes, _)| (name.clone(), *bytes));
+    let part = Part {
+        node: node.to_owned(),
+        taken: time / 1_000_000,
+        verdict,
+        files: lengths.collect(),
+        ..Part::default()
+    };
+    Item::Part(part).write(out)?;
+    for (_, length, mut file) in files {
+        format::write_file(&mut file, length, out)?;
+    }
+    Ok(())
+}
+
 pub(crate) struct BackupServer {
     node: String,
     waker: Arc<Waker>,
@@ -53,7 +77,7 @@ impl BackupServer {
     /// Writes the whole HTTP response.
     pub(crate) fn respond(&self, wait_ms: &str, out: &mut dyn Write) -> io::Result<()> {
         let wait = Duration::from_millis(wait_ms.parse().unwrap_or(0));
-        let (verdict, Cut(files)) = match self.wait_for_files(wait.min(LONGEST_WAIT)) {
+        let (verdict, cut) = match self.wait_for_files(wait.min(LONGEST_WAIT)) {
             Ok(granted) => granted,
             Err(error) => {
                 let head = "HTTP/1.1 503 Service Unavailable\r\nConnection: close";
@@ -61,19 +85,7 @@ impl BackupServer {
             }
         };
         out.write_all(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")?;
-        format::write_start(out)?;
-        let lengths = files.iter().map(|(name, bytes, _)| (name.clone(), *bytes));
-        let part = Part {
-            node: self.node.clone(),
-            taken: wall_time() / 1_000_000,
-            verdict,
-            files: lengths.collect(),
-            ..Part::default()
-        };
-        Item::Part(part).write(out)?;
-        for (_, length, mut file) in files {
-            format::write_file(&mut file, length, out)?;
-        }
+        write_offer(&self.node, wall_time(), verdict, cut, out)?;
         out.flush()
     }
 

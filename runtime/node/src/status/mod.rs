@@ -165,6 +165,7 @@ impl Monitor {
             disk_repairs: journal.repairs(),
             disk_stalled: journal.problem(clock.now()).is_some(),
             disk_full: journal.lacks_room(),
+            set_aside: journal.set_aside(),
             environment_errors: self.log.obstacles(),
             refused_links: membership.refusals(),
             tls_refusals: self.log.refusals(),

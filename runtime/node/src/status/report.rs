@@ -4,6 +4,7 @@ use crate::hardware::HardwareStatus;
 use crate::peers::LinkStatus;
 use crate::setup::Restarts;
 use pasc_core::node::ProcessStatus;
+use pasc_core::storage::aside::SetAside;
 use prometheus::Histogram;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,7 @@ pub(super) struct Status {
     pub(super) environment_errors: u64,
     pub(super) disk_stalled: bool,
     pub(super) disk_full: bool,
+    pub(super) set_aside: Vec<SetAside>,
     pub(super) uptime_seconds: u64,
     pub(super) clock_offset_seconds: f64,
     pub(super) clients: u64,

@@ -28,7 +28,7 @@ messages! {
         // From the gateway or the node. The host passes these on to the module.
 
         /// A decided slot of the log. No other input from outside changes the state.
-        named PascApply {}
+        write PascApply { slot: int, requests: [PascRequest] }
         /// Asks for the version that this member was started with. The host replaces it with `PascCandidate`.
         named PascPropose {}
         named CopyWanted {}
@@ -107,6 +107,8 @@ records! {
     both PascEntry<'b> {
         front: short_text, id: int, version: int, caller: short_text, key: short_bytes, checksum: int, fingerprint: int, body: bytes
     }
+    /// What a gateway has put into the log.
+    write PascRequest<'b> { gateway: address, number: int, time: duration, kind: int, body: bytes }
     /// The call that a handler runs for. `gateway` is empty unless this member answers.
     both PascTicket<'b> { entry: PascEntry, gateway: short_text }
     /// The result of a call with an idempotency key.

@@ -19,7 +19,7 @@ mod turn;
 
 pub use room::Allowance;
 
-use crate::protocol::{self, Encode, Fingerprints, Message, ModuleMessage};
+use crate::protocol::{self, Encode, Fingerprints, Message, ModuleMessage, PascApply};
 use crate::rules::Rules;
 use crate::{Error, active_version, addresses, offered_version};
 use pasc_host::compact::Origin;
@@ -276,6 +276,20 @@ impl Replica {
                 End::Stopped(error.to_string())
             }
         }
+    }
+
+    /// Executes a slot without a gateway. The outputs go nowhere.
+    pub(crate) fn execute(&mut self, machine: &mut Machine, slot: &PascApply) -> Result<(), Error> {
+        let settings = &self.hosts[0].settings;
+        let input = protocol::frame(
+            settings.fingerprints[PascApply::NAME],
+            addresses::gateway_of(&settings.address).as_bytes(),
+            settings.address.as_bytes(),
+            &slot.to_body(),
+        );
+        let input = input.map_err(|_| DAMAGED)?;
+        self.take_turn(machine, &mut Batch::default(), |turn| turn.receive(&input))
+            .map(drop)
     }
 
     /// Lets each host do the same work in its pass. After an error, the replica must not go on.

@@ -119,11 +119,17 @@ pub fn pending(machine: &mut Machine) -> Result<Option<PendingSwitch>, Error> {
 }
 
 /// The `PascActivate` that ends a switch.
-fn outcome(machine: &mut Machine, id: u64, version: &[u8], problem: &str) -> Result<Notice, Error> {
+fn outcome(
+    machine: &mut Machine,
+    position: u64,
+    id: u64,
+    version: &[u8],
+    problem: &str,
+) -> Result<Notice, Error> {
     Ok(notice(&PascActivate {
         id,
         version,
-        position: module::number(machine, module::POSITION)?,
+        position,
         time: module::number(machine, module::TIME)?,
         problem: problem.as_bytes(),
     }))
@@ -132,7 +138,10 @@ fn outcome(machine: &mut Machine, id: u64, version: &[u8], problem: &str) -> Res
 /// Lets the old version go on. `orders` are two readings of the order to abort. Returns the redo records.
 pub fn abort(machine: &mut Machine, orders: [Option<Order>; 2]) -> Result<Vec<u8>, Error> {
     let notices = twice(|side| match orders[side].map(|it| it.action) {
-        Some(Action::Abort(problem)) => Ok([outcome(machine, 0, &[], problem)?]),
+        Some(Action::Abort(problem)) => {
+            let position = module::number(machine, module::POSITION)?;
+            Ok([outcome(machine, position, 0, &[], problem)?])
+        }
         _ => Err(DAMAGED.into()),
     })?;
     let replica = orders[0].ok_or(DAMAGED)?.replica;
@@ -192,8 +201,13 @@ fn prepare_for(
 
 impl Activation {
     fn new(machine: &mut Machine, version: &[u8]) -> Result<Activation, Error> {
+        let position = module::number(machine, module::POSITION)?;
+        Activation::at(machine, version, position)
+    }
+
+    fn at(machine: &mut Machine, version: &[u8], position: u64) -> Result<Activation, Error> {
         let next = decode(version)?;
-        let mut notices = vec![outcome(machine, next.id, version, "")?];
+        let mut notices = vec![outcome(machine, position, next.id, version, "")?];
         if Rules::of(next.revision).commits_switches {
             let before = Vec::from_iter(
                 active_version(machine)?
@@ -277,16 +291,27 @@ impl Rebuild {
 
 /// Switches a machine outside any cluster to the version that `origin` would offer. Returns whether it has rebuilt the state.
 pub fn rehearse(machine: &mut Machine, origin: &Origin) -> Result<bool, Error> {
-    match prepare_for(machine, &encode(origin)?, &|_| true)? {
+    switch_alone(machine, &encode(origin)?, origin.mode)
+}
+
+/// Prepares and commits a switch without other members. Returns whether it has rebuilt the state.
+pub(crate) fn switch_alone(
+    machine: &mut Machine,
+    version: &[u8],
+    mode: ModeName,
+) -> Result<bool, Error> {
+    match prepare_for(machine, version, &|_| true)? {
         Prepared::InPlace(change) => change.commit(machine).map(|_| false),
         Prepared::Rebuild(rebuild) => {
-            *machine = rebuild.run(origin.mode)?;
+            *machine = rebuild.run(mode)?;
             Ok(true)
         }
     }
 }
 
 /// Makes the version that `origin` would offer active in a state that was built for it from a dump.
+///
+/// The state then counts as the result of the log's first slot. No log has that slot, so an empty member has to copy the state.
 pub fn activate_first(origin: &Origin, state: Image) -> Result<Machine, Error> {
     let version = encode(origin)?;
     if state.bytes_variable(module::VERSION) != Some(&[]) {
@@ -294,6 +319,6 @@ pub fn activate_first(origin: &Origin, state: Image) -> Result<Machine, Error> {
     }
     let mut machine =
         Restoring::of_version(origin.mode, &version, Saved::Image(state))?.finish()?;
-    let activation = twice(|_| Activation::new(&mut machine, &version))?;
+    let activation = twice(|_| Activation::at(&mut machine, &version, 1))?;
     activate(&mut machine, &activation).map(|_| machine)
 }

@@ -25,7 +25,7 @@ mod write;
 
 pub use parse::parse;
 pub use read::{describe, read, read_request, read_stored, read_with_defaults, unhex};
-pub use write::{hex, quote, write, write_as};
+pub use write::{Style, hex, quote, write, write_as};
 
 #[cfg(test)]
 mod tests {

@@ -276,7 +276,7 @@ fn read_map(
                 entry(key, value)
             })
             .collect(),
-        Json::Array(pairs) if !has_text_keys(types, key_type) => pairs
+        Json::Array(pairs) if context.keeps_order || !has_text_keys(types, key_type) => pairs
             .iter()
             .map(|pair| match pair.as_array().map(Vec::as_slice) {
                 Some([key, value]) => entry(

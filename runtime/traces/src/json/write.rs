@@ -7,22 +7,55 @@ use std::fmt::Write;
 
 /// Appends the JSON of a value of type `ty`.
 pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
-    write_as(false, types, ty, value, out);
+    write_as(Style::Plain, types, ty, value, out);
 }
 
-/// Like [`write()`], but can put integers and durations in quotes, because JavaScript rounds large numbers.
+/// JavaScript and jq hold numbers as doubles, so they round larger integers.
+const MAX_EXACT_INTEGER: u64 = (1 << 53) - 1;
+
+/// How to write the values that other tools would change.
 #[doc(hidden)]
-pub fn write_as(
-    quotes_integers: bool,
-    types: &TypeTable,
-    ty: TypeId,
-    value: &Value,
-    out: &mut String,
-) {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Style {
+    Plain,
+    /// All integers and durations are in quotes.
+    QuotedIntegers,
+    /// Only what JavaScript or jq would change has another form. Large integers and `-0.0` are in quotes. A map with a numeric key is an
+    /// array of pairs, because JavaScript sorts such keys.
+    Portable,
+}
+
+impl Style {
+    pub fn quoting(quotes_integers: bool) -> Style {
+        match quotes_integers {
+            true => Style::QuotedIntegers,
+            false => Style::Plain,
+        }
+    }
+
+    fn quotes(self, int: i64) -> bool {
+        match self {
+            Style::Plain => false,
+            Style::QuotedIntegers => true,
+            Style::Portable => int.unsigned_abs() > MAX_EXACT_INTEGER,
+        }
+    }
+}
+
+/// Like [`write()`], in any style.
+#[doc(hidden)]
+pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
     match value {
         // Writing to a String cannot fail.
-        Value::Int(int) | Value::Duration(int) if quotes_integers => drop(write!(out, "\"{int}\"")),
+        Value::Int(int) | Value::Duration(int) if style.quotes(*int) => {
+            drop(write!(out, "\"{int}\""))
+        }
         Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
+        Value::Float(zero)
+            if style == Style::Portable && zero.get().to_bits() == (-0f64).to_bits() =>
+        {
+            out.push_str("\"-0.0\"")
+        }
         Value::Float(float) if float.get().is_finite() => drop(write!(out, "{float}")),
         Value::Float(infinite) => drop(write!(out, "\"{infinite}\"")),
         Value::List(items) | Value::Set(items) => {
@@ -32,12 +65,7 @@ pub fn write_as(
                 ) => *element,
                 _ => ty,
             };
-            write_array(
-                quotes_integers,
-                types,
-                items.iter().map(|item| (&element, item)),
-                out,
-            );
+            write_array(style, types, items.iter().map(|item| (&element, item)), out);
         }
         Value::Bool(bool) => drop(write!(out, "{bool}")),
         Value::Text(text) | Value::Address(text) => quote(text, out),
@@ -45,20 +73,20 @@ pub fn write_as(
             Ok(text) => quote(text, out),
             Err(_) => drop(write!(out, "{{\"hex\": \"{}\"}}", hex(bytes))),
         },
-        Value::Map(entries) => write_map(quotes_integers, types, ty, entries, out),
+        Value::Map(entries) => write_map(style, types, ty, entries, out),
         Value::Record(values) => {
             out.push('{');
             for (index, (field, value)) in types.fields(ty).iter().zip(values).enumerate() {
                 separate(index, out);
                 quote(&field.name, out);
                 out.push_str(": ");
-                write_as(quotes_integers, types, field.ty, value, out);
+                write_as(style, types, field.ty, value, out);
             }
             out.push('}');
         }
         Value::Tuple(values) => {
             if let Some(Type::Tuple { elements }) = types.get(ty) {
-                write_array(quotes_integers, types, elements.iter().zip(values), out);
+                write_array(style, types, elements.iter().zip(values), out);
             }
         }
         Value::Option(None) => out.push_str("null"),
@@ -66,7 +94,7 @@ pub fn write_as(
             if let Some(Type::Option { value: content }) = types.get(ty) {
                 let named = is_named(types, *content);
                 out.push_str(if named { "{\"some\": " } else { "" });
-                write_as(quotes_integers, types, *content, value, out);
+                write_as(style, types, *content, value, out);
                 out.push_str(if named { "}" } else { "" });
             }
         }
@@ -76,12 +104,7 @@ pub fn write_as(
                 out.push('{');
                 quote(&variant.name, out);
                 out.push_str(": ");
-                write_array(
-                    quotes_integers,
-                    types,
-                    variant.fields.iter().zip(values),
-                    out,
-                );
+                write_array(style, types, variant.fields.iter().zip(values), out);
                 out.push('}');
             }
             None => {}
@@ -90,7 +113,7 @@ pub fn write_as(
 }
 
 fn write_array<'v>(
-    quotes_integers: bool,
+    style: Style,
     types: &TypeTable,
     items: impl Iterator<Item = (&'v TypeId, &'v Value)>,
     out: &mut String,
@@ -98,13 +121,13 @@ fn write_array<'v>(
     out.push('[');
     for (index, (ty, value)) in items.enumerate() {
         separate(index, out);
-        write_as(quotes_integers, types, *ty, value, out);
+        write_as(style, types, *ty, value, out);
     }
     out.push(']');
 }
 
 fn write_map(
-    quotes_integers: bool,
+    style: Style,
     types: &TypeTable,
     ty: TypeId,
     entries: &[(Value, Value)],
@@ -114,14 +137,20 @@ fn write_map(
         Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => (*key, *value),
         _ => (ty, ty),
     };
-    let as_object = has_text_keys(types, key_type);
+    let is_numeric = |(key, _): &(Value, Value)| match key {
+        Value::Text(text) | Value::Address(text) => text.parse::<u32>().is_ok(),
+        key => matches!(key, Value::Int(_)),
+    };
+    let would_move =
+        style == Style::Portable && entries.len() > 1 && entries.iter().any(is_numeric);
+    let as_object = has_text_keys(types, key_type) && !would_move;
     out.push(if as_object { '{' } else { '[' });
     for (index, (key, value)) in entries.iter().enumerate() {
         separate(index, out);
         match key {
             _ if !as_object => {
                 out.push('[');
-                write_as(quotes_integers, types, key_type, key, out);
+                write_as(style, types, key_type, key, out);
                 out.push_str(", ");
             }
             Value::Text(text) | Value::Address(text) => quote(text, out),
@@ -130,7 +159,7 @@ fn write_map(
             _ => quote("", out),
         }
         out.push_str(if as_object { ": " } else { "" });
-        write_as(quotes_integers, types, value_type, value, out);
+        write_as(style, types, value_type, value, out);
         out.push_str(if as_object { "" } else { "]" });
     }
     out.push(if as_object { '}' } else { ']' });

@@ -57,7 +57,7 @@ fn apply(change: &Change, names: &mut Names) {
 }
 
 /// Looks at the words themselves, because the file has masks between them.
-pub(crate) fn snapshot_holds(mut snapshot: &[u8], bytes: &[u8]) -> bool {
+fn snapshot_holds(mut snapshot: &[u8], bytes: &[u8]) -> bool {
     let mut expanded = Vec::new();
     Reader::new(&mut snapshot)
         .and_then(|reader| reader.expand(&mut expanded))
@@ -176,9 +176,10 @@ impl Disk {
     }
 
     pub(super) fn find(&self, path: &Path) -> io::Result<u64> {
+        // Only a fault makes such a path, and no real disk would have it.
+        let path = path.to_str().filter(|it| !it.contains('\0'));
         let mut names = path
-            .to_str()
-            .unwrap_or_default()
+            .ok_or(ErrorKind::InvalidFilename)?
             .split('/')
             .filter(|name| !["", "."].contains(name));
         let found = names.try_fold(ROOT, |inode, name| {
@@ -237,7 +238,7 @@ impl Disk {
         Ok(())
     }
 
-    pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
+    pub(crate) fn remove(&mut self, path: &Path) -> io::Result<()> {
         let (directory, name) = self.find(path).and(self.split(path))?;
         self.change(directory, vec![(name, None)]);
         Ok(())
@@ -328,6 +329,10 @@ impl Disk {
         self.capacity = free.map(|free| self.used_bytes().saturating_add_signed(free));
     }
 
+    pub(super) fn is_limited(&self) -> bool {
+        self.capacity.is_some()
+    }
+
     pub(super) fn lose_power(&mut self, random: &mut Random) {
         self.inodes
             .values_mut()
@@ -380,6 +385,18 @@ impl Disk {
             .and_then(|it| self.inodes.get(&it));
         let names = directory.into_iter().flat_map(|it| &it.names);
         names.filter_map(|(name, inode)| Some((name, *inode, self.inodes.get(inode)?)))
+    }
+
+    /// The checksum of each file in a directory, as a reader would find it now.
+    pub(crate) fn contents(&self, directory: &Path) -> BTreeMap<String, u32> {
+        let files = self.files_in(directory);
+        files
+            .map(|(name, _, it)| (name.clone(), crc32fast::hash(&it.cached)))
+            .collect()
+    }
+
+    pub(crate) fn file(&self, path: &Path) -> Option<&[u8]> {
+        Some(&self.inodes.get(&self.find(path).ok()?)?.cached)
     }
 
     /// The files of a directory that a start would find after any power cut. A staged file is renamed only once it is committed.

@@ -37,7 +37,7 @@ impl Os {
         }
         if self.is_alive()
             && !matches!(call, Call::Read | Call::Lookup)
-            && let Some(ending) = computer.count_change()
+            && let Some(ending) = computer.count_change().or(self.count_change())
         {
             self.end(&mut computer, ending);
         }

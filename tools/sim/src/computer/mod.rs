@@ -8,18 +8,20 @@ mod states;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use disk::{Disk, snapshot_holds};
+pub(crate) use disk::Disk;
 pub use errors::{Call, Errors};
 pub(crate) use jobs::Jobs;
 pub(crate) use states::States;
 
 use crate::random::Random;
+use crate::service::trail::Sample;
 use jobs::Spawned;
 use pasc_core::system::{Bell, Level, System, Task, Work};
 use pasc_host::machine::Machine;
 use pasc_inject::framework::watch;
+use pasc_service::saved::Advance;
 use std::io::{self, ErrorKind};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -67,6 +69,8 @@ pub(crate) struct Site {
     pub(crate) addresses: Vec<String>,
     /// Present if loaded states are checked.
     pub(crate) states: Option<Mutex<States>>,
+    /// The states that a replica has gone through in the operator's latest command.
+    pub(crate) trail: Mutex<Vec<Sample>>,
 }
 
 /// The computer as one run of its node sees it.
@@ -76,11 +80,20 @@ pub(crate) struct Os(Arc<Run>);
 struct Run {
     computer: Arc<Mutex<Computer>>,
     site: Arc<Site>,
-    is_alive: AtomicBool,
+    life: Arc<Life>,
     is_woken: AtomicBool,
     uptime: AtomicU64,
     wall_time: AtomicU64,
     refusals: AtomicU64,
+}
+
+/// That of a process. An operator's command can reach the disks of several computers, and dies on all of them at once.
+struct Life {
+    is_alive: AtomicBool,
+    has_lost_power: AtomicBool,
+    /// How many changes it has made to any disk, and before which one it is killed.
+    changes: AtomicU32,
+    last_change: AtomicU32,
 }
 
 /// A panic that was caught leaves these values usable.
@@ -121,6 +134,22 @@ impl Computer {
         self.boot += 1;
     }
 
+    /// Whether any fault could make a call fail.
+    pub(crate) fn has_trouble(&self) -> bool {
+        self.errors.is_some()
+            || self.interruption.is_some()
+            || self.memory.is_some()
+            || self.disk.is_limited()
+    }
+
+    /// Another computer with a copy of this one's files, and none of its faults.
+    pub(crate) fn copy(&mut self) -> Computer {
+        Computer {
+            disk: self.disk.image(),
+            ..Computer::new(self.sync_time, Random::new(self.random.word(), 0))
+        }
+    }
+
     /// Ends all faults that make calls fail.
     pub(crate) fn mend(&mut self) {
         (self.errors, self.interruption, self.memory) = (None, None, None);
@@ -135,10 +164,46 @@ impl Computer {
 
 impl Os {
     pub(crate) fn new(computer: &Arc<Mutex<Computer>>, site: &Arc<Site>) -> Os {
+        let life = Life {
+            is_alive: true.into(),
+            has_lost_power: false.into(),
+            changes: 0.into(),
+            last_change: u32::MAX.into(),
+        };
+        Os::of_life(computer, site, Arc::new(life))
+    }
+
+    /// The same process, as it reaches another computer.
+    pub(crate) fn on(&self, computer: &Arc<Mutex<Computer>>) -> Os {
+        Os::of_life(computer, &self.0.site, self.0.life.clone())
+    }
+
+    /// Kills the process once it has made this many changes to disks, and is about to make another.
+    pub(crate) fn interrupt_after(&self, changes: u32) {
+        self.0.life.last_change.store(changes, Relaxed);
+    }
+
+    /// How many changes it has begun.
+    pub(crate) fn changes(&self) -> u32 {
+        self.0.life.changes.load(Relaxed)
+    }
+
+    pub(crate) fn has_lost_power(&self) -> bool {
+        self.0.life.has_lost_power.load(Relaxed)
+    }
+
+    /// Counts a change, and returns how the process ends if it is interrupted before it.
+    fn count_change(&self) -> Option<Ending> {
+        let life = &self.0.life;
+        (life.changes.fetch_add(1, Relaxed) == life.last_change.load(Relaxed))
+            .then_some(Ending::Kill)
+    }
+
+    fn of_life(computer: &Arc<Mutex<Computer>>, site: &Arc<Site>, life: Arc<Life>) -> Os {
         Os(Arc::new(Run {
             computer: computer.clone(),
             site: site.clone(),
-            is_alive: true.into(),
+            life,
             is_woken: true.into(),
             uptime: 0.into(),
             wall_time: 0.into(),
@@ -162,7 +227,7 @@ impl Os {
     }
 
     pub(crate) fn is_alive(&self) -> bool {
-        self.0.is_alive.load(Relaxed)
+        self.0.life.is_alive.load(Relaxed)
     }
 
     /// Ends the run without unwinding it, as the system does with a process that is killed.
@@ -179,8 +244,12 @@ impl Os {
     }
 
     fn end(&self, computer: &mut Computer, ending: Ending) {
-        if self.0.is_alive.swap(false, Relaxed) {
+        if self.0.life.is_alive.swap(false, Relaxed) {
             computer.ending = ending;
+            self.0
+                .life
+                .has_lost_power
+                .store(ending == Ending::PowerCut, Relaxed);
         }
     }
 
@@ -274,6 +343,10 @@ impl System for Os {
         if let Some(states) = &self.0.site.states {
             lock(states).check(address, machine);
         }
+    }
+
+    fn note_advance(&self, advance: Advance, machine: &mut Machine) {
+        lock(&self.0.site.trail).extend(Sample::take(advance, machine));
     }
 
     fn note_reclaimed(&self, machine: &mut Machine) {

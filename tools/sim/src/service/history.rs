@@ -15,6 +15,8 @@ pub(crate) enum Change {
     Steps(Vec<Step>),
     /// The version with this index takes over, with this as the `now` of its `on upgrade`.
     Switch(usize, Box<Version>, u64),
+    /// The data has been dumped and loaded, which gives the random generator these words.
+    Load([u64; 4]),
 }
 
 pub(crate) struct Point {
@@ -28,15 +30,17 @@ pub(crate) struct Point {
 
 pub(crate) struct History {
     pub(crate) points: Vec<Point>,
-    by_digest: HashMap<u64, usize>,
+    pub(super) by_digest: HashMap<u64, usize>,
     /// The points that wait for a switch, each with the time of its last commit. By position and time of the log, which a switch keeps.
-    by_position: HashMap<[u64; 2], (usize, u64)>,
+    pub(super) by_position: HashMap<[u64; 2], (usize, u64)>,
     /// The digest after each slot, by the id of the active version and the position and time of the log.
     by_slot: HashMap<(u64, [u64; 2]), u64>,
+    /// The digest after each slot in which a call has run, by the position and time of the log.
+    pub(super) after_calls: HashMap<[u64; 2], u64>,
     pub(crate) refused_switches: u64,
 }
 
-fn number(machine: &mut Machine, name: &str) -> Option<u64> {
+pub(super) fn number(machine: &mut Machine, name: &str) -> Option<u64> {
     match machine.variable(name) {
         Ok(Some(Value::Int(value) | Value::Duration(value))) => Some(value as u64),
         _ => None,
@@ -54,11 +58,31 @@ pub(crate) fn refusal(machine: &mut Machine) -> Option<String> {
     })
 }
 
-fn position(machine: &mut Machine) -> Option<[u64; 2]> {
+pub(super) fn position(machine: &mut Machine) -> Option<[u64; 2]> {
     Some([
         number(machine, module::POSITION)?,
         number(machine, module::TIME)?,
     ])
+}
+
+/// What places a state in the history.
+pub(super) struct Marks {
+    pub(super) digest: u64,
+    pub(super) position: [u64; 2],
+    /// If it waits for a switch, the time of its last commit.
+    pub(super) waits_since: Option<u64>,
+}
+
+impl Marks {
+    pub(super) fn of(machine: &mut Machine, digest: u64) -> Option<Marks> {
+        let next = machine.variable(module::NEXT_VERSION);
+        let is_waiting = matches!(next, Ok(Some(Value::Bytes(next))) if !next.is_empty());
+        Some(Marks {
+            digest,
+            position: position(machine)?,
+            waits_since: is_waiting.then(|| machine.last_input().1),
+        })
+    }
 }
 
 impl History {
@@ -74,6 +98,7 @@ impl History {
             by_digest: HashMap::new(),
             by_position: HashMap::new(),
             by_slot: HashMap::new(),
+            after_calls: HashMap::new(),
             refused_switches: 0,
         }
     }
@@ -94,7 +119,7 @@ impl History {
     pub(crate) fn steps(&self, point: usize) -> &[Step] {
         match &self.points[point].change {
             Change::Steps(steps) => steps,
-            Change::Switch(..) => &[],
+            Change::Switch(..) | Change::Load(_) => &[],
         }
     }
 
@@ -112,29 +137,37 @@ impl History {
         if let Some(point) = self.by_digest.get(&digest) {
             return Some(*point);
         }
-        let position = position(machine)?;
         // Only a switch makes a state that no entry of the log has led to.
-        let (parent, time) = self.by_position.remove(&position)?;
+        let (parent, time) = self.by_position.remove(&position(machine)?)?;
         let active = pasc_service::active_version(machine).ok()??;
-        let version = service
-            .versions
-            .iter()
-            .position(|it| it.replicated.identity() == active.program.identity())?;
-        service.remarks.note_active(version);
-        let point = match parent != ROOT && version == self.points[parent].version {
-            true => {
-                self.refused_switches += 1;
-                parent
-            }
-            false => self.add(Point {
-                parent,
-                change: Change::Switch(version, active.into(), time),
-                at,
-                version,
-            }),
-        };
+        let point = self.add_switch(parent, active, time, service, at)?;
+        self.refused_switches += u64::from(point == parent);
         self.by_digest.insert(digest, point);
         Some(point)
+    }
+
+    /// The point after a switch that has left this version active. An aborted switch stays at `parent`.
+    pub(super) fn add_switch(
+        &mut self,
+        parent: usize,
+        active: Version,
+        time: u64,
+        service: &Service,
+        at: u64,
+    ) -> Option<usize> {
+        let mut versions = service.versions.iter();
+        let version =
+            versions.position(|it| it.replicated.identity() == active.program.identity())?;
+        service.remarks.note_active(version);
+        if parent != ROOT && version == self.points[parent].version {
+            return Some(parent);
+        }
+        Some(self.add(Point {
+            parent,
+            change: Change::Switch(version, active.into(), time),
+            at,
+            version,
+        }))
     }
 
     /// Places the state after an entry of the log, in which the program has taken these steps.
@@ -149,23 +182,40 @@ impl History {
         if let Some(point) = self.by_digest.get(&digest) {
             return Some(*point);
         }
-        let version = self.points[parent].version;
+        Some(self.add_slot(parent, steps, &Marks::of(machine, digest)?, at))
+    }
+
+    /// Adds a state that no member has had before.
+    pub(super) fn add_slot(
+        &mut self,
+        parent: usize,
+        steps: Vec<Step>,
+        marks: &Marks,
+        at: u64,
+    ) -> usize {
+        if steps.iter().any(|it| it.call.is_some()) {
+            self.after_calls.insert(marks.position, marks.digest);
+        }
         let point = match steps.is_empty() {
             true => parent,
-            false => self.add(Point {
-                parent,
-                change: Change::Steps(steps),
-                at,
-                version,
-            }),
+            false => self.add_change(parent, Change::Steps(steps), at),
         };
-        self.by_digest.insert(digest, point);
-        if matches!(machine.variable(module::NEXT_VERSION), Ok(Some(Value::Bytes(next))) if !next.is_empty())
-        {
-            self.by_position
-                .insert(position(machine)?, (point, machine.last_input().1));
+        self.by_digest.insert(marks.digest, point);
+        if let Some(time) = marks.waits_since {
+            self.by_position.insert(marks.position, (point, time));
         }
-        Some(point)
+        point
+    }
+
+    /// For a change that keeps the version.
+    pub(super) fn add_change(&mut self, parent: usize, change: Change, at: u64) -> usize {
+        let version = self.points[parent].version;
+        self.add(Point {
+            parent,
+            change,
+            at,
+            version,
+        })
     }
 
     /// Whether the state after a slot differs from the one that a member had there before, even if nobody has answered from it.

@@ -92,8 +92,15 @@ impl Ledger {
         }
     }
 
-    /// Gives up what was acknowledged from this time on.
-    pub(crate) fn forgive_since(&mut self, time: u64) {
-        self.0.retain(|it| it.at < time);
+    /// A restore gives up all writes that its source lacks, and promises all that it has. They are as safe as the member `by`, until others have them.
+    pub(crate) fn restart(&mut self, point: usize, at: u64, by: usize) {
+        self.0.clear();
+        self.promise(point, at, by, 1 << by);
+    }
+
+    /// The latest point that this member has shown to a caller, and has on its own disk.
+    pub(crate) fn tip_of(&self, node: usize) -> usize {
+        let is_own = |it: &&Promise| it.by == node && it.holders & 1 << node != 0;
+        self.0.iter().rfind(is_own).map_or(ROOT, |it| it.point)
     }
 }

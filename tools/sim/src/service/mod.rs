@@ -5,6 +5,7 @@ pub(crate) mod ledger;
 pub(crate) mod model;
 mod remarks;
 mod topic;
+pub(crate) mod trail;
 
 pub use remarks::Remarks;
 pub use topic::Topic;
@@ -28,6 +29,8 @@ pub struct Service {
     pub topics: Vec<Topic>,
     /// How many members start. Otherwise the seed decides.
     pub members: Option<usize>,
+    /// Whether each seed stands for a pair of commands, instead of a random story.
+    pub tries_pairs: bool,
 }
 
 pub struct Version {

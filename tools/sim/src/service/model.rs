@@ -99,6 +99,13 @@ impl Model {
                 Change::Switch(index, version, time) => {
                     self.switch(&service.versions[*index], version, *time)?
                 }
+                Change::Load(generator) => {
+                    let machine = self
+                        .machine
+                        .as_mut()
+                        .ok_or_else(|| impossible("a dump without a version was loaded"))?;
+                    machine.set_generator(generator).map_err(impossible)?
+                }
             }
         }
         Ok(())

@@ -3,7 +3,10 @@
 //! Trouble comes in bursts, because most bugs need two things to go wrong at once. So an incident often hits the same node as
 //! the one before, or hits two nodes alike, or comes with a restart.
 
-use super::{Act, Call, Command, Errors, Step, Story, Topic};
+use super::{
+    Act, BackupForm, Call, Command, DumpForm, Errors, Origin, Reach, RestoreForm, Step, Story,
+    Topic,
+};
 use crate::cluster::Cluster;
 use crate::config::Draw;
 use crate::random::Random;
@@ -27,6 +30,9 @@ struct Author<'c> {
 
 impl Story {
     pub fn draw(cluster: &Cluster, seed: u64) -> Story {
+        if let Some(service) = cluster.service.as_ref().filter(|it| it.tries_pairs) {
+            return Story::of_pair(service, seed);
+        }
         let nodes = cluster
             .at_risk
             .iter()
@@ -158,6 +164,9 @@ impl Author<'_> {
             .copied()
             .filter(|twin| *twin != node && is_service && self.random.chance(0.25));
         for act in self.acts(topic, node) {
+            if let Act::Operator(command) = act {
+                self.prepare_command(command, at, node);
+            }
             let lasts = self.lasts(&act);
             let is_local = !matches!(act, Act::Operator(_) | Act::PowerCut { everywhere: true });
             let nodes = [node].into_iter().chain(twin.filter(|_| is_local));
@@ -185,7 +194,7 @@ impl Author<'_> {
     }
 
     fn acts(&mut self, topic: Topic, node: usize) -> Vec<Act> {
-        let draw = self.random.word() as u32;
+        let (draw, is_service) = (self.random.word() as u32, self.cluster.service.is_some());
         let act = match topic {
             Topic::Restarts => {
                 if self.random.chance(0.5) {
@@ -214,21 +223,20 @@ impl Author<'_> {
             },
             Topic::Partitions => Act::Isolate,
             Topic::Pauses => Act::Pause,
+            Topic::Clocks if is_service && self.random.chance(0.25) => {
+                Act::Operator(Command::ResetTime)
+            }
             Topic::Clocks => Act::WrongClock {
                 seconds: self.one_of([-1, 1]) * self.one_of([2, 600, 86_400, 365 * 86_400]),
             },
             Topic::Flips => Act::Flip { draw },
-            Topic::LostDisks => Act::Wipe,
-            Topic::Deploys => {
-                let versions = self
-                    .cluster
-                    .service
-                    .as_ref()
-                    .map_or(0, |it| it.versions.len());
-                Act::Operator(Command::Deploy {
-                    version: self.random.below(versions as u64) as usize,
-                })
+            Topic::LostDisks if is_service && self.random.chance(0.2) => {
+                Act::Operator(Command::Fresh)
             }
+            Topic::LostDisks => Act::Wipe,
+            Topic::Deploys => Act::Operator(Command::Deploy {
+                version: self.version(),
+            }),
             Topic::WrongLists if self.cluster.service.is_none() => Act::StaleFile {
                 is_empty: self.random.chance(0.4),
             },
@@ -246,17 +254,7 @@ impl Author<'_> {
                 self.nodes = (0..self.cluster.served.min(self.nodes.len() + 1)).collect();
                 Act::Operator(Command::Add)
             }
-            Topic::Restores
-                if !self
-                    .steps
-                    .iter()
-                    .any(|it| it.act == Act::Operator(Command::Backup)) =>
-            {
-                Act::Operator(Command::Backup)
-            }
-            Topic::Restores => {
-                Act::Operator(self.one_of([Command::Backup, Command::Rejoin, Command::Restore]))
-            }
+            Topic::Restores => Act::Operator(self.restore_command()),
         };
         // A machine that is rebuilt is the likeliest to get a wrong list.
         if topic == Topic::WrongLists
@@ -323,6 +321,116 @@ impl Author<'_> {
             },
             once,
             one_in: self.one_of([1, 1, 5, 30]),
+        }
+    }
+}
+
+/// The operator's commands.
+impl Author<'_> {
+    fn version(&mut self) -> usize {
+        let versions = self
+            .cluster
+            .service
+            .as_ref()
+            .map_or(0, |it| it.versions.len());
+        self.random.below(versions as u64) as usize
+    }
+
+    fn restore_command(&mut self) -> Command {
+        use Reach::{All, AllButOne, OneByOne, OnlyOne, Rejoin, Together};
+        let (replaces, [first, second]) = (
+            self.random.chance(0.9),
+            [(); 2].map(|()| self.random.chance(0.5)),
+        );
+        match self.random.below(10) {
+            0 => Command::BackupAs(BackupForm {
+                replaces,
+                forces: first,
+                is_quick: second,
+            }),
+            1 | 2 => Command::Dump(DumpForm {
+                replaces,
+                of_directory: first,
+            }),
+            _ => {
+                let origin = self.one_of([
+                    Origin::Backup,
+                    Origin::Backup,
+                    Origin::Dump,
+                    Origin::Directory,
+                ]);
+                // Both are mistakes with a dump.
+                let rare = if origin == Origin::Dump { 0.02 } else { 0.2 };
+                Command::RestoreAs(RestoreForm {
+                    origin,
+                    reach: self.one_of([All, Together, OneByOne, AllButOne, OnlyOne, Rejoin]),
+                    version: first.then(|| self.version()),
+                    has_new_disks: self.random.chance(0.2),
+                    replaces,
+                    salvages: self.random.chance(rare),
+                    keeps_program: self.random.chance(rare),
+                })
+            }
+        }
+    }
+
+    fn add_step(&mut self, at: Span, node: usize, act: Act) {
+        let lasts = self.lasts(&act);
+        self.steps.push(Step {
+            at,
+            node,
+            lasts,
+            act,
+        });
+    }
+
+    /// Adds what makes a command worth trying, and sometimes an interruption.
+    fn prepare_command(&mut self, command: Command, at: Span, node: usize) {
+        let has_backups = self
+            .steps
+            .iter()
+            .any(|it| it.act == Act::Operator(Command::Backup));
+        match command {
+            Command::Deploy { .. } | Command::WrongList { .. } => return,
+            Command::ResetTime if self.random.chance(0.5) => {
+                let ahead = |node| Step {
+                    at: Span(0),
+                    node,
+                    lasts: at,
+                    act: Act::WrongClock { seconds: 600 },
+                };
+                self.steps.extend(self.nodes.iter().copied().map(ahead));
+            }
+            Command::Dump(_) | Command::RestoreAs(_) if !has_backups => {
+                let at = Span(self.random.between(0, at.0 / 1000) * 1000);
+                self.add_step(at, node, Act::Operator(Command::Backup));
+            }
+            _ => {}
+        }
+        if matches!(
+            command,
+            Command::RestoreAs(RestoreForm {
+                origin: Origin::Dump,
+                ..
+            })
+        ) {
+            let of_directory = self.random.chance(0.3);
+            self.add_step(
+                at,
+                node,
+                Act::Operator(Command::Dump(DumpForm {
+                    replaces: true,
+                    of_directory,
+                })),
+            );
+        }
+        if self.random.chance(0.3) {
+            let (after, loses_power) = (self.skewed(120) as u32, self.random.chance(0.5));
+            self.add_step(
+                at,
+                node,
+                Act::Operator(Command::Interrupt { after, loses_power }),
+            );
         }
     }
 }

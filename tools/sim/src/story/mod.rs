@@ -2,10 +2,15 @@
 //!
 //! A story goes with a [`Schedule`](crate::Schedule). Any step can be left out, which is how a story shrinks.
 
+mod command;
 mod draw;
+mod pairs;
 
 pub use crate::computer::{Call, Errors};
 pub use crate::service::Topic;
+pub use command::{BackupForm, Command, DumpForm, Origin, Reach, RestoreForm};
+pub(crate) use pairs::is_last_step;
+pub use pairs::{ACTIONS, count_pairs};
 
 use crate::cluster::Cluster;
 use pasc_host::Span;
@@ -83,24 +88,6 @@ pub enum Act {
     Operator(Command),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Command {
-    /// Restarts the members one after the other.
-    Deploy {
-        version: usize,
-    },
-    WrongList {
-        members: usize,
-    },
-    Add,
-    Remove,
-    /// Again and again, until the faults end.
-    Backup,
-    Rejoin,
-    Restore,
-}
-
 impl Story {
     /// Whether no majority of right clocks may be left to tell how long the machines were off, or how old a backup is.
     pub(crate) fn may_lose_time(&self) -> bool {
@@ -122,7 +109,9 @@ impl Story {
                     }
                     | Act::Wipe
                     | Act::Damage { .. }
-                    | Act::Operator(Command::Restore | Command::Rejoin)
+                    | Act::Operator(
+                        Command::Restore | Command::Rejoin | Command::RestoreAs(_) | Command::Fresh
+                    )
             )
         });
         wrong > 0 && 2 * wrong + removals >= self.members && gaps.next().is_some()
@@ -142,9 +131,13 @@ impl Story {
         let fits = |step: &Step| {
             step.node < nodes
                 && match step.act {
-                    Act::Operator(Command::Deploy { version }) => {
-                        service.is_some_and(|it| version < it.versions.len())
-                    }
+                    Act::Operator(
+                        Command::Deploy { version }
+                        | Command::RestoreAs(RestoreForm {
+                            version: Some(version),
+                            ..
+                        }),
+                    ) => service.is_some_and(|it| version < it.versions.len()),
                     Act::Operator(Command::WrongList { members }) if members > nodes => false,
                     Act::Operator(_) => service.is_some(),
                     Act::StaleFile { .. } => service.is_none(),
@@ -232,25 +225,9 @@ impl Step {
                     ""
                 }
             ),
-            Act::Operator(command) => format!(
-                "the operator {}",
-                match command {
-                    Command::Deploy { version } => format!(
-                        "deploys {} within {lasts}",
-                        cluster
-                            .service
-                            .as_ref()
-                            .map_or("", |it| &it.versions[*version].name)
-                    ),
-                    Command::WrongList { members } =>
-                        format!("runs {node} with a list of {members} for {lasts}"),
-                    Command::Add => "adds a member".to_owned(),
-                    Command::Remove => format!("removes {node}"),
-                    Command::Backup => format!("backs {node} up from now on"),
-                    Command::Rejoin => format!("restores {node} from the backup"),
-                    Command::Restore => "restores all members from the backup".to_owned(),
-                }
-            ),
+            Act::Operator(command) => {
+                format!("the operator {}", command.tell(cluster, node, lasts))
+            }
         }
     }
 }

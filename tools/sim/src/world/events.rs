@@ -28,6 +28,7 @@ impl World<'_> {
             Event::Mend { cut } => self.mend(cut as usize),
             Event::Boot { node, life } => self.boot(node.into(), life),
             Event::StepEnds { index } => self.end_step(index),
+            Event::Ask => self.continue_orders(),
             Event::Round => self.take_round(),
             Event::Call { node } => self.call(node.into()),
             Event::Busy {

@@ -40,7 +40,7 @@ impl World<'_> {
             self.faults.next += 1;
             self.try_fault(self.faults.next - 1);
         }
-        self.start_due_steps();
+        self.start_due_steps()?;
         if self.service.is_some() {
             return Ok(());
         }

@@ -3,7 +3,6 @@
 //! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
 //! the time of day.
 
-mod backup;
 mod blame;
 mod checks;
 mod clients;
@@ -23,6 +22,7 @@ mod queue;
 mod restore;
 mod sending;
 mod service;
+mod shell;
 mod start;
 mod steps;
 mod stream;
@@ -31,7 +31,7 @@ mod watched;
 use crate::check::history::{Outcome, Violation, Wrong};
 use crate::client::Client;
 use crate::cluster::Cluster;
-use crate::computer::Site;
+use crate::computer::{Computer, Site};
 use crate::log::{Entry, Log, Sort};
 use crate::process::Process;
 use crate::process::fault::Pair;
@@ -153,6 +153,8 @@ struct World<'c> {
     homes: Vec<u16>,
     nodes: Vec<node::Node>,
     site: Arc<Site>,
+    /// The computer on which the operator keeps a backup and a dump.
+    operator: Arc<Mutex<Computer>>,
     /// By process. They are kept in the same runs as the states.
     promises: Vec<promises::Promises>,
     links: links::Links,
@@ -237,7 +239,9 @@ impl<'c> World<'c> {
                     .map(|end| cluster.address(end).to_owned())
                     .collect(),
                 states: steps::checks_states(cluster, schedule, story).then(Mutex::default),
+                trail: Mutex::default(),
             }),
+            operator: Arc::new(Mutex::new(Computer::new([0; 2], Random::new(seed, 0xfff)))),
             promises: vec![Default::default(); cluster.members.len()],
             links: links::Links::new(cluster),
             service: cluster

@@ -204,6 +204,9 @@ impl<'c> World<'c> {
             result = Some(Err(Damaged("an answer").into()));
         }
         self.nodes[node].running = Some(running);
+        if let Some(Err(Halt::Corrupted(_))) = result {
+            self.check_heap_is_private(node);
+        }
         match result {
             Some(Ok(value)) => return Some(value),
             Some(Err(_)) if self.over => {}

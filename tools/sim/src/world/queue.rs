@@ -42,6 +42,8 @@ pub(super) enum Event {
     StepEnds { index: usize },
     /// A node has had its time to recover from a step.
     Healed { node: u16 },
+    /// The operator's orders to a service ask their next questions.
+    Ask,
     /// The callers and the operator of a service act.
     Round,
     /// The caller of a member sends a call.

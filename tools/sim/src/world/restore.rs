@@ -4,10 +4,12 @@
 //! have seen must be in it, and the usual checks of their answers show whether it is.
 
 use super::World;
-use super::backup::{Attempt, Backup};
 use super::queue::Event;
+use super::shell::{BACKUP, Offers, Source};
+use crate::check::history::Wrong;
 use crate::computer::Disk;
 use crate::schedule::Scope;
+use pasc_backup::commands::{Choices, Stopped};
 
 /// The time between two attempts, in microseconds.
 const RETRY: u64 = 50_000;
@@ -18,8 +20,9 @@ pub(super) struct Restoring {
     /// How long the cluster gets to recover, and the backup to begin.
     lasts: u64,
     began: u64,
-    attempt: Attempt,
-    backup: Option<Backup>,
+    node: usize,
+    offers: Offers,
+    backup: Option<Source>,
 }
 
 impl World<'_> {
@@ -28,7 +31,8 @@ impl World<'_> {
             scope,
             lasts,
             began: self.time,
-            attempt: Attempt::new(node, self.time),
+            node,
+            offers: Offers::new([node].into_iter(), self.time, lasts),
             backup: None,
         };
         self.restores.insert(index, restoring);
@@ -47,7 +51,7 @@ impl World<'_> {
         };
         let (scope, lasts) = (restoring.scope, restoring.lasts);
         if restoring.backup.is_none() && self.time < restoring.began + lasts {
-            restoring.backup = self.continue_backup(&mut restoring.attempt);
+            restoring.backup = self.continue_backup(&mut restoring)?;
             let pause = if restoring.backup.is_none() {
                 RETRY
             } else {
@@ -62,14 +66,32 @@ impl World<'_> {
         let is_alone = at_risk.filter(|node| self.is_out(**node)).count() == 1;
         if let Some(backup) = &restoring.backup
             && (is_alone || scope == Scope::Member)
-            && self.is_usable(backup)
         {
-            self.restore_backup(backup, scope, down);
+            self.restore_backup(backup, restoring.node, scope, down)?;
         }
         self.cut_off_clients(scope, false);
         self.queue
             .push(self.time + down + lasts, Event::Heal { index });
         Ok(())
+    }
+
+    /// Returns the backup once the node has said that it is a replica with every acknowledged write. Otherwise asks again.
+    fn continue_backup(&mut self, restoring: &mut Restoring) -> Result<Option<Source>, String> {
+        if !self.collect_offers(&mut restoring.offers) {
+            return Ok(None);
+        }
+        let again = Offers::new([restoring.node].into_iter(), self.time, restoring.lasts);
+        let (offers, name) = (
+            std::mem::replace(&mut restoring.offers, again),
+            &self.cluster.nodes[restoring.node],
+        );
+        let taken =
+            self.shell(None)
+                .back_up(&self.plan(0)?, offers, Some(name), [true, false, true]);
+        self.check_loaded_states();
+        let is_replica = taken
+            .is_ok_and(|(archive, _)| archive.parts.iter().all(|it| it.part.verdict.is_replica));
+        Ok(is_replica.then(|| self.operators_file(BACKUP).copy()))
     }
 
     fn cut_off_clients(&mut self, scope: Scope, cuts: bool) {
@@ -82,24 +104,84 @@ impl World<'_> {
         }
     }
 
-    fn restore_backup(&mut self, backup: &Backup, scope: Scope, down: u64) {
+    fn restore_backup(
+        &mut self,
+        backup: &Source,
+        saver: usize,
+        scope: Scope,
+        down: u64,
+    ) -> Result<(), String> {
         self.count("restores");
-        for &node in self
-            .cluster
-            .at_risk
-            .iter()
-            .filter(|node| **node < self.cluster.served)
-        {
-            if node == backup.node || scope == Scope::AllNodes {
-                self.restore_node(backup, node, scope == Scope::Member, down);
-            } else if scope == Scope::OneNode {
-                self.halt(node, "its node is emptied for the restore", down);
-                self.replace_disk(node, Disk::default());
+        let mut nodes = self.cluster.at_risk.clone();
+        nodes.retain(|node| {
+            *node < self.cluster.served && (*node == saver || scope != Scope::Member)
+        });
+        for &node in &nodes {
+            self.halt(node, "its node is stopped for a restore", down);
+        }
+        for node in nodes {
+            match node == saver || scope == Scope::AllNodes {
+                true => self.restore_node(backup, node, scope == Scope::Member)?,
+                false => self.replace_disk(node, Disk::default()),
             }
         }
         if scope != Scope::Member {
             // The new cluster decides the later slots again.
             self.said.clear();
         }
+        Ok(())
+    }
+
+    /// If a fault gets in the way, the operator mends the computer and tries again.
+    fn restore_node(&mut self, backup: &Source, node: usize, rejoins: bool) -> Result<(), String> {
+        let mut restored = self.try_restore(backup, node, rejoins)?;
+        if restored.is_err() {
+            self.nodes[node].computer().mend();
+            restored = self.try_restore(backup, node, rejoins)?;
+        }
+        match restored {
+            // A backup from before the cluster had its identity cannot rejoin it.
+            Err(stopped) if rejoins && !stopped.is_unfinished && !self.is_marked(node) => {
+                return Ok(());
+            }
+            Err(stopped) => {
+                let text = format!(
+                    "{} cannot be restored: {}",
+                    self.cluster.nodes[node], stopped.failed.text
+                );
+                self.violate(Wrong::Recovery, text);
+            }
+            Ok(()) => {}
+        }
+        self.settings
+            .records
+            .take_if(|member| self.cluster.node_of(*member) == node);
+        self.forget_epochs(node);
+        Ok(())
+    }
+
+    fn try_restore(
+        &mut self,
+        backup: &Source,
+        node: usize,
+        rejoins: bool,
+    ) -> Result<Result<(), Stopped>, String> {
+        let choices = Choices {
+            rejoins,
+            replaces: true,
+            keeps_program: false,
+        };
+        let shell = self.shell(Some(backup));
+        let restored = shell.restore(
+            &self.plan(0)?,
+            &self.cluster.nodes[node..=node],
+            choices,
+            false,
+        );
+        if shell.os.has_lost_power() {
+            self.nodes[node].computer().lose_power();
+        }
+        self.check_loaded_states();
+        Ok(restored.map(drop))
     }
 }

@@ -5,7 +5,7 @@ use super::driver::Ports;
 use super::node::{Running, explain};
 use crate::check::history::Wrong;
 use crate::computer::{Disk, Ending, Jobs, Os, lock};
-use crate::config::{Durability, When};
+use crate::config::{Config, Durability, When};
 use crate::log::Sort;
 use crate::recording::Recording;
 use pasc_core::error::Failed;
@@ -13,14 +13,17 @@ use pasc_core::logbook::Logbook;
 use pasc_core::node::{Core, Reach};
 use pasc_core::recovery::{Peers, empty_process};
 use pasc_core::settings::{Resident, Settings};
+use pasc_core::storage::directory::RESTORING;
 use pasc_core::storage::files::Files;
 use pasc_host::compact::EPOCH_GAP;
 use pasc_host::compact::Origin;
 use pasc_host::members::Members;
 use pasc_inject::catch_quietly;
 use pasc_inject::framework::watch;
+use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::cell::Cell;
+use std::path::Path;
 use std::time::Duration;
 
 /// Where each node keeps its files.
@@ -31,27 +34,42 @@ const RETRIES_TAKE: u64 = 3_000_000;
 /// A node that waits longer for its peers counts as stuck.
 const LONGEST_WAIT: u64 = 300_000_000;
 
-impl World<'_> {
+impl<'c> World<'c> {
+    /// The cluster file and the program of each kind. `launch` has those that a member of a service gets.
+    pub(super) fn configuration(
+        &self,
+        launch: Option<(&'c Config, &'c Program)>,
+    ) -> (&'c Config, Vec<&'c Program>) {
+        let programs = self.cluster.kinds.iter().map(|kind| match launch {
+            Some((_, program)) if kind.is_replicated => program,
+            _ => &kind.program,
+        });
+        (
+            launch.map_or(&self.cluster.config, |(config, _)| config),
+            programs.collect(),
+        )
+    }
+
+    pub(super) fn served_members(&self) -> Members {
+        Members {
+            all: self.cluster.members.clone(),
+            nodes: self.cluster.nodes[..self.cluster.served].to_vec(),
+        }
+    }
+
     /// What a node would be started with now. The error is a sentence.
     pub(super) fn settings_of(&mut self, node: usize) -> Result<(Settings, Vec<Resident>), String> {
         let (cluster, launch) = (
             self.cluster,
             self.service.as_ref().map(|it| it.launch(node, self.story)),
         );
-        let config = launch.map_or(&cluster.config, |(config, _)| config);
-        let programs = Vec::from_iter(cluster.kinds.iter().map(|kind| match launch {
-            Some((_, program)) if kind.is_replicated => program,
-            _ => &kind.program,
-        }));
+        let (config, programs) = self.configuration(launch);
         let members = match launch {
             Some(_) => Members::new(&config.process, &programs)?,
             None if self.nodes[node].has_stale_file => {
                 Members::new(&self.stale_kinds(node), &programs)?
             }
-            None => Members {
-                all: cluster.members.clone(),
-                nodes: cluster.nodes[..cluster.served].to_vec(),
-            },
+            None => self.served_members(),
         };
         let index_of = |nodes: &[String], name: &String| nodes.iter().position(|it| it == name);
         let own = index_of(&members.nodes, &cluster.nodes[node]).unwrap_or(node);
@@ -63,8 +81,11 @@ impl World<'_> {
         };
         // The probed machine keeps no checksums, so a repair could not tell which copy is right.
         settings.repairs &= launch.is_some();
-        settings.bootstrap |=
-            self.story.bootstrap && self.service.as_ref().is_some_and(|it| !it.needs_restore);
+        settings.bootstrap |= self.story.bootstrap
+            && self
+                .service
+                .as_ref()
+                .is_some_and(|it| it.has_majority_with_data());
         settings.has_addresses |= self.nodes[node].has_stale_file;
         for peer in &mut settings.peers {
             peer.has_disk &= index_of(&cluster.nodes, &peer.name)
@@ -125,6 +146,12 @@ impl World<'_> {
         let os = Os::new(&self.nodes[node].computer, &self.site);
         self.nodes[node].set_clocks(&os, self.time);
         os
+    }
+
+    /// Whether the directory of a node has the mark of an unfinished restore.
+    pub(super) fn is_marked(&self, node: usize) -> bool {
+        let mark = Path::new(DIRECTORY).join(RESTORING);
+        self.nodes[node].computer().disk.file(&mark).is_some()
     }
 
     /// The node must be down.
@@ -320,6 +347,13 @@ impl World<'_> {
         (self.down, self.changed) = (self.down - 1, self.time);
         if let Some(service) = &mut self.service {
             service.note_start(node);
+        }
+        if self.is_marked(node) {
+            let name = &self.cluster.nodes[node];
+            self.violate(
+                Wrong::Kept,
+                format!("{name} has started, although its restore is unfinished"),
+            );
         }
         if self.time > 0 {
             self.check_invariants_on(node);

@@ -40,7 +40,7 @@ impl World<'_> {
         self.plot.next == self.story.steps.len() && self.plot.active == 0
     }
 
-    pub(super) fn start_due_steps(&mut self) {
+    pub(super) fn start_due_steps(&mut self) -> Result<(), String> {
         while let Some(step) = self.story.steps.get(self.plot.next)
             && self.is_due(step)
         {
@@ -58,8 +58,9 @@ impl World<'_> {
                 sort: Sort::Host,
                 text: step.tell(self.cluster),
             });
-            self.begin_step(step);
+            self.begin_step(step)?;
         }
+        Ok(())
     }
 
     fn is_due(&self, step: &Step) -> bool {
@@ -92,7 +93,7 @@ impl World<'_> {
             ref act,
             ..
         }: &Step,
-    ) {
+    ) -> Result<(), String> {
         match *act {
             Act::Stop => self.stop(node, lasts.0),
             Act::Kill => self.halt(node, "its node is killed", lasts.0),
@@ -136,9 +137,10 @@ impl World<'_> {
                 self.flip(members[draw as usize % members.len()], draw.into(), false);
             }
             Act::Pause if self.nodes[node].listens() => self.nodes[node].backlog = Some(Vec::new()),
-            Act::Operator(command) => self.command(command, node, lasts.0),
+            Act::Operator(command) => self.command(command, node, lasts.0)?,
             _ => self.switch_fault(node, act, true),
         }
+        Ok(())
     }
 
     pub(super) fn wipe(&mut self, node: usize, down: u64) {

@@ -3,8 +3,10 @@
 use super::World;
 use crate::check::history::Wrong;
 use pasc_core::header;
+use pasc_host::machine::Machine;
 use pasc_inject::framework::watch::{self, Scope, Wish};
 use pasc_vm::frame::Frame;
+use pasc_vm::trap::TrapKind;
 use std::collections::{HashMap, VecDeque};
 
 /// How long a node stays down when the campaign restarts it, in microseconds.
@@ -76,6 +78,26 @@ impl World<'_> {
     /// Whether a fault may have left something in a node.
     pub(super) fn is_touched(&self, node: usize) -> bool {
         watch::victim() == Some(node) || self.members_of(node).any(|it| self.hosts[it].is_touched())
+    }
+
+    /// No message can make the lanes of a healthy node differ, or change its program. So after such a trap, the fault has written
+    /// through the heap that only simulated nodes share. Nothing in this run can be trusted then, and it counts like one that has crashed.
+    pub(super) fn check_heap_is_private(&mut self, node: usize) {
+        use TrapKind::{Constant, ControlFlow, Decoded, Fuel, Handler, Input, State};
+        let is_inner = |it: &mut Machine| {
+            matches!(
+                it.trap(),
+                Some(Constant | ControlFlow | Decoded | Fuel | Handler | Input | State)
+            )
+        };
+        if watch::victim().is_some()
+            && !self.is_touched(node)
+            && self
+                .members_of(node)
+                .any(|it| self.machine(it).is_some_and(is_inner))
+        {
+            std::process::abort();
+        }
     }
 
     /// A node has found its state wrong. That must not come from a fault in another one.

@@ -164,6 +164,7 @@ impl Rig {
             &Arc::new(Site {
                 addresses: Vec::new(),
                 states: None,
+                trail: Default::default(),
             }),
         );
         advance(&os, 1_000_000);

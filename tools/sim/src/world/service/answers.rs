@@ -1,6 +1,6 @@
 //! Safety: every answer builds on all earlier ones, and is what the program alone would have given.
 
-use super::{Served, Standing, World};
+use super::{Fate, Served, Standing, World};
 use crate::check::history::Wrong;
 use crate::cluster::label;
 use crate::log::Sort;
@@ -8,7 +8,6 @@ use crate::service::MAX_MEMBERS;
 use crate::service::history::{ROOT, refusal};
 use crate::service::ledger::{Conflict, Nodes};
 use crate::service::model::{Expected, Flaw, comparable_failure};
-use crate::world::backup::Backup;
 use crate::world::start::DIRECTORY;
 use pasc_core::header::{self, build_frame};
 use pasc_core::instance::Instance;
@@ -130,6 +129,10 @@ impl World<'_> {
     fn judge_answer(&mut self, served: &mut Served, node: usize, answer: Answer) -> Verdict {
         let member = &mut served.members[node];
         member.waits_for.take_if(|(id, _)| *id == answer.id);
+        if member.fate == Fate::Left {
+            member.answered = self.time;
+            return Ok(());
+        }
         // A full mailbox is the program's own refusal, so the member has done its job.
         if answer.outcome == Outcome::Full && !answer.body.is_empty() {
             member.answered = self.time;
@@ -178,6 +181,7 @@ impl World<'_> {
                 format!("{} -> {}", served.describe(answer.id), served.show(&given)),
             );
         }
+        served.check_restored(node, &self.cluster.nodes[node], point)?;
         served
             .ledger
             .check(&served.history, point, asked)
@@ -213,26 +217,8 @@ impl World<'_> {
         let member = &mut served.members[node];
         member.answered = self.time;
         member.served = member.served.max(has_key.then_some(asked));
-        (member.is_blank, member.stray) = (false, None);
+        (member.is_blank, member.stray, member.awaits_data) = (false, None, false);
         Ok(())
-    }
-
-    /// A backup that counts as complete has the last call with a key that was acknowledged before it began.
-    pub(super) fn check_backup(&mut self, served: &Served, backup: &Backup) {
-        let steps = served
-            .history
-            .ancestry(served.ledger.tip_before(backup.began))
-            .flat_map(|it| served.history.steps(it));
-        let call = steps
-            .filter_map(|step| step.call)
-            .find(|id| served.request(*id).is_some_and(|it| it.has_key));
-        if let Some(id) = call.filter(|id| !backup.holds(&id.to_le_bytes())) {
-            let (name, call) = (&self.cluster.nodes[backup.node], served.describe(id));
-            self.violate(
-                Wrong::Kept,
-                format!("a backup of {name} counts as complete, but lacks {call}"),
-            );
-        }
     }
 
     /// `Founding` tells a process that it has never voted. With a majority's data intact, that is false for a member that has lost its disk.

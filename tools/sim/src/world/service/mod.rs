@@ -1,16 +1,21 @@
-//! The run of a service: callers on every member, an operator, and the verdicts on safety and recovery.
+//! The run of a service: callers on every member, an operator, and three verdicts.
+//!
+//! They are safety (`answers.rs`), recovery (`recovery.rs`), and that the operator's commands tell the truth. A command that succeeds has
+//! done what it says, one that refuses has changed nothing, and any other can be repeated (`backups.rs`, `orders.rs`, `restores.rs`).
 
 mod answers;
+mod backups;
 mod callers;
 mod operator;
+mod orders;
 mod recovery;
+mod restores;
 mod workers;
 
 use super::World;
-use super::backup::{Attempt, Backup};
 use super::queue::Event;
 use crate::config::Config;
-use crate::service::history::History;
+use crate::service::history::{History, ROOT};
 use crate::service::ledger::{Ledger, Nodes};
 use crate::service::model::Model;
 use crate::service::{MAX_CALLS, MAX_MEMBERS, Service};
@@ -35,11 +40,28 @@ enum Standing {
     Leaving,
 }
 
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Fate {
+    /// There has been no restore, or the member has been emptied since.
+    #[default]
+    Open,
+    /// It still belongs to the cluster that is being replaced, so its answers do not count.
+    Left,
+    /// It belongs to the new cluster.
+    Renewed,
+}
+
 #[derive(Default)]
 pub(super) struct Member {
     standing: Standing,
-    /// The operator repeats a change of its standing until this time.
-    asks_until: u64,
+    /// Whether the operator repeats `pasc members add` until it succeeds.
+    must_join: bool,
+    /// How it has fared in the latest restore of the cluster.
+    fate: Fate,
+    /// Whether it has not got the data of that restore yet.
+    awaits_data: bool,
+    /// Until its first answer after it was restored: the point of the source, and when the restore began.
+    restored: Option<(usize, u64)>,
     /// What its next start gets: a version, and a wrong number of members.
     version: usize,
     wrong_list: Option<usize>,
@@ -85,8 +107,15 @@ pub(super) struct Served<'c> {
     least_quorum: usize,
     /// Whether a majority has lost its data, so that only a restore can help.
     pub(super) needs_restore: bool,
-    attempt: Option<Attempt>,
-    backup: Option<Backup>,
+    /// What the operator's next command will suffer.
+    interruption: Option<operator::Interruption>,
+    backups: Vec<backups::Backup>,
+    /// The points that the operator's two files hold.
+    backup_point: Option<usize>,
+    dump_point: usize,
+    /// The restores that are unfinished. The operator works on the last.
+    restorations: Vec<restores::Restoration>,
+    orders: orders::Orders,
     /// The id of a call is derived from its index.
     calls: Vec<callers::Request>,
     /// The ids of the calls without a key that were told that they have not run.
@@ -119,8 +148,12 @@ impl<'c> Served<'c> {
             listed: story.members,
             least_quorum: if story.may_leave_one_member() { 1 } else { 2 },
             needs_restore: false,
-            attempt: None,
-            backup: None,
+            interruption: None,
+            backups: Vec::new(),
+            backup_point: None,
+            dump_point: ROOT,
+            restorations: Vec::new(),
+            orders: orders::Orders::new(story),
             calls: Vec::new(),
             turned_away: Vec::new(),
             workers: Default::default(),
@@ -142,11 +175,29 @@ impl<'c> Served<'c> {
 
     /// The cluster file and the program that a node gets.
     pub(super) fn launch(&self, node: usize, story: &Story) -> (&'c Config, &'c Program) {
-        let version = &self.service.versions[self.members[node].version];
+        self.launch_with(self.members[node].version, self.list_of(node), story)
+    }
+
+    /// The same with the right list of members.
+    pub(super) fn right_launch(&self, version: usize, story: &Story) -> (&'c Config, &'c Program) {
+        self.launch_with(version, self.listed, story)
+    }
+
+    fn launch_with(
+        &self,
+        version: usize,
+        members: usize,
+        story: &Story,
+    ) -> (&'c Config, &'c Program) {
+        let version = &self.service.versions[version];
         (
-            &version.lists[self.list_of(node) - 1][usize::from(story.short_log)],
+            &version.lists[members - 1][usize::from(story.short_log)],
             &version.replicated,
         )
+    }
+
+    pub(super) fn has_majority_with_data(&self) -> bool {
+        !self.needs_restore && self.nodes(|it| it.awaits_data) == 0
     }
 
     fn nodes(&self, is_wanted: impl Fn(&Member) -> bool) -> Nodes {
@@ -197,7 +248,11 @@ impl<'c> Served<'c> {
     }
 
     pub(super) fn note_wipe(&mut self, node: usize) {
-        (self.members[node].is_blank, self.members[node].stray) = (true, None);
+        let member = &mut self.members[node];
+        (member.is_blank, member.stray, member.restored) = (true, None, None);
+        if member.fate == Fate::Renewed {
+            member.fate = Fate::Open;
+        }
         self.note_damage(node);
     }
 
@@ -208,7 +263,8 @@ impl<'c> Served<'c> {
         let unsure = self.nodes(|it| {
             it.standing == Standing::Member || it.is_destroyed && it.standing != Standing::Outside
         });
-        self.needs_restore |= destroyed != 0 && 2 * destroyed.count_ones() >= unsure.count_ones();
+        let lacking = destroyed | self.nodes(|it| it.awaits_data);
+        self.needs_restore |= destroyed != 0 && 2 * lacking.count_ones() >= unsure.count_ones();
     }
 
     /// Two nodes have shown each other their identities.
@@ -218,6 +274,9 @@ impl<'c> Served<'c> {
         const RECENT: u64 = 2_000_000;
         for [own, peer] in [[one, other], [other, one]] {
             self.members[own].is_refused = !is_accepted;
+            if is_accepted {
+                self.share_fate(own, peer);
+            }
             let (stray, index, peer) = (self.members[own].stray, peer, &mut self.members[peer]);
             if stray.is_none() || peer.stray.is_some() {
                 continue;

@@ -1,25 +1,54 @@
 //! What the operator does to a service. It follows the manual's steps, but never asks whether now is a good time.
 
-use super::{Standing, World};
+use super::{Served, Standing, World};
+use crate::check::history::Wrong;
+use crate::computer::{Os, lock};
+use crate::log::{Entry, Sort};
 use crate::service::MAX_MEMBERS;
-use crate::story::Command;
-use crate::world::backup::Attempt;
-use crate::world::driver::front_of;
-use pasc_core::header::build_frame;
-use pasc_vm::frame::Frame;
-use pasc_vm::process::Outputs;
+use crate::service::trail::data_of;
+use crate::story::{BackupForm, Command, Origin, Reach, RestoreForm, is_last_step};
+use crate::world::shell::{Shell, Source};
+use crate::world::start::DIRECTORY;
+use pasc_console::exit::Failed;
+use pasc_core::storage::directory::{delete_state, has_state};
+use pasc_core::storage::files::Files;
 
 /// How long a member is down when the operator restarts it, in microseconds.
 pub(super) const RESTART: u64 = 50_000;
-const BACKUP_PAUSE: u64 = 1_000_000;
+
+/// When a command dies.
+#[derive(Clone, Copy)]
+pub(super) struct Interruption {
+    pub(super) after: u32,
+    pub(super) loses_power: bool,
+    /// Whether a search relies on the command having ended by then.
+    is_final: bool,
+}
 
 impl World<'_> {
-    pub(in crate::world) fn command(&mut self, command: Command, node: usize, lasts: u64) {
+    pub(in crate::world) fn command(
+        &mut self,
+        command: Command,
+        node: usize,
+        lasts: u64,
+    ) -> Result<(), String> {
         let Some(served) = &mut self.service else {
-            return;
+            return Ok(());
         };
-        let listed = served.listed;
+        let (listed, tries_pairs) = (served.listed, served.service.tries_pairs);
+        let interruption = served.interruption.take().map(|it| Interruption {
+            is_final: tries_pairs && is_last_step(command, it.after),
+            ..it
+        });
+        let usual = |reach| RestoreForm::usual(Origin::Backup, reach);
         match command {
+            Command::Interrupt { after, loses_power } => {
+                served.interruption = Some(Interruption {
+                    after,
+                    loses_power,
+                    is_final: false,
+                });
+            }
             Command::Deploy { version } => {
                 for (turn, node) in (0..).zip((node..node + listed).map(|it| it % listed)) {
                     served.members[node].deploy =
@@ -36,30 +65,32 @@ impl World<'_> {
                     .iter()
                     .position(|it| it.standing == Standing::Outside)
                 {
-                    self.add_member(node, self.time + lasts);
+                    self.start_new_member(node);
+                    self.order_addition(node, lasts, interruption)?;
                 }
             }
-            Command::Remove if served.members[node].standing == Standing::Member => {
-                (
-                    served.members[node].standing,
-                    served.members[node].asks_until,
-                ) = (Standing::Leaving, self.time + lasts);
-                served.count_losses();
+            Command::Remove => self.order_removal(node, lasts, interruption)?,
+            Command::ResetTime => self.order_time_reset(lasts, interruption)?,
+            Command::Fresh => self.delete_state(node, interruption),
+            Command::Backup => {
+                let form = BackupForm {
+                    replaces: true,
+                    forces: false,
+                    is_quick: true,
+                };
+                self.begin_backup(form, node, true, interruption);
             }
-            Command::Remove => {}
-            Command::Backup => served.attempt = Some(Attempt::new(node, self.time)),
+            Command::BackupAs(form) => self.begin_backup(form, node, false, interruption),
+            Command::Dump(form) => self.dump(form, node, interruption),
             Command::Rejoin => {
-                if let Some(backup) = served.backup.clone().filter(|_| node < listed) {
-                    served.note_damage(node);
-                    self.restore_node(&backup, node, true, RESTART);
-                }
+                self.begin_restoration(usual(Reach::Rejoin), node, lasts, interruption)?
             }
             Command::Restore => {
-                if served.backup.is_some() {
-                    self.restore_service();
-                }
+                self.begin_restoration(usual(Reach::All), node, lasts, interruption)?
             }
+            Command::RestoreAs(form) => self.begin_restoration(form, node, lasts, interruption)?,
         }
+        Ok(())
     }
 
     pub(in crate::world) fn end_command(&mut self, command: Command, node: usize) {
@@ -73,16 +104,13 @@ impl World<'_> {
         }
     }
 
-    /// Starts a node with itself in the list, and asks for its admission until a time.
-    pub(super) fn add_member(&mut self, node: usize, until: u64) {
+    /// Starts a node with itself in the list.
+    pub(super) fn start_new_member(&mut self, node: usize) {
         let Some(served) = &mut self.service else {
             return;
         };
         served.listed = served.listed.max(node + 1);
-        (
-            served.members[node].standing,
-            served.members[node].asks_until,
-        ) = (Standing::Joining, until);
+        served.members[node].standing = Standing::Joining;
         served.count_losses();
         if !std::mem::replace(&mut self.nodes[node].is_wanted, true) {
             served.members[node].version = served.active_version();
@@ -90,52 +118,10 @@ impl World<'_> {
         }
     }
 
-    /// Restores all listed members as a new cluster. Without a backup, they start empty. Either way, the loss is known.
-    pub(super) fn restore_service(&mut self) {
-        let Some(served) = &mut self.service else {
-            return;
-        };
-        let (backup, listed) = (served.backup.take(), served.listed);
-        served
-            .ledger
-            .forgive_since(backup.as_ref().map_or(0, |it| it.began));
-        (served.needs_restore, served.attempt) = (false, None);
-        for member in &mut served.members[..listed] {
-            *member = super::Member {
-                standing: Standing::Member,
-                version: member.version,
-                is_blank: backup.is_none(),
-                ..super::Member::default()
-            };
-        }
-        self.count("restores");
-        for node in 0..listed {
-            self.nodes[node].is_wanted = true;
-            match &backup {
-                Some(backup) => self.restore_node(backup, node, false, RESTART),
-                None => {
-                    self.halt(node, "its node is emptied, for lack of a backup", RESTART);
-                    self.replace_disk(node, Default::default());
-                }
-            }
-        }
-    }
-
-    /// Goes on with the deploy, the backup and the changes of members that are under way.
+    /// Goes on with the deploy, the backups and the restores that are under way.
     pub(super) fn continue_commands(&mut self) -> Result<(), String> {
-        if let Some(mut attempt) = self.service.as_mut().and_then(|it| it.attempt.take()) {
-            let backup = self
-                .continue_backup(&mut attempt)
-                .filter(|it| self.is_usable(it));
-            self.with_service(|world, served| match backup {
-                Some(backup) if served.members[backup.node].stray.is_none() => {
-                    world.check_backup(served, &backup);
-                    served.attempt = Some(Attempt::new(backup.node, world.time + BACKUP_PAUSE));
-                    served.backup = Some(backup);
-                }
-                _ => served.attempt = Some(attempt),
-            });
-        }
+        self.continue_backups()?;
+        self.continue_restoration()?;
         for node in 0..MAX_MEMBERS {
             let Some(member) = self.service.as_mut().map(|it| &mut it.members[node]) else {
                 break;
@@ -143,80 +129,142 @@ impl World<'_> {
             if let Some((_, version)) = member.deploy.take_if(|(due, _)| *due <= self.time) {
                 member.version = version;
                 self.stop(node, RESTART);
-            } else if self.time < member.asks_until {
-                let joins = member.standing != Standing::Leaving;
-                self.change_members(node, joins)?;
+            } else if member.must_join {
+                self.insist_on_addition(node)?;
             }
         }
+        self.watch_members();
         Ok(())
     }
 
-    /// Asks another member once, as `pasc members` does.
-    fn change_members(&mut self, node: usize, joins: bool) -> Result<(), String> {
-        let Some(served) = &self.service else {
-            return Ok(());
-        };
-        let others = (0..served.listed).filter(|it| {
-            (joins || *it != node)
-                && served.members[*it].served.is_some()
-                && self.nodes[*it].listens()
+    /// `pasc up --fresh`, as it reaches one member.
+    fn delete_state(&mut self, node: usize, interruption: Option<Interruption>) {
+        self.halt(node, "its node is stopped", RESTART);
+        let os = self.new_os(node);
+        interruption.inspect(|it| os.interrupt_after(it.after));
+        let deleted = delete_state(&[Files::new(&os.system(), DIRECTORY.as_ref())]);
+        let outcome = deleted.map_err(|(_, error)| Failed::io(error));
+        if self.end_process(&os, "up --fresh", outcome.as_ref().err(), interruption) {
+            self.nodes[node].computer().lose_power();
+        }
+        let copy = Source(self.nodes[node].computer.clone(), DIRECTORY).copy();
+        let files = Files::new(&Os::new(&copy.0, &self.site).system(), DIRECTORY.as_ref());
+        if !has_state(&files).unwrap_or(true) {
+            self.forget_epochs(node);
+            self.service.iter_mut().for_each(|it| it.note_wipe(node));
+        } else if outcome.is_ok() {
+            self.catch_lie("up --fresh", "succeeds, but leaves the state");
+        }
+    }
+}
+
+/// What all commands share.
+impl World<'_> {
+    pub(super) fn interrupted_shell(
+        &self,
+        source: Option<&Source>,
+        interruption: Option<Interruption>,
+    ) -> Shell {
+        let shell = self.shell(source);
+        interruption.inspect(|it| shell.os.interrupt_after(it.after));
+        shell
+    }
+
+    /// Logs how a command has ended. Returns whether the computers that it has written to lose power now, as they may after a success too.
+    pub(super) fn end_process(
+        &mut self,
+        os: &Os,
+        command: &str,
+        failed: Option<&Failed>,
+        interruption: Option<Interruption>,
+    ) -> bool {
+        match failed {
+            _ if !os.is_alive() => self.note_interruption(command, os.changes(), interruption),
+            Some(failed) => self.note_failure(command, failed),
+            None => self.tell_operator(&format!(
+                "`pasc {command}` succeeds after {} steps",
+                os.changes()
+            )),
+        }
+        os.has_lost_power() || interruption.is_some_and(|it| it.loses_power)
+    }
+
+    pub(super) fn note_failure(&mut self, command: &str, failed: &Failed) {
+        self.count("failed_commands");
+        self.tell_operator(&format!(
+            "`pasc {command}` exits {}: {}",
+            failed.code as u8,
+            failed.text.replace('\n', ". ")
+        ));
+    }
+
+    pub(super) fn note_interruption(
+        &mut self,
+        command: &str,
+        steps: u32,
+        interruption: Option<Interruption>,
+    ) {
+        self.count("interrupted_commands");
+        self.tell_operator(&format!("`pasc {command}` dies after {steps} steps"));
+        if let Some(Interruption {
+            after,
+            is_final: true,
+            ..
+        }) = interruption
+        {
+            let why =
+                format!("`pasc {command}` takes more than the {after} steps that `--pairs` tries");
+            self.outcome.undecided = Some(why);
+        }
+    }
+
+    pub(super) fn tell_operator(&mut self, text: &str) {
+        self.note(Entry::All {
+            sort: Sort::Host,
+            text: text.to_owned(),
         });
-        let Some(&asked) = self.chance.pick(&Vec::from_iter(others)) else {
-            return Ok(());
-        };
-        let request = self
-            .change_request(asked, node, joins)
-            .ok_or("the gateway knows no change of members")?;
-        let mut is_done = false;
-        self.turn(asked, |core, wires| {
-            core.receive(wires, &request)?;
-            let mut replies = Outputs::new(&core.results.frames).flat_map(Frame::parse);
-            is_done = replies.any(|it| it.body.get(4..) == Some(b"ok"));
-            Ok(())
-        })?;
-        if let Some(served) = self.service.as_mut().filter(|_| is_done) {
-            let member = &mut served.members[node];
-            (member.standing, member.asks_until) = (
-                if joins {
-                    Standing::Member
-                } else {
-                    Standing::Outside
-                },
-                0,
-            );
-            self.count("member_changes");
-            self.note_node(node, if joins { "is a member" } else { "is no member" });
-            if !joins {
-                self.nodes[node].is_wanted = false;
-                self.stop(node, 0);
-            }
-        }
-        Ok(())
     }
 
-    fn change_request(&self, asked: usize, node: usize, joins: bool) -> Option<Vec<u8>> {
-        let (replica, gateway) = self.replica_on(asked)?;
-        let program = &self.cluster.kind_of(gateway).program;
-        let record = program.message_record(program.find_message(if joins {
-            "Join"
-        } else {
-            "Leave"
-        })?)?;
-        let mut body = (node as u64 + 1).to_le_bytes().to_vec();
-        if joins {
-            let place = self
-                .cluster
-                .config
-                .nodes
-                .place(node, &self.cluster.nodes[node])
-                .ok()?;
-            body.extend([&(place.len() as u32).to_le_bytes(), place.as_bytes()].concat());
+    pub(super) fn catch_lie(&mut self, command: &str, what: &str) {
+        if !self.over {
+            self.violate(Wrong::Kept, format!("`pasc {command}` {what}"));
         }
-        Some(build_frame(
-            program.types.fingerprint(record),
-            &front_of(self.cluster.address(replica)),
-            self.cluster.address(gateway),
-            &body,
-        ))
+    }
+
+    /// The point of the last state that a command has had. If it has loaded a dump, that dump was taken at the point `dumped`.
+    pub(super) fn locate_command(&mut self, command: &str, dumped: usize) -> Option<usize> {
+        self.check_loaded_states();
+        let (trail, time) = (std::mem::take(&mut *lock(&self.site.trail)), self.time);
+        let served = self.service.as_mut()?;
+        let differs = trail
+            .iter()
+            .find_map(|it| it.built_data())
+            .is_some_and(|data| !served.has_data(dumped, data));
+        let located = match differs {
+            true => Err("builds other data from a dump than the dump's source had"),
+            false => served
+                .history
+                .follow_trail(trail, dumped, served.service, time),
+        };
+        located
+            .inspect_err(|what| self.catch_lie(command, what))
+            .ok()?
+    }
+}
+
+impl Served<'_> {
+    fn has_data(&mut self, point: usize, data: &[(String, pasc_vm::Value)]) -> bool {
+        // A flaw in the history is reported once a member answers from it.
+        let is_sound = self
+            .reader
+            .follow(&self.history, point, self.service)
+            .is_ok();
+        !is_sound
+            || self
+                .reader
+                .machine
+                .as_mut()
+                .and_then(data_of)
+                .is_some_and(|it| it == data)
     }
 }

@@ -4,7 +4,6 @@
 use super::operator::RESTART;
 use super::{Member, ROUND, Served, Standing, World};
 use crate::check::history::Wrong;
-use crate::log::{Entry, Sort};
 use crate::service::MAX_MEMBERS;
 
 /// The time between two looks at `/ready`.
@@ -47,7 +46,9 @@ impl World<'_> {
         (0..MAX_MEMBERS).try_for_each(|node| self.look_at(node))?;
         match self.service.as_ref().map(|it| it.stage) {
             _ if self.over => {}
-            Some(Stage::Faults) if self.is_story_over() => self.end_faults(),
+            Some(Stage::Faults) if self.is_story_over() && !self.is_operator_busy() => {
+                self.end_faults()
+            }
             Some(Stage::Recovering { since, well }) => {
                 if let Some(Err((wrong, text))) = self
                     .with_service(|world, served| world.check_progress_since(served, since, well))
@@ -58,7 +59,7 @@ impl World<'_> {
                     self.go_back();
                 }
                 if well.is_none() && self.time == since + PATIENCE[1] {
-                    self.replace_losses();
+                    self.replace_losses()?;
                 }
             }
             _ => {}
@@ -94,11 +95,11 @@ impl World<'_> {
         Ok(())
     }
 
-    fn tell_operator(&mut self, text: &str) {
-        self.note(Entry::All {
-            sort: Sort::Host,
-            text: text.to_owned(),
-        });
+    /// Whether an order is still running. Each ends by itself.
+    fn is_operator_busy(&self) -> bool {
+        self.service
+            .as_ref()
+            .is_some_and(|it| it.orders.is_running())
     }
 
     /// The operator takes back every member that it has removed, or has tried to.
@@ -108,15 +109,19 @@ impl World<'_> {
         let Some(served) = &mut self.service else {
             return;
         };
-        served.attempt = None;
+        served.backups.clear();
         served.stage = Stage::Recovering {
             since: self.time,
             well: None,
         };
-        for node in Vec::from_iter(
+        let outsiders = Vec::from_iter(
             (0..served.listed).filter(|it| served.members[*it].standing != Standing::Member),
-        ) {
-            self.add_member(node, u64::MAX);
+        );
+        outsiders
+            .iter()
+            .for_each(|node| served.members[*node].must_join = true);
+        for node in outsiders {
+            self.start_new_member(node);
         }
     }
 
@@ -139,13 +144,15 @@ impl World<'_> {
         served.members[..served.listed]
             .iter_mut()
             .filter(|it| it.ready_since.is_none())
-            .for_each(|it| it.asks_until = u64::MAX);
+            .for_each(|it| it.must_join = true);
     }
 
     /// With the data of a majority intact, it only empties the members whose data is destroyed and that do not start or are refused.
-    fn replace_losses(&mut self) {
+    fn replace_losses(&mut self) -> Result<(), String> {
         self.tell_operator("the operator replaces what is lost");
-        let Some(served) = &self.service else { return };
+        let Some(served) = &self.service else {
+            return Ok(());
+        };
         if served.needs_restore {
             return self.restore_service();
         }
@@ -156,6 +163,7 @@ impl World<'_> {
         for node in Vec::from_iter((0..served.listed).filter(is_lost)) {
             self.wipe(node, RESTART);
         }
+        Ok(())
     }
 
     fn check_progress_since(
