@@ -330,8 +330,8 @@ impl Opener<'_> {
             self.addresses(),
         );
         let extent = |log: &Log| {
-            let files = log.segments.iter().map(|it| (it.header.file, it.last));
-            (Vec::from_iter(files), log.epochs(&addresses, log.last()))
+            let ends = log.segments.last().map(|_| (log.newest(), log.last()));
+            (ends, log.length(), log.epochs(&addresses, log.last()))
         };
         match extent(&again) == extent(black_box(&loaded.log)) && self.check_epochs(loaded).is_ok()
         {
