@@ -27,6 +27,7 @@ SHORT = {
     "advice": [
         "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
         " handover:lost_state_alone handover:lost_state_of_member handover:two_histories versions:new_variable local"
+        " dumps backups:second_restore backups:other_program"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": ["tests/node/disks.py --rounds 4", "tests/node/storage.py disk ensemble reuse snapshots"],
@@ -47,7 +48,11 @@ SHORT = {
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services/members.py counter growth removal"],
-    "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals dumps", "tests/services/dump_flips.py --flips 30"],
+    "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
+    "restores": [
+        "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside released_load",
+        "tests/services/dump_flips.py --flips 30",
+    ],
     "life": ["tests/services/life.py clocks mailboxes starvation own_messages proxies stops", "tests/services/payouts.py --seconds 1"],
     "metrics": ["tests/servers/metrics.py"],
     "library": ["tests/stdlib/compare.py --cases 20000"],
@@ -63,7 +68,8 @@ LONG = {
     "replicated": [
         "tests/services/members.py --rounds 3 --entries 500000",
         "tests/services/upgrade.py --release f147907",
-        "tests/services/deploys.py stuck dumps --entries 1000000",
+        "tests/services/deploys.py stuck",
+        "tests/services/restores.py all_types --entries 1000000",
         "tests/services/payouts.py",
         "tests/services/dump_flips.py",
         "tests/services/dump_flips.py --released --flips 500",

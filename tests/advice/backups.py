@@ -1,6 +1,7 @@
 """Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
 
-from steps import CLUSTER, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
+from harness.served import deploy
+from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
 
 
 def restore_one_or_all():
@@ -35,7 +36,7 @@ def backup_of_another_cluster():
             check([last.start(), first], "early", "since")
 
 
-def restore_unnoticed(members, backup):
+def restore_unnoticed(members, backup, cause="from the backup"):
     """Restores the last member while the others cannot object. Returns why it then refuses them."""
     *others, last = members
     stop(members)
@@ -43,7 +44,7 @@ def restore_unnoticed(members, backup):
     (last.directory / "log").unlink()
     last.start()
     start(others)
-    return logged(last, "from the backup")
+    return logged(last, cause)
 
 
 def one_member_restored():
@@ -86,9 +87,50 @@ def different_backups():
         last.wipe()
         check([last.start(), first], "early", "since")
 
-        says(restore_unnoticed(members, other), "restore all nodes from the same backup, which discards all later writes")
+        says(
+            restore_unnoticed(members, other),
+            "restore all nodes from the same backup and with the same program, which discards all later writes",
+        )
         restore_all(members, other)
         check(members, "early", "late")
+
+
+def second_restore():
+    """The same backup is restored again, but not on all members."""
+    with notebook(3) as (members, backup):
+        first, second, last = members
+        restore_all(members, backup)
+        first.send("Add", note="bad")
+        check(members, "early", "bad")
+        message = restore_unnoticed(members, backup, "was restored again")
+        says(message, "start n3 with an empty directory")
+        last.stop()
+        last.wipe()
+        check([last.start(), first], "early", "bad")
+
+        # A new directory does not know which cluster it replaces.
+        stop(members)
+        second.wipe()
+        for member in (first, second):
+            restore(member, backup, "--replace")
+        last.start()
+        start([first, second])
+        check([first, second], "early")
+        says(logged(first, "was restored again"), "restore n3 once more too")
+        restore_all([last], backup)
+        check(members, "early")
+
+
+def other_program():
+    with notebook(1) as ((member,), _):
+        deploy([member], NOTES + "migration 1 reverse { notes.reverse() }")
+        backup = back_up(member, "new")
+        member.stop()
+        member.program = NOTES
+        message = restore(member, backup, "--replace", succeeds=False)
+        assert not list(member.data.glob("*.replaced-*"))
+        says(restore(member, backup, "--replace", named(message, "holds, add `(.*?)`")), "the backup's own program will run")
+        check([member.start()], "late", "early")
 
 
 def forced_backup():

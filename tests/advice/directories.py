@@ -185,6 +185,9 @@ def no_reserve():
     last = nodes[-1]
     with small_disk(nodes) as filler:
         last.send("Add", note="early")
+        aside = last.files.with_suffix(".replaced-1")
+        aside.mkdir()
+        (aside / "log-1").write_text("old")
         # The node's own files fill the disk in the second round, so that an empty directory has room.
         for file, remedy in (filler, filler.unlink), (last.files / "filler", lambda: shutil.rmtree(last.files)):
             last.stop()
@@ -193,6 +196,7 @@ def no_reserve():
             fill_up(file)
             message = refusal(last)
             says(message, "Free some space")
+            says(message, f"Old files take room in {aside} (1 MiB)")
             says(message, "If the other members are ready and have copies of all its data, an empty directory will also do")
             check(nodes[:2], "early")
             remedy()

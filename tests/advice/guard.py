@@ -13,7 +13,8 @@ SOURCES = ["runtime", "src/node", "src/load", "vm/src/storage", "stdlib/service.
 SOURCES += ["servers/paxos", "servers/simplekv", "servers/zookeeper"]
 VERBS = "clear|delete|discard|drop|erase|force|move|overwrite|purge|reset|remove|rename|replace|restore|roll back|start over|truncate|wipe"
 PHRASES = [
-    r"--(bootstrap|force|fresh|rejoin|replace|restore|salvage)\b",
+    r"--(bootstrap|force|fresh|keep-program|rejoin|replace|restore|salvage)\b",
+    r"add the (first )?line",
     r"pasc (reset-time|restore|zookeeper confirm)",
     r"an empty (data directory|directory|one)|`drop |`rm |send FLUSH|\{WAYS_BACK\}",
 ]

@@ -25,7 +25,7 @@ def interrupt_restore(server, backup):
     identity = server.files / "identity"
     before = identity.read_bytes()
     with subprocess.Popen([*server.command(), "--restore", backup, "--replace"], cwd=server.directory, stderr=writing) as command:
-        wait_for("the first node", lambda: identity.exists() and identity.read_bytes() != before)
+        wait_for("the first node", lambda: identity.read_bytes() != before and not (server.files / "restoring").exists())
         command.kill()
     os.close(reading)
     os.close(writing)
@@ -41,9 +41,9 @@ def interrupted_restore():
         interrupt_restore(server, backup)
         for node in ("n2", "n3"):
             message = refusal(server)
-            says(message, f"a restore was interrupted before it reached {node}")
-            says(pasc(server, "node", CLUSTER, "--name", node, succeeds=False), "a restore was interrupted")
-            (server.directory / named(message, "To keep this node's old state instead, delete (.*)")).unlink()
+            says(message, f"{node} did not finish")
+            says(pasc(server, "node", CLUSTER, "--name", node, succeeds=False), f"{node} did not finish")
+            (server.directory / named(message, "the old data or nothing, delete (.*)")).unlink()
         server.files.rename(server.directory / "restored")
         check([server.start()], "early", "late")
         server.stop()
@@ -57,6 +57,39 @@ def interrupted_restore():
         pasc(server, "dump", backup, "saved.jsonl")
         interrupt_restore(server, "saved.jsonl")
         restore(server, "saved.jsonl", named(refusal(server), "Repeat it with `(.*?)`"))
+        check([server.start()], "early")
+
+
+def released_mark():
+    with serving([local(1)]) as (server,):
+        server.send("Add", note="early")
+        backup = back_up(server)
+        server.send("Add", note="late")
+        server.stop()
+        mark = server.data / "n1.restoring"
+        mark.touch()
+        (server.directory / named(refusal(server), "To keep this node's old state instead, delete (.*)")).unlink()
+        check([server.start()], "early", "late")
+        server.stop()
+        mark.touch()
+        restore(server, backup, named(refusal(server), "Repeat it with `(.*?)`"))
+        check([server.start()], "early")
+
+
+def failed_restore():
+    """The second of three new directories cannot be written."""
+    with serving([local(3)]) as (server,):
+        server.send("Add", note="early")
+        backup = back_up(server)
+        server.stop()
+        server.wipe()
+        obstacle = server.data / "n2" / "lock"
+        obstacle.mkdir(parents=True)
+        message = restore(server, backup, succeeds=False)
+        says(message, "The restore of n2, n3 is unfinished")
+        obstacle.rmdir()
+        says(refusal(server), "n2 did not finish")
+        restore(server, backup, named(message, "safe to repeat it with `(.*?)`"))
         check([server.start()], "early")
 
 

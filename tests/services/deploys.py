@@ -1,7 +1,5 @@
 #!/usr/bin/env python3
-"""Deploys good and bad versions of a service, takes them back, rehearses them, and dumps and loads the data."""
-
-import json
+"""Deploys good and bad versions of a service, takes them back, and rehearses them."""
 
 from harness import PASC, argument_parser, isolate, serving, verdict, wait_for
 from harness.released import release
@@ -19,34 +17,6 @@ proc total() -> Total { Total { amount: sum(amount for _, amount in prices) } }
 """
 CENTS = EUROS + "migration 1 cents { for item in prices.keys() { prices[item] *= 100 } }\n"
 NO_GIFTS = EUROS.replace(", Gift", "").replace("Kind.Gift", "Kind.Plain")
-ALL_TYPES = """
-enum Shape { Dot, Line(int, float) }
-record Row { flag: bool, name: text, raw: bytes, who: address, span: duration, shape: Shape, maybe: option<option<int>> }
-message Fill { from: int, count: int }
-message Show {}
-message Sizes { rows: int, fired: int }
-timer due((int, text))
-state {
-    rows: map<int, Row>, nested: ordered_map<(int, text), map<text, list<int>>>, tags: set<text>, ranks: ordered_set<int>
-    order: list<float>, fired: int = 0
-}
-on Fill(m) {
-    for n in m.from..m.from + m.count {
-        let shape = if n % 2 == 0 { Shape.Dot } else { Shape.Line(9_223_372_036_854_775_807 - n, n.to_float() / 3.0) }
-        let maybe: option<option<int>> = if n % 3 == 0 { none } else if n % 3 == 1 { some(none) } else { some(some(n)) }
-        rows[-n] = Row { flag: n % 2 == 0, name: "é\\n{n}", raw: encode(n), who: sender, span: n * 1ms, shape, maybe }
-        if n % 10 != 0 { continue }
-        nested[(n % 7, "{n}")] = {"z": [n], "a": []}
-        tags.insert("{n}")
-        ranks.insert(-n)
-        order.push(n.to_float() / 7.0)
-        set due((n, "x")) in 30d
-    }
-    reply Sizes { rows: rows.len(), fired }
-}
-on timer due { fired += 1 }
-on Show { reply Sizes { rows: rows.len(), fired } }
-"""
 
 
 def totals(members):
@@ -139,32 +109,6 @@ def rehearsals(_options):
         assert "would misread" in member.restore("cents.jsonl", code=5)
 
 
-def data_of(dump):
-    """Leaves out the list of earlier versions, which each load extends."""
-    return [line for line in dump.read_text().split("\n") if '"pasc_earlier"' not in line]
-
-
-def dumps(options):
-    with serving(service(ALL_TYPES, 1)) as (member,):
-        for start in range(0, options.entries, 5000):
-            member.send("Fill", f"fill{start}", **{"from": start, "count": 5000})
-        member.stop()
-        member.pasc("dump", "data", "first.jsonl")
-        member.wipe()
-        lines = (member.directory / "first.jsonl").read_text().split("\n")
-        bad = next(number for number, line in enumerate(lines) if '"rows"' in line and '"key"' in line)
-        lines[bad] = json.dumps(json.loads(lines[bad]) | {"value": 1})
-        (member.directory / "bad.jsonl").write_text("\n".join(lines))
-        assert f"bad.jsonl:{bad + 1}" in member.restore("bad.jsonl", code=5)
-        assert not member.files.exists()
-        member.restore("first.jsonl")
-        member.pasc("dump", "data", "second.jsonl")
-        assert data_of(member.directory / "first.jsonl") == data_of(member.directory / "second.jsonl")
-        member.start().wait()
-        assert member.send("Fill", "fill0", **{"from": 0, "count": 5000})["rows"] == 5000
-        assert member.send("Show") == {"rows": options.entries, "fired": 0}
-
-
 def stuck(options):
     """`f147907` stops for good in a switch that it cannot convert."""
     members = service(EUROS, 3)
@@ -188,10 +132,9 @@ def stuck(options):
 
 
 def main():
-    scenarios = {scenario.__name__: scenario for scenario in (aborts, rollbacks, stored, rehearsals, dumps, stuck)}
+    scenarios = {scenario.__name__: scenario for scenario in (aborts, rollbacks, stored, rehearsals, stuck)}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
-    parser.add_argument("--entries", type=int, default=10_000, help="for `dumps`; a multiple of 5000 [default: %(default)s]")
     options = parser.parse_args()
     options.old = release("f147907").binary if "stuck" in options.scenarios else None
     isolate()

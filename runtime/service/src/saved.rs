@@ -48,6 +48,12 @@ struct Command {
     body: Vec<u8>,
 }
 
+enum Decision {
+    Commit,
+    /// With the reason.
+    Abort(String),
+}
+
 /// The slot that a replica needs next.
 pub fn position(machine: &mut Machine) -> Result<u64, Error> {
     module::number(machine, module::POSITION)
@@ -148,8 +154,8 @@ impl SavedLog {
         let version = module::bytes(machine, module::NEXT_VERSION)?;
         let mut commit = || switch::switch_alone(machine, &version, origin.mode).map(drop);
         let problem = match (decision, pending.rule) {
-            (Some(Ok(())), _) | (None, Rule::Certain) => return commit(),
-            (Some(Err(problem)), _) => problem,
+            (Some(Decision::Commit), _) | (None, Rule::Certain) => return commit(),
+            (Some(Decision::Abort(problem)), _) => problem,
             (None, Rule::Log) => "the switch was not decided when the state was saved".to_owned(),
             // That release switches whenever it can.
             (None, Rule::Released) => match commit() {
@@ -239,15 +245,15 @@ impl Command {
         })
     }
 
-    /// A `Decision` of `switching.pasc` about the switch at this slot: a commit, or an abort with its reason.
-    fn decision(&self, slot: u64) -> Option<Result<(), String>> {
+    /// What this command says about the switch at this slot; `switching.pasc` has its layout.
+    fn decision(&self, slot: u64) -> Option<Decision> {
         let (own_slot, rest) = self.body.split_first_chunk()?;
         let (digest, problem) = rest.split_first_chunk::<8>()?;
         match (digest, problem) {
             _ if self.client != HOST || u64::from_le_bytes(*own_slot) != slot => None,
             ([0, 0, 0, 0, 0, 0, 0, 0], []) => None,
-            (_, []) => Some(Ok(())),
-            _ => Some(Err(String::from_utf8_lossy(problem).into_owned())),
+            (_, []) => Some(Decision::Commit),
+            _ => Some(Decision::Abort(String::from_utf8_lossy(problem).into_owned())),
         }
     }
 }

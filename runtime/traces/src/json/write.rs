@@ -48,7 +48,7 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
     match value {
         // Writing to a String cannot fail.
         Value::Int(int) | Value::Duration(int) if style.quotes(*int) => {
-            drop(write!(out, "\"{int}\""))
+            let _ = write!(out, "\"{int}\"");
         }
         Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
         Value::Float(zero)
