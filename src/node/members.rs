@@ -11,7 +11,7 @@ use pasc_host::Span;
 use pasc_host::config::check_socket;
 use pasc_host::members::Member;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -100,7 +100,8 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
 fn give(plan: &Plan, order: &Order, wait: Span) -> Result<(), Failed> {
     let asking = order.begin(plan, 0, wait)?;
     std::thread::sleep(Duration::from_micros(order.delay()));
-    repeat(plan, asking, [PROBE, &order.message()])
+    let run = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
+    repeat(plan, asking, [PROBE, &order.message(run)])
 }
 
 /// Sends the probe and the message to the processes in turn, until the outcome is known. The time of `asking` begins at 0.

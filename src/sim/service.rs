@@ -11,7 +11,7 @@ use pasc_lang::SourceFile;
 use pasc_run::cli::assignment;
 use pasc_sim::Cluster;
 use pasc_sim::service::{MAX_CALLS, MAX_MEMBERS, Remarks, Service, Topic, Version};
-use pasc_sim::story::count_pairs;
+use pasc_sim::story::{count_pairs, count_round};
 use pasc_traces::{Reader, Whose};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -172,7 +172,8 @@ impl ServiceArgs {
         });
         if self.pairs {
             say(format!(
-                "note: `--seeds {}` tries all pairs and steps",
+                "note: `--seed 0 --seeds {}` tries every pair and every step, and `--seeds {}` every pair at every step",
+                count_round(),
                 count_pairs()
             ));
         }

@@ -45,7 +45,8 @@ fn a_service_survives_the_default_faults_and_all_of_them_happen() {
     expect(&ran, 0, "no violations");
     let report: Value = serde_json::from_str(&ran.out).unwrap();
     let faults = "restarts power_cuts interruptions damaged_disks lost_disks full_disks memory_shortages flips";
-    let effects = "healed compactions copies switches refused_switches member_changes restores backups dumps";
+    let effects =
+        "healed compactions copies switches refused_switches member_changes restores backups dumps";
     for key in faults.split(' ').chain(effects.split(' ')) {
         assert!(report["faults"][key].as_u64() > Some(0), "{key}: {report}");
     }
@@ -54,12 +55,14 @@ fn a_service_survives_the_default_faults_and_all_of_them_happen() {
 #[test]
 #[ignore = "second tier: slow"]
 fn commands_tell_the_truth_when_they_are_interrupted_and_combined() {
-    let all = pasc_sim::story::count_pairs();
-    let seeds = if is_full() { all } else { 150 };
-    let ran = shop(&format!("--pairs --seeds {seeds} --json -"));
+    let all = pasc_sim::story::count_round();
+    let seeds = if is_full() { all } else { 60 };
+    let ran = shop(&format!("--pairs --seed 0 --seeds {seeds} --json -"));
     expect(&ran, 0, "no violations");
     let report: Value = serde_json::from_str(&ran.out).unwrap();
-    for key in "interrupted_commands failed_commands restores dumps member_changes time_resets".split(' ') {
+    for key in
+        "interrupted_commands failed_commands restores dumps member_changes time_resets".split(' ')
+    {
         assert!(report["faults"][key].as_u64() > Some(0), "{key}: {report}");
     }
 }

@@ -31,11 +31,14 @@ pub enum Order {
 }
 
 impl Order {
-    /// The message for a gateway, as JSON.
-    pub fn message(&self) -> String {
+    /// The message for a gateway, as JSON. `run` tells this run of the command from earlier ones.
+    pub fn message(&self, run: u64) -> String {
         let (name, body) = match self {
-            Order::Add { number, address } => ("Join", json!({"member": number, "place": address})),
-            Order::Remove { number } => ("Leave", json!({"member": number})),
+            Order::Add { number, address } => (
+                "Join",
+                json!({"member": number, "place": address, "order": run}),
+            ),
+            Order::Remove { number } => ("Leave", json!({"member": number, "order": run})),
             Order::ResetTime => ("ResetTime", json!({})),
         };
         json!({"type": name, "body": body}).to_string()

@@ -253,7 +253,9 @@ impl Command {
             _ if self.client != HOST || u64::from_le_bytes(*own_slot) != slot => None,
             ([0, 0, 0, 0, 0, 0, 0, 0], []) => None,
             (_, []) => Some(Decision::Commit),
-            _ => Some(Decision::Abort(String::from_utf8_lossy(problem).into_owned())),
+            _ => Some(Decision::Abort(
+                String::from_utf8_lossy(problem).into_owned(),
+            )),
         }
     }
 }

@@ -10,7 +10,7 @@ pub use crate::computer::{Call, Errors};
 pub use crate::service::Topic;
 pub use command::{BackupForm, Command, DumpForm, Origin, Reach, RestoreForm};
 pub(crate) use pairs::is_last_step;
-pub use pairs::{ACTIONS, count_pairs};
+pub use pairs::{ACTIONS, count_pairs, count_round};
 
 use crate::cluster::Cluster;
 use pasc_host::Span;

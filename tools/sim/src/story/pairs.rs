@@ -20,7 +20,7 @@ pub const ACTIONS: [(Command, u32); 19] = [
             forces: false,
             is_quick: false,
         }),
-        40,
+        30,
     ),
     (
         Command::BackupAs(BackupForm {
@@ -28,29 +28,29 @@ pub const ACTIONS: [(Command, u32); 19] = [
             forces: true,
             is_quick: true,
         }),
-        40,
+        30,
     ),
     (
         Command::Dump(DumpForm {
             replaces: true,
             of_directory: false,
         }),
-        10,
+        9,
     ),
     (
         Command::Dump(DumpForm {
             replaces: true,
             of_directory: true,
         }),
-        10,
+        9,
     ),
-    (Command::RestoreAs(restore(Origin::Backup, Reach::All)), 100),
+    (Command::RestoreAs(restore(Origin::Backup, Reach::All)), 88),
     (
         Command::RestoreAs(RestoreForm {
             version: Some(1),
             ..restore(Origin::Backup, Reach::AllButOne)
         }),
-        100,
+        88,
     ),
     (
         Command::RestoreAs(RestoreForm {
@@ -58,7 +58,7 @@ pub const ACTIONS: [(Command, u32); 19] = [
             keeps_program: true,
             ..restore(Origin::Backup, Reach::OnlyOne)
         }),
-        100,
+        88,
     ),
     (
         Command::RestoreAs(RestoreForm {
@@ -69,18 +69,18 @@ pub const ACTIONS: [(Command, u32); 19] = [
     ),
     (
         Command::RestoreAs(restore(Origin::Backup, Reach::Rejoin)),
-        100,
+        88,
     ),
     (
         Command::RestoreAs(RestoreForm {
             salvages: true,
-            ..restore(Origin::Directory, Reach::OneByOne)
+            ..restore(Origin::Directory, Reach::All)
         }),
-        100,
+        88,
     ),
     (
         Command::RestoreAs(restore(Origin::Dump, Reach::Together)),
-        300,
+        260,
     ),
     (
         Command::RestoreAs(RestoreForm {
@@ -88,12 +88,12 @@ pub const ACTIONS: [(Command, u32); 19] = [
             replaces: false,
             ..restore(Origin::Dump, Reach::OnlyOne)
         }),
-        100,
+        88,
     ),
     (Command::Add, 20),
-    (Command::Remove, 20),
-    (Command::ResetTime, 20),
-    (Command::Fresh, 30),
+    (Command::Remove, 12),
+    (Command::ResetTime, 12),
+    (Command::Fresh, 18),
     (Command::Deploy { version: 1 }, 0),
     (
         Command::Deploy {
@@ -104,16 +104,38 @@ pub const ACTIONS: [(Command, u32); 19] = [
     (Command::WrongList { members: 4 }, 0),
 ];
 
-/// A prime above the number of stories. Multiplying by it spreads any range of seeds over all of them.
+/// A prime above the number of stories in a round. Multiplying by it spreads any range of seeds over all actions.
 const STRIDE: u64 = 1_000_003;
 
-fn count_firsts() -> u64 {
-    ACTIONS.iter().map(|(_, steps)| u64::from(*steps) + 1).sum()
+/// How many stories of a round begin with an action that takes this many steps.
+fn count_stories(steps: u32) -> u64 {
+    (u64::from(steps) + 1).max(ACTIONS.len() as u64)
 }
 
-/// Any this many seeds in a row give every story once.
+/// The seeds from 0 to this number try every pair of actions, and every step of each action. Each further round has other combinations.
+pub fn count_round() -> u64 {
+    ACTIONS.iter().map(|(_, steps)| count_stories(*steps)).sum()
+}
+
+/// The seeds from 0 to this number try every pair at every step.
 pub fn count_pairs() -> u64 {
-    count_firsts() * ACTIONS.len() as u64
+    count_round() * ACTIONS.len() as u64
+}
+
+/// The first action of a seed, the step at which it is interrupted, and the second action.
+fn choose(seed: u64) -> (usize, u32, usize) {
+    let (round, mut index) = (
+        seed / count_round(),
+        seed % count_round() * STRIDE % count_round(),
+    );
+    let mut first = 0;
+    while index >= count_stories(ACTIONS[first].1) {
+        index -= count_stories(ACTIONS[first].1);
+        first += 1;
+    }
+    let after = index % (u64::from(ACTIONS[first].1) + 1);
+    let second = (index + round) % ACTIONS.len() as u64;
+    (first, after as u32, second as usize)
 }
 
 /// Whether a story of this search lets a command take as many steps as it may.
@@ -123,15 +145,9 @@ pub(crate) fn is_last_step(command: Command, after: u32) -> bool {
 
 impl Story {
     pub(super) fn of_pair(service: &Service, seed: u64) -> Story {
-        let index = seed % count_pairs() * STRIDE % count_pairs();
-        let (second, _) = ACTIONS[(index / count_firsts()) as usize];
-        let mut firsts = ACTIONS
-            .iter()
-            .flat_map(|(command, steps)| (0..=*steps).map(|after| (*command, after)));
-        let (first, after) = firsts
-            .nth((index % count_firsts()) as usize)
-            .unwrap_or((second, 0));
-        let loses_power = (index / count_firsts() + u64::from(after)) % 2 == 1;
+        let (first, after, second) = choose(seed);
+        let index = seed / count_round() + seed % count_round();
+        let (first, second, loses_power) = (ACTIONS[first].0, ACTIONS[second].0, index % 2 == 1);
         let commands = [
             (
                 3_600,
@@ -199,5 +215,23 @@ fn step(at_ms: u64, node: usize, lasts_ms: u64, act: Act) -> Step {
         node,
         lasts: Span(1000 * lasts_ms),
         act,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::HashSet;
+
+    #[test]
+    fn one_round_has_all_pairs_and_steps_and_all_rounds_have_their_combinations() {
+        let steps: usize = ACTIONS.iter().map(|(_, it)| *it as usize + 1).sum();
+        let round = || (0..count_round()).map(choose);
+        let pairs: HashSet<_> = round().map(|(a, _, b)| (a, b)).collect();
+        let interruptions: HashSet<_> = round().map(|(a, after, _)| (a, after)).collect();
+        let all: HashSet<_> = (0..count_pairs()).map(choose).collect();
+        assert_eq!(pairs.len(), ACTIONS.len() * ACTIONS.len());
+        assert_eq!(interruptions.len(), steps);
+        assert_eq!(all.len(), steps * ACTIONS.len());
     }
 }

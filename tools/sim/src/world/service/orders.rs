@@ -75,6 +75,11 @@ impl Orders {
 }
 
 impl Running {
+    /// Commands about different members can begin at the same time.
+    fn run(&self) -> u64 {
+        (self.begins + 1) * MAX_MEMBERS as u64 + self.node as u64
+    }
+
     fn name(&self) -> &'static str {
         match self.order {
             Order::Add { .. } => "members add",
@@ -221,7 +226,7 @@ impl World<'_> {
         let outcome = match asked {
             Ok(gateway) => {
                 let gateway = usize::from(*gateway.ok_or("a gateway is missing")?);
-                let answer = self.send_order(&running.order, gateway)?;
+                let answer = self.send_order(&running.order.message(running.run()), gateway)?;
                 let is_done = running.asking.take_answer(answer.as_deref(), self.time);
                 is_done.map(|it| it.then(|| self.cluster.node_of(gateway)))
             }
@@ -236,7 +241,7 @@ impl World<'_> {
     }
 
     /// A member of a second cluster cannot know better, so the operator does not reach it.
-    fn send_order(&mut self, order: &Order, gateway: usize) -> Result<Option<Vec<u8>>, String> {
+    fn send_order(&mut self, message: &str, gateway: usize) -> Result<Option<Vec<u8>>, String> {
         let (node, mut answer) = (self.cluster.node_of(gateway), None);
         let member = self.service.as_ref().map(|it| &it.members[node]);
         let is_reached = member.is_some_and(|it| it.stray.is_none() && it.fate != Fate::Left);
@@ -245,12 +250,8 @@ impl World<'_> {
         };
         let sender = front_of(self.cluster.address(replica));
         let ends = [sender.as_str(), self.cluster.address(gateway)];
-        let request = from_json(
-            &self.cluster.kind_of(gateway).program,
-            ends,
-            &order.message(),
-        )
-        .map_err(|it| it.text)?;
+        let request = from_json(&self.cluster.kind_of(gateway).program, ends, message)
+            .map_err(|it| it.text)?;
         self.turn(node, |core, wires| {
             core.receive(wires, &request)?;
             let is_reply = |it: &&[u8]| header::destination(it) == Some(sender.as_bytes());
