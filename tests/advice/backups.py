@@ -123,7 +123,7 @@ def second_restore():
 
 def other_program():
     with notebook(1) as ((member,), _):
-        deploy([member], NOTES + "migration 1 reverse { notes.reverse() }")
+        deploy([member], NOTES + "migration 1 reverse { notes = notes.reversed() }")
         backup = back_up(member, "new")
         member.stop()
         member.program = NOTES

@@ -6,7 +6,7 @@ from harness import serving
 from harness.served import deploy, service
 from steps import NOTES, back_up, check, named, notebook, pasc, restore, restore_all, says
 
-REVERSED = "migration 1 reverse { notes.reverse() }\n"
+REVERSED = "migration 1 reverse { notes = notes.reversed() }\n"
 
 
 def write(member, *lines):

@@ -30,6 +30,19 @@ def wait_for(what: str, condition: Callable[[], T], seconds: float = PATIENCE_SE
     return result
 
 
+def is_local_node(pid: str) -> bool:
+    """Whether this is a running node of `pasc serve --nodes` or `pasc up`."""
+    with contextlib.suppress(OSError):
+        return b"--until-stdin-closes" in Path(f"/proc/{pid}/cmdline").read_bytes()
+    return False
+
+
+def list_children(pid: int) -> list[str]:
+    with contextlib.suppress(OSError):
+        return Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    return []
+
+
 class Server(abc.ABC):
     """Serves a port, and keeps its files in a directory of its own. Changes to its attributes take effect when it next starts."""
 
@@ -89,7 +102,10 @@ class Server(abc.ABC):
         shutil.rmtree(self.data)
 
     def remove(self) -> None:
+        # The nodes of `pasc serve --nodes` go on writing for a moment after that command is killed.
+        children = list_children(self.process.pid) if self.process else []
         self.kill()
+        wait_for(f"the end of the nodes of {self.name}", lambda: not any(map(is_local_node, children)))
         shutil.rmtree(self.directory)
 
     def log(self) -> str:

@@ -247,7 +247,13 @@ impl Core {
         if let Some(order) = Order::parse(frame) {
             return self.handle_switch_order(driver, order, frame);
         }
-        let Some((event, line)) = self.processes[process].control().event(frame) else {
+        // A notice must not pass for an event that stops the node for good.
+        let read = || self.processes[process].control().event(black_box(frame));
+        let reported = black_box(read());
+        if reported != read() {
+            return Err(Damaged("a report to the node").into());
+        }
+        let Some((event, line)) = reported else {
             return Ok(());
         };
         driver.note(process, Occurrence::Reported(event, line));

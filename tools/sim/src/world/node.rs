@@ -204,8 +204,8 @@ impl<'c> World<'c> {
             result = Some(Err(Damaged("an answer").into()));
         }
         self.nodes[node].running = Some(running);
-        if let Some(Err(Halt::Corrupted(_))) = result {
-            self.check_heap_is_private(node);
+        if let Some(Err(Halt::Corrupted(why))) = &result {
+            self.check_heap_is_private(node, why);
         }
         match result {
             Some(Ok(value)) => return Some(value),

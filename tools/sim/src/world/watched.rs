@@ -3,7 +3,6 @@
 use super::World;
 use crate::check::history::Wrong;
 use pasc_core::header;
-use pasc_host::machine::Machine;
 use pasc_inject::framework::watch::{self, Scope, Wish};
 use pasc_vm::frame::Frame;
 use pasc_vm::trap::TrapKind;
@@ -82,20 +81,11 @@ impl World<'_> {
 
     /// No message can make the lanes of a healthy node differ, or change its program. So after such a trap, the fault has written
     /// through the heap that only simulated nodes share. Nothing in this run can be trusted then, and it counts like one that has crashed.
-    pub(super) fn check_heap_is_private(&mut self, node: usize) {
+    pub(super) fn check_heap_is_private(&self, node: usize, finding: &str) {
         use TrapKind::{Constant, ControlFlow, Decoded, Fuel, Handler, Input, State};
-        let is_inner = |it: &mut Machine| {
-            matches!(
-                it.trap(),
-                Some(Constant | ControlFlow | Decoded | Fuel | Handler | Input | State)
-            )
-        };
-        if watch::victim().is_some()
-            && !self.is_touched(node)
-            && self
-                .members_of(node)
-                .any(|it| self.machine(it).is_some_and(is_inner))
-        {
+        let inner = [Constant, ControlFlow, Decoded, Fuel, Handler, Input, State];
+        let is_inner = |it: &TrapKind| finding.contains(&format!("trap T{:02}", it.code()));
+        if watch::victim().is_some() && !self.is_touched(node) && inner.iter().any(is_inner) {
             std::process::abort();
         }
     }
