@@ -29,7 +29,7 @@ pub(crate) struct Path {
 
 /// Where a state comes from.
 pub(crate) enum Source {
-    Peer(Path),
+    Peer(Box<Path>),
     /// The state of the process itself, for another version of its program.
     Own(Box<Rebuilding>),
 }
@@ -62,7 +62,7 @@ impl Fetch {
     pub(super) fn run(&self, source: Source) -> Outcome {
         let address = &self.origin.options.own_address;
         let staged = match source {
-            Source::Peer(path) => self.stage(address, path).map_err(Outcome::Failed),
+            Source::Peer(path) => self.stage(address, *path).map_err(Outcome::Failed),
             Source::Own(rebuilding) => rebuilding.run(self).ok_or(Outcome::Withdrawn),
         };
         match staged {

@@ -39,7 +39,8 @@ impl Core {
             self.log.frequent(Level::Info, &text);
         }
         let epoch = self.processes.machine(process).epoch();
-        Ok((self.copies).start(process, epoch, request, path.map(Source::Peer), &self.clock)?)
+        let source = path.map(|it| Source::Peer(Box::new(it)));
+        Ok((self.copies).start(process, epoch, request, source, &self.clock)?)
     }
 
     pub(super) fn finish_copies(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {

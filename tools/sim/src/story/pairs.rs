@@ -190,7 +190,7 @@ impl Story {
             members: 3,
             log_bytes: 1 << 20,
             scrub_files: Span(3_600_000_000),
-            short_log: index % 4 == 0,
+            short_log: index.is_multiple_of(4),
             bootstrap: false,
             steps: wrong_clocks.chain(commands).collect(),
         }
