@@ -226,6 +226,11 @@ pub(super) fn restore_into(
             "warning: the backup's own program will run, and fire its timers, until a deploy replaces it",
         );
     }
+    for node in &summary.survivors {
+        say(format!(
+            "warning: {node} is still running in the old cluster. Stop it now, and restore it too: the new cluster will lack every write that it acknowledges"
+        ));
+    }
     if summary.has_other_nodes {
         say(match summary.is_dump {
             true => {

@@ -85,6 +85,7 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
             ref address,
         } => {
             check_socket(address).map_err(Failed::usage)?;
+            warn_of_other_address(&plan, number, address);
             let address = address.clone();
             give(&plan, &Order::Add { number, address }, args.wait)?;
             say(format!("n{number} is a member"));
@@ -95,6 +96,18 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
         }
     }
     Ok(Code::Done)
+}
+
+/// A node takes the address of a listed member from its own settings, whatever the log says.
+fn warn_of_other_address(plan: &Plan, number: u8, address: &str) {
+    let name = format!("n{number}");
+    let index = plan.members.nodes.iter().position(|it| *it == name);
+    let listed = index.and_then(|it| plan.config.nodes.place(it, &name).ok());
+    if let Some(listed) = listed.filter(|it| it != address) {
+        say(format!(
+            "warning: the cluster file lists {name} at {listed}, and this command does not move it. To do that, change `--members` on every member"
+        ));
+    }
 }
 
 fn give(plan: &Plan, order: &Order, wait: Span) -> Result<(), Failed> {

@@ -1,5 +1,6 @@
 """Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
 
+from harness import wait_for
 from harness.served import deploy
 from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
 
@@ -58,6 +59,35 @@ def one_member_restored():
             check(members, "early", "late")
         says(restore_unnoticed(members, backup), "To restore the whole cluster, restore n")
         restore_all(others, backup)
+        check(members, "early")
+
+
+def all_members_rejoin():
+    with notebook(3) as (members, backup):
+        stop(members)
+        for member in members:
+            restore(member, backup, "--replace", "--rejoin")
+        for member in members:
+            member.start()
+        advice = "restore each from the same backup without `--rejoin`"
+        wait_for("the advice", lambda: advice in pasc(members[0], "status", CLUSTER, succeeds=False))
+        restore_all(members, backup)
+        check(members, "early")
+
+
+def loading_while_others_run():
+    with notebook(3) as (members, backup):
+        first, second, last = members
+        pasc(first, "dump", backup, "saved.jsonl")
+        dump = first.directory / "saved.jsonl"
+        first.stop()
+        report = restore(first, dump, "--replace")
+        for name in ("n2", "n3"):
+            says(report, f"{name} is still running in the old cluster")
+        stop([second, last])
+        for member in (second, last):
+            assert "still running" not in restore(member, dump, "--replace")
+        start(members)
         check(members, "early")
 
 

@@ -100,7 +100,9 @@ impl Archive {
 
 pub(crate) fn open_file(place: &Place, salvages: bool) -> io::Result<Archive> {
     if !place.metadata()?.is_file {
-        return Err(io::Error::other("a backup must be a regular file"));
+        return Err(io::Error::other(
+            "a backup or a dump must be a regular file",
+        ));
     }
     let file: SharedFile = Rc::new(RefCell::new(place.open()?));
     let mut borrowed = file.borrow_mut();

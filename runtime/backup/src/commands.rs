@@ -107,6 +107,8 @@ pub struct RestoreSummary {
     pub is_converted: bool,
     /// Whether the cluster has nodes that this command has not restored.
     pub has_other_nodes: bool,
+    /// Those of them that still run in the cluster which the restore replaces.
+    pub survivors: Vec<String>,
     /// The reasons why acknowledged writes may be missing.
     pub gaps: Vec<String>,
 }
@@ -128,6 +130,7 @@ pub fn restore(
         return Err(Failed::in_file(request.source, problem).into());
     }
     Installer::run(environment, plan, &nodes, choices, |installer| {
+        let survivors = installer.find_survivors();
         let (completed, mut gaps) = if is_dump {
             let dump = Dump::new(plan, &place, &installer.nodes())?;
             (
@@ -147,6 +150,7 @@ pub fn restore(
             is_dump,
             is_converted: completed.is_converted,
             has_other_nodes: nodes.len() < plan.members.nodes.len(),
+            survivors,
             gaps,
         })
     })

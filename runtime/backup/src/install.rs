@@ -12,7 +12,7 @@ use crate::twice::{Setting, prepare_twice};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::error::is_full;
-use pasc_core::recovery::{Completed, Error, Lineage, Offline};
+use pasc_core::recovery::{Completed, Error, Lineage, Offline, saved_cluster};
 use pasc_core::storage::aside;
 use pasc_core::storage::directory::has_state;
 use std::collections::BTreeSet;
@@ -114,6 +114,23 @@ impl<'e, 'p> Installer<'e, 'p> {
     /// The nodes that this restore writes.
     pub(crate) fn nodes(&self) -> Vec<usize> {
         self.pending.iter().map(|(node, _)| *node).collect()
+    }
+
+    /// The other nodes that still run in a cluster which this restore replaces.
+    pub(crate) fn find_survivors(&self) -> Vec<String> {
+        let own = self.nodes();
+        let cluster_of = |node: &usize| saved_cluster(&self.directory(*node).files());
+        let replaced = Vec::from_iter(own.iter().filter_map(cluster_of));
+        if replaced.is_empty() || self.choices.rejoins {
+            return Vec::new();
+        }
+        let survives = |node: &usize| {
+            let theirs = self.environment.cluster_of(self.plan, *node);
+            theirs.is_some_and(|it| replaced.contains(&it))
+        };
+        let names = &self.plan.members.nodes;
+        let others = (0..names.len()).filter(|it| !own.contains(it));
+        Vec::from_iter(others.filter(survives).map(|it| names[it].clone()))
     }
 
     fn directory(&self, node: usize) -> Place {

@@ -16,7 +16,7 @@ pub enum Refusal {
     )]
     WrongNode { wanted: String, found: String },
     #[error(
-        "{restored} continues from the backup {ours}, but {node} from {theirs}. \
+        "{restored} got the state {ours} from the backup, but {node} got {theirs}, so their backups, programs or settings differed. \
          If one of them serves clients, start the other with an empty directory. \
          Otherwise, restore all nodes from the same backup and with the same program, which discards all later writes"
     )]

@@ -12,6 +12,7 @@ pub mod cluster;
 mod computer;
 pub mod config;
 pub mod live;
+mod locks;
 pub mod log;
 pub mod model;
 mod process;

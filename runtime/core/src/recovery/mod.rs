@@ -10,7 +10,8 @@ mod services;
 pub use error::{Error, ProcessError};
 pub use heal::{Peers, empty_process};
 pub use offline::{
-    Lineage, Offline, Summary, had_peers, saved_contents, saved_node, saved_processes,
+    Lineage, Offline, Summary, had_peers, saved_cluster, saved_contents, saved_node,
+    saved_processes,
 };
 pub(crate) use open::Opener;
 pub use services::Completed;

@@ -81,6 +81,12 @@ pub fn saved_node(disk: &impl Disk) -> Result<Option<String>, Error> {
     Ok(read_identity(&View::open(disk)?)?.map(|identity| identity.node))
 }
 
+/// The identity of the cluster that these files belong to, if they have one that can be read.
+pub fn saved_cluster(files: &Files) -> Option<String> {
+    let identity = read_identity(&View::open(files).ok()?).ok()??;
+    identity.id().map(str::to_owned)
+}
+
 /// Whether the node that saved these files knew of other nodes.
 pub fn had_peers(disk: &impl Disk) -> Result<bool, Error> {
     Ok(read_identity(&View::open(disk)?)?.is_none_or(|identity| identity.knows_peers()))

@@ -13,6 +13,7 @@ pub use errors::{Call, Errors};
 pub(crate) use jobs::Jobs;
 pub(crate) use states::States;
 
+pub(crate) use crate::locks::lock;
 use crate::random::Random;
 use crate::service::trail::Sample;
 use jobs::Spawned;
@@ -22,7 +23,7 @@ use pasc_inject::framework::watch;
 use pasc_service::saved::Advance;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 /// What a job needs to start.
@@ -94,11 +95,6 @@ struct Life {
     /// How many changes it has made to any disk, and before which one it is killed.
     changes: AtomicU32,
     last_change: AtomicU32,
-}
-
-/// A panic that was caught leaves these values usable.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Computer {

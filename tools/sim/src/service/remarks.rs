@@ -1,7 +1,7 @@
 //! What the runs of a service have shown about the program itself. None of it is a violation, but its author should know.
 
 use super::Service;
-use crate::computer::lock;
+use crate::locks::lock;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
