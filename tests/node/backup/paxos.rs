@@ -57,8 +57,9 @@ fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
     cluster.await_ready();
     count(&cluster, 1);
     cluster.back_up("--name n2");
-    cluster.expect("restore data/n2 --name n1", 5, "a node is running");
+    cluster.expect("restore data/n2 --name n1", 2, "n1 is running");
     cluster.lose_disks(&[1, 3]);
+    cluster.expect("restore data/n2 --name n1", 5, "a node is running");
     cluster.kill(&[2]);
     cluster.expect("restore data/n2", 2, "add `--replace`");
     assert!(!cluster.folder.join("data/n1").exists());
