@@ -85,8 +85,11 @@ class Server(abc.ABC):
 
     def stop(self, how: signal.Signals = signal.SIGTERM) -> None:
         if self.process:
+            children = list_children(self.process.pid)
             self.process.send_signal(how)
             self.process.wait(PATIENCE_SECONDS)
+            # The nodes of `pasc serve --nodes` go on writing for a moment after that command is killed.
+            wait_for(f"the end of the nodes of {self.name}", lambda: not any(map(is_local_node, children)))
             self.process = None
 
     def kill(self) -> None:
@@ -102,10 +105,7 @@ class Server(abc.ABC):
         shutil.rmtree(self.data)
 
     def remove(self) -> None:
-        # The nodes of `pasc serve --nodes` go on writing for a moment after that command is killed.
-        children = list_children(self.process.pid) if self.process else []
         self.kill()
-        wait_for(f"the end of the nodes of {self.name}", lambda: not any(map(is_local_node, children)))
         shutil.rmtree(self.directory)
 
     def log(self) -> str:
