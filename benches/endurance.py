@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Runs three Paxos nodes for a while, and checks every answer.
 
-    endurance.py idle       processor time and disk syncs without clients
-    endurance.py steady     memory and latency during ten minutes of constant load
-    endurance.py kills      200 times `kill -9` at a random moment under load
+endurance.py idle       processor time and disk syncs without clients
+endurance.py steady     memory and latency during ten minutes of constant load
+endurance.py kills      200 times `kill -9` at a random moment under load
 """
 
 import concurrent.futures
@@ -30,7 +30,9 @@ def idle(nodes, options):
     time.sleep(seconds)
     syncs, cpu = (now - earlier for now, earlier in zip(work(), before))
     share = cpu / seconds
-    timing_verdict(share < 0.01 and syncs == 0, f"in {seconds} s, the three nodes together used {share:.2%} of a core, and synced {syncs} times")
+    timing_verdict(
+        share < 0.01 and syncs == 0, f"in {seconds} s, the three nodes together used {share:.2%} of a core, and synced {syncs} times"
+    )
 
 
 def steady(nodes, options):

@@ -61,14 +61,14 @@ def page(port: int, path: str, body: bytes | None = None) -> Any:
 
 
 class Member(Server):
-    def __init__(self, ports: int, number: int) -> None:
+    def __init__(self, ports: int, number: int, binary: str = PASC) -> None:
         super().__init__(f"n{number}", ports + 10 * number)
-        self.ports, self.number = ports, number
+        self.ports, self.number, self.binary = ports, number, binary
 
     def command(self) -> list[str]:
         program, members = self.directory / "store.pasc", ",".join(f"127.0.0.1:{self.ports + number}" for number in (1, 2, 3))
         program.write_text(PROGRAM)
-        return [PASC, "serve", str(program), f"--port={self.port}", f"--members={members}", f"--id={self.number}"]
+        return [self.binary, "serve", str(program), f"--port={self.port}", f"--members={members}", f"--id={self.number}"]
 
     def is_up(self) -> bool:
         return bool(page(self.ports + self.number, "/ready"))

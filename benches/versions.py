@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the processor time of this `pasc` with that of another release build, such as an earlier version.
 
-Both run their built-in servers and take turns. Each speed-up is the median over pairs of samples. Needs redis-benchmark."""
+Both run their built-in servers and take turns. Each speed-up is the median over pairs of samples. Needs redis-benchmark and wrk."""
 
 import json
 import os
@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
+import services
 from harness import PASC, ROOT, Server, argument_parser, free_ports, heading, isolate, pasc_json, row, serving, wait_for
 from harness.simplekv import Store
 from harness.zookeeper import ZooKeeper
@@ -143,6 +144,28 @@ def zookeeper(binaries: list[str], rounds: int) -> None:
         compare("ZooKeeper, half writes", rounds, [partial(half_writes, servers) for servers in ensembles])
 
 
+def calls(members: Sequence[services.Member], clients: int, writes: bool) -> float:
+    leader = wait_for("a leader", lambda: [member for member in members if member.leads()])[0]
+    revision, before = leader.revision(), seconds(members)
+    # A value that is already there would make the call a read.
+    put = f'{{"key": "key%05d", "value": "%08d{revision:092}"}}'
+    answers = leader.post("/Put", put, services.KEYS, clients, 2) if writes else leader.read(100, clients, 2)
+    taken = seconds(members) - before
+    if writes and leader.revision() - revision < answers:
+        raise SystemExit("error: the writes have not changed the service")
+    return taken / answers
+
+
+def service(binaries: list[str], rounds: int) -> None:
+    clusters = []
+    for binary in binaries:
+        ports = free_ports()
+        clusters.append([services.Member(ports, number, binary) for number in (1, 2, 3)])
+    with serving(clusters[0] + clusters[1]):
+        for name, clients, writes in (("writes", 64, True), ("reads", 64, False), ("writes", 1, True)):
+            compare(f"service, {name}, {clients} at once", rounds, [partial(calls, members, clients, writes) for members in clusters])
+
+
 def run_program(binary: str, name: str, results: dict[str, str]) -> float:
     body: dict[str, object] = {"size": PROGRAMS[name]}
     if name == "parse":
@@ -170,7 +193,7 @@ def programs(binaries: list[str], rounds: int) -> None:
 
 
 def main() -> None:
-    parts = {"simplekv": simplekv, "cluster": three_nodes, "zookeeper": zookeeper, "programs": programs}
+    parts = {"simplekv": simplekv, "cluster": three_nodes, "zookeeper": zookeeper, "service": service, "programs": programs}
     parser = argument_parser(__doc__)
     parser.add_argument("other", metavar="BINARY", help="the `pasc` to compare with")
     parser.add_argument("--only", choices=parts, help="run only this part")
