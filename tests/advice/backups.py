@@ -1,6 +1,5 @@
 """Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
 
-from harness import wait_for
 from harness.served import deploy
 from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
 
@@ -69,8 +68,7 @@ def all_members_rejoin():
             restore(member, backup, "--replace", "--rejoin")
         for member in members:
             member.start()
-        advice = "restore each from the same backup without `--rejoin`"
-        wait_for("the advice", lambda: advice in pasc(members[0], "status", CLUSTER, succeeds=False))
+        members[0].await_status("restore each from the same backup without `--rejoin`")
         restore_all(members, backup)
         check(members, "early")
 
