@@ -131,6 +131,18 @@ impl Identity {
         })
     }
 
+    /// The identity of a node that has lost some of its files, if this one is worth keeping. A restored node stays with its backup
+    /// even before it has settled, because its state would not fit the log of any other cluster.
+    pub(crate) fn after_damage(&self, node: &str, random: u64) -> Option<Identity> {
+        self.rejoining(node, random).or_else(|| {
+            self.is_continued().then(|| Identity {
+                node: node.to_owned(),
+                is_restored: false,
+                ..self.clone()
+            })
+        })
+    }
+
     /// Whether this directory is as old as the cluster's identity. If so, it holds every vote that this node has ever cast in the
     /// cluster: a node that loses its disk draws a new token, and is then no founder.
     pub fn is_founder(&self) -> bool {
@@ -411,6 +423,17 @@ mod tests {
         let empty = Identity::new("prod", "c", DiskState::EmptyDirectory, token());
         assert_eq!(first.check(&empty), Ok(()));
         assert!(!founded(&[empty, first]).may_found(true));
+    }
+
+    #[test]
+    fn a_restored_node_stays_out_of_the_old_cluster_after_damage() {
+        let restored = |node| Identity::restored("prod", node, "1", true, token());
+        let damaged = restored("a")
+            .after_damage("a", token())
+            .expect("it is kept");
+        assert!(damaged.check(&founded(&five())).is_err());
+        let new = founded(&[damaged, restored("b")]);
+        assert!(new.check(&restored("c")).is_ok() && !new.may_found(true));
     }
 
     #[test]

@@ -212,7 +212,7 @@ impl Opener<'_> {
         };
         offline.announce_loss()?;
         let saved = notes::read::<Identity>(view, IDENTITY).ok().flatten();
-        let identity = saved.and_then(|saved| saved.rejoining(node, system.random()));
+        let identity = saved.and_then(|saved| saved.after_damage(node, system.random()));
         // Without a token, it helps to found no new identity, and waits for that of its peers.
         Ok((
             offline,
