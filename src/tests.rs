@@ -28,7 +28,7 @@ const EXCUSED: [(&str, &str); 9] = [
         "every simulated node starts as this command does, from a cluster file",
     ),
     (
-        "backup --check, dump --of",
+        "backup --check, dump --of, members list",
         "they change nothing, or choose among processes that a service does not have",
     ),
     (

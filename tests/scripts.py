@@ -30,7 +30,7 @@ SHORT = {
         " dumps backups:second_restore backups:other_program"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
-    "disks": ["tests/node/disks.py --rounds 4", "tests/node/storage.py disk ensemble reuse snapshots"],
+    "disks": ["tests/node/disks.py --rounds 4", "tests/node/storage.py disk ensemble reuse snapshots", "tests/services/slips.py last_holder unequal_disks"],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
@@ -48,6 +48,7 @@ SHORT = {
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services/members.py counter growth removal"],
+    "ids": ["tests/services/slips.py wrong_id moving outvoted half_lost replacements upgrade"],
     "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
     "restores": [
         "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside released_load",

@@ -226,6 +226,15 @@ pub(super) fn restore_into(
             "warning: the backup's own program will run, and fire its timers, until a deploy replaces it",
         );
     }
+    if summary.members.len() > 1 {
+        let members = summary.members.join(", ");
+        say(format!("the new cluster counts {members} as its members"));
+    }
+    for node in &summary.newcomers {
+        say(format!(
+            "warning: {node} is no member in the backup, but will vote in the new cluster. If it was removed, repeat this restore with `--replace` and a list without it; `--members` takes ids, as in `2=host2,3=host3,4=host4`"
+        ));
+    }
     for node in &summary.survivors {
         say(format!(
             "warning: {node} is still running in the old cluster. Stop it now, and restore it too: the new cluster will lack every write that it acknowledges"

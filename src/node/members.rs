@@ -1,11 +1,15 @@
-//! An operator's commands to a running service: `pasc members` adds or removes a member, and `pasc reset-time` corrects its time.
+//! An operator's commands to a running service: `pasc members` lists, adds or removes members, and `pasc reset-time` corrects its time.
 
+use super::logging::escaped;
+use super::roll::{self, Entry};
+use super::status::aligned;
 use crate::load::cluster;
 use clap::{Args, Subcommand, value_parser};
 use pasc_cluster::Plan;
-use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE};
+use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE, knows_runs};
 use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::output::print;
 use pasc_console::report::say;
 use pasc_host::Span;
 use pasc_host::config::check_socket;
@@ -15,7 +19,10 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 const EXAMPLES: &str = "\
 Examples:
-  Start a fourth member with `--id 4` and itself at the end of `--members`, then add it:
+  Show the members of a service or of a ZooKeeper ensemble:
+    pasc members counter-data/cluster.toml list
+
+  Start a fourth member with `--id 4` and itself in `--members`, then add it:
     pasc members counter-data/cluster.toml add 4 host4:18080
 
   Remove the second member, then stop it:
@@ -37,6 +44,8 @@ pub(crate) struct MembersArgs {
 
 #[derive(Subcommand)]
 enum Change {
+    /// Show the stored list of members, and which of them have the data
+    List,
     /// Add a member that is running
     Add {
         /// Its number, as in `--id`
@@ -80,6 +89,7 @@ pub(crate) fn reset_time(args: &ResetTimeArgs) -> Result<Code, Failed> {
 pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
     let plan = cluster::plan(&args.cluster, &[])?;
     match args.change {
+        Change::List => return list(&plan),
         Change::Add {
             number,
             ref address,
@@ -98,6 +108,48 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
     Ok(Code::Done)
 }
 
+fn list(plan: &Plan) -> Result<Code, Failed> {
+    let entries = roll::call(plan)?;
+    let members = Vec::from_iter(
+        entries
+            .iter()
+            .filter(|it| it.role.is_some() && !it.is_outside()),
+    );
+    if members.is_empty() {
+        return Err(Failed::io(
+            "no node tells its list of members. Only a service or an ensemble has one, once it is founded and runs this release of pasc. \
+             `pasc status` shows which nodes answer",
+        ));
+    }
+    let heading = ["ID", "ADDRESS", "ROLE", "HAS DATA"].map(str::to_owned);
+    let rows = Vec::from_iter([heading].into_iter().chain(members.into_iter().map(row)));
+    print(aligned(&rows))?;
+    Ok(Code::Done)
+}
+
+fn row(member: &Entry) -> [String; 4] {
+    let number = member
+        .node
+        .strip_prefix('n')
+        .filter(|it| it.parse::<u64>().is_ok());
+    let status = member.answer.as_ref();
+    let data = match status.map(|it| (it["node"] == member.node.as_str(), it["has_data"].as_bool()))
+    {
+        Ok((true, Some(true))) => "yes",
+        Ok((true, Some(false))) => "no",
+        Ok((true, None)) => "unknown",
+        Ok((false, _)) => "unknown: another node answers",
+        Err(_) => "unknown: it does not answer",
+    };
+    [
+        number.unwrap_or(&member.node),
+        member.place.as_deref().unwrap_or("unknown"),
+        member.role.as_deref().unwrap_or_default(),
+        data,
+    ]
+    .map(|it| escaped(it).to_string())
+}
+
 /// A node takes the address of a listed member from its own settings, whatever the log says.
 fn warn_of_other_address(plan: &Plan, number: u8, address: &str) {
     let name = format!("n{number}");
@@ -114,15 +166,22 @@ fn give(plan: &Plan, order: &Order, wait: Span) -> Result<(), Failed> {
     let asking = order.begin(plan, 0, wait)?;
     std::thread::sleep(Duration::from_micros(order.delay()));
     let run = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
-    repeat(plan, asking, [PROBE, &order.message(run)])
+    let message = |answer: &[u8]| order.message(knows_runs(answer).then_some(run));
+    repeat(plan, asking, PROBE, &message)
 }
 
 /// Sends the probe and the message to the processes in turn, until the outcome is known. The time of `asking` begins at 0.
-pub(super) fn repeat(plan: &Plan, mut asking: Asking, messages: [&str; 2]) -> Result<(), Failed> {
+/// The message can depend on the answer to the probe.
+pub(super) fn repeat(
+    plan: &Plan,
+    mut asking: Asking,
+    probe: &str,
+    message: &dyn Fn(&[u8]) -> String,
+) -> Result<(), Failed> {
     let began = Instant::now();
     let now = || began.elapsed().as_micros() as u64;
     loop {
-        let answer = ask(plan, asking.next(now())?, messages)?;
+        let answer = ask(plan, asking.next(now())?, probe, message)?;
         if asking.take_answer(answer.as_deref(), now())? {
             return Ok(());
         }
@@ -134,17 +193,22 @@ pub(super) fn repeat(plan: &Plan, mut asking: Asking, messages: [&str; 2]) -> Re
 fn ask(
     plan: &Plan,
     process: &Member,
-    [probe, message]: [&str; 2],
+    probe: &str,
+    message: &dyn Fn(&[u8]) -> String,
 ) -> Result<Option<Vec<u8>>, Failed> {
     let program = &plan.programs[process.kind];
-    let encode = |message| from_json(program, ["pasc-members", &process.address], message);
-    let (probe, frame) = (encode(probe)?, encode(message)?);
-    Ok(plan.endpoint(process.node).ok().and_then(|endpoint| {
-        let mut session = Session::open(&endpoint, PATIENCE).ok()?;
-        // A node that hangs would act on the request when it resumes, even after a refusal.
-        session.send(&probe).ok()?;
-        session.receive(Instant::now() + PATIENCE).ok()?;
-        session.send(&frame).ok()?;
+    let encode = |message: &str| from_json(program, ["pasc-members", &process.address], message);
+    let exchange = |session: &mut Session, frame: &[u8]| {
+        session.send(frame).ok()?;
         session.receive(Instant::now() + PATIENCE).ok()
-    }))
+    };
+    let (probe, endpoint) = (encode(probe)?, plan.endpoint(process.node).ok());
+    let Some(mut session) = endpoint.and_then(|it| Session::open(&it, PATIENCE).ok()) else {
+        return Ok(None);
+    };
+    // A node that hangs would act on the request when it resumes, even after a refusal.
+    match exchange(&mut session, &probe) {
+        Some(answer) => Ok(exchange(&mut session, &encode(&message(&answer))?)),
+        None => Ok(None),
+    }
 }

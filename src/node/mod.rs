@@ -5,6 +5,7 @@ pub(crate) mod bench;
 pub(crate) mod cert;
 mod logging;
 pub(crate) mod members;
+mod roll;
 pub(crate) mod send;
 pub(crate) mod serve;
 #[cfg(feature = "redis")]

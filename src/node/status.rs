@@ -1,9 +1,10 @@
 //! `pasc status` and `pasc watch`: what the nodes of a cluster tell of themselves.
 
 use super::logging::escaped;
+use super::roll;
 use crate::load::cluster;
 use clap::Args;
-use pasc_cluster::{Plan, remote};
+use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, print};
 use pasc_host::Span;
@@ -43,7 +44,7 @@ pub(crate) struct WatchArgs {
     set: Vec<String>,
 }
 
-/// Shows all nodes once. Exits 1 if one does not answer.
+/// Shows all nodes once. Exits 1 if one does not answer, unless it is no member.
 pub(crate) fn status(args: &StatusArgs) -> Result<Code, Failed> {
     let plan = cluster::plan(&args.cluster, &args.set)?;
     let nodes = Nodes::ask(&plan)?;
@@ -51,7 +52,8 @@ pub(crate) fn status(args: &StatusArgs) -> Result<Code, Failed> {
         true => format!("{:#}\n", nodes.json()),
         false => nodes.table(None),
     })?;
-    let all_answer = nodes.answers.iter().all(|(_, answer)| answer.is_ok());
+    let mut answers = nodes.answers.iter();
+    let all_answer = answers.all(|(name, answer)| answer.is_ok() || nodes.outsiders.contains(name));
     Ok(if all_answer { Code::Done } else { Code::Found })
 }
 
@@ -79,28 +81,27 @@ struct Nodes {
     answers: Vec<(String, Result<Json, String>)>,
     /// The nodes that run none of the processes that the cluster file lists for them.
     strangers: Vec<String>,
+    /// The nodes in the cluster file that have left, or have not joined yet.
+    outsiders: Vec<String>,
     at: Instant,
 }
 
 impl Nodes {
     fn ask(plan: &Plan) -> Result<Nodes, Failed> {
-        let (mut answers, mut strangers) = (Vec::new(), Vec::new());
-        for (index, name) in plan.members.nodes.iter().enumerate() {
-            // A malformed address is an error, but a name that does not resolve is only a node that is down.
-            plan.place(index)?;
-            let answer = match plan.address(index) {
-                Ok(address) => remote::status(&plan.endpoint_at(index, address)?)
-                    .map_err(|error| error.to_string()),
-                Err(failed) => Err(failed.text),
-            };
-            if answer.as_ref().is_ok_and(|it| is_stranger(plan, index, it)) {
-                strangers.push(name.clone());
+        let (mut answers, mut strangers, mut outsiders) = (Vec::new(), Vec::new(), Vec::new());
+        for entry in roll::call(plan)? {
+            let listed = entry.index.zip(entry.answer.as_ref().ok());
+            if entry.is_outside() {
+                outsiders.push(entry.node.clone());
+            } else if listed.is_some_and(|(index, status)| is_stranger(plan, index, status)) {
+                strangers.push(entry.node.clone());
             }
-            answers.push((name.clone(), answer));
+            answers.push((entry.node, entry.answer));
         }
         Ok(Nodes {
             answers,
             strangers,
+            outsiders,
             at: Instant::now(),
         })
     }
@@ -110,7 +111,11 @@ impl Nodes {
             Ok(status) => status.clone(),
             Err(error) => {
                 let is_busy = self.witness_of_busy(name).is_some();
-                json!({ "node": name, "error": error, "busy": is_busy })
+                let mut silent = json!({ "node": name, "error": error, "busy": is_busy });
+                if self.outsiders.contains(name) {
+                    silent["outside"] = true.into();
+                }
+                silent
             }
         };
         self.answers.iter().map(node).collect()
@@ -174,6 +179,9 @@ impl Nodes {
         for (name, answer) in &self.answers {
             let lines = match answer {
                 Ok(status) => health(status),
+                Err(_) if self.outsiders.contains(name) => {
+                    vec!["is not a member, and is not running".to_owned()]
+                }
                 Err(error) => vec![match self.witness_of_busy(name) {
                     Some(peer) => format!("is too busy to answer, as it has told {peer}"),
                     None => format!("does not answer: {error}"),
@@ -208,14 +216,15 @@ fn health(status: &Json) -> Vec<String> {
         true => "is ready".to_owned(),
         false => format!("is not ready: {}", problems.join("; ")),
     });
-    let refusals = list("links").filter_map(|link| {
+    let links = || list("links").filter(|link| link["outside"] != true);
+    let refusals = links().filter_map(|link| {
         Some(format!(
             "refuses {}: {}",
             link["node"].as_str()?,
             link["refused"].as_str()?
         ))
     });
-    let tls_problems = list("links").filter_map(|link| {
+    let tls_problems = links().filter_map(|link| {
         let (node, problem) = (link["node"].as_str()?, link["tls_problem"].as_str()?);
         Some(format!("has no link to {node}: {problem}"))
     });
@@ -252,7 +261,7 @@ fn observed(process: &Map<String, Json>) -> String {
     fields.collect::<Vec<_>>().join(", ")
 }
 
-fn aligned<const N: usize>(rows: &[[String; N]]) -> String {
+pub(super) fn aligned<const N: usize>(rows: &[[String; N]]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     let widths: Vec<usize> = (0..N).map(|column| width(column).unwrap_or(0)).collect();
     let mut text = String::new();

@@ -140,7 +140,7 @@ fn confirm(args: &ConfirmArgs) -> Result<(), Failed> {
         args.wait,
         "the server does not answer",
     );
-    super::members::repeat(&plan, asking, [&probe, &message])?;
+    super::members::repeat(&plan, asking, &probe, &|_| message.clone())?;
     pasc_console::report::say(
         "the ensemble has these participants now; the other servers can be stopped",
     );

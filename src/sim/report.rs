@@ -42,6 +42,7 @@ const COUNTS: &[(&str, &str)] = &[
     ("restarts", "nodes stopped or killed"),
     ("interruptions", "crashes aimed between calls of a disk"),
     ("stale_files", "starts with a stale cluster file"),
+    ("twins", "second processes with a member's id"),
     ("disk_errors", "disks with errors"),
     ("failed_calls", "- calls that failed"),
     ("full_disks", "full disks"),

@@ -68,7 +68,7 @@ def all_members_rejoin():
             restore(member, backup, "--replace", "--rejoin")
         for member in members:
             member.start()
-        members[0].await_status("restore each from the same backup without `--rejoin`")
+        members[0].await_status("each from the same backup without `--rejoin`")
         restore_all(members, backup)
         check(members, "early")
 

@@ -49,6 +49,7 @@ fn clusters_keep_their_guarantees_under_faults() {
 fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
     for name in [
         "zookeeper/tests/sim-files",
+        "zookeeper/tests/sim-unequal",
         "simplekv/tests/sim-flush",
         "simplekv/tests/sim-full",
         "simplekv/tests/sim-evict",

@@ -109,6 +109,10 @@ pub struct RestoreSummary {
     pub has_other_nodes: bool,
     /// Those of them that still run in the cluster which the restore replaces.
     pub survivors: Vec<String>,
+    /// The nodes that vote in the new cluster, if it has a list of members.
+    pub members: Vec<String>,
+    /// Those of them that the source's cluster did not count.
+    pub newcomers: Vec<String>,
     /// The reasons why acknowledged writes may be missing.
     pub gaps: Vec<String>,
 }
@@ -146,7 +150,12 @@ pub fn restore(
             )
         };
         gaps.extend(completed.is_behind.then(|| data::BEHIND.to_owned()));
+        let (old, new) = (&completed.old_voters, &completed.new_voters);
+        // A source from a cluster with other names says nothing about these members.
+        let newcomers = new.difference(old).filter(|_| !old.is_disjoint(new));
         Ok(RestoreSummary {
+            members: nodes_of(plan, new.iter()),
+            newcomers: nodes_of(plan, newcomers),
             is_dump,
             is_converted: completed.is_converted,
             has_other_nodes: nodes.len() < plan.members.nodes.len(),
@@ -154,6 +163,13 @@ pub fn restore(
             gaps,
         })
     })
+}
+
+/// The names of the nodes that run these processes, in the order of the cluster file.
+fn nodes_of<'a>(plan: &Plan, addresses: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let node_of = |address: &String| plan.members.all.iter().find(|it| it.address == *address);
+    let nodes = BTreeSet::from_iter(addresses.filter_map(node_of).map(|it| it.node));
+    Vec::from_iter(nodes.iter().map(|it| plan.members.nodes[*it].clone()))
 }
 
 fn chosen_nodes(plan: &Plan, request: &RestoreRequest) -> Result<Vec<usize>, Failed> {

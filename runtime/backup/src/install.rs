@@ -8,7 +8,7 @@ use crate::environment::{Environment, Place};
 use crate::load::kinds_on;
 use crate::pending::{Mark, directory_of};
 use crate::released;
-use crate::twice::{Setting, prepare_twice};
+use crate::twice::{Programs, Seeds, Setting, prepare_twice};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::error::is_full;
@@ -76,6 +76,7 @@ pub(crate) struct Installer<'e, 'p> {
     pub(crate) environment: &'e dyn Environment,
     pub(crate) plan: &'p Plan,
     pub(crate) choices: Choices,
+    programs: Programs,
     /// The nodes that are still to be written, the next one first.
     pending: Vec<(usize, Mark)>,
     /// Whether any directory has its new state, or may have.
@@ -95,6 +96,7 @@ impl<'e, 'p> Installer<'e, 'p> {
             environment,
             plan,
             choices,
+            programs: Programs::of(plan),
             pending: Vec::new(),
             has_changed: false,
         };
@@ -189,9 +191,11 @@ impl<'e, 'p> Installer<'e, 'p> {
         let (plan, mut all) = (self.plan, Completed::default());
         for node in self.nodes() {
             let directory = self.directory(node);
-            let setting = Setting::new(plan, node, &directory.system);
+            let seeds = Seeds::draw(plan, node, &directory.system);
+            let setting = || Setting::new(plan, node, &directory.system, &seeds);
             let (offline, (id, completed)) =
-                prepare_twice(|| self.prepare(source, node, &setting))?;
+                prepare_twice(|| self.prepare(source, node, &setting()))?;
+            self.programs.check(plan)?;
             if !self.has_changed {
                 before_change()?;
             }
@@ -200,6 +204,8 @@ impl<'e, 'p> Installer<'e, 'p> {
                 .map_err(|error| unwritable(&directory, &error))?;
             all.is_behind |= completed.is_behind;
             all.is_converted |= completed.is_converted;
+            all.old_voters.extend(completed.old_voters);
+            all.new_voters.extend(completed.new_voters);
             report(Restored {
                 node: &plan.members.nodes[node],
                 source: source.origin_of(node),
@@ -224,6 +230,7 @@ impl<'e, 'p> Installer<'e, 'p> {
         }
         let (mut offline, mut completed, mut id) =
             (source.load(node, setting)?, Completed::default(), None);
+        let old_voters = offline.voters();
         if !self.choices.rejoins {
             completed = offline
                 .complete_services(self.choices.keeps_program)
@@ -235,6 +242,7 @@ impl<'e, 'p> Installer<'e, 'p> {
             return Err(Failed::file(source.path().display(), problem));
         }
         offline.restore(!self.choices.rejoins).map_err(failed)?;
+        (completed.old_voters, completed.new_voters) = (old_voters, offline.voters());
         // Members that get different states, as from different programs, then refuse each other.
         let id = id.filter(|_| are_nodes_alike(self.plan));
         Ok((offline, (id.unwrap_or_else(|| source.id()), completed)))

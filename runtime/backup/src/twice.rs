@@ -9,26 +9,60 @@ use pasc_core::recovery::{Error, Offline};
 use pasc_core::settings::Resident;
 use pasc_core::system::System;
 use pasc_node::core_residents;
+use pasc_vm::Program;
 use std::sync::Arc;
 
-/// What both runs must share to give the same words: the time, and the random numbers of the processes.
+/// What one run starts from.
 pub(crate) struct Setting {
     pub(crate) system: Arc<dyn System>,
     pub(crate) residents: Vec<Resident>,
 }
 
+/// The random numbers of each process, which both runs must share to give the same words.
+pub(crate) struct Seeds(Vec<[u64; 3]>);
+
+impl Seeds {
+    /// A simulated system must decide these numbers too.
+    pub(crate) fn draw(plan: &Plan, node: usize, system: &Arc<dyn System>) -> Seeds {
+        let draw = |_| [(); 3].map(|()| system.random());
+        Seeds(plan.on(node).map(draw).collect())
+    }
+}
+
 impl Setting {
-    pub(crate) fn new(plan: &Plan, node: usize, system: &Arc<dyn System>) -> Setting {
+    /// Each run copies the programs for itself, because a service's state holds its program.
+    pub(crate) fn new(
+        plan: &Plan,
+        node: usize,
+        system: &Arc<dyn System>,
+        seeds: &Seeds,
+    ) -> Setting {
         let mut residents = core_residents(&plan.residents(node));
-        // A simulated system must decide these numbers too.
-        for options in residents.iter_mut().map(|it| &mut it.origin.options) {
-            options.hash_key = [system.random(), system.random()];
-            options.random_seed = system.random() >> 1;
+        for (resident, [first, second, third]) in residents.iter_mut().zip(&seeds.0) {
+            let options = &mut resident.origin.options;
+            options.hash_key = [*first, *second];
+            options.random_seed = third >> 1;
             *options = options.clone().sealed();
         }
         Setting {
             system: system.clone(),
             residents,
+        }
+    }
+}
+
+/// A copy of the programs from the start of the command. Both runs would agree on a bit that has flipped in the originals.
+pub(crate) struct Programs(Vec<Program>);
+
+impl Programs {
+    pub(crate) fn of(plan: &Plan) -> Programs {
+        Programs(plan.programs.clone())
+    }
+
+    pub(crate) fn check(&self, plan: &Plan) -> Result<(), Failed> {
+        match self.0 == plan.programs {
+            true => Ok(()),
+            false => Err(damaged_by("a program has changed in memory")),
         }
     }
 }

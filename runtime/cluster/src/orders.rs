@@ -23,6 +23,18 @@ const PENDING: &str = "waiting";
 /// Gateways of all releases answer this and change nothing, because no member has the number 0.
 pub const PROBE: &str = r#"{"type": "Leave", "body": {"member": 0}}"#;
 
+/// What earlier releases answer to it.
+const RELEASED_ANSWER: &str = "members have the numbers 1 to 9";
+
+/// Whether the gateway that has given this answer to [`PROBE`] tells the runs of a command apart.
+pub fn knows_runs(answer: &[u8]) -> bool {
+    text_of(answer) != Some(RELEASED_ANSWER)
+}
+
+fn text_of(answer: &[u8]) -> Option<&str> {
+    str::from_utf8(Frame::parse(answer).ok()?.body.get(4..)?).ok()
+}
+
 #[derive(Clone, PartialEq, Eq)]
 pub enum Order {
     Add { number: u8, address: String },
@@ -31,15 +43,21 @@ pub enum Order {
 }
 
 impl Order {
-    /// The message for a gateway, as JSON. `run` tells this run of the command from earlier ones.
-    pub fn message(&self, run: u64) -> String {
-        let (name, body) = match self {
-            Order::Add { number, address } => (
-                "Join",
+    /// The message for a gateway, as JSON. `run` tells this run of the command from earlier ones, if the gateway [`knows_runs`].
+    pub fn message(&self, run: Option<u64>) -> String {
+        let (name, body) = match (self, run) {
+            (Order::Add { number, address }, None) => {
+                ("Join", json!({"member": number, "place": address}))
+            }
+            (Order::Add { number, address }, Some(run)) => (
+                "JoinInRun",
                 json!({"member": number, "place": address, "order": run}),
             ),
-            Order::Remove { number } => ("Leave", json!({"member": number, "order": run})),
-            Order::ResetTime => ("ResetTime", json!({})),
+            (Order::Remove { number }, None) => ("Leave", json!({"member": number})),
+            (Order::Remove { number }, Some(run)) => {
+                ("LeaveInRun", json!({"member": number, "order": run}))
+            }
+            (Order::ResetTime, _) => ("ResetTime", json!({})),
         };
         json!({"type": name, "body": body}).to_string()
     }
@@ -124,8 +142,7 @@ impl Asking {
 
     /// Takes the frame that the process has answered with, if any. Returns whether the order has been carried out.
     pub fn take_answer(&mut self, answer: Option<&[u8]>, now: u64) -> Result<bool, Failed> {
-        let text = answer.and_then(|it| str::from_utf8(Frame::parse(it).ok()?.body.get(4..)?).ok());
-        match text {
+        match answer.and_then(text_of) {
             Some("ok") => return Ok(true),
             Some(text) if text.starts_with(PENDING) => self.obstacle = text.to_owned(),
             Some(refusal) => return Err(Failed::usage(refusal)),

@@ -15,6 +15,7 @@
 //! `membership.rs` decides when to settle, and `rivals.rs` what happens if two clusters meet.
 
 use crate::refusal::Refusal;
+use crate::roles::Room;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,6 +61,24 @@ pub(crate) struct Standing {
     /// Whether the node must not help to found a cluster, because it may belong to one that already exists.
     #[serde(default)]
     pub(crate) must_wait: bool,
+    /// Random for each start of the node. Earlier releases send neither this nor the fields below.
+    #[serde(default)]
+    pub(crate) run: Option<u64>,
+    /// Where it listens, for messages to the operator.
+    #[serde(default)]
+    pub(crate) place: String,
+    #[serde(default)]
+    pub(crate) room: Room,
+    /// The processes that it refuses, because others answer for their members; see `claims.rs`.
+    #[serde(default)]
+    pub(crate) twins: Vec<Twin>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(crate) struct Twin {
+    pub(crate) run: u64,
+    /// Where the member answers.
+    pub(crate) owner: String,
 }
 
 /// What a node has on disk when it gets its identity.
@@ -159,6 +178,18 @@ impl Identity {
     pub fn id(&self) -> Option<&str> {
         let (token, _) = self.founders.first().filter(|_| self.settled)?;
         Some(token)
+    }
+
+    pub(crate) fn token(&self) -> &str {
+        &self.token
+    }
+
+    /// Where its node listens, as far as it says.
+    pub(crate) fn place(&self) -> &str {
+        let place = self.standing.as_ref().map(|it| it.place.as_str());
+        place
+            .filter(|it| !it.is_empty())
+            .unwrap_or("another address")
     }
 
     pub fn has_met(&self, node: &str) -> bool {

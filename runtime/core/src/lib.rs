@@ -16,6 +16,7 @@
 //! | `storage/` | files are private, a directory changes in one step, and there is room to do so |
 #![doc(hidden)]
 
+mod claims;
 pub mod copy;
 pub mod error;
 pub mod header;
@@ -29,6 +30,7 @@ pub mod processes;
 pub mod recovery;
 pub mod refusal;
 mod rivals;
+pub mod roles;
 pub mod routes;
 pub mod settings;
 pub mod storage;

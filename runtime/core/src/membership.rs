@@ -8,12 +8,15 @@
 //!    *claimant*, and the empty node founds nothing.
 //! 3. It settles only once every listed node has also finished listening. With `--bootstrap`, a majority is enough after a wait.
 //!
-//! A node with data that meets an established rival cluster may have to stop; `rivals.rs` decides that.
+//! A node with data that meets an established rival cluster may have to stop; `rivals.rs` decides that. `claims.rs` decides which
+//! process speaks for a member, and `roles.rs` what follows from the stored list of members.
 
+use crate::claims::{CLAIM_LIFETIME, Claims};
 use crate::identity::{DiskState, Identity, Standing};
 use crate::logbook::Logbook;
 use crate::refusal::Refusal;
 use crate::rivals::{Rivals, claims, is_established};
+use crate::roles::{MemberReport, Role, Room, Rooms};
 use crate::settings::Settings;
 use crate::storage::notes::{IDENTITY, Notes};
 use crate::system::Level;
@@ -32,22 +35,19 @@ const BOOTSTRAP: Duration = Duration::from_secs(5);
 /// How long an empty node listens for a claimant. Other nodes try to connect once a second.
 const LISTENING: Duration = Duration::from_secs(2);
 
-/// What the node's Paxos server has last reported about the members, by the names of their nodes.
-pub(crate) struct MemberReport {
-    /// Whether it has neither votes nor data.
-    pub(crate) is_empty: bool,
-    /// The members according to its saved state.
-    pub(crate) voters: BTreeSet<String>,
-    /// The members according to its settings.
-    pub(crate) listed: BTreeSet<String>,
-}
-
 pub struct Membership {
     identity: Guarded<Identity>,
     /// The nodes in the settings that have a data directory. Only they can be founders.
     voters: Vec<String>,
     /// All other nodes in the settings.
     peers: Vec<String>,
+    /// The nodes that a process has named since the start.
+    added: BTreeSet<String>,
+    place: String,
+    claims: Claims,
+    /// If a member has said that another process answers for this node: the uptime then, and the reason.
+    displaced: Option<(u64, Refusal)>,
+    rooms: Rooms,
     /// Whether a new cluster may start with a majority.
     bootstraps: bool,
     /// Whether [`Membership::take_founding`] has seen the identity settled.
@@ -114,6 +114,11 @@ impl Membership {
                 .iter()
                 .map(|peer| peer.name.clone())
                 .collect(),
+            added: BTreeSet::new(),
+            place: settings.place.clone(),
+            claims: Claims::default(),
+            displaced: None,
+            rooms: Rooms::default(),
             bootstraps: settings.bootstrap,
             is_announced: false,
             report: None,
@@ -155,6 +160,10 @@ impl Membership {
                     .cloned()
                     .collect(),
                 must_wait,
+                run: Some(self.run),
+                place: self.place.clone(),
+                room: self.rooms.own,
+                twins: self.claims.twins(self.system.uptime()),
             })
             .map(Box::new);
         Ok(identity)
@@ -183,19 +192,49 @@ impl Membership {
         if own.node == wanted {
             self.note_rival(other)?;
         }
+        let has_address = self.lists(&other.node) || self.added.contains(&other.node);
+        if checked.is_ok() && has_address && self.is_voter(&other.node) {
+            return Ok(self.claims.check(other, wanted, self.system.uptime()));
+        }
         Ok(checked)
     }
 
-    /// Like [`Membership::check_caller`], for the node that has answered on a link to the node `wanted`.
+    /// Like [`Membership::check_caller`], for the node that has answered on a link to the node `wanted`, whose address is `place`.
     pub fn check_callee(
         &mut self,
         other: &Identity,
         wanted: &str,
+        place: &str,
     ) -> Result<Result<(), Refusal>, Damaged> {
         if other.node == wanted {
             self.note_rival(other)?;
         }
-        Ok(self.identity.get()?.check_callee(other, wanted))
+        let own = self.identity.get()?;
+        if let Err(why) = own.check_callee(other, wanted) {
+            return Ok(Err(why));
+        }
+        self.claims.note_answer(other, place);
+        let mut twins = other.standing.iter().flat_map(|it| &it.twins);
+        let Some(twin) = twins.find(|it| it.run == self.run) else {
+            return Ok(Ok(()));
+        };
+        let why = Refusal::Twin {
+            node: own.node.clone(),
+            stranger: self.place.clone(),
+            owner: twin.owner.clone(),
+            witness: other.node.clone(),
+        };
+        // An empty node may itself have the wrong list.
+        if is_established(other, &own.node) {
+            self.displaced = Some((self.system.uptime(), why.clone()));
+        }
+        Ok(Err(why))
+    }
+
+    /// Why this process must ignore all other nodes: a member knows another one under its name.
+    pub fn displacement(&self) -> Option<&Refusal> {
+        let (since, why) = self.displaced.as_ref()?;
+        (self.system.uptime() < since + CLAIM_LIFETIME).then_some(why)
     }
 
     fn note_rival(&mut self, other: &Identity) -> Result<(), Damaged> {
@@ -236,8 +275,11 @@ impl Membership {
         )))
     }
 
-    /// Why the node will not found a cluster.
+    /// Why the node will not take part in a cluster, or not found one.
     pub(crate) fn problem(&self) -> Option<Refusal> {
+        if let Some(why) = self.displacement() {
+            return Some(why.clone());
+        }
         let claimant = self
             .claimant
             .as_ref()
@@ -328,12 +370,25 @@ impl Membership {
         self.refusals += 1;
     }
 
+    /// The same for a caller that [`Membership::check_caller`] has refused. One that is only waiting for its confirmation is no error.
+    pub fn note_refused_caller(&mut self, whom: &str, why: &Refusal) {
+        match why {
+            Refusal::Unconfirmed { is_overdue, .. } if *is_overdue => self
+                .log
+                .remind(Level::Warning, &format!("refused {whom}: {why}")),
+            Refusal::Unconfirmed { .. } => {}
+            _ => self.note_refusal(whom, &why.to_string()),
+        }
+    }
+
     /// Learns from another node, and settles the identity when it is time. Saves any change, and returns whether the
     /// other nodes must be told.
     pub fn update(&mut self, other: Option<&Identity>) -> Result<bool, Damaged> {
         let mut identity = self.identity.get()?.clone();
         if let Some(other) = other {
             identity.meet(other);
+            let room = other.standing.as_ref().map(|it| it.room);
+            self.rooms.note(&other.node, room.unwrap_or_default());
             match other.standing.as_ref().is_some_and(|it| it.must_wait) {
                 true => self.ready_to_found.remove(&other.node),
                 false => self.ready_to_found.insert(other.node.clone()),
@@ -378,5 +433,68 @@ impl Membership {
             self.log.write(Level::Info, &text);
         }
         Ok(true)
+    }
+}
+
+/// The stored list of members.
+impl Membership {
+    /// Whether the settings have this other node.
+    pub fn lists(&self, node: &str) -> bool {
+        self.peers.iter().any(|it| it == node)
+    }
+
+    pub(crate) fn note_added(&mut self, node: &str) {
+        self.added.insert(node.to_owned());
+    }
+
+    pub fn is_voter(&self, node: &str) -> bool {
+        self.role_of(node) == Some(Role::Voter)
+    }
+
+    /// Whether a node has left, or has not joined yet.
+    pub fn is_outside(&self, node: &str) -> bool {
+        self.role_of(node) == Some(Role::Outside)
+    }
+
+    fn role_of(&self, node: &str) -> Option<Role> {
+        let report = self.report.as_ref()?;
+        report.role_of(node, self.added.contains(node))
+    }
+
+    /// All nodes that have a role. `None` until this node has learned them from its cluster.
+    pub fn roles(&self) -> Option<Vec<(&str, Role)>> {
+        let report = self.report.as_ref().filter(|it| !it.is_empty)?;
+        let lists = [
+            &report.voters,
+            &report.observers,
+            &report.listed,
+            &report.former,
+            &self.added,
+        ];
+        let nodes = BTreeSet::from_iter(lists.into_iter().flatten());
+        let with_role = nodes.into_iter().map(|it| Some((&**it, self.role_of(it)?)));
+        with_role.collect()
+    }
+
+    /// `None` if no process of this node votes.
+    pub fn has_data(&self) -> Option<bool> {
+        self.report.as_ref().map(|it| it.has_data)
+    }
+
+    /// Returns whether the other nodes must be told.
+    pub(crate) fn note_own_room(&mut self, room: Room) -> bool {
+        std::mem::replace(&mut self.rooms.own, room) != room && self.report.is_some()
+    }
+
+    /// Whether the members with room on their disks are no majority. `is_reached` is also asked about this node.
+    pub(crate) fn is_majority_full(&self, is_reached: impl Fn(&str) -> bool) -> bool {
+        let mut voters = self.report.iter().map(|it| &it.voters);
+        voters.any(|it| self.rooms.is_majority_full(it, &is_reached))
+    }
+
+    /// The largest state of a service that both this node and a majority can hold, if memory limits it.
+    pub(crate) fn max_words(&self) -> Option<u64> {
+        let report = self.report.as_ref()?;
+        self.rooms.max_words(&report.voters)
     }
 }

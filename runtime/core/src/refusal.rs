@@ -54,4 +54,27 @@ pub enum Refusal {
     Claimed { claimant: String },
     #[error("this empty node does not list it")]
     Unlisted,
+    /// Usually the node has just started, and its next attempt succeeds.
+    #[error(
+        "it calls as {node}, but nothing answers at the address of {node}. \
+         If {node} has moved, give all members its new address. Otherwise, check the id of the caller"
+    )]
+    Unconfirmed { node: String, is_overdue: bool },
+    #[error(
+        "two processes run as {node}. The one that listens on {stranger} is refused, because {witness} reaches the other at {owner}. \
+         Stop the clone, or correct its id and its list of members and start it with an empty directory"
+    )]
+    Twin {
+        node: String,
+        stranger: String,
+        owner: String,
+        witness: String,
+    },
+}
+
+impl Refusal {
+    /// Whether the verdict depends on who answers at the caller's address, which the node should therefore ask again.
+    pub fn needs_answer(&self) -> bool {
+        matches!(self, Refusal::Unconfirmed { .. } | Refusal::Twin { .. })
+    }
 }

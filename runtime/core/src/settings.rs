@@ -19,6 +19,8 @@ pub const LOG_BYTES: u64 = 64 << 20;
 pub struct Settings {
     pub cluster: String,
     pub node: String,
+    /// Where the node listens for other nodes, for messages to the operator.
+    pub place: String,
     pub directory: PathBuf,
     pub peers: Vec<Peer>,
     /// The residents, by index, whose volatile changes wait in memory for their next other change.
@@ -96,6 +98,7 @@ impl Settings {
         Settings {
             cluster: config.name.clone(),
             node: name.clone(),
+            place: config.nodes.place(node, name).unwrap_or_default(),
             directory: PathBuf::from(parent)
                 .components()
                 .collect::<PathBuf>()

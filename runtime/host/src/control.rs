@@ -56,6 +56,10 @@ pub struct Roster<'r> {
     pub voters: Vec<&'r str>,
     /// The voters according to its settings.
     pub listed: Vec<&'r str>,
+    /// According to its application: those that follow the log without voting, and those that once did.
+    pub observers: Vec<&'r str>,
+    pub former: Vec<&'r str>,
+    pub has_data: bool,
 }
 
 /// The fingerprints of the control messages that a program declares.
@@ -203,14 +207,17 @@ impl Control {
         let frame = Outputs::new(outputs)
             .flat_map(Frame::parse)
             .find(|frame| Some(frame.fingerprint) == self.roster)?;
-        let (voters, listed) = str::from_utf8(frame.body.get(5..)?)
-            .ok()?
-            .split_once('\n')?;
-        let [voters, listed] = [voters, listed].map(|list| list.split_terminator(", ").collect());
+        let mut lines = str::from_utf8(frame.body.get(5..)?).ok()?.split('\n');
+        let mut next = || Some(Vec::from_iter(lines.next()?.split_terminator(", ")));
+        let is_new = frame.body[0] != 0;
+        // Programs that were built with an earlier release send only two lines.
         Some(Roster {
-            is_new: frame.body[0] != 0,
-            voters,
-            listed,
+            is_new,
+            voters: next()?,
+            listed: next()?,
+            observers: next().unwrap_or_default(),
+            former: next().unwrap_or_default(),
+            has_data: next().map_or(!is_new, |it| !it.is_empty()),
         })
     }
 

@@ -242,6 +242,7 @@ impl Setup {
         Settings {
             cluster: extras.cluster.clone(),
             node: self.name.clone(),
+            place: self.listen.to_string(),
             directory: self.directory.clone(),
             peers: self.peers.iter().map(peer).collect(),
             deferring: extras.deferring.clone(),

@@ -55,14 +55,21 @@ pub fn expand(table: &mut Table) -> Result<Vec<String>, Invalid> {
         // Normally, a slot is decided only once a majority has it on disk, so the replica may answer at once (`early`). A single member
         // is faster if it executes the slot during the sync, and its node holds the answers back until that ends (`synced`). The Paxos
         // server is told which applies, so both stay safe if the number of members changes.
-        let holds_answers = count == 1.into();
+        let numbers = kind.get("numbers").and_then(Value::as_array).cloned();
+        let numbers = numbers.unwrap_or_default();
+        let holds_answers = numbers.len() == 1 || numbers.is_empty() && count == 1.into();
         let durability = if holds_answers { "synced" } else { "early" };
         let node = kind.entry("node").or_insert("n{n}".into()).clone();
         kind.extend(toml! {
             address = (format!("{name}{{n}}"))
             durability = durability
         });
-        companions.extend(companions_of(&name, count, node, holds_answers));
+        for mut companion in companions_of(&name, count, node, holds_answers) {
+            if !numbers.is_empty() {
+                companion.insert("numbers".to_owned(), numbers.clone().into());
+            }
+            companions.push(companion);
+        }
         names.push(name);
     }
     if names.is_empty() {
@@ -84,7 +91,7 @@ fn check(name: &str, kind: &Table) -> Result<(), Problem> {
     if !name.ends_with(|last: char| !last.is_ascii_digit()) || name.len() > MAX_NAME_BYTES {
         return Err(Problem::Name);
     }
-    let fixed = ["address", "durability", "defer_volatile", "anew", "numbers"];
+    let fixed = ["address", "durability", "defer_volatile", "anew"];
     if let Some(key) = fixed.iter().find(|key| kind.contains_key(**key)) {
         return Err(Problem::Key(key));
     }

@@ -1,9 +1,9 @@
 //! Turns the options of `pasc serve`, and ZooKeeper's `zoo.cfg`, into a cluster file that extends a built-in one.
 
-use super::options::{Builtin, MAX_NODES, ServeArgs};
+use super::member_list::MemberList;
+use super::options::{Builtin, ServeArgs};
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::merge::merge;
-use pasc_host::config::check_socket;
 use pasc_zookeeper::ZooCfg;
 use std::fmt::Display;
 use std::net::SocketAddr;
@@ -33,7 +33,7 @@ impl Layout {
             Builtin::Simplekv => 6379,
         });
         let node_port = node_port(args, port)?;
-        let addresses = args.addresses(node_port)?;
+        let members = MemberList::of(args, node_port)?;
         let mut layout = match args.id {
             _ if count == 1 => Layout::single(server, node_port),
             Some(id) => Layout::cluster(server, format!("member {id} of {count}"), [id]),
@@ -42,7 +42,15 @@ impl Layout {
         if count > 1 {
             layout.set_count(server, count, node_port);
         }
-        for (number, address) in (1..).zip(&addresses) {
+        if let Some(numbers) = members.numbers().filter(|_| count > 1) {
+            layout.add(toml! {
+                process = [
+                    { name = "server", numbers = (numbers.clone()), params = { server_id = "{n}" } },
+                    { name = "replica", numbers = numbers },
+                ]
+            });
+        }
+        for (number, address) in &members.0 {
             let node = match count {
                 1 => server.name().to_owned(),
                 _ => format!("n{number}"),
@@ -54,14 +62,14 @@ impl Layout {
         table.extend(toml! { process = (server.process()) });
         layout.add(toml! { port = [table] });
         if server == Builtin::Zookeeper {
-            let servers = server_lines(args, &addresses, port, node_port);
+            let servers = server_lines(args, &members, port, node_port);
             layout.add(toml! {
                 [[process]]
                 name = "server"
                 params = { servers = servers, data_dir = (absolute(data)?), reconfig_enabled = (args.reconfig) }
             });
         }
-        if args.reconfig && addresses.len() > 1 {
+        if args.reconfig && members.0.len() > 1 {
             layout.name_directory(data)?;
             layout.add(toml! {
                 process = [
@@ -216,26 +224,25 @@ pub(super) fn node_port(args: &ServeArgs, port: u16) -> Result<u16, Failed> {
 
 /// The members as ZooKeeper lists them for clients. Curator connects to the client addresses, so these are left out unless
 /// they are certain.
-fn server_lines(args: &ServeArgs, members: &[String], port: u16, node_port: u16) -> Vec<String> {
-    let line = |index: usize, node: &str, client: Option<String>| {
+fn server_lines(args: &ServeArgs, members: &MemberList, port: u16, node_port: u16) -> Vec<String> {
+    let line = |id: u16, node: &str, client: Option<String>| {
         let client = client.map(|it| format!(";{it}")).unwrap_or_default();
-        format!("server.{}={node}:0:participant{client}", index + 1)
+        format!("server.{id}={node}:0:participant{client}")
     };
-    let have_equal_ports = members
-        .iter()
-        .all(|it| it.ends_with(&format!(":{node_port}")));
+    let have_equal_ports = (members.0.values()).all(|it| it.ends_with(&format!(":{node_port}")));
     // A name that the members resolve, such as one within a namespace of Kubernetes, may mean nothing to a client.
-    let are_numeric = members.iter().all(|it| it.parse::<SocketAddr>().is_ok());
+    let are_numeric = members
+        .0
+        .values()
+        .all(|it| it.parse::<SocketAddr>().is_ok());
     let is_certain = have_equal_ports && are_numeric && args.bind.is_unspecified();
-    let remote = members
-        .iter()
-        .enumerate()
-        .map(|(index, member)| line(index, member, is_certain.then(|| format!("0.0.0.0:{port}"))));
+    let remote = (members.0.iter())
+        .map(|(id, member)| line(*id, member, is_certain.then(|| format!("0.0.0.0:{port}"))));
     let local = (0..args.nodes.unwrap_or(0)).map(|index| {
         let client = SocketAddr::new(args.bind, port + index).to_string();
         let node = format!("127.0.0.1:{}", node_port + index);
         line(
-            index.into(),
+            index + 1,
             &node,
             (!args.bind.is_unspecified()).then_some(client),
         )
@@ -247,33 +254,5 @@ impl ServeArgs {
     /// The number of nodes on all machines.
     pub(super) fn count(&self) -> usize {
         self.members.len().max(self.nodes.unwrap_or(1).into())
-    }
-
-    /// The address of each member, with a port.
-    pub(super) fn addresses(&self, node_port: u16) -> Result<Vec<String>, Failed> {
-        let count = self.members.len();
-        if count > MAX_NODES.into() {
-            let text = format!("`--members` can name up to {MAX_NODES} members");
-            return Err(Failed::usage(text));
-        }
-        if let Some(id) = self.id.filter(|id| !(1..=count).contains(&(*id).into())) {
-            let text = format!("`--id` is {id}, but must be from 1 to {count}");
-            return Err(Failed::usage(text));
-        }
-        let mut addresses = Vec::new();
-        for member in self.members.iter().map(|member| member.trim()) {
-            let address = match member.trim_matches(['[', ']']).parse() {
-                Ok(ip) => SocketAddr::new(ip, node_port).to_string(),
-                Err(_) if member.contains(':') => member.to_owned(),
-                Err(_) => format!("{member}:{node_port}"),
-            };
-            check_socket(&address)
-                .map_err(|error| Failed::usage(format!("`--members`: {error}")))?;
-            if addresses.contains(&address) {
-                return Err(Failed::usage(format!("`--members` names {address} twice")));
-            }
-            addresses.push(address);
-        }
-        Ok(addresses)
     }
 }

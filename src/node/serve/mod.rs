@@ -6,6 +6,7 @@
 mod directory;
 mod forgotten;
 mod layout;
+mod member_list;
 mod options;
 mod program;
 mod zoo_cfg;

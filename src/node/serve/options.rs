@@ -122,16 +122,16 @@ pub(crate) struct ServeArgs {
     #[arg(conflicts_with_all = ["members", "metrics", "log"])]
     #[arg(help_heading = "Clusters")]
     pub(super) nodes: Option<u16>,
-    /// The members of a cluster on several machines, in the same order on each
+    /// The members of a cluster on several machines; without ids, they count from 1 in this order
     #[arg(
         long,
-        value_name = "HOST[:PORT],…",
+        value_name = "[ID=]HOST[:PORT],…",
         value_delimiter = ',',
         requires = "id"
     )]
     #[arg(help_heading = "Clusters")]
     pub(super) members: Vec<String>,
-    /// Position of this machine in `--members`, starting at 1
+    /// The id of this machine in `--members`
     #[arg(long, value_name = "NUMBER", requires = "members")]
     #[arg(help_heading = "Clusters")]
     pub(super) id: Option<u16>,

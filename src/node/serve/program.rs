@@ -2,6 +2,7 @@
 
 use super::directory;
 use super::layout::{Layout, absolute, node_port};
+use super::member_list::MemberList;
 use super::options::ServeArgs;
 use pasc_console::exit::Failed;
 use pasc_run::cli::process::{limits, params};
@@ -41,10 +42,9 @@ impl Layout {
         let count = args.count();
         let port = args.port.unwrap_or(PORT);
         let node_port = node_port(args, port)?;
-        let listen = (1..).zip(args.addresses(node_port)?);
-        let listen = Table::from_iter(
-            listen.map(|(number, address)| (format!("n{number}"), address.into())),
-        );
+        let members = MemberList::of(args, node_port)?;
+        let named = |(id, address): (&u16, &String)| (format!("n{id}"), address.as_str().into());
+        let listen = Table::from_iter(members.0.iter().map(named));
         let (role, own) = match usize::from(args.id.unwrap_or(1)) {
             _ if args.nodes.is_some() && count > 1 => (format!("{count} nodes"), 1..=count),
             id => (format!("member {id} of {count}"), id..=id),
@@ -65,6 +65,9 @@ impl Layout {
                 limits = (limit_table(args)?)
             },
         };
+        if let Some(numbers) = members.numbers() {
+            layout.add(toml! { process = [{ name = (name.as_str()), numbers = numbers }] });
+        }
         let mut http = layout.client_port(args, port)?;
         if !args.insecure && !args.client_tls {
             pasc_cluster::check_http_is_local((args.bind, port).into())?;

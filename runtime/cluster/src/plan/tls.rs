@@ -1,6 +1,6 @@
 //! The TLS settings of a node, of its ports and of the tools that connect to it.
 
-use super::Plan;
+use super::{Plan, resolve};
 use crate::names::{ADMIN, AUTHORITY, certificate_file, key_file, node_stem};
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::Tls;
@@ -17,6 +17,25 @@ impl Plan {
 
     /// The same for a node whose address is known.
     pub fn endpoint_at(&self, node: usize, address: SocketAddr) -> Result<Endpoint, Failed> {
+        let place = self.place(node)?;
+        self.endpoint_of(node, &self.members.nodes[node], place, address)
+    }
+
+    /// The same for a member that has joined since the cluster file was written.
+    #[doc(hidden)]
+    pub fn endpoint_of_unlisted(&self, name: &str, place: &str) -> Result<Endpoint, String> {
+        self.endpoint_of(0, name, place.to_owned(), resolve(place)?)
+            .map_err(|failed| failed.text)
+    }
+
+    /// It uses the administrator's files that the cluster file has for `node`.
+    fn endpoint_of(
+        &self,
+        node: usize,
+        name: &str,
+        place: String,
+        address: SocketAddr,
+    ) -> Result<Endpoint, Failed> {
         let Some(tls) = &self.config.tls else {
             return Ok(address.into());
         };
@@ -26,10 +45,10 @@ impl Plan {
         }
         let tls = NodeTls {
             files,
-            place: self.place(node)?,
+            place,
             is_required: tls.is_required(),
         };
-        Endpoint::with_tls(address, &self.members.nodes[node], &tls).map_err(|why| {
+        Endpoint::with_tls(address, name, &tls).map_err(|why| {
             Failed::io(format!(
                 "{why}. This cluster uses TLS, so tools need an administrator's certificate"
             ))

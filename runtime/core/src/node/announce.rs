@@ -2,11 +2,18 @@
 
 use super::{Core, Driver, TICK};
 use crate::error::Halt;
-use crate::membership::MemberReport;
+use crate::roles::{MemberReport, Room};
 use crate::routes::Route;
 use crate::storage::aside;
 use crate::system::Level;
 use pasc_host::control::Control;
+
+/// Whose disks are so full that this node refuses writes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Shortage {
+    Own,
+    Majority,
+}
 
 impl Core {
     /// Gives each process the input that `build` makes for its address, if its program declares that message.
@@ -24,23 +31,58 @@ impl Core {
         Ok(())
     }
 
-    /// Sends `DiskFull` if the disk has become full, or has room again.
+    /// Tells the other nodes how much room this one has. Sends `DiskFull` when writes must be refused, and when that ends.
     pub(super) fn announce_room(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
-        let is_full = self.journal.lacks_room();
-        if std::mem::replace(&mut self.is_disk_full, is_full) == is_full {
+        let room = Room {
+            is_disk_full: self.journal.lacks_room(),
+            max_words: self.memory.replica_words,
+        };
+        if self.membership.note_own_room(room) {
+            driver.announce_identity(&self.membership)?;
+        }
+        let is_reached = |node: &str| {
+            let link = self.find_link(node.as_bytes());
+            node == self.name || link.is_some_and(|it| driver.is_linked(it))
+        };
+        let shortage = match room.is_disk_full {
+            true => Some(Shortage::Own),
+            false => (self.membership.is_majority_full(is_reached)).then_some(Shortage::Majority),
+        };
+        let before = std::mem::replace(&mut self.shortage, shortage);
+        if before == shortage {
             return Ok(());
         }
         self.review_memory();
-        if is_full {
-            let text = format!(
-                "the disk is full, so writes are refused or wait. Delete data or free some space; the node then continues by itself{}",
-                aside::describe(&self.journal.set_aside())
-            );
-            self.log.write(Level::Error, &text);
-        } else {
+        self.log_shortage(before);
+        match before.is_some() == shortage.is_some() {
+            true => Ok(()),
+            false => self.announce(driver, |it, to| it.disk_full(to, shortage.is_some())),
+        }
+    }
+
+    fn log_shortage(&self, before: Option<Shortage>) {
+        if before == Some(Shortage::Own) {
             self.log.write(Level::Info, "the disk has room again");
         }
-        self.announce(driver, |control, to| control.disk_full(to, is_full))
+        match self.shortage {
+            Some(Shortage::Own) => {
+                let text = format!(
+                    "the disk is full, so writes are refused or wait. Delete data or free some space; the node then continues by itself{}",
+                    aside::describe(&self.journal.set_aside())
+                );
+                self.log.write(Level::Error, &text);
+            }
+            Some(Shortage::Majority) => self.log.write(
+                Level::Error,
+                "no majority of the members has room on its disks, so writes that add data are refused. \
+                 Delete data, free some space on the full members, or start those that are down",
+            ),
+            None if before == Some(Shortage::Majority) => {
+                let text = "a majority of the members has room again";
+                self.log.write(Level::Info, text);
+            }
+            None => {}
+        }
     }
 
     /// Sends `PascContinued` once the node knows that its cluster continues from a backup or a dump.
@@ -88,12 +130,20 @@ impl Core {
                     Some(Route::Link(link)) => self.links[link].clone(),
                     _ => address.to_owned(),
                 };
-                let [voters, listed] = [roster.voters, roster.listed]
-                    .map(|list| list.into_iter().map(&mut node_of).collect());
+                let [voters, listed, observers, former] = [
+                    roster.voters,
+                    roster.listed,
+                    roster.observers,
+                    roster.former,
+                ]
+                .map(|list| list.into_iter().map(&mut node_of).collect());
                 found = Some(MemberReport {
                     is_empty: roster.is_new,
+                    has_data: roster.has_data,
                     voters,
                     listed,
+                    observers,
+                    former,
                 });
             }
         }

@@ -105,7 +105,9 @@ impl Core {
         self.limit_state(process)?;
         let new = &self.processes[process];
         let mut boot = new.control().boot(new.address(), self.clock.offset()?);
-        boot.extend((new.control().disk_full(new.address(), true)).filter(|_| self.is_disk_full));
+        boot.extend(
+            (new.control().disk_full(new.address(), true)).filter(|_| self.shortage.is_some()),
+        );
         for input in boot.into_iter().chain(self.copies.introductions(process)) {
             self.deliver(driver, process, &input)?;
         }

@@ -65,6 +65,9 @@ pub trait Driver {
 
     fn is_connected(&self, client: usize) -> bool;
 
+    /// Whether the node at the end of a link can be reached.
+    fn is_linked(&self, link: usize) -> bool;
+
     /// Sends a frame out of the node.
     fn send(&mut self, route: Route, frame: &[u8], was_held: bool);
 

@@ -60,6 +60,7 @@ impl Core {
                 Level::Info,
                 &format!("added the peer {} at {place}", peer.name),
             );
+            self.membership.note_added(&peer.name);
             self.links.push(peer.name);
             self.audit.accept_settings(self.settings_checksum());
         }

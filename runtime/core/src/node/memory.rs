@@ -57,6 +57,8 @@ pub(super) struct Memory {
     min_reclaimed_words: u64,
     /// About what snapshots would take.
     pub(super) state_bytes: u64,
+    /// How large the container lets the state of a service become, for the other members.
+    pub(super) replica_words: Option<u64>,
     /// The time of the next look.
     due: u64,
     /// A process that has found its state full although it merges its free memory.
@@ -97,7 +99,11 @@ impl Memory {
                 merges_itself: resident.origin.program.merges_free_memory(),
             }
         };
+        let replicas = residents
+            .iter()
+            .filter(|it| is_replicated(&it.origin.program));
         Memory {
+            replica_words: replicas.filter_map(|it| share(it).max_words).min(),
             shares: Guarded::made_twice("a limit", || residents.iter().map(share).collect()),
             min_reclaimed_words: settings.log_bytes / 512,
             state_bytes: 0,
@@ -164,7 +170,8 @@ impl Core {
     }
 
     fn estimate_room(&mut self, process: usize) -> Result<Option<Allowance>, Damaged> {
-        let max_words = self.memory.shares.get()?[process].max_words;
+        let own = self.memory.shares.get()?[process].max_words;
+        let max_words = own.into_iter().chain(self.membership.max_words()).min();
         // Both copies grow by an eighth at a time.
         let beside = self.processes.machine(process).pages() as u64 * 512 / 4 + SPARE_BYTES;
         let fits = |words: &u64| {
@@ -174,7 +181,7 @@ impl Core {
         let mut sizes = std::iter::successors(Some(PLENTY_WORDS), |words| {
             Some(words / 2).filter(|it| *it >= MIN_GROWTH_WORDS)
         });
-        let growth = if self.is_disk_full {
+        let growth = if self.shortage.is_some() {
             0
         } else {
             sizes.find(fits).unwrap_or(0)
@@ -300,10 +307,11 @@ impl Core {
             return Ok(false);
         }
         // A program's own merge logs far more.
-        let merges = self.is_disk_full || !self.memory.shares.get()?[process].merges_itself;
+        let merges = self.is_disk_full() || !self.memory.shares.get()?[process].merges_itself;
+        let is_urgent = self.is_disk_full() || least_words == 0;
         let record = self.processes.machine(process).reclaim(&Reclaim {
             least_words,
-            is_urgent: self.is_disk_full || least_words == 0,
+            is_urgent,
             merges,
         });
         let Some(record) = record.map_err(|why| {

@@ -74,7 +74,7 @@ pub struct Core {
     phase: Phase,
     last_tick: u64,
     /// What the processes were last told.
-    is_disk_full: bool,
+    shortage: Option<announce::Shortage>,
     /// The record and the outputs of the latest input.
     pub results: Batch,
 }
@@ -217,7 +217,9 @@ impl Core {
         self.audit
             .tick(settings, driver.routes(), &self.processes)?;
         self.follow_identity(driver)?;
-        if self.is_disk_full && !self.links.is_empty() && status::can_serve(&self.observe(driver)?)
+        if self.is_disk_full()
+            && !self.links.is_empty()
+            && status::can_serve(&self.observe(driver)?)
         {
             self.journal.allow_deleting_aside();
         }
@@ -225,6 +227,10 @@ impl Core {
             self.log.remind(Level::Error, &problem);
         }
         Ok(true)
+    }
+
+    fn is_disk_full(&self) -> bool {
+        self.shortage == Some(announce::Shortage::Own)
     }
 
     /// Covers everything that the cluster file has decided.

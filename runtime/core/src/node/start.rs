@@ -79,7 +79,7 @@ impl Core {
             audit: Audit::default(),
             phase: Phase::Starting,
             last_tick: 0,
-            is_disk_full: false,
+            shortage: None,
             results: Batch::default(),
         };
         core.audit = Audit::new(core.settings_checksum());

@@ -55,7 +55,10 @@ impl Core {
         problems.extend(hardware);
         problems.extend(self.membership.problem().map(|it| it.to_string()));
         problems.extend(processes.iter().flat_map(ProcessStatus::problems));
-        problems.extend(cluster_problem(processes, links));
+        let named = self.links.iter().zip(links);
+        let members = named.filter(|(node, _)| !self.membership.is_outside(node));
+        let links = Vec::from_iter(members.map(|(_, reach)| *reach));
+        problems.extend(cluster_problem(processes, &links));
         problems
     }
 

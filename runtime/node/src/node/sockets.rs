@@ -171,6 +171,10 @@ impl Driver for Sockets {
         Ok(())
     }
 
+    fn is_linked(&self, link: usize) -> bool {
+        self.peers.is_up(link)
+    }
+
     fn may_reclaim(&self, _: usize) -> bool {
         self.recorder.is_none()
     }

@@ -92,6 +92,8 @@ pub(crate) struct Link {
     tls_problem: Option<String>,
     /// Whether the next attempt goes without TLS.
     falls_back: bool,
+    /// Whether the peer has left the cluster or has not joined yet, so that a failure of the link is no cause for alarm.
+    is_outside: bool,
     /// Whether the log says that the connection is lost.
     is_missed: bool,
     /// When the peer last said that it is busy, if it still counts as that.
@@ -105,6 +107,10 @@ pub(crate) struct Link {
 #[derive(Clone, Serialize)]
 pub(crate) struct LinkStatus {
     pub(crate) node: String,
+    #[serde(skip)]
+    pub(crate) place: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) outside: bool,
     pub(crate) connected: bool,
     pub(crate) encrypted: bool,
     pub(crate) busy: bool,
@@ -150,6 +156,7 @@ impl Link {
             refusal: None,
             tls_problem: None,
             falls_back: false,
+            is_outside: false,
             is_missed: false,
             said_busy: None,
             was_busy: false,
@@ -175,7 +182,7 @@ impl Link {
         matches!(&self.state, State::Up(connection) if connection.wire.session().is_some())
     }
 
-    fn is_up(&self) -> bool {
+    pub(super) fn is_up(&self) -> bool {
         self.refusal.is_none()
             && matches!(&self.state, State::Up(connection) if connection.is_sending)
     }
@@ -193,6 +200,8 @@ impl Link {
     pub(super) fn status(&self) -> LinkStatus {
         LinkStatus {
             node: self.peer.name.clone(),
+            place: self.place(),
+            outside: self.is_outside,
             connected: self.is_up(),
             encrypted: self.is_up() && self.is_encrypted(),
             busy: self.said_busy.is_some(),
@@ -265,6 +274,7 @@ impl Link {
         };
         match found {
             Ok(addresses) => self.addresses = addresses,
+            Err(_) if self.is_outside => {}
             // While the name service is down, the last addresses are the best guess.
             Err(error) => {
                 let (name, place) = (self.node(), self.place());
@@ -311,6 +321,14 @@ impl Link {
         }
     }
 
+    /// Gets a new answer from the peer's address as soon as possible. That loses no frames.
+    pub(super) fn ask_again(&mut self) {
+        if matches!(&self.state, State::Up(connection) if connection.is_welcome) {
+            self.state = State::Down(Instant::now());
+        }
+        self.hurry(Instant::now());
+    }
+
     /// Ends a fallback, because the peer has shown that it speaks TLS. It may have been stopping when it did not answer.
     pub(super) fn insist_on_tls(&mut self) {
         self.falls_back = false;
@@ -330,7 +348,7 @@ impl Link {
             true => Some(UNANSWERED.to_owned()),
             false => is_refusal(error).then(|| error.to_string()),
         };
-        if let Some(why) = &self.tls_problem {
+        if let Some(why) = self.tls_problem.as_ref().filter(|_| !self.is_outside) {
             let whom = format!("the link to {} at {}", self.node(), self.place());
             self.log.refusal(&whom, why);
         }
@@ -387,11 +405,13 @@ impl Link {
             }
         };
         self.refusal = membership
-            .check_callee(&other, self.node())?
+            .check_callee(&other, self.node(), &self.place())?
             .err()
             .map(|it| it.to_string());
         if let Some(why) = &self.refusal {
-            membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
+            if !self.is_outside {
+                membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
+            }
         } else if let Some(progress) = welcome {
             self.start_sending(true, progress)?;
             return Ok(Some(other));
@@ -402,7 +422,7 @@ impl Link {
 
     /// Gives up a connection that has broken, and logs that if it was in use.
     fn lose(&mut self) {
-        if self.is_up() {
+        if self.is_up() && !self.is_outside {
             self.is_missed = true;
             let text = format!("lost the connection to {}", self.node());
             self.log.write(Level::Warning, &text);
@@ -519,7 +539,8 @@ impl Link {
     }
 
     /// Does the work of each second.
-    pub(super) fn tick(&mut self) -> Result<(), Damaged> {
+    pub(super) fn tick(&mut self, membership: &Membership) -> Result<(), Damaged> {
+        self.is_outside = membership.is_outside(self.node());
         // A flipped bit must not postpone the next attempt for ever.
         self.hurry(Instant::now() + PATIENCE[1]);
         if self.said_busy.is_some_and(|when| when.elapsed() > BUSY) {

@@ -94,7 +94,9 @@ impl Peers {
             self.guests.close_silent(network);
         }
         let poller = &mut network.poller;
-        self.links.iter_mut().try_for_each(Link::tick)?;
+        self.links
+            .iter_mut()
+            .try_for_each(|it| it.tick(membership))?;
         self.update_notifier(membership)?;
         self.acknowledge_all(poller)
     }
@@ -134,6 +136,10 @@ impl Peers {
     pub(crate) fn find_link(&self, node: &[u8]) -> Option<usize> {
         let mut links = self.links.iter();
         links.position(|link| link.node().as_bytes() == node)
+    }
+
+    pub(crate) fn is_up(&self, link: usize) -> bool {
+        self.links[link].is_up()
     }
 
     pub(crate) fn count_links(&self) -> usize {
@@ -254,7 +260,9 @@ impl Peers {
             }
             Some(Standing::Peer(inflow)) => {
                 self.count(inflow, Some(frame), &mut network.poller)?;
-                if !self.may_speak_for(guest, inflow, sender, network)? {
+                if membership.displacement().is_some()
+                    || !self.may_speak_for(guest, inflow, sender, network)?
+                {
                     return Ok(false);
                 }
             }
@@ -313,9 +321,17 @@ impl Peers {
         if !self.may_link(guest, &hello.identity.node, network) {
             return Ok(());
         }
-        let (identity, other) = (membership.introduction()?, &hello.identity);
+        let other = &hello.identity;
         if let Err(why) = membership.check_caller(other, &hello.to)? {
-            self.refuse(membership, guest, &other.node, &why.to_string());
+            membership.note_refused_caller(&self.guests.describe(guest, &other.node), &why);
+            self.guests.set_standing(guest, Standing::Refused);
+            if let Some(link) = self
+                .find_link(other.node.as_bytes())
+                .filter(|_| why.needs_answer())
+            {
+                self.links[link].ask_again();
+            }
+            let identity = membership.introduction()?;
             let refused = Signal::Refused { identity }.to_frame();
             self.guests.send(guest, &refused, &mut network.poller);
             return Ok(());

@@ -14,7 +14,7 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
     out.add_node(status);
     out.add_causes(status);
     out.add_hardware(&status.hardware);
-    for link in &status.links {
+    for link in status.links.iter().filter(|it| !it.outside) {
         for (name, help, value) in [
             (
                 "link_connected",

@@ -154,7 +154,14 @@ impl Monitor {
         if problems.is_empty() {
             problems.extend(front_problem);
         }
+        let member = |(node, role): (&str, _)| report::MemberStatus {
+            node: node.to_owned(),
+            role,
+            place: (links.iter().find(|it| it.node == node)).map(|it| it.place.clone()),
+        };
         self.web.publish(Status {
+            members: (membership.roles()).map(|all| all.into_iter().map(member).collect()),
+            has_data: membership.has_data(),
             identity: membership.identity()?.id().map(str::to_owned),
             ready: problems.is_empty(),
             problems,

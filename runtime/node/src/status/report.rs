@@ -4,6 +4,7 @@ use crate::hardware::HardwareStatus;
 use crate::peers::LinkStatus;
 use crate::setup::Restarts;
 use pasc_core::node::ProcessStatus;
+use pasc_core::roles::Role;
 use pasc_core::storage::aside::SetAside;
 use prometheus::Histogram;
 use serde::Serialize;
@@ -45,6 +46,19 @@ pub(super) struct Status {
     pub(super) hardware: HardwareStatus,
     pub(super) processes: Vec<ProcessStatus>,
     pub(super) links: Vec<LinkStatus>,
+    /// The stored list of members, if a process of this node keeps one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) members: Option<Vec<MemberStatus>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) has_data: Option<bool>,
     #[serde(skip)]
     pub(super) sync_latency: Option<Histogram>,
+}
+
+#[derive(Clone, Serialize)]
+pub(super) struct MemberStatus {
+    pub(super) node: String,
+    pub(super) role: Role,
+    /// The address of the link to it, if there is one.
+    pub(super) place: Option<String>,
 }

@@ -92,6 +92,11 @@ impl Ledger {
         }
     }
 
+    /// Gives up the writes that were acknowledged at this time or later.
+    pub(crate) fn forgive_since(&mut self, time: u64) {
+        self.0.retain(|it| it.at < time);
+    }
+
     /// A restore gives up all writes that its source lacks, and promises all that it has. They are as safe as the member `by`, until others have them.
     pub(crate) fn restart(&mut self, point: usize, at: u64, by: usize) {
         self.0.clear();

@@ -51,6 +51,7 @@ impl Story {
             None => author.of_cluster_file(),
         };
         story.steps = author.steps;
+        story.add_slips(cluster, &author.topics, seed);
         story.steps.sort_by_key(|step| step.at.0);
         story
     }

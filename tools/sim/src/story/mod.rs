@@ -5,6 +5,7 @@
 mod command;
 mod draw;
 mod pairs;
+mod slips;
 
 pub use crate::computer::{Call, Errors};
 pub use crate::service::Topic;
@@ -80,6 +81,12 @@ pub enum Act {
         draw: u32,
     },
     Wipe,
+    /// A second process runs under the node's name, with an empty disk or a copy of the node's.
+    Twin {
+        is_clone: bool,
+    },
+    /// The disk is copied, and that copy is put back at the end of the step. Needs a service.
+    OldCopy,
     /// Needs a cluster file.
     StaleFile {
         is_empty: bool,
@@ -108,6 +115,7 @@ impl Story {
                         ..
                     }
                     | Act::Wipe
+                    | Act::OldCopy
                     | Act::Damage { .. }
                     | Act::Operator(
                         Command::Restore | Command::Rejoin | Command::RestoreAs(_) | Command::Fresh
@@ -139,7 +147,7 @@ impl Story {
                         }),
                     ) => service.is_some_and(|it| version < it.versions.len()),
                     Act::Operator(Command::WrongList { members }) if members > nodes => false,
-                    Act::Operator(_) => service.is_some(),
+                    Act::Operator(_) | Act::OldCopy => service.is_some(),
                     Act::StaleFile { .. } => service.is_none(),
                     Act::WrongClock { seconds } => seconds.unsigned_abs() < 1 << 32,
                     _ => true,
@@ -217,6 +225,15 @@ impl Step {
             }
             Act::Flip { .. } => format!("a bit flips in the memory of {node}"),
             Act::Wipe => format!("{node} loses its disk, and stays down for {lasts}"),
+            Act::Twin { is_clone: true } => {
+                format!("a clone of {node} runs on another machine for {lasts}")
+            }
+            Act::Twin { is_clone: false } => {
+                format!("an empty node runs with the id of {node} for {lasts}")
+            }
+            Act::OldCopy => {
+                format!("the disk of {node} is copied, and that copy is put back after {lasts}")
+            }
             Act::StaleFile { is_empty } => format!(
                 "{node} lists only itself for {lasts}{}",
                 if *is_empty {
@@ -249,6 +266,8 @@ impl Act {
             Act::WrongClock { .. } => "clock_steps",
             Act::Flip { .. } => "flips",
             Act::Wipe => "lost_disks",
+            Act::Twin { .. } => "twins",
+            Act::OldCopy => "stale_disks",
             Act::StaleFile { .. } => "stale_files",
             Act::Operator(_) => "commands",
         }

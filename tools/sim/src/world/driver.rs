@@ -10,7 +10,7 @@ use pasc_core::error::Halt;
 use pasc_core::header;
 use pasc_core::instance::Instance;
 use pasc_core::membership::Membership;
-use pasc_core::node::{BackupRequest, Driver, Occurrence, Output};
+use pasc_core::node::{BackupRequest, Driver, Occurrence, Output, Reach};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::routes::{Route, Routes};
 use pasc_core::settings::{Peer, Resident, Settings};
@@ -145,6 +145,12 @@ impl Driver for Wires<'_, '_> {
 
     fn is_connected(&self, _client: usize) -> bool {
         true
+    }
+
+    #[inline(never)]
+    fn is_linked(&self, link: usize) -> bool {
+        let _scope = watch::enter_simulator();
+        self.ports.links[link].is_some_and(|it| self.world.reach(self.node, it) == Reach::Connected)
     }
 
     #[inline(never)]

@@ -23,6 +23,7 @@ impl World<'_> {
                 ended
             }
             Event::Turn { node } => self.wake_node(node.into()),
+            Event::Twin { node } => self.run_twin(node.into()),
             Event::Client { client, token } => self.wake(client as usize, token),
             Event::Planned => self.start_due_faults(),
             Event::Mend { cut } => self.mend(cut as usize),

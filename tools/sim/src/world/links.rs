@@ -5,6 +5,7 @@ use crate::cluster::Cluster;
 use pasc_core::identity::Identity;
 use pasc_core::membership::Membership;
 use pasc_core::node::Reach;
+use pasc_core::refusal::Refusal;
 use pasc_host::guard::Damaged;
 use std::collections::BTreeMap;
 
@@ -90,10 +91,10 @@ impl World<'_> {
         if self.nodes[from].life() == life && self.needs_greeting([from, to]) {
             self.greet(from, to);
         }
-        self.links
-            .all
-            .get(&[from, to])
-            .is_some_and(|link| link.is_accepted && link.lives == [life, self.nodes[to].life()])
+        let mut receiver = self.nodes[to].running.iter();
+        let link = self.links.all.get(&[from, to]);
+        link.is_some_and(|link| link.is_accepted && link.lives == [life, self.nodes[to].life()])
+            && receiver.all(|it| it.core.membership.displacement().is_none())
     }
 
     pub(super) fn reach(&self, from: usize, to: usize) -> Reach {
@@ -109,7 +110,7 @@ impl World<'_> {
         }
     }
 
-    fn identity_of(&self, node: usize) -> Option<Identity> {
+    pub(super) fn identity_of(&self, node: usize) -> Option<Identity> {
         self.nodes[node]
             .running
             .as_ref()?
@@ -126,10 +127,22 @@ impl World<'_> {
         for node in [from, to] {
             self.drive(node, |core, wires| core.finish_start(wires))?;
         }
-        let is_welcome = self.meet(to, from, true, |own, other| own.check_caller(other, name))?;
-        let is_accepted = self.meet(from, to, is_welcome, |own, other| {
-            own.check_callee(other, name)
-        })? && is_welcome;
+        let mut is_welcome = self.take_call(to, from, &self.identity_of(from)?)?;
+        if !is_welcome {
+            // The callee may have confirmed the caller meanwhile.
+            is_welcome = self.take_call(to, from, &self.identity_of(from)?)?;
+        }
+        let answer = self.identity_of(to)?;
+        let is_accepted = self.drive(from, |core, wires| {
+            let checked = core.membership.check_callee(&answer, name, name)?;
+            if let Err(why) = &checked {
+                core.membership.note_refusal(name, &why.to_string());
+                wires.world.nudge(from);
+            } else if is_welcome {
+                wires.world.learn(from, &mut core.membership, &answer)?;
+            }
+            Ok(checked.is_ok() && is_welcome)
+        })?;
         let (lives, changes) = (
             [from, to].map(|it| self.nodes[it].life()),
             [from, to].map(|it| self.links.changes[it]),
@@ -148,28 +161,42 @@ impl World<'_> {
         Some(())
     }
 
-    /// Returns whether a node accepts the identity of a peer.
-    fn meet(
+    /// Returns whether a node accepts a caller that names itself after the node `claimed`.
+    pub(super) fn take_call(
         &mut self,
         node: usize,
-        peer: usize,
-        learns: bool,
-        check: impl Fn(
-            &mut Membership,
-            &Identity,
-        ) -> Result<Result<(), pasc_core::refusal::Refusal>, Damaged>,
+        claimed: usize,
+        caller: &Identity,
     ) -> Option<bool> {
-        let other = self.identity_of(peer)?;
+        let (name, place) = (&self.cluster.nodes[node], &self.cluster.nodes[claimed]);
+        let answer = self.identity_of(claimed);
         self.drive(node, |core, wires| {
-            let checked = check(&mut core.membership, &other)?;
-            if let Err(why) = &checked {
-                core.membership.note_refusal(&other.node, &why.to_string());
-                wires.world.nudge(node);
-            } else if learns && core.membership.update(Some(&other))? {
-                wires.world.links.note_change(node);
+            let own = &mut core.membership;
+            let Err(why) = own.check_caller(caller, name)? else {
+                return Ok(wires.world.learn(node, own, caller).map(|()| true)?);
+            };
+            own.note_refused_caller(&caller.node, &why);
+            if let Some(answer) = answer.filter(|_| why.needs_answer()) {
+                // The link's own greeting logs any refusal.
+                let _ = own.check_callee(&answer, place, place)?;
+            }
+            if !matches!(why, Refusal::Unconfirmed { .. }) {
                 wires.world.nudge(node);
             }
-            Ok(checked.is_ok())
+            Ok(false)
         })
+    }
+
+    fn learn(
+        &mut self,
+        node: usize,
+        own: &mut Membership,
+        other: &Identity,
+    ) -> Result<(), Damaged> {
+        if own.update(Some(other))? {
+            self.links.note_change(node);
+            self.nudge(node);
+        }
+        Ok(())
     }
 }

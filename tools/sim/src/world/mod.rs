@@ -26,6 +26,7 @@ mod shell;
 mod start;
 mod steps;
 mod stream;
+mod twins;
 mod watched;
 
 use crate::check::history::{Outcome, Violation, Wrong};
@@ -165,6 +166,8 @@ struct World<'c> {
     /// Those among them that are restores, until the nodes stop.
     restores: BTreeMap<usize, restore::Restoring>,
     plot: steps::Plot,
+    /// By the node that each claims to be.
+    twins: std::collections::BTreeMap<usize, twins::Twin>,
     mail: copies::Mailbox,
     /// When a crash, partition or outage last began or ended.
     changed: u64,
@@ -251,6 +254,7 @@ impl<'c> World<'c> {
             outages: BTreeMap::new(),
             restores: BTreeMap::new(),
             plot: steps::Plot::default(),
+            twins: Default::default(),
             mail: copies::Mailbox::new(),
             changed: 0,
             liveness: liveness::Liveness::default(),

@@ -17,6 +17,8 @@ pub(super) enum Event {
     },
     /// A node or one of its jobs has something to do.
     Turn { node: u16 },
+    /// The twin of a node takes a turn.
+    Twin { node: u16 },
     /// A client asks or repeats its request, unless it has a newer token by now.
     Client { client: u16, token: u32 },
 

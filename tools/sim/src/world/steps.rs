@@ -12,12 +12,15 @@ use crate::log::{Entry, Sort};
 use crate::random::Random;
 use crate::schedule::{Happening, Schedule};
 use crate::story::{Act, Step, Story};
+use std::collections::BTreeMap;
 
 /// How far the story has progressed.
 #[derive(Default)]
 pub(super) struct Plot {
     next: usize,
     active: usize,
+    /// By node: an old copy of its disk, and when that was taken.
+    copies: BTreeMap<usize, (Disk, u64)>,
 }
 
 /// Whether to remember all states and promises. That takes time, and cannot follow a state through a fault inside its process.
@@ -123,6 +126,11 @@ impl World<'_> {
                 self.service.iter_mut().for_each(|it| it.note_damage(node));
             }
             Act::Wipe => self.wipe(node, lasts.0),
+            Act::Twin { is_clone } => self.start_twin(node, is_clone)?,
+            Act::OldCopy => {
+                let disk = self.nodes[node].computer().copy().disk;
+                self.plot.copies.insert(node, (disk, self.time));
+            }
             Act::StaleFile { is_empty } => {
                 self.nodes[node].has_stale_file = true;
                 let down = self.cluster.config.faults.restart.ends()[0].0;
@@ -187,6 +195,12 @@ impl World<'_> {
         let &Step { node, ref act, .. } = &self.story.steps[index];
         match act {
             Act::Pause => self.resume(node)?,
+            Act::Twin { .. } => _ = self.twins.remove(&node),
+            Act::OldCopy => {
+                if let Some((disk, taken)) = self.plot.copies.remove(&node) {
+                    self.put_copy_back(node, disk, taken);
+                }
+            }
             Act::StaleFile { .. } => {
                 self.nodes[node].has_stale_file = false;
                 self.stop(node, self.cluster.config.faults.down.ends()[1].0);

@@ -95,6 +95,7 @@ impl Launch {
             }
         };
         let settings = Settings {
+            place: String::new(),
             cluster: "test".to_owned(),
             node: "n1".to_owned(),
             directory: "n1".into(),
@@ -375,6 +376,9 @@ impl Driver for Wires {
         false
     }
     fn is_connected(&self, _: usize) -> bool {
+        false
+    }
+    fn is_linked(&self, _: usize) -> bool {
         false
     }
     fn send(&mut self, _: Route, _: &[u8], _: bool) {}

@@ -103,6 +103,7 @@ impl World<'_> {
                 return self.violate(Wrong::Agreement, text);
             }
         }
+        member.has_had_data |= member.point.is_some_and(|it| it != ROOT);
         for Answer { id, .. } in Outputs::new(&results.frames).filter_map(Answer::parse) {
             let read = steps
                 .iter()
@@ -181,6 +182,10 @@ impl World<'_> {
                 format!("{} -> {}", served.describe(answer.id), served.show(&given)),
             );
         }
+        if served.is_excused(node, point, self.time) {
+            return Ok(());
+        }
+        served.forgive_old_copy(point, asked);
         served.check_restored(node, &self.cluster.nodes[node], point)?;
         served
             .ledger

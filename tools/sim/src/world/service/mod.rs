@@ -6,6 +6,7 @@
 mod answers;
 mod backups;
 mod callers;
+mod old_copies;
 mod operator;
 mod orders;
 mod recovery;
@@ -77,6 +78,10 @@ pub(super) struct Member {
     is_blank: bool,
     /// If it was started empty, and told of nobody who knows better: from when on it must not serve.
     stray: Option<u64>,
+    /// Whether its replica has had any data since it got an empty disk.
+    has_had_data: bool,
+    /// When it first answered, in this run, from a history that an old copy has cost the service.
+    outvoted_since: Option<u64>,
     /// Whether its latest greeting ended in a refusal.
     is_refused: bool,
     /// While it is stray: when each member with the right data last refused it.
@@ -116,6 +121,7 @@ pub(super) struct Served<'c> {
     /// The restores that are unfinished. The operator works on the last.
     restorations: Vec<restores::Restoration>,
     orders: orders::Orders,
+    old_copies: old_copies::OldCopies,
     /// The id of a call is derived from its index.
     calls: Vec<callers::Request>,
     /// The ids of the calls without a key that were told that they have not run.
@@ -154,6 +160,7 @@ impl<'c> Served<'c> {
             dump_point: ROOT,
             restorations: Vec::new(),
             orders: orders::Orders::new(story),
+            old_copies: Default::default(),
             calls: Vec::new(),
             turned_away: Vec::new(),
             workers: Default::default(),
@@ -235,6 +242,7 @@ impl<'c> Served<'c> {
             member.ready_since,
         ) = (None, None, None, None);
         (member.has_hidden_damage, member.list) = (false, listed);
+        member.outvoted_since = None;
         member.answers.clear();
         member.unacknowledged.clear();
     }
@@ -250,6 +258,7 @@ impl<'c> Served<'c> {
     pub(super) fn note_wipe(&mut self, node: usize) {
         let member = &mut self.members[node];
         (member.is_blank, member.stray, member.restored) = (true, None, None);
+        member.has_had_data = false;
         if member.fate == Fate::Renewed {
             member.fate = Fate::Open;
         }

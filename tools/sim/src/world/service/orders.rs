@@ -1,7 +1,7 @@
 //! The operator gives orders to the running service: `pasc members` and `pasc reset-time`.
 //!
 //! A command that succeeds must have seen the wanted state at some moment while it ran. A removal that was refused must never take
-//! effect. The true members are those of the Paxos server that has come furthest in the log.
+//! effect, and none may take the data away. The true members are those of the Paxos server that has come furthest in the log.
 
 use super::operator::Interruption;
 use super::{Fate, Served, Standing, World};
@@ -93,6 +93,14 @@ impl Served<'_> {
     /// Whether there is one history of members.
     fn has_true_members(&self) -> bool {
         !self.needs_restore && self.restorations.is_empty()
+    }
+
+    /// A member with the data that has just left, if half of the others have never had any. One whose disk was destroyed may have had it.
+    fn takes_data_away(&self, before: Nodes, after: Nodes) -> Option<usize> {
+        let holders = self.nodes(|it| it.has_had_data || it.is_destroyed || it.fate != Fate::Open);
+        let leaving = before & !after & self.nodes(|it| it.has_had_data && !it.is_destroyed);
+        let is_lost = leaving != 0 && 2 * (after & holders).count_ones() <= after.count_ones();
+        (is_lost && self.has_true_members()).then(|| leaving.trailing_zeros() as usize)
     }
 }
 
@@ -226,7 +234,8 @@ impl World<'_> {
         let outcome = match asked {
             Ok(gateway) => {
                 let gateway = usize::from(*gateway.ok_or("a gateway is missing")?);
-                let answer = self.send_order(&running.order.message(running.run()), gateway)?;
+                let answer =
+                    self.send_order(&running.order.message(Some(running.run())), gateway)?;
                 let is_done = running.asking.take_answer(answer.as_deref(), self.time);
                 is_done.map(|it| it.then(|| self.cluster.node_of(gateway)))
             }
@@ -365,7 +374,13 @@ impl World<'_> {
         let Some(served) = &mut self.service else {
             return;
         };
-        served.orders.members = Some((slot, members));
+        let before = served.orders.members.replace((slot, members));
+        if let Some(node) = before.and_then(|(_, before)| served.takes_data_away(before, members)) {
+            let name = &self.cluster.nodes[node];
+            let lie =
+                format!("has removed {name}, although no majority of the others has the data");
+            return self.catch_lie("members remove", &lie);
+        }
         let gone = served.orders.staying & !members;
         if gone != 0 && served.has_true_members() {
             let name = &self.cluster.nodes[gone.trailing_zeros() as usize];

@@ -1,0 +1,313 @@
+#!/usr/bin/env python3
+"""Makes an operator's mistakes with the members of a service, and follows the advice that they lead to. Needs namespaces."""
+
+import re
+import shutil
+import subprocess
+import time
+import uuid
+
+from harness import argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness.entries import FULL
+from harness.released import release
+from harness.served import CALLERS, Served, exchange, token
+from members import working
+
+CLUSTER = "data/cluster.toml"
+PROGRAM = """
+message Add   { n: int, pad: text = "" }
+message Clear {}
+message Total { n: int }
+state { total: int = 0, pads: list<text> }
+on Add(m) {
+    total += m.n
+    if m.pad != "" { pads.push(m.pad) }
+    reply Total { n: total }
+}
+on Clear { pads = [] }
+"""
+# What the alerts look at, apart from whether a node is up and ready
+ALARMS = ("refused_links_total", "environment_errors_total", "alarms_total", "corruptions_total")
+
+
+class Hosts:
+    """Machines with the numbers 1 to 9. Each normally runs the member with its number."""
+
+    def __init__(self):
+        ports = free_ports()
+        self.all = {number: Served(ports, number, 1) for number in range(1, 10)}
+        for host in self.all.values():
+            host.program = PROGRAM
+            (host.directory / "tokens").write_text("".join(f"{name} {token(name)}\n" for name in CALLERS))
+
+    def place(self, number):
+        return f"127.0.0.1:{self.all[number].node_port}"
+
+    def set(self, number, members, own_id=None):
+        """`members` is a list of hosts, which then have the ids of their positions, or maps ids to hosts."""
+        entries = [f"{it}={self.place(host)}" for it, host in members.items()] if isinstance(members, dict) else map(self.place, members)
+        self.all[number].flags = [f"--id={own_id or number}", f"--members={','.join(entries)}", "--token-file=tokens"]
+        return self.all[number]
+
+    def first(self, count):
+        return [self.set(number, range(1, count + 1)) for number in range(1, count + 1)]
+
+    def with_ids(self, number, ids):
+        return self.set(number, {it: it for it in ids})
+
+
+def add(member, n=1, size=0):
+    return member.send("Add", n=n, pad=uuid.uuid4().hex * (size // 32))["n"]
+
+
+def await_log(member, text):
+    wait_for(f"`{text}` in the log of {member.name}", lambda: text in member.log())
+
+
+def listed(member):
+    """The rows of `pasc members … list`, by id."""
+    rows = [line.split(maxsplit=3) for line in member.pasc("members", CLUSTER, "list", code=None).splitlines()]
+    return {int(row[0]): row[1:] for row in rows if row[0].isdigit()}
+
+
+def mount(member, megabytes, *options):
+    member.data.mkdir(exist_ok=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", ",".join([*options, f"size={megabytes}M"]), "none", member.data], check=True)
+
+
+def unmount(members):
+    for member in members:
+        member.kill()
+        subprocess.run(["umount", member.data], check=True)
+
+
+def wrong_id(hosts):
+    """The replacement of member 3 first gets the id 2, and is then a clone of member 2. The other two serve all along."""
+    with serving(hosts.first(3)) as (first, second, third):
+        add(first)
+        third.kill()
+        for is_clone in (False, True):
+            third.wipe()
+            if is_clone:
+                second.stop()
+                shutil.copytree(second.data, third.data)
+                second.start().wait()
+            (third.directory / "log").write_text("")
+            hosts.set(3, [1, 3, 2], own_id=2).start()
+            for member in (first, third):
+                await_log(member, f"two processes run as n2. The one that listens on {hosts.place(3)} is refused")
+                assert f"reaches the other at {hosts.place(2)}" in member.log()
+            total = add(first)
+            # While the real one is silent, its id is still not free.
+            second.stop()
+            await_log(first, "nothing answers at the address of n2")
+            assert add(second.start()) == total + 1
+            third.stop()
+        third.wipe()
+        assert add(hosts.set(3, [1, 2, 3]).start()) == 6
+
+
+def moving(hosts):
+    """Member 3 moves to another machine. While its old process still runs and the others disagree about the address, neither votes."""
+    with serving(hosts.first(3)) as (first, second, third):
+        add(first)
+        third.stop()
+        moved = hosts.set(4, [1, 2, 4], own_id=3)
+        shutil.copytree(third.data, moved.data)
+        third.start().wait()
+        first.stop()
+        hosts.set(1, [1, 2, 4]).start()
+        moved.start()
+        for twin in (third, moved):
+            wait_for("the refusal", lambda it=twin: "two processes run as n3" in it.request(it.node_port, "/ready")[1])
+        assert add(first) == 2
+        third.stop()
+        second.stop()
+        hosts.set(2, [1, 2, 4]).start()
+        assert add(moved.wait()) == 3
+        first.kill()
+        assert add(second) == 4
+        moved.kill()
+
+
+def last_holder(hosts):
+    """An old member cannot leave before the new ones have the data."""
+    with serving(hosts.first(2)) as (first, second):
+        for _ in range(40):
+            add(first, size=500_000)
+        # The log is cut at the second checkpoint from now.
+        for _ in range(16):
+            time.sleep(0.5)
+            add(first)
+        new = [hosts.set(number, range(1, 5)) for number in (3, 4)]
+        for number, member in enumerate(new, 3):
+            mount(member, 14)
+            member.start()
+            first.pasc("members", CLUSTER, "add", number, hosts.place(number), "--wait=120s")
+        wait_for("the list", lambda: [row[2] for row in listed(first).values()] == ["yes", "yes", "no", "no"])
+        refusal = wait_for("the refusal", lambda: (it := second.pasc("members", CLUSTER, "remove", 1, code=2)).count("has the data") and it)
+        assert re.search("3-paxos, .*4-paxos", refusal), refusal
+        for member in new:
+            mount(member, 300, "remount")
+        wait_for("the copies", lambda: all(row[2] == "yes" for row in listed(first).values()))
+        total = add(first)
+        for number, member in enumerate((first, second), 1):
+            remove(new[1], number)
+            member.stop()
+        assert add(new[0]) == total + 1
+        unmount(new)
+
+
+def remove(asked, number):
+    """A slow machine can make the leader refuse."""
+    wait_for("the removal", lambda: "is no member" in asked.pasc("members", CLUSTER, "remove", number, code=None))
+
+
+def unequal_disks(hosts):
+    """Writes through the member with the large disk are refused in time."""
+    members = hosts.first(3)
+    for member, megabytes in zip(members, (40, 40, 200), strict=True):
+        mount(member, megabytes)
+    with serving(members):
+        answers = (members[2].post("Add", n=1, pad=uuid.uuid4().hex * 6000)[0] for _ in range(400))
+        assert next(status for status in answers if status != 200) == FULL
+        await_log(members[2], "no majority of the members has room")
+        members[2].send("Clear")
+        wait_for("room", lambda: members[2].post("Add", n=1, pad="x" * 200_000)[0] == 200)
+        unmount(members)
+
+
+def outvoted(_hosts):
+    """Members 1 and 3 go on without the last writes of 1 and 2. Member 2 then gives them up, and keeps them in its old files."""
+    for later_writes in (2, 200):
+        with serving(Hosts().first(3)) as (first, second, third):
+            add(first)
+            third.stop()
+            first.stop()
+            shutil.copytree(first.data, first.directory / "copy")
+            first.start()
+            for _ in range(50):
+                add(first, 1000)
+            first.kill()
+            second.kill()
+            first.wipe()
+            shutil.copytree(first.directory / "copy", first.data)
+            first.start()
+            third.start()
+            total = [add(first) for _ in range(later_writes)][-1]
+            assert total == 1 + later_writes
+            await_log(second.start(), "may hold lost writes")
+            assert add(second) == total + 1
+            assert '"total", "value": 50001}' in second.pasc("dump", f"{second.files}.diverged-1")
+            first.kill()
+            assert add(second) == total + 2
+
+
+def half_lost(hosts):
+    """One of two members loses its disk, and says how to get out of that."""
+    with serving(hosts.first(2)) as (first, second):
+        add(first)
+        second.kill()
+        second.wipe()
+        second.start()
+        wait_for("the advice", lambda: "--restore SOURCE --replace" in second.request(second.node_port, "/ready")[1])
+        first.stop()
+        second.stop()
+        shutil.copytree(first.files, first.directory / "intact")
+        for member in (first, second):
+            member.restore(first.directory / "intact")
+            member.start()
+        assert add(second) == 2
+
+
+def check_quiet(members):
+    members[0].pasc("status", CLUSTER)
+    for member in members:
+        wait_for("the links", lambda it=member: not re.search(r"pasc_link_connected.* 0\n", it.request(it.node_port, "/metrics")[1]))
+        assert member.wait() and not any(member.metric(name) for name in ALARMS), member.log()
+
+
+def replacements(hosts):
+    """Replaces all three members under writes, twice, and then restores a backup."""
+    ids, totals = [1, 2, 3], []
+    members = [hosts.with_ids(number, ids) for number in ids]
+
+    def attempt(key):
+        status, reply = exchange(hosts.all[ids[1]].port, "POST", "/Add", {"n": 1}, Idempotency_Key=key)
+        return status == 200 and reply
+
+    def write():
+        key = uuid.uuid4().hex
+        reply = wait_for("a write", lambda: attempt(key))
+        totals.append(reply["body"]["n"])
+
+    with serving(members):
+        with working(write):
+            for number in range(4, 10):
+                new = hosts.with_ids(number, [*ids, number]).start()
+                wait_for("the advice", lambda it=new: "pasc members" in it.request(it.node_port, "/ready")[1])
+                hosts.all[ids[1]].pasc("members", CLUSTER, "add", number, hosts.place(number), "--wait=120s")
+                remove(new.wait(), ids[0])
+                ids.append(number)
+                hosts.all[ids.pop(0)].stop()
+                wait_for("the list", lambda: list(listed(hosts.all[ids[0]])) == ids)
+                check_quiet([hosts.all[it] for it in ids])
+        assert totals == list(range(1, len(totals) + 1)), "a write was lost or repeated"
+        members = [hosts.all[it] for it in ids]
+        members[2].pasc("backup", CLUSTER, "saved", "--wait=120s")
+        for member in members:
+            member.stop()
+        assert "n6 is no member in the backup" in members[2].restore("saved")
+        for number in ids:
+            said = hosts.with_ids(number, ids).restore(members[2].directory / "saved")
+            assert "counts n7, n8, n9 as its members" in said and "no member in the backup" not in said, said
+        for member in members:
+            member.start()
+        assert add(members[0]) == len(totals) + 1
+        check_quiet(members)
+        members[0].kill()
+        assert add(members[1]) == len(totals) + 2
+        for member in members:
+            member.kill()
+
+
+def upgrade(hosts):
+    """The last release has replaced member 1, which is still in `--members`."""
+    members, old = hosts.first(3), release().binary
+    fourth = hosts.set(4, range(1, 5))
+    current = fourth.binary
+    for member in [*members, fourth]:
+        member.binary = old
+    with serving(members) as (first, second, third):
+        fourth.start()
+        second.pasc("members", CLUSTER, "add", 4, hosts.place(4), "--wait=120s")
+        remove(fourth.wait(), 1)
+        first.stop()
+        for total, number in enumerate((2, 3, 4), 1):
+            hosts.all[number].stop()
+            hosts.all[number].binary = current
+            assert add(hosts.set(number, range(1, 5)).start().wait()) == total
+        wait_for("the list", lambda: list(listed(third)) == [2, 3, 4])
+        check_quiet([second, third, fourth])
+        third.stop()
+        assert add(hosts.with_ids(3, [2, 3, 4]).start()) == 4
+        fourth.kill()
+
+
+def main():
+    every = (wrong_id, moving, last_holder, unequal_disks, outvoted, half_lost, replacements, upgrade)
+    scenarios = {scenario.__name__: scenario for scenario in every}
+    parser = argument_parser(__doc__)
+    parser.add_argument("scenarios", nargs="+", choices=scenarios)
+    names = parser.parse_args().scenarios
+    if "upgrade" in names:
+        release()
+    isolate(needs_namespaces=bool({"last_holder", "unequal_disks"} & set(names)))
+    for name in names:
+        print(name, flush=True)
+        scenarios[name](Hosts())
+    verdict(True, f"no slip did harm: {', '.join(names)}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,73 @@
+//! The operator puts an old copy of a member's disk back.
+//!
+//! That member has forgotten its later votes, so the writes that were acknowledged since the copy was taken may be lost. If they are, a
+//! member that still has them is outvoted. It may answer from its own history only for a moment, until it has heard from the leader.
+
+use super::operator::RESTART;
+use super::{Fate, Served, World};
+use crate::computer::Disk;
+
+/// How long an outvoted member may go on answering after its first wrong answer, in microseconds.
+const GRACE: u64 = 2_000_000;
+/// A write can be acknowledged this long after the votes for it were saved.
+const LATE_ANSWER: u64 = 2_000_000;
+
+#[derive(Default)]
+pub(super) struct OldCopies {
+    /// Promises from before this time may be lost.
+    doubtful_until: u64,
+    /// But not those from before this time.
+    doubtful_since: u64,
+    /// The last point that the lost history shares with the new one, and the last point of the lost history.
+    lost: Option<[usize; 2]>,
+}
+
+impl World<'_> {
+    /// A copy from before a restore belongs to another cluster, and the operator knows better than to use it.
+    pub(in crate::world) fn put_copy_back(&mut self, node: usize, disk: Disk, taken: u64) {
+        let is_restored = |it: &Served<'_>| {
+            !it.restorations.is_empty() || it.members.iter().any(|it| it.fate != Fate::Open)
+        };
+        if self.service.as_deref().is_none_or(is_restored) {
+            return;
+        }
+        self.halt(node, "its node gets an old copy of its disk", RESTART);
+        self.replace_disk(node, disk);
+        if let Some(served) = &mut self.service {
+            served.old_copies.doubtful_since = taken;
+            served.old_copies.doubtful_until = self.time + LATE_ANSWER;
+            served.note_damage(node);
+        }
+    }
+}
+
+impl Served<'_> {
+    /// Gives up the promises that an answer from this point lacks, if an old copy excuses all of them.
+    pub(super) fn forgive_old_copy(&mut self, point: usize, asked: u64) {
+        let OldCopies {
+            doubtful_since,
+            doubtful_until,
+            ..
+        } = self.old_copies;
+        let Err(conflict) = self.ledger.check(&self.history, point, asked) else {
+            return;
+        };
+        let tip = self.ledger.tip();
+        if conflict.at >= doubtful_since && self.ledger.tip_before(doubtful_until) == tip {
+            self.ledger.forgive_since(conflict.at);
+            let mut earlier = self.history.ancestry(tip);
+            let shared = earlier.find(|it| self.history.includes(point, *it));
+            self.old_copies.lost = Some([shared.unwrap_or(0), tip]);
+            self.old_copies.doubtful_until = 0;
+        }
+    }
+
+    /// Whether an answer comes from the lost history, and its member may not know that yet.
+    pub(super) fn is_excused(&mut self, node: usize, point: usize, time: u64) -> bool {
+        let is_lost = self.old_copies.lost.is_some_and(|[shared, tip]| {
+            let mut later = self.history.ancestry(tip).take_while(|it| *it > shared);
+            later.any(|it| self.history.includes(point, it))
+        });
+        is_lost && time < *self.members[node].outvoted_since.get_or_insert(time) + GRACE
+    }
+}
