@@ -198,7 +198,9 @@ def outvoted(_hosts):
             assert total == 1 + later_writes
             await_log(second.start(), "may hold lost writes")
             assert add(second) == total + 1
-            assert '"total", "value": 50001}' in second.pasc("dump", f"{second.files}.diverged-1")
+            # It may have been killed before it had executed the last write.
+            kept = re.search(r'"total", "value": (\d+)', second.pasc("dump", f"{second.files}.diverged-1"))
+            assert int(kept[1]) > 49_000
             first.kill()
             assert add(second) == total + 2
 
