@@ -30,7 +30,11 @@ SHORT = {
         " dumps backups:second_restore backups:other_program"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
-    "disks": ["tests/node/disks.py --rounds 4", "tests/node/storage.py disk ensemble reuse snapshots", "tests/services/slips.py last_holder unequal_disks"],
+    "disks": [
+        "tests/node/disks.py --rounds 4",
+        "tests/node/storage.py disk ensemble reuse snapshots",
+        "tests/services/slips.py last_holder unequal_disks",
+    ],
     "kazoo": [
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
