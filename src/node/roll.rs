@@ -4,6 +4,9 @@ use pasc_cluster::{Plan, remote};
 use pasc_console::exit::Failed;
 use serde_json::Value as Json;
 
+const OUTSIDE: &str = "outside";
+const NO_ADDRESS: &str = "it is a member, but the others lack its address; restart them with it in their lists of members";
+
 /// One node, and what it has answered.
 pub(super) struct Entry {
     pub(super) node: String,
@@ -19,7 +22,7 @@ pub(super) struct Entry {
 impl Entry {
     /// Whether it has left, or has not joined yet.
     pub(super) fn is_outside(&self) -> bool {
-        self.role.as_deref() == Some("outside")
+        self.role.as_deref() == Some(OUTSIDE)
     }
 }
 
@@ -41,22 +44,36 @@ pub(super) fn call(plan: &Plan) -> Result<Vec<Entry>, Failed> {
             answer,
         });
     }
-    let Some(members) = stored_list(&entries) else {
-        return Ok(entries);
-    };
-    for member in &members {
+    if let Some(witness) = best_witness(&entries) {
+        follow_witness(plan, &witness, &mut entries);
+    }
+    Ok(entries)
+}
+
+/// Gives the entries their roles, and adds the missing members.
+fn follow_witness(plan: &Plan, witness: &Json, entries: &mut Vec<Entry>) {
+    let list = |name: &str| witness[name].as_array().into_iter().flatten();
+    // The witness knows every node that belongs to the cluster, with or without a role.
+    for entry in entries.iter_mut() {
+        let is_known = list("links").any(|link| link["node"] == entry.node.as_str());
+        entry.role = (!is_known).then(|| OUTSIDE.to_owned());
+    }
+    for member in list("members") {
         let text = |key: &str| member[key].as_str().map(str::to_owned);
-        let (node, role) = (text("node").unwrap_or_default(), text("role"));
+        let (node, role) = (
+            node_of(plan, text("node").unwrap_or_default()),
+            text("role"),
+        );
         if let Some(entry) = entries.iter_mut().find(|it| it.node == node) {
             entry.role = role;
-        } else if role.as_deref() != Some("outside") {
+        } else if role.as_deref() != Some(OUTSIDE) {
             let place = text("place");
-            let answer = match &place {
+            let endpoint = match &place {
                 Some(place) => plan.endpoint_of_unlisted(&node, place),
-                None => Err("the other members do not know its address".to_owned()),
+                None => Err(NO_ADDRESS.to_owned()),
             };
             entries.push(Entry {
-                answer: answer.and_then(|endpoint| ask(&endpoint)),
+                answer: endpoint.and_then(|it| ask(&it)),
                 index: None,
                 node,
                 place,
@@ -64,15 +81,30 @@ pub(super) fn call(plan: &Plan) -> Result<Vec<Entry>, Failed> {
             });
         }
     }
-    Ok(entries)
+    for entry in entries.iter_mut().filter(|it| it.is_outside()) {
+        if (entry.answer.as_ref()).is_ok_and(|it| it["node"] != entry.node.as_str()) {
+            entry.answer = Err("another node has its address".to_owned());
+        }
+    }
+}
+
+/// A node names a member by the address of its process if it has no link to it.
+fn node_of(plan: &Plan, name: String) -> String {
+    let is_node = plan.members.nodes.contains(&name);
+    let process = plan
+        .members
+        .all
+        .iter()
+        .find(|it| !is_node && it.address == name);
+    process.map_or(name, |it| plan.members.nodes[it.node].clone())
 }
 
 fn ask(endpoint: &pasc_node::Endpoint) -> Result<Json, String> {
     remote::status(endpoint).map_err(|error| error.to_string())
 }
 
-/// The list of the member that is most likely to be current: one that is ready, or else the one that has decided most.
-fn stored_list(entries: &[Entry]) -> Option<Vec<Json>> {
+/// The status of the member whose list is most likely to be current: one that is ready, or else the one that has decided most.
+fn best_witness(entries: &[Entry]) -> Option<Json> {
     let answers = entries.iter().filter_map(|it| {
         let status = it.answer.as_ref().ok()?;
         (status["node"] == it.node.as_str() && status["members"].is_array()).then_some(status)
@@ -82,6 +114,7 @@ fn stored_list(entries: &[Entry]) -> Option<Vec<Json>> {
         let figures = processes.filter_map(|it| it["Observed"]["decided"].as_u64());
         figures.max()
     };
-    let best = answers.max_by_key(|it| (it["ready"] == true, decided(it)))?;
-    best["members"].as_array().cloned()
+    answers
+        .max_by_key(|it| (it["ready"] == true, decided(it)))
+        .cloned()
 }

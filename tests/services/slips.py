@@ -252,7 +252,7 @@ def replacements(hosts):
                 remove(new.wait(), ids[0])
                 ids.append(number)
                 hosts.all[ids.pop(0)].stop()
-                wait_for("the list", lambda: list(listed(hosts.all[ids[0]])) == ids)
+                assert list(listed(new)) == ids
                 check_quiet([hosts.all[it] for it in ids])
         assert totals == list(range(1, len(totals) + 1)), "a write was lost or repeated"
         members = [hosts.all[it] for it in ids]
@@ -260,6 +260,8 @@ def replacements(hosts):
         for member in members:
             member.stop()
         assert "n6 is no member in the backup" in members[2].restore("saved")
+        await_log(hosts.with_ids(9, ids).start(), "was restored with the members")
+        members[2].stop()
         for number in ids:
             said = hosts.with_ids(number, ids).restore(members[2].directory / "saved")
             assert "counts n7, n8, n9 as its members" in said and "no member in the backup" not in said, said
@@ -293,6 +295,14 @@ def upgrade(hosts):
         check_quiet([second, third, fourth])
         third.stop()
         assert add(hosts.with_ids(3, [2, 3, 4]).start()) == 4
+        # A new member takes the address of the removed one, which member 2 still lists.
+        first.wipe()
+        first.binary = current
+        hosts.set(1, {2: 2, 3: 3, 4: 4, 5: 1}, own_id=5).start()
+        third.pasc("members", CLUSTER, "add", 5, hosts.place(1), "--wait=120s")
+        first.wait()
+        check_quiet([second, third, fourth])
+        assert "n1 is not a member" in second.pasc("status", CLUSTER)
         fourth.kill()
 
 

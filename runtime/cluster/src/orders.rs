@@ -75,7 +75,7 @@ impl Order {
         let (except, none, silence) = match self {
             Order::Add { number, .. } | Order::Remove { number } => (
                 Some(u32::from(*number)),
-                "it has no other member of a replicated service",
+                "it has no other member of a replicated service. For ZooKeeper, use `reconfig`",
                 "no member answers",
             ),
             Order::ResetTime => (

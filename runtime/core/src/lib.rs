@@ -10,6 +10,7 @@
 //! | `recovery/` | nothing that was synced is forgotten, or the processes are told, or the node does not start |
 //! | `copy/` | a process gets the whole state of a peer or keeps its own, and the loop never waits for that |
 //! | `membership.rs`, `identity.rs` | nodes of other clusters are refused |
+//! | `claims.rs`, `roles.rs` | only the process at a member's address speaks for it, and links and limits follow the stored members |
 //! | `processes.rs`, `instance.rs` | no output gets lost unnoticed |
 //! | `time.rs` | elapsed time never goes back, whatever the wall clock does |
 //! | `journal/` | an output waits for exactly the records before it, and the log stays bounded |

@@ -377,6 +377,8 @@ impl Membership {
                 .log
                 .remind(Level::Warning, &format!("refused {whom}: {why}")),
             Refusal::Unconfirmed { .. } => {}
+            // This node has taken over the address of one that has left.
+            Refusal::WrongNode { wanted, .. } if self.has_left(wanted) => {}
             _ => self.note_refusal(whom, &why.to_string()),
         }
     }
@@ -454,6 +456,15 @@ impl Membership {
     /// Whether a node has left, or has not joined yet.
     pub fn is_outside(&self, node: &str) -> bool {
         self.role_of(node) == Some(Role::Outside)
+    }
+
+    /// The same, or the node is so long gone that even the settings lack it.
+    fn has_left(&self, node: &str) -> bool {
+        let has_list = self.report.as_ref().is_some_and(|it| !it.is_empty);
+        has_list
+            && self
+                .role_of(node)
+                .map_or(!self.lists(node), |it| it == Role::Outside)
     }
 
     fn role_of(&self, node: &str) -> Option<Role> {

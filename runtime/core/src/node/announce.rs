@@ -150,7 +150,8 @@ impl Core {
         Ok(found)
     }
 
-    pub(super) fn follow_roster(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
+    /// Asks the processes for the stored list of members.
+    pub fn follow_roster(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         let must_wait = self.membership.must_wait()?;
         if let Some(survey) = self.survey(driver, must_wait)? {
             self.membership.note_report(survey)?;

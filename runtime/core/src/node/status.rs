@@ -58,7 +58,9 @@ impl Core {
         let named = self.links.iter().zip(links);
         let members = named.filter(|(node, _)| !self.membership.is_outside(node));
         let links = Vec::from_iter(members.map(|(_, reach)| *reach));
-        problems.extend(cluster_problem(processes, &links));
+        if self.membership.displacement().is_none() {
+            problems.extend(cluster_problem(processes, &links));
+        }
         problems
     }
 

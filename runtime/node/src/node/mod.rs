@@ -311,6 +311,7 @@ impl Node {
 
     /// Sends `Observe` to each process that declares it, and reports the replies along with the state of the parts.
     fn publish_status(&mut self) -> Result<(), Halt> {
+        self.core.follow_roster(&mut self.sockets)?;
         let statuses = self.core.observe(&mut self.sockets)?;
         let credentials = self
             .listeners

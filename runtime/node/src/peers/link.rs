@@ -409,7 +409,7 @@ impl Link {
             .err()
             .map(|it| it.to_string());
         if let Some(why) = &self.refusal {
-            if !self.is_outside {
+            if !membership.is_outside(self.node()) {
                 membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
             }
         } else if let Some(progress) = welcome {
