@@ -206,13 +206,14 @@ def outvoted(_hosts):
 
 
 def half_lost(hosts):
-    """One of two members loses its disk, and says how to get out of that."""
+    """One of two members loses its disk, and both say how to get out of that."""
     with serving(hosts.first(2)) as (first, second):
         add(first)
         second.kill()
         second.wipe()
         second.start()
-        wait_for("the advice", lambda: "--restore SOURCE --replace" in second.request(second.node_port, "/ready")[1])
+        for member in (second, first):
+            wait_for("the advice", lambda it=member: "--restore SOURCE --replace" in it.request(it.node_port, "/ready")[1])
         first.stop()
         second.stop()
         shutil.copytree(first.files, first.directory / "intact")
