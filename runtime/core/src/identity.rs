@@ -205,6 +205,11 @@ impl Identity {
         !self.inherited && self.backup.is_none()
     }
 
+    /// Whether it has adopted the identity of a restored cluster, without getting the data from the restore.
+    pub(crate) fn has_joined_restore(&self) -> bool {
+        self.is_continued() && !self.is_restored
+    }
+
     pub(crate) fn has_founder_outside(&self, nodes: &[String]) -> bool {
         self.founders.iter().any(|(_, node)| !nodes.contains(node))
     }

@@ -306,8 +306,18 @@ impl Membership {
     pub(crate) fn must_wait(&self) -> Result<bool, Damaged> {
         Ok(match self.is_provisional()? {
             true => self.is_listening() || self.claimant.is_some(),
-            false => self.is_listening() && self.identity.get()?.is_disputed,
+            false => {
+                self.is_listening() && self.identity.get()?.is_disputed || self.is_short_listed()?
+            }
         })
+    }
+
+    /// Whether this empty node belongs to a restored cluster that has more founders than it lists. It keeps that identity at a restart, so
+    /// the others could not refuse a second cluster that it founded.
+    fn is_short_listed(&self) -> Result<bool, Damaged> {
+        let own = self.identity.get()?;
+        let is_empty = self.report.as_ref().is_some_and(|it| it.is_empty);
+        Ok(is_empty && own.has_joined_restore() && own.has_founder_outside(&self.voters))
     }
 
     /// The first report comes before any link is open. If it says that the node is empty, the node drops the identity of an earlier

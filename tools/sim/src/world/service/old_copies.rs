@@ -23,12 +23,14 @@ pub(super) struct OldCopies {
 }
 
 impl World<'_> {
-    /// A copy from before a restore belongs to another cluster, and the operator knows better than to use it.
+    /// The operator knows better than to use a copy from before a restore, or to overwrite a disk that it has just replaced.
     pub(in crate::world) fn put_copy_back(&mut self, node: usize, disk: Disk, taken: u64) {
-        let is_restored = |it: &Served<'_>| {
-            !it.restorations.is_empty() || it.members.iter().any(|it| it.fate != Fate::Open)
+        let is_unwise = |it: &Served<'_>| {
+            it.members[node].is_blank
+                || !it.restorations.is_empty()
+                || it.members.iter().any(|it| it.fate != Fate::Open)
         };
-        if self.service.as_deref().is_none_or(is_restored) {
+        if self.service.as_deref().is_none_or(is_unwise) {
             return;
         }
         self.halt(node, "its node gets an old copy of its disk", RESTART);

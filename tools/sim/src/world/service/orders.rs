@@ -96,8 +96,9 @@ impl Served<'_> {
     }
 
     /// A member with the data that has just left, if half of the others have never had any. One whose disk was destroyed may have had it.
-    fn takes_data_away(&self, before: Nodes, after: Nodes) -> Option<usize> {
-        let holders = self.nodes(|it| it.has_had_data || it.is_destroyed || it.fate != Fate::Open);
+    fn takes_data_away(&self, before: Nodes, after: Nodes, whole_logs: Nodes) -> Option<usize> {
+        let holders = whole_logs
+            | self.nodes(|it| it.has_had_data || it.is_destroyed || it.fate != Fate::Open);
         let leaving = before & !after & self.nodes(|it| it.has_had_data && !it.is_destroyed);
         let is_lost = leaving != 0 && 2 * (after & holders).count_ones() <= after.count_ones();
         (is_lost && self.has_true_members()).then(|| leaving.trailing_zeros() as usize)
@@ -375,12 +376,13 @@ impl World<'_> {
             return;
         };
         let before = served.orders.members.replace((slot, members));
-        if let Some(node) = before.and_then(|(_, before)| served.takes_data_away(before, members)) {
+        if let Some(node) = before.and_then(|(_, before)| self.find_loss_of_data(before, members)) {
             let name = &self.cluster.nodes[node];
             let lie =
                 format!("has removed {name}, although no majority of the others has the data");
             return self.catch_lie("members remove", &lie);
         }
+        let Some(served) = &self.service else { return };
         let gone = served.orders.staying & !members;
         if gone != 0 && served.has_true_members() {
             let name = &self.cluster.nodes[gone.trailing_zeros() as usize];
@@ -388,6 +390,31 @@ impl World<'_> {
                 "members remove",
                 &format!("has refused to remove {name}, which is no member now"),
             );
+        }
+    }
+
+    /// A member whose log begins with the first slot has the data, even before its replica has executed it.
+    fn find_loss_of_data(&mut self, before: Nodes, after: Nodes) -> Option<usize> {
+        self.service.as_ref()?.takes_data_away(before, after, 0)?;
+        let whole = (0..MAX_MEMBERS).filter(|node| self.has_first_slot(*node) == Some(true));
+        let whole_logs = whole.map(|node| 1 << node).sum();
+        self.service
+            .as_ref()?
+            .takes_data_away(before, after, whole_logs)
+    }
+
+    fn has_first_slot(&mut self, node: usize) -> Option<bool> {
+        let (cluster, (replica, _)) = (self.cluster, self.replica_on(node)?);
+        let index = *cluster
+            .directory
+            .get(&server_of(cluster.address(replica)))?;
+        // Reading a state with a flipped bit would make its machine trap.
+        if self.hosts[index].is_touched() {
+            return Some(true);
+        }
+        match self.machine(index)?.variable("log").ok()?? {
+            Value::Map(votes) => Some(votes.iter().any(|(slot, _)| *slot == Value::Int(0))),
+            _ => None,
         }
     }
 
