@@ -52,7 +52,7 @@ SHORT = {
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services/members.py counter growth removal"],
-    "ids": ["tests/services/slips.py wrong_id moving outvoted half_lost replacements upgrade"],
+    "ids": ["tests/services/slips.py wrong_id moving outvoted split_history half_lost replacements upgrade"],
     "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
     "restores": [
         "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside released_load",

@@ -177,25 +177,31 @@ def unequal_disks(hosts):
         unmount(members)
 
 
+def fork(first, second, third, lost_writes, later_writes):
+    """Members 1 and 3 go on without the last writes of 1 and 2. Returns their total, and leaves member 2 down."""
+    add(first)
+    third.stop()
+    first.stop()
+    shutil.copytree(first.data, first.directory / "copy")
+    first.start()
+    for _ in range(lost_writes):
+        add(first, 1000)
+    first.kill()
+    second.kill()
+    first.wipe()
+    shutil.copytree(first.directory / "copy", first.data)
+    first.start()
+    third.start()
+    total = [add(first) for _ in range(later_writes)][-1]
+    assert total == 1 + later_writes
+    return total
+
+
 def outvoted(_hosts):
-    """Members 1 and 3 go on without the last writes of 1 and 2. Member 2 then gives them up, and keeps them in its old files."""
-    for later_writes in (2, 200):
+    """A member gives up the writes that the majority lacks, and keeps them in its old files."""
+    for later_writes in (2, 60, 200):
         with serving(Hosts().first(3)) as (first, second, third):
-            add(first)
-            third.stop()
-            first.stop()
-            shutil.copytree(first.data, first.directory / "copy")
-            first.start()
-            for _ in range(50):
-                add(first, 1000)
-            first.kill()
-            second.kill()
-            first.wipe()
-            shutil.copytree(first.directory / "copy", first.data)
-            first.start()
-            third.start()
-            total = [add(first) for _ in range(later_writes)][-1]
-            assert total == 1 + later_writes
+            total = fork(first, second, third, 50, later_writes)
             await_log(second.start(), "may hold lost writes")
             assert add(second) == total + 1
             # It may have been killed before it had executed the last write.
@@ -203,6 +209,26 @@ def outvoted(_hosts):
             assert int(kept[1]) > 49_000
             first.kill()
             assert add(second) == total + 2
+
+
+def split_history(hosts):
+    """The only two voters have different histories, and one of them says how to choose."""
+    with serving(hosts.first(3)) as members:
+        first, second, third = members
+        total = fork(*members, 10, 20)
+        first.kill()
+        first.wipe()
+        third.stop()
+        third.start()
+        second.start()
+        wait_for("the advice", lambda: any("have different histories" in it.request(it.node_port, "/ready")[1] for it in (second, third)))
+        second.stop()
+        third.stop()
+        shutil.copytree(third.files, third.directory / "chosen")
+        for member in members:
+            member.restore(third.directory / "chosen")
+            member.start()
+        assert add(second) == total + 1
 
 
 def half_lost(hosts):
@@ -308,7 +334,7 @@ def upgrade(hosts):
 
 
 def main():
-    every = (wrong_id, moving, last_holder, unequal_disks, outvoted, half_lost, replacements, upgrade)
+    every = (wrong_id, moving, last_holder, unequal_disks, outvoted, split_history, half_lost, replacements, upgrade)
     scenarios = {scenario.__name__: scenario for scenario in every}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)

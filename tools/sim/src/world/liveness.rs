@@ -69,7 +69,18 @@ impl World<'_> {
         {
             healthy.retain(|node| *node != worst);
         }
-        (others.iter().all(works) && 2 * healthy.len() > at_risk.len()).then_some(healthy)
+        let needed = if self.has_begun() {
+            at_risk.len() / 2 + 1
+        } else {
+            at_risk.len().max(1)
+        };
+        (others.iter().all(works) && healthy.len() >= needed).then_some(healthy)
+    }
+
+    /// Until it has answered once, a new cluster may be waiting for all of its members.
+    fn has_begun(&self) -> bool {
+        let history = &self.outcome.history;
+        history.is_empty() || history.iter().any(|it| it.answered.is_some())
     }
 
     fn is_healthy(&self, endpoint: usize, healthy: &[usize]) -> bool {

@@ -140,7 +140,7 @@ impl World<'_> {
         let Some(served) = &mut self.service else {
             return Ok(());
         };
-        served.backup_point = point;
+        (served.backup_point, served.is_backup_outdated) = (point, false);
         let is_sound = |name: &String| {
             self.cluster
                 .nodes

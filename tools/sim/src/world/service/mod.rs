@@ -99,6 +99,8 @@ pub(super) struct Member {
     /// When it last answered any call.
     answered: u64,
     ready_since: Option<u64>,
+    /// Until then, it may not have been admitted as a voter.
+    has_been_ready: bool,
     /// Why it was not ready at the last look.
     problems: Vec<String>,
 }
@@ -118,6 +120,8 @@ pub(super) struct Served<'c> {
     /// The points that the operator's two files hold.
     backup_point: Option<usize>,
     dump_point: usize,
+    /// Whether a restore has replaced the cluster that the backup is from.
+    is_backup_outdated: bool,
     /// The restores that are unfinished. The operator works on the last.
     restorations: Vec<restores::Restoration>,
     orders: orders::Orders,
@@ -157,6 +161,7 @@ impl<'c> Served<'c> {
             interruption: None,
             backups: Vec::new(),
             backup_point: None,
+            is_backup_outdated: false,
             dump_point: ROOT,
             restorations: Vec::new(),
             orders: orders::Orders::new(story),
@@ -272,7 +277,11 @@ impl<'c> Served<'c> {
         let unsure = self.nodes(|it| {
             it.standing == Standing::Member || it.is_destroyed && it.standing != Standing::Outside
         });
-        let lacking = destroyed | self.nodes(|it| it.awaits_data);
+        let has_begun = self.members.iter().any(|it| it.has_had_data);
+        let is_late = |it: &Member| {
+            has_begun && it.standing == Standing::Member && !it.has_been_ready && it.answered == 0
+        };
+        let lacking = destroyed | self.nodes(|it| it.awaits_data || is_late(it));
         self.needs_restore |= destroyed != 0 && 2 * lacking.count_ones() >= unsure.count_ones();
     }
 

@@ -14,6 +14,7 @@ const LATE_ANSWER: u64 = 2_000_000;
 
 #[derive(Default)]
 pub(super) struct OldCopies {
+    is_in_use: bool,
     /// Promises from before this time may be lost.
     doubtful_until: u64,
     /// But not those from before this time.
@@ -36,6 +37,7 @@ impl World<'_> {
         self.halt(node, "its node gets an old copy of its disk", RESTART);
         self.replace_disk(node, disk);
         if let Some(served) = &mut self.service {
+            served.old_copies.is_in_use = true;
             served.old_copies.doubtful_since = taken;
             served.old_copies.doubtful_until = self.time + LATE_ANSWER;
             served.note_damage(node);
@@ -44,6 +46,12 @@ impl World<'_> {
 }
 
 impl Served<'_> {
+    /// Whether an old copy has left two histories, and a member says that no majority can choose between them.
+    pub(super) fn has_split(&self) -> bool {
+        let mut problems = self.members.iter().flat_map(|it| &it.problems);
+        self.old_copies.is_in_use && problems.any(|it| it.contains("have different histories"))
+    }
+
     /// Gives up the promises that an answer from this point lacks, if an old copy excuses all of them.
     pub(super) fn forgive_old_copy(&mut self, point: usize, asked: u64) {
         let OldCopies {

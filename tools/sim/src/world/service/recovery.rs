@@ -75,6 +75,7 @@ impl World<'_> {
             member.ready_since = problems
                 .is_empty()
                 .then(|| member.ready_since.unwrap_or(self.time));
+            member.has_been_ready |= problems.is_empty();
             member.is_destroyed &= member.has_hidden_damage
                 || !member.ready_since.is_some_and(|since| member.serves(since));
             member.problems = problems;
@@ -153,7 +154,7 @@ impl World<'_> {
         let Some(served) = &self.service else {
             return Ok(());
         };
-        if served.needs_restore {
+        if served.needs_restore || served.has_split() {
             return self.restore_service();
         }
         let is_lost = |node: &usize| {

@@ -378,6 +378,10 @@ impl World<'_> {
         };
         if rejoins {
             served.members[node].restored = None;
+            // The operator has asked for the cluster of the backup.
+            if served.is_backup_outdated && restoration.form.origin == Origin::Backup {
+                served.members[node].fate = Fate::Left;
+            }
             return served.note_damage(node);
         }
         if is_first {
@@ -414,7 +418,7 @@ impl Served<'_> {
         self.orders.start_over(self.listed);
         self.backups.clear();
         self.restorations.clear();
-        self.needs_restore = false;
+        (self.needs_restore, self.is_backup_outdated) = (false, true);
         for member in &mut self.members[..self.listed] {
             (member.fate, member.awaits_data, member.is_destroyed) = (Fate::Left, true, false);
             (member.version, member.deploy, member.wrong_list) = (version, None, None);
