@@ -54,6 +54,7 @@ SHORT = {
     "services": ["tests/services/members.py counter growth removal"],
     "ids": ["tests/services/slips.py wrong_id moving outvoted split_history half_lost replacements upgrade"],
     "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
+    "guards": ["tests/services/deploys.py invariants reports waiting upgrade"],
     "restores": [
         "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside released_load",
         "tests/services/dump_flips.py --flips 30",

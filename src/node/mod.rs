@@ -12,6 +12,7 @@ pub(crate) mod serve;
 pub(crate) mod simplekv;
 pub(crate) mod status;
 pub(crate) mod up;
+mod waiting_deploy;
 pub(crate) mod zookeeper;
 
 use crate::load::cluster;

@@ -1,7 +1,7 @@
 //! `pasc status` and `pasc watch`: what the nodes of a cluster tell of themselves.
 
 use super::logging::escaped;
-use super::roll;
+use super::{roll, waiting_deploy};
 use crate::load::cluster;
 use clap::Args;
 use pasc_cluster::Plan;
@@ -193,6 +193,15 @@ impl Nodes {
                 // Writing to a String cannot fail.
                 let _ = writeln!(text, "{name} {}", escaped(&line));
             }
+        }
+        let members = self
+            .answers
+            .iter()
+            .filter(|it| !self.outsiders.contains(&it.0));
+        let members =
+            Vec::from_iter(members.map(|(name, answer)| (name.as_str(), answer.as_ref().ok())));
+        for line in waiting_deploy::explain(&members) {
+            let _ = writeln!(text, "{}", escaped(&line));
         }
         text
     }

@@ -91,6 +91,33 @@ def past_migration():
     go_back(EUROS, EUROS + "migration 1 cents { price *= 100 }", "from before `migration 1 cents`", forced=[2, 707], restored=[1, 7])
 
 
+def line_of_migration():
+    """The advice is right for a version that already counts cents."""
+    cents = program("price: int = 0", "price += 700", "price")
+    with changed(EUROS) as (member, _):
+        deploy([member], cents + "migration 1 cents { price *= 100 }")
+        message = refused(member, cents, "That migration has changed `price`")
+        deploy([member], cents + named(message, "Add the line `(.*?)` only if the code already expects that change"))
+        member.send("Change")
+        check(member, 2, 1400)
+
+
+def forgotten_field():
+    def version(fields, row, more=""):
+        return program("rows: list<Row>", f"rows.push(Row {{ {row} }})", "rows[0].fee", f"record Row {{ {fields}, fee: int = 0 }}\n{more}")
+
+    def migrating(taken, given):
+        records = f"record Was {{ euros: int, {taken} }}\nrecord Old {{ rows: list<Was> }}\n"
+        step = f"migration 1 cents(old: Old) {{ rows = [Row {{ cents: it.euros * 100, {given} }} for it in old.rows] }}"
+        return version("cents: int", "cents: 1", records + step)
+
+    for taken, given, fee in (("fee: int", "fee: it.fee", 3), ("", "fee: 0", 0)):
+        with changed(version("euros: int", "euros: 7, fee: 3")) as (member, _):
+            says(refused(member, migrating("", ""), "would erase the field `fee`"), "Add the field to the old record and copy it")
+            deploy([member], migrating(taken, given))
+            check(member, 1, fee)
+
+
 def past_handler():
     go_back(EUROS, CENTS + HANDLER, "from before an `on upgrade`", forced=[2, 0], restored=[1, 7])
 

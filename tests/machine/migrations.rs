@@ -7,7 +7,7 @@ use pasc_vm::upgrade::force_rollback;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 
-pub(super) struct Deployed(pub(super) Process<Lockstep>);
+struct Deployed(Process<Lockstep>);
 
 fn options() -> Options {
     let mut options = Options::reproducible("self");
@@ -16,11 +16,11 @@ fn options() -> Options {
 }
 
 impl Deployed {
-    pub(super) fn new(source: &str) -> Deployed {
+    fn new(source: &str) -> Deployed {
         Deployed(Process::start(&compile("shop.pasc", source), &options()).unwrap())
     }
 
-    pub(super) fn send(&mut self, name: &str, fields: &[i64]) -> &mut Deployed {
+    fn send(&mut self, name: &str, fields: &[i64]) -> &mut Deployed {
         let frame = message(
             self.0.program(),
             name,
@@ -40,7 +40,7 @@ impl Deployed {
     }
 
     /// As a node does at its start.
-    pub(super) fn restart_with(&mut self, program: &Program) -> Result<(), String> {
+    fn restart_with(&mut self, program: &Program) -> Result<(), String> {
         let recovery = Recovery::new(program, &options(), &self.0.snapshot().unwrap());
         self.0 = recovery
             .and_then(|it| it.finish(Released::Lost))
@@ -50,7 +50,7 @@ impl Deployed {
     }
 
     /// As a member of a service does. Returns the size of the record, if the switch was in place.
-    pub(super) fn switch_to(&mut self, program: &Program) -> Result<Option<usize>, String> {
+    fn switch_to(&mut self, program: &Program) -> Result<Option<usize>, String> {
         let (before, verified) = (self.0.snapshot().unwrap(), Verified::new(program).unwrap());
         let prepared = self.0.prepare_switch(verified, &options());
         assert!(
@@ -105,10 +105,10 @@ const EUROS: &str = "state { price: int = 5 }";
 const CENTS: &str = "state { price: int = 500 }\nmigration 1 cents { price *= 100 }";
 
 #[test]
-fn a_migration_runs_once_whether_it_stays_in_the_source_or_not() {
+fn a_migration_runs_once_whether_its_body_stays_in_the_source_or_not() {
     let (longer, without) = (
         CENTS.replace("500", "500, visits: int = 0"),
-        "state { price: int = 500, visits: int = 0 }",
+        "state { price: int = 500, visits: int = 0 }\nmigration 1 cents",
     );
     Deployed::new(EUROS)
         .deploy(CENTS)
@@ -277,4 +277,101 @@ fn a_refused_rollback_names_what_forcing_it_would_discard() {
     Deployed::new(EUROS)
         .deploy(renamed)
         .refuses(EUROS, "discard all of `cents`");
+}
+
+#[test]
+fn a_new_version_without_the_latest_migration_counts_as_going_back() {
+    let fix = format!("{EUROS}\nmessage Fixed");
+    Deployed::new(EUROS)
+        .deploy(CENTS)
+        .refuses(&fix, "That migration has changed `price`")
+        .deploy("state { price: int = 500 }\nmigration 1 cents")
+        .refuses(&fix, "That migration has changed `price`")
+        .refuses(
+            &format!("{fix}\nmigration 1 fee {{ price += 1 }}"),
+            "first merge the code that expects `migration 1 cents`",
+        )
+        .refuses(
+            &format!("{fix}\nmigration 2 fee {{ price += 1 }}"),
+            "only if the code already expects that change",
+        )
+        .force(&fix)
+        .has("price: 500 ");
+}
+
+#[test]
+fn the_released_rules_let_a_program_delete_all_migrations_and_its_successors_still_deploy() {
+    let mut without = compile("shop.pasc", "state { price: int = 500 }");
+    pasc_vm::upgrade::keep_released_rules(&mut without);
+    let mut shop = Deployed::new(EUROS);
+    shop.deploy(CENTS).restart_with(&without).unwrap();
+    shop.deploy("state { price: int = 500, visits: int = 0 }")
+        .deploy("state { price: int = 500, visits: int = 0 }\nmigration 2 fee { price += 1 }")
+        .has("price: 501,");
+}
+
+#[test]
+fn going_back_obeys_no_drop() {
+    let (old, new) = (
+        "drop notes",
+        "state { notes: list<int> }\nmessage Note\non Note { notes.push(1) }",
+    );
+    Deployed::new(old)
+        .deploy(new)
+        .deploy(old)
+        .deploy(new)
+        .send("Note", &[])
+        .refuses(old, "`notes` has data")
+        .force(old);
+}
+
+#[test]
+fn a_field_that_both_versions_store_is_not_erased_by_omission() {
+    let old = "record Row { euros: int, phone: text = \"\" }\nstate { rows: list<Row> = [Row { euros: 5, phone: \"555\" }] }";
+    let new = |variable: &str, step: &str, work: &str| {
+        let drop = if variable == "rows" { "" } else { "drop rows" };
+        format!(
+            "record Line {{ cents: int, phone: text = \"\" }}\nstate {{ {variable}: list<Line> }}\n{drop}\nconst blank: Line = Line {{ cents: 0 }}
+            record Was {{ euros: int }}\nrecord Old {{ rows: list<Was> }}\nfn line(it: Was) -> Line {{ Line {{ cents: it.euros }} }}
+            {step}(old: Old) {{ for it in old.rows {{ {work} }} }}"
+        )
+    };
+    for (variable, step) in [
+        ("rows", "migration 1 cents"),
+        ("lines", "migration 1 cents"),
+        ("rows", "on upgrade"),
+    ] {
+        for value in [
+            "Line { cents: it.euros }",
+            "line(it)",
+            "{ ..blank, cents: it.euros }",
+        ] {
+            let work = format!("{variable}.push({value})");
+            Deployed::new(old).refuses(
+                &new(variable, step, &work),
+                "would erase the field `phone` of `Row` in `rows`",
+            );
+        }
+        for work in [
+            format!("{variable}.push(Line {{ phone: \"\", cents: it.euros }})"),
+            format!("{variable}.push(line(it)); {variable}[0].phone = \"\""),
+        ] {
+            let story = Deployed::new(old)
+                .deploy(&new(variable, step, &work))
+                .0
+                .take_story();
+            assert!(
+                story[0].starts_with("ran `")
+                    && story[1].starts_with("discarded the field `phone`"),
+                "{story:?}"
+            );
+        }
+    }
+    let unread = new("rows", "migration 1 cents", "rows.push(line(it))")
+        .replace("{ euros: int }", "{ euros: int, phone: text }");
+    let story = Deployed::new(old).deploy(&unread).0.take_story();
+    assert!(
+        story[1].contains("`phone`") && story[1].ends_with("does not read"),
+        "{story:?}"
+    );
 }

@@ -4,11 +4,11 @@
 
 mod batch;
 mod bench;
-mod chains;
 mod code_bits;
 mod damage;
 mod errors;
 mod fuel;
+mod histories;
 mod layout;
 mod migrations;
 mod modes;

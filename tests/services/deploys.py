@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Deploys good and bad versions of a service, takes them back, and rehearses them."""
 
+import shutil
+
 from harness import PASC, argument_parser, isolate, serving, verdict, wait_for
 from harness.released import release
 from harness.served import deploy, roll, service
@@ -109,6 +111,131 @@ def rehearsals(_options):
         assert "would misread" in member.restore("cents.jsonl", code=5)
 
 
+def rehearse(member, program, *flags, code=0):
+    (member.directory / "next.pasc").write_text(program)
+    member.pasc("backup", "data/cluster.toml", "saved", "--replace")
+    return member.pasc("check", "--upgrade", "saved", "next.pasc", *flags, code=code)
+
+
+def invariants(_options):
+    """The rehearsal and the deploy give the same verdict, in place and on a rebuilt state."""
+    cheap = 'invariant "all is cheap" { all(it < 100 for _, it in prices) }\n'
+    endless = 'invariant "endless" { var n = 0; while prices.len() > 0 { n = 1 - n }; n == 2 }\n'
+    fill = "message Fill {}\non Fill { for item in 2..100_000 { prices[item] = 0 } }\n"
+    for is_large in (False, True):
+        with serving(service(EUROS + fill + cheap, 3)) as members:
+            first = members[0]
+            first.send("Price", item=1, amount=7)
+            if is_large:
+                first.send("Fill")
+            assert '"all is cheap" would not hold' in rehearse(first, CENTS + cheap, code=1)
+            roll(members, CENTS + cheap)
+            members[1].await_status('"all is cheap" would not hold')
+            assert totals(members) == {7}
+            first.send("Price", item=1, amount=200)
+            assert "does not stop the deploy" in rehearse(first, CENTS + cheap)
+            deploy(members, CENTS + cheap + ("" if is_large else endless))
+            assert totals(members) == {20_000}
+            assert all("the deploy ran `migration 1 cents`, which writes `prices`" in it.log() for it in members)
+
+
+def reports(_options):
+    """What a rehearsal and the log say about a deploy that succeeds."""
+    old = f"""
+        reliable mailbox "worker" for 1
+        record Customer {{ story: text, euros: int, fax: text }}
+        message Add {{}}
+        message Done {{}}
+        message Refund internal {{ euros: int }}
+        state {{ customers: map<int, Customer>, notes: int = 1 }}
+        on Add {{ customers[4] = Customer {{ story: "{"long " * 80}", euros: 5, fax: "555" }}; reply Done {{}}; send self, Refund {{ euros: 3 }} }}
+        on Refund(m) {{ send "worker", m }}
+    """
+    new = old.replace(", fax: text", "").replace(', fax: "555"', "").replace(", notes: int = 1", "")
+    new += """
+        drop notes
+        param rate: int = 1
+        const hundred: int = 100
+        proc cents(euros: int) -> int { euros * hundred * rate }  // a comment
+        record Was { story: text, euros: int }
+        record Old { customers: map<int, Was> }
+        migration 1 cents(old: Old) { for id, it in old.customers { customers[id] = Customer { story: it.story, euros: cents(it.euros) } } }
+    """
+    with serving(service(old, 1)) as (member,):
+        member.send("Add")
+        member.send("Add")
+        report = rehearse(member, new)
+        for expected in (
+            "waiting messages to `self` (1 × `Refund`)",
+            "letters (1 × `Refund`)",
+            "remembered replies (2 × `Done`)",
+            "discards the field `fax` of `Customer` in `customers`",
+            "- value.euros: 5\n  + value.euros: 500",
+            "the parameter `rate`, which has its default here",
+        ):
+            assert expected in report, report
+        assert "+ value.euros: 1000" in rehearse(member, new, "--param=rate=2")
+        deploy([member], new)
+        assert "discarded all of `notes`" in member.log() and "discarded the field `fax`" in member.log(), member.log()
+        assert "has changed" not in rehearse(member, new.replace("a comment", "another").replace("euros * hundred", "euros*hundred"))
+        for before, after, name in (("int = 100", "int = 10", "`hundred`"), ("* rate", "+ rate", "`cents`")):
+            assert f"uses {name}, which has changed since it ran" in rehearse(member, new.replace(before, after))
+
+
+def waiting(_options):
+    """The status names the member that a deploy waits for."""
+    program = CENTS + "param fee: int = 0\nparam tax: int = 0\n"
+    with serving(service(EUROS, 3)) as members:
+        first, second, last = members
+        for member in (first, second):
+            member.flags += ["--param=fee=1", "--param=tax=2"]
+        roll([first, second], program)
+        first.await_status("the deploy waits for n3, which differs from n1 in the parameter `fee` and the parameter `tax` and the program")
+        last.flags += ["--param=tax=2", "--param=fee=3"]
+        roll([last], program)
+        first.await_status("the deploy waits for n3, which differs from n1 in the parameter `fee`\n")
+        last.stop()
+        first.await_status("the deploy waits for n3, which does not answer")
+        last.flags[-1] = "--param=fee=1"
+        last.start()
+        wait_for("the switch", lambda: all(member.metric("program_waits_for_upgrade") == 0 for member in members))
+        assert "the deploy waits" not in first.pasc("status", "data/cluster.toml")
+
+
+def upgrade(_options):
+    """`7fa589d` has accepted deploys that are now refused. They replay as they ran, and the service can still deploy."""
+    members = service(EUROS, 3)
+    for member in members:
+        member.binary = release("7fa589d").binary
+    without = EUROS + 'invariant "all is cheap" { all(it < 100 for _, it in prices) }\n'
+    with serving(members):
+        first, _, last = members
+        first.send("Price", item=1, amount=7)
+        roll([last], without + CENTS.removeprefix(EUROS))
+        last.stop()
+        shutil.copytree(last.data, last.directory / "before")
+        last.start()
+        deploy(members, last.program)
+        deploy(members, without)
+        for member in (first, last):
+            member.stop()
+            member.binary = PASC
+            member.start().wait()
+        # This copy has the log only up to the migration, and follows it from there with the new release.
+        last.stop()
+        last.wipe()
+        shutil.copytree(last.directory / "before", last.data)
+        last.start().wait()
+        assert totals(members) == {700} and "copied the state" not in last.log(), last.log()
+        members[1].binary = PASC
+        roll([members[1]], without)
+        wait_for("the switch", lambda: all(member.metric("program_waits_for_upgrade") == 0 for member in members))
+        deploy(members, EUROS + "message Fixed {}")
+        deploy(members, EUROS + "migration 2 fee { prices[1] += 1 }")
+        assert totals(members) == {701}
+        assert not any(member.metric("divergences_total") for member in members)
+
+
 def stuck(options):
     """`f147907` stops for good in a switch that it cannot convert."""
     members = service(EUROS, 3)
@@ -132,11 +259,14 @@ def stuck(options):
 
 
 def main():
-    scenarios = {scenario.__name__: scenario for scenario in (aborts, rollbacks, stored, rehearsals, stuck)}
+    every = (aborts, rollbacks, stored, rehearsals, invariants, reports, waiting, upgrade, stuck)
+    scenarios = {scenario.__name__: scenario for scenario in every}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
     options = parser.parse_args()
     options.old = release("f147907").binary if "stuck" in options.scenarios else None
+    if "upgrade" in options.scenarios:
+        release("7fa589d")
     isolate()
     for name in options.scenarios:
         scenarios[name](options)

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use pasc_vm::Value;
 use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 
+use super::carried::field_marks;
 use super::checker::{Checker, all};
 use super::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
@@ -38,7 +39,7 @@ impl<'a> Checker<'a> {
         let (params, state) = (all(params)?, all(state)?);
         let params_record = self.record("params", params.iter().map(|p| (&p.name, p.ty)))?;
         let state_record = self.record("state", state.iter().map(|v| (&v.name, v.ty)))?;
-        self.marks(mailboxes);
+        let marks = self.marks(mailboxes);
         self.unused_declarations();
         let mut module = Module {
             params_record,
@@ -59,6 +60,8 @@ impl<'a> Checker<'a> {
             types: TypeTable::default(),
         };
         self.add_handlers(handlers?, &mut module)?;
+        self.warn_of_lost_letters(&module, &marks);
+        module.dropped.extend(field_marks(&module, self.types()));
         self.watch_parts(&mut module);
         self.add_prebuilt(&mut module)?;
         module.types = std::mem::take(&mut self.names.types);

@@ -34,7 +34,7 @@ impl Checker<'_> {
         sizes
     }
 
-    pub(super) fn marks(&mut self, mailboxes: BTreeMap<String, u64>) {
+    pub(super) fn marks(&mut self, mailboxes: BTreeMap<String, u64>) -> Marks {
         let mut marks = Marks {
             mailboxes,
             ..Marks::default()
@@ -49,6 +49,7 @@ impl Checker<'_> {
         if let Some(ty) = marks.to_type(self.names.basic.bool) {
             self.names.intern(ty, Span::default());
         }
+        marks
     }
 
     fn mark_message(&mut self, name: String, mark: &ast::Mark, marks: &mut Marks) {

@@ -150,4 +150,6 @@ codes! {
     PART_MAY_BE_REPLACED = "W0011" Warning "matched value may be replaced"
 
     UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
+    LETTER_AS_ANSWER = "W0021" Warning "letter can become the answer"
+    MISSPELT_RECEIVER = "W0022" Warning "receiver is almost a reliable mailbox"
 }

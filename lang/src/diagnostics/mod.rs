@@ -15,4 +15,4 @@ pub(crate) use lacks::{
     ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS, LACKS, QUOTES_IN_TEXT, lacks,
 };
 pub use render::{MAX_LINE_WIDTH, render, render_coloured};
-pub(crate) use suggest::did_you_mean;
+pub(crate) use suggest::{did_you_mean, is_one_slip_from};

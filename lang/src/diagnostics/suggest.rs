@@ -8,6 +8,10 @@ pub(crate) fn did_you_mean<'a>(
     nearest(name, candidates).map(|near| format!("did you mean `{near}`?"))
 }
 
+pub(crate) fn is_one_slip_from(name: &str, other: &str) -> bool {
+    name.len().max(other.len()) <= MAX_COMPARED && distance(name, other) == 1
+}
+
 /// Longer names are never compared: they are no slips of the finger.
 const MAX_COMPARED: usize = 64;
 

@@ -113,6 +113,8 @@ fn cases() -> Vec<(&'static str, String)> {
         ("E0320", "migration 0 first {}\n".to_string()),
         ("E0321", "message Done status 204 {}\n".to_string()),
         ("W0020", "state { n: int = 0 }\non upgrade { n *= 100 }\n".to_string()),
+        ("W0021", "reliable mailbox \"worker\"\nmessage Job\non Job { send \"worker\", Job }\n".to_string()),
+        ("W0022", "reliable mailbox \"worker\"\nmessage Job\non start { send \"wroker\", Job }\n".to_string()),
         ("W0009", on("match m.n { _ => m.n + 1 }")),
 ("W0010", "const one: int = 1\nfn f(n: option<int>) -> int { if let some(one) = n { one } else { 0 } }\n".to_string()),
 ("W0011", "fn f(var xs: list<(int, int)>) { if let (var n, _) = xs[0] { n = xs.remove(1).0 } }\n".to_string()), (

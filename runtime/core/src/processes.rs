@@ -41,6 +41,8 @@ pub struct Process {
     durability: Guarded<Durability>,
     program: Program,
     control: Control,
+    /// The parts of the version that it offers, if it is the replica of a service.
+    pub(crate) offer: Vec<(String, u64)>,
     /// How many outputs it has produced, those of earlier runs included.
     outputs: u64,
 }
@@ -127,7 +129,15 @@ impl Processes {
         for frame in control.boot(&address, clock_offset) {
             self.enqueue(self.all.len(), frame, None);
         }
+        for line in hosted.machine().take_story() {
+            self.log
+                .write(Level::Info, &format!("{address}: the upgrade {line}"));
+        }
         self.all.push(Process {
+            offer: match hosted.is_replica() {
+                true => pasc_service::describe_offer(&resident.origin),
+                false => Vec::new(),
+            },
             outputs: hosted.machine().sent(),
             hosted,
             address,

@@ -376,6 +376,32 @@ impl Machine {
         each!(Machine, self, process => process.switch(program, options, record))
     }
 
+    pub fn check_invariants(
+        &mut self,
+        invariants: &[HandlerId],
+    ) -> Result<Vec<process::Finding>, Failure> {
+        each!(Machine, self, process => process.check_invariants(invariants))
+    }
+
+    pub fn check_invariants_after(
+        &mut self,
+        program: Verified,
+        options: &Options,
+        record: &[u8],
+        limits: &Limits,
+        invariants: &[HandlerId],
+    ) -> Result<Vec<process::Finding>, RecoverError> {
+        each!(Machine, self, process => process.check_invariants_after(program, options, record, limits, invariants))
+    }
+
+    pub fn schema(&self) -> Option<pasc_vm::upgrade::Schema> {
+        each!(Machine, self, process => process.schema())
+    }
+
+    pub fn take_story(&mut self) -> Vec<String> {
+        each!(Machine, self, process => process.take_story())
+    }
+
     pub fn descend_from(&mut self, programs: &[&Program]) {
         each!(Machine, self, process => process.descend_from(programs));
     }

@@ -10,16 +10,18 @@ pub enum Revision {
     /// That of `7fa589d`.
     Batches = 2,
     ErrorCodes = 3,
+    GuardedDeploys = 4,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::ErrorCodes;
+    pub const LATEST: Revision = Revision::GuardedDeploys;
 
     pub(crate) fn from_number(number: u32) -> Option<Revision> {
         let all = [
             Revision::SingleCalls,
             Revision::Batches,
             Revision::ErrorCodes,
+            Revision::GuardedDeploys,
         ];
         all.into_iter().find(|it| *it as u32 == number)
     }

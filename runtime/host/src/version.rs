@@ -122,12 +122,15 @@ impl Version {
         }
     }
 
-    /// The program as a machine must run it. The machine lays memory out before any handler runs, so the program has to say which
-    /// layout its revision has.
+    /// The program as a machine must run it. The machine lays memory out and takes a state over before any handler runs, so the
+    /// program has to say how its revision does that.
     pub fn executable(&self) -> Cow<'_, Program> {
         let mut program = Cow::Borrowed(&self.program);
         if self.revision == Revision::SingleCalls {
             pasc_vm::upgrade::keep_released_layout(program.to_mut());
+        }
+        if (self.revision as u32) < Revision::GuardedDeploys as u32 {
+            pasc_vm::upgrade::keep_released_rules(program.to_mut());
         }
         program
     }

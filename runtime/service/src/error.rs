@@ -36,6 +36,10 @@ pub enum Error {
     /// The new program cannot take over the state.
     #[error("{}", explain(.0))]
     Upgrade(RecoverError),
+    #[error(
+        "after the migration, the invariant \"{0}\" would not hold; correct the migration, or change the invariant if the new data is right"
+    )]
+    InvariantBroken(String),
     #[error("converting the state needs {} MiB of further memory", .bytes.div_ceil(1 << 20))]
     NoMemoryToConvert { bytes: usize },
     #[error(

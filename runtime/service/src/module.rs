@@ -29,8 +29,10 @@ pub(crate) const NEXT_VERSION_ID: &str = "pasc_next_id";
 pub const REFUSAL: &str = "pasc_refusal";
 pub(crate) const TIMER_FAILURES: &str = "pasc_failures";
 pub(crate) const FULL_RECEIVERS: &str = "pasc_full";
-pub(crate) const INBOX: &str = "pasc_inbox";
-pub(crate) const WAITING: &str = "pasc_waiting";
+pub const INBOX: &str = "pasc_inbox";
+pub const WAITING: &str = "pasc_waiting";
+pub const MAILBOXES: &str = "pasc_mailboxes";
+pub const KEYS: &str = "pasc_keys";
 pub(crate) const MAILBOX_BYTES: &str = "pasc_mailbox_bytes";
 
 /// The variables that describe the cluster or the version, or that the module can compute again. A dump leaves them out.

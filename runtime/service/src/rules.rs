@@ -35,6 +35,8 @@ pub(crate) struct Rules {
     failure_place: fn(&Debug, u32, &[u32]) -> String,
     /// Whether `PascRan` has the field `error`.
     pub(crate) reports_error_codes: bool,
+    /// Whether a switch to such a version is aborted if its migrations break an invariant. `Version::executable` selects its other guards.
+    pub(crate) checks_invariants: bool,
 }
 
 const LATEST: Rules = Rules {
@@ -45,12 +47,17 @@ const LATEST: Rules = Rules {
     commits_switches: true,
     failure_place: place_in_own_code,
     reports_error_codes: true,
+    checks_invariants: true,
 };
 
 impl Rules {
     pub(crate) const fn of(revision: Revision) -> Rules {
         match revision {
-            Revision::ErrorCodes => LATEST,
+            Revision::GuardedDeploys => LATEST,
+            Revision::ErrorCodes => Rules {
+                checks_invariants: false,
+                ..Rules::of(Revision::GuardedDeploys)
+            },
             Revision::Batches => Rules {
                 failure_place: |debug, failed, calls| {
                     released::place_among_shown_calls(|it| place(debug, it), failed, calls)
@@ -108,6 +115,11 @@ pub(crate) const RETRY_BURST_MICROS: u64 = 20_000;
 pub(crate) const COSTLY_FUEL: u64 = 1_000_000;
 /// The state remembers this many earlier versions even if it needs none of their messages. A front may still get answers from them.
 pub(crate) const RECENT_VERSIONS: usize = 3;
+/// During a switch, an invariant gets the limits of a handler, and this much more for each word of the state.
+pub(crate) const INVARIANT_INSTRUCTIONS_PER_WORD: u64 = 100;
+pub(crate) const INVARIANT_WORDS_PER_WORD: u64 = 32;
+/// If it needs more than this, the state is rebuilt, so that a job does the check.
+pub(crate) const INVARIANT_INSTRUCTIONS_IN_PLACE: u64 = 2_000_000;
 
 /// A runtime error in a handler of the program.
 pub(crate) struct HandlerFailure {

@@ -15,10 +15,13 @@ use std::hash::{DefaultHasher, Hasher};
 pub fn offered_version(origin: &Origin) -> Option<Version> {
     let options = &origin.options;
     let name = addresses::service_of(&options.own_address);
+    // The order of the flags must not keep members apart.
+    let mut params = options.params.clone();
+    params.sort_by(|a, b| a.0.cmp(&b.0));
     let identity = (
         origin.program.identity(),
         name,
-        &options.params,
+        &params,
         options.limits,
         Revision::LATEST as u32,
     );
@@ -30,7 +33,7 @@ pub fn offered_version(origin: &Origin) -> Option<Version> {
         revision: Revision::LATEST,
         name: name.to_owned(),
         program: origin.program.clone(),
-        params: options.params.clone(),
+        params,
         limits: options.limits,
         hash_key: options.hash_key,
         random_seed: options.random_seed,

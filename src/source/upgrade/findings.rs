@@ -1,15 +1,14 @@
 //! What can be said about an upgrade without running it.
 
+use super::used::{Declarations, Kind};
 use pasc_console::exit::Code;
 use pasc_console::report::{count, say};
-use pasc_lang::SourceFile;
-use pasc_lang::tree::{self, Event, ItemKind};
 use pasc_vm::Program;
 use pasc_vm::instructions::Instruction;
 use pasc_vm::peers::unreadable;
 use pasc_vm::program::migrations::Step;
 use pasc_vm::program::{HandlerKind, Region, TimerId};
-use pasc_vm::upgrade::{Fate, Plan, Schema, is_own_variable};
+use pasc_vm::upgrade::{Fate, Plan, Schema, is_own_variable, listed};
 use std::collections::BTreeSet;
 
 #[derive(Default)]
@@ -18,14 +17,10 @@ pub(super) struct Findings {
     pub(super) text: String,
     pub(super) warnings: Vec<String>,
     pub(super) errors: Vec<String>,
-}
-
-fn quoted(names: &[&str]) -> String {
-    if names.is_empty() {
-        "nothing".to_owned()
-    } else {
-        format!("`{}`", names.join("`, `"))
-    }
+    /// Whether a migration or `on upgrade` runs.
+    pub(super) migrates: bool,
+    /// The parameters that these use.
+    pub(super) parameters: BTreeSet<String>,
 }
 
 impl Findings {
@@ -55,18 +50,31 @@ impl Findings {
         {
             findings.text += &format!("{name}: {}\n", describe(name, *fate, &plan, new));
         }
-        new.upgrade_steps()
+        let sources = (old.map(Declarations::of), Declarations::of(new));
+        for step in new.upgrade_steps() {
+            findings.add_step(&step, &plan, state, new, &sources);
+        }
+        // A variable that goes away has its line above.
+        for loss in plan
+            .losses()
             .iter()
-            .for_each(|step| findings.add_step(step, &plan, state, old, new));
+            .filter(|it| !it.ends_with('`') || !it.starts_with("all of"))
+        {
+            findings.warnings.push(format!("this discards {loss}"));
+        }
         for name in plan.uncertain(state).into_iter().filter(|_| !has_data) {
             findings.warnings.push(format!("the new version cannot hold every value of `{name}`, and the upgrade fails if such a value is stored; rehearse it on a backup"));
         }
         for name in idle_timers(&plan, new) {
             findings.warnings.push(format!("nothing starts the new timer `{name}`, because `on start` does not run again; set it in a migration too"));
         }
-        let last = |program| Schema::of(program).migrations().pop_last();
-        if let (Some((_, name)), None, false) = (old.and_then(last), last(new), plan.goes_back()) {
-            findings.warnings.push(format!("the new version lacks `{name}`. If it is an earlier version, it would misread the data. If not, keep that line without its body, so that a state which has skipped it is refused"));
+        if let (Some((_, name)), true, false) = (
+            state.migrations().pop_last(),
+            Schema::of(new).migrations().is_empty(),
+            plan.goes_back(),
+        ) && old.is_none_or(|it| it.identity() != new.identity())
+        {
+            findings.warnings.push(format!("the data has had `{name}`, which this version does not mention. If its code expects that change, add that line without a body, so that pasc can tell it from an earlier version"));
         }
         findings
     }
@@ -76,8 +84,8 @@ impl Findings {
         step: &Step,
         plan: &Plan,
         state: &Schema,
-        old: Option<&Program>,
         new: &Program,
+        (old_source, source): &(Option<Declarations>, Declarations),
     ) {
         let (name, writes, runs) = (
             &step.name,
@@ -85,20 +93,22 @@ impl Findings {
             plan.steps().any(|it| it.name == step.name),
         );
         self.text += &match (runs, step.number) {
-            (true, _) => format!("{name}: runs, and writes {}\n", quoted(&writes)),
+            (true, _) => format!("{name}: runs, and writes {}\n", listed(&writes)),
             (false, 0) => format!("{name}: does not run\n"),
             (false, _) => format!("{name}: already done, so it does not run\n"),
         };
-        let (before, after) = (old.map(|it| statements(it, step)), statements(new, step));
-        if step.number > 0
-            && !runs
-            && !after.is_empty()
-            && before
-                .as_ref()
-                .is_some_and(|it| !it.is_empty() && *it != after)
-        {
-            self.warnings.push(format!("`{name}` has changed since it ran, and will not run again; put the change into a new migration"));
+        if runs {
+            let used = source.used_by(step).into_keys();
+            self.parameters.extend(
+                used.filter(|it| it.0 == Kind::Parameter)
+                    .map(|it| it.1.clone()),
+            );
+            self.migrates = true;
+        } else if let Some(old_source) = old_source.as_ref().filter(|_| step.number > 0) {
+            self.warnings.extend(changed_code(step, old_source, source));
         }
+        let statements = |it: &Declarations| BTreeSet::from_iter(it.statements(step).to_vec());
+        let (before, after) = (old_source.as_ref().map(statements), statements(source));
         let is_repeated = before
             .as_ref()
             .map_or(state.has_upgrade_handler(), |before| {
@@ -113,7 +123,7 @@ impl Findings {
         };
         let converted = Vec::from_iter(writes.into_iter().filter(is_stored));
         if step.number == 0 && runs && is_repeated && !converted.is_empty() {
-            self.errors.push(format!("`on upgrade` would run again over {}, which it has already converted; delete it, and write new conversions as migrations", quoted(&converted)));
+            self.errors.push(format!("`on upgrade` would run again over {}, which it has already converted, and a deploy would not stop that; delete it, and write new conversions as migrations", listed(&converted)));
         } else if step.number == 0
             && !runs
             && !plan.goes_back()
@@ -170,21 +180,26 @@ fn describe(name: &str, fate: Fate, plan: &Plan, new: &Program) -> String {
     }
 }
 
-/// The statements of a program's `on upgrade` handlers or of one migration, without spaces.
-fn statements(program: &Program, step: &Step) -> BTreeSet<String> {
-    let source = SourceFile::new("", program.debug.source_text.clone());
-    let items = tree::parse(&source).program.items.into_iter();
-    let bodies = items.filter_map(|item| match item.kind {
-        ItemKind::Migration(it) if it.title() == step.name => Some(it.body.statements),
-        ItemKind::Handler(it) if matches!(it.event, Event::Upgrade(..)) && step.number == 0 => {
-            Some(it.body.statements)
-        }
-        _ => None,
-    });
-    bodies
-        .flatten()
-        .map(|it| source.slice(it.span).split_whitespace().collect())
-        .collect()
+/// The warning for a migration that has run, if it would now do something else.
+fn changed_code(step: &Step, old: &Declarations, new: &Declarations) -> Option<String> {
+    let (name, [before, after]) = (&step.name, [old, new].map(|it| it.statements(step)));
+    if before.is_empty() || after.is_empty() {
+        return None;
+    } else if before != after {
+        return Some(format!(
+            "`{name}` has changed since it ran, and will not run again; put the change into a new migration"
+        ));
+    }
+    let [before, after] = [old, new].map(|it| it.used_by(step));
+    let changed = before
+        .iter()
+        .filter(|(name, code)| after.get(*name).is_none_or(|it| !code.is_subset(it)));
+    let changed = Vec::from_iter(changed.map(|(name, _)| &name.1));
+    (!changed.is_empty()).then(|| format!(
+        "`{name}` uses {}, which has changed since it ran. A state that has not had it yet would get other data. \
+         Give the migration its own copy of the old code, or delete its body once all states and backups have had it",
+        listed(&changed)
+    ))
 }
 
 /// The new timers that `on start` would set going, but no step of the upgrade does.

@@ -3,6 +3,7 @@
 //! Given the other version's source or types, it says what would happen. Given saved data, it also does that, in memory.
 
 mod findings;
+mod used;
 
 use crate::load::{self, Build, service};
 use clap::Args;
@@ -18,7 +19,7 @@ use pasc_traces::bounded::Bounded;
 use pasc_vm::record::SNAPSHOT_MAGIC;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, force_rollback};
-use pasc_vm::{Options, Program};
+use pasc_vm::{Options, Program, Value};
 use std::path::{Path, PathBuf};
 
 /// Room for the largest state that any limit allows, 32 GiB, and for its types.
@@ -104,13 +105,32 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
         false => None,
     };
     let state = source.read()?;
-    let (origin, old) = (
+    let (origin, active) = (
         args.origin(source, &state, path)?,
-        data::active_version(&state).map(|it| it.program),
+        data::active_version(&state),
     );
-    let mut findings = Findings::new(&state.schema, old.as_ref(), &origin.program, true);
+    let old = active.as_ref().map(|it| &it.program);
+    let mut findings = Findings::new(&state.schema, old, &origin.program, true);
     print(&findings.text)?;
-    match data::rehearse(source, state, &origin)? {
+    for name in &findings.parameters {
+        let is_set = |it: &(String, Value)| it.0 == *name;
+        if origin.options.params.iter().any(is_set) {
+            let whence = match args.param.iter().any(|it| it.0 == *name) {
+                true => "as given",
+                false => "as in the service",
+            };
+            print(format!("the parameter `{name}`: {whence}\n"))?;
+        } else if old.is_none_or(|it| it.params.iter().all(|it| it.name != *name)) {
+            findings.warnings.push(format!("the conversion uses the parameter `{name}`, which has its default here; if the deploy sets it, rehearse with the same `--param`"));
+        }
+    }
+    let stored = findings.migrates.then(|| data::stored_messages(&state));
+    for messages in stored.into_iter().flatten() {
+        findings.warnings.push(format!(
+            "no migration can reach the {messages}, so their values keep their old meaning"
+        ));
+    }
+    match data::rehearse(state, &|| source.read(), &origin)? {
         Err(problem) if findings.errors.is_empty() => findings.errors.push(problem.to_string()),
         Err(_) => {}
         Ok(rehearsal) => {
@@ -133,12 +153,13 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
             ))?;
             let forced = loss.map(|it| format!("only `--force-rollback` allows this: {it}"));
             findings.warnings.extend(forced);
-            findings.errors.extend(
-                rehearsal
-                    .broken_invariants
-                    .iter()
-                    .map(|it| format!("afterwards, the invariant \"{it}\" does not hold")),
-            );
+            for name in &rehearsal.broken_invariants {
+                let problem = format!("afterwards, the invariant \"{name}\" does not hold");
+                match active {
+                    Some(_) => findings.warnings.push(format!("{problem}. That does not stop the deploy, because no migration is known to break it")),
+                    None => findings.errors.push(format!("{problem}. Outside a service, a node would start all the same")),
+                }
+            }
         }
     }
     Ok(findings.conclude())
@@ -156,7 +177,7 @@ fn unforced_refusal(
     };
     let state = source.read()?;
     let origin = unforced.origin(source, &state, path)?;
-    Ok(data::rehearse(source, state, &origin)?
+    Ok(data::rehearse(state, &|| source.read(), &origin)?
         .err()
         .map(|it| it.to_string()))
 }

@@ -4,6 +4,7 @@
 use super::types;
 use pasc_vm::Program;
 use pasc_vm::disassemble::disassemble;
+use pasc_vm::program::migrations::FieldMark;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
@@ -14,6 +15,13 @@ pub(super) const INSTRUCTION_INDENT: &str = "         ";
 
 /// The text of a program.
 pub fn text(program: &Program) -> String {
+    // These marks follow from the source lines, and earlier releases did not have them.
+    let mut program = program.clone();
+    program
+        .lifetime
+        .dropped
+        .retain(|it| !FieldMark::is_entry(it));
+    let program = &program;
     let listing = disassemble(&without_comments(program));
     let mut out = String::new();
     let mut times: BTreeMap<String, u32> = BTreeMap::new();

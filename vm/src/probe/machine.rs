@@ -152,6 +152,7 @@ impl<M: Mode> Machine<M> {
             statistics: _, // counts for people
             heartbeat: _,  // the host's
             damage: _,     // reports for people
+            story: _,      // likewise
         } = &mut self.process;
         let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);

@@ -10,6 +10,7 @@ mod batch;
 mod describe;
 mod extents;
 mod failure;
+mod invariants;
 #[doc(hidden)]
 pub mod loader;
 mod query;
@@ -43,6 +44,8 @@ pub use batch::{Batch, End};
 pub use extents::{Extent, MemoryUse};
 #[doc(hidden)]
 pub use failure::Described;
+#[doc(hidden)]
+pub use invariants::Finding;
 #[doc(hidden)]
 pub use receipt::{Ending, Receipt};
 pub use repair::Owner;
@@ -177,6 +180,8 @@ pub struct Process<M: Mode> {
     pub(crate) damage: Vec<Damage>,
     /// Whether its lineage has changed in a recovery that converted nothing.
     pub(crate) has_unsaved_version: bool,
+    /// What a recovery has done to the state of another version, as lines for a log.
+    pub(crate) story: Vec<String>,
 }
 
 /// A place in a process where a fault can be injected.
@@ -261,6 +266,7 @@ impl<M: Mode> Process<M> {
             heartbeat: options.heartbeat.clone(),
             damage: Vec::new(),
             has_unsaved_version: false,
+            story: Vec::new(),
         })
     }
 

@@ -256,8 +256,10 @@ fn take_over<M: Mode>(
         return Ok(process);
     }
     let program = process.program().clone();
+    let story = plans[0].plan.story(&program);
     let program = Verified::unchecked(&program);
     if let Some(record) = process.prepare_switch(program, options)? {
+        process.story = story;
         return process.switch(program, options, record).map(|_| process);
     }
     // `on upgrade` by itself has no limits.
@@ -266,12 +268,10 @@ fn take_over<M: Mode>(
         .steps()
         .any(|it| it.number > 0)
         .then_some(options.limits);
-    Process::rebuild(
-        program,
-        options,
-        process.into_image().map_err(RecoverError::Failure)?,
-        bounds,
-    )
+    let old = process.into_image().map_err(RecoverError::Failure)?;
+    let mut process = Process::rebuild(program, options, old, bounds)?;
+    process.story = story;
+    Ok(process)
 }
 
 /// Why a process was not rebuilt.

@@ -132,10 +132,7 @@ impl<M: Mode> Process<M> {
             ..options.limits
         });
         // Until they are swapped back, the new lanes have the old state.
-        new.gate
-            .parts_mut()
-            .1
-            .swap_with_slice(self.gate.parts_mut().1);
+        self.swap_copies(&mut new);
         let fresh = self.gate.parts().1;
         let record = new.repairing(|new| {
             new.gate
@@ -163,10 +160,7 @@ impl<M: Mode> Process<M> {
                 .map(Some)
                 .map_err(|stop| refusal.explain(stop, &mut new)),
         };
-        new.gate
-            .parts_mut()
-            .1
-            .swap_with_slice(self.gate.parts_mut().1);
+        self.swap_copies(&mut new);
         self.damage.append(&mut new.damage);
         record
     }
@@ -211,6 +205,16 @@ impl<M: Mode> Process<M> {
             .and_then(|it| apply(copies, it))
             .map(Some)
             .map_err(|stop| self.fail(stop))
+    }
+
+    /// The types and the lineage of the state.
+    pub fn schema(&self) -> Option<Schema> {
+        Schema::from_bytes(&types_of(&self.gate.parts().0[0]))
+    }
+
+    /// What its recovery has done to the state of another version, as lines for a log.
+    pub fn take_story(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.story)
     }
 
     /// Tells a state of an earlier release which programs it has belonged to, the oldest first.
@@ -267,8 +271,13 @@ impl<M: Mode> Process<M> {
 }
 
 impl<M: Mode> Process<M> {
+    pub(super) fn swap_copies(&mut self, other: &mut Process<M>) {
+        let copies = self.gate.parts_mut().1;
+        copies.swap_with_slice(other.gate.parts_mut().1);
+    }
+
     /// A process without initial values whose parameters fit the hash key of this state.
-    fn successor(
+    pub(super) fn successor(
         &mut self,
         program: Verified,
         options: &Options,

@@ -5,7 +5,7 @@
 //! step takes from the old state. A migration without a body has only a `bool`.
 
 use super::instructions::{Instruction, Kind, OperandValue, Word};
-use super::types::TypeId;
+use super::types::{Type, TypeId, TypeTable};
 use super::{HandlerKind, Program, Region, verify};
 use std::collections::BTreeSet;
 
@@ -24,6 +24,67 @@ pub struct Step {
     pub body: Option<Region>,
     /// Its field in [`MIGRATIONS`].
     pub(crate) field: Option<usize>,
+}
+
+/// What the compiler notes about a field of a record, for one step. [`Program`] cannot get further fields, so each note is an entry among
+/// its dropped variables.
+#[derive(Clone, Copy, Debug)]
+pub enum FieldMark {
+    /// The step writes a variable with this record, but never gives the field a value.
+    Unset,
+    /// Likewise, and the step builds such records.
+    Defaulted,
+    /// The step takes this record, but never reads the field.
+    Unread,
+}
+
+impl FieldMark {
+    fn word(self) -> &'static str {
+        match self {
+            FieldMark::Unset => " does not set ",
+            FieldMark::Defaulted => " does not fill in ",
+            FieldMark::Unread => " does not read ",
+        }
+    }
+
+    pub fn entry(self, step: &str, record: &str, field: &str) -> String {
+        format!("{step}{}{record}.{field}", self.word())
+    }
+
+    pub fn is_entry(dropped: &str) -> bool {
+        [FieldMark::Unset, FieldMark::Defaulted, FieldMark::Unread]
+            .iter()
+            .any(|it| dropped.contains(it.word()))
+    }
+}
+
+impl TypeTable {
+    /// The records among these types and their parts.
+    #[doc(hidden)]
+    pub fn records_within(&self, types: impl IntoIterator<Item = TypeId>) -> BTreeSet<TypeId> {
+        let (mut todo, mut seen) = (Vec::from_iter(types), BTreeSet::new());
+        while let Some(id) = todo.pop() {
+            match self.get(id).filter(|_| seen.insert(id)) {
+                Some(Type::List { element }) => todo.push(*element),
+                Some(ty) if let Some((key, value)) = ty.entries() => {
+                    todo.extend(value.into_iter().chain([key]))
+                }
+                Some(_) => todo.extend(self.fields(id).iter().map(|it| it.ty)),
+                None => {}
+            }
+        }
+        seen.retain(|it| matches!(self.get(*it), Some(Type::Record { .. })));
+        seen
+    }
+
+    /// The name of the last migration that the program with these types declares.
+    pub(crate) fn last_migration(&self) -> Option<&str> {
+        let is_list = |id: &TypeId| matches!(self.get(*id), Some(Type::Record { name, .. }) if name == MIGRATIONS);
+        let last = self
+            .fields((0..self.len() as u32).map(TypeId).find(is_list)?)
+            .last()?;
+        last.name.starts_with("migration ").then_some(&last.name)
+    }
 }
 
 impl Program {
@@ -104,27 +165,56 @@ impl Program {
         }
         found
     }
+
+    /// The indices of the variables that a region reads or writes, also through functions.
+    pub(crate) fn variables_used(&self, region: Region) -> BTreeSet<usize> {
+        let count = self.types.fields(self.state_record).len();
+        let operands = self
+            .reachable(region)
+            .into_iter()
+            .flat_map(Instruction::operands);
+        let variables = operands.filter_map(|operand| match operand.value {
+            OperandValue::State(offset) => {
+                (0..count).rfind(|it| self.state_offset(*it).0 <= offset.0)
+            }
+            OperandValue::Timer(timer) => {
+                Some(self.timers.get(timer.0 as usize)?.variable as usize)
+            }
+            _ => None,
+        });
+        variables.collect()
+    }
 }
 
 impl Step {
     /// The indices of the variables that it reads or writes.
     pub(crate) fn uses(&self, program: &Program) -> BTreeSet<usize> {
-        let count = program.types.fields(program.state_record).len();
-        let operands = self
-            .body
-            .into_iter()
-            .flat_map(|body| program.reachable(body))
-            .flat_map(Instruction::operands);
-        let variables = operands.filter_map(|operand| match operand.value {
-            OperandValue::State(offset) => {
-                (0..count).rfind(|it| program.state_offset(*it).0 <= offset.0)
-            }
-            OperandValue::Timer(timer) => {
-                Some(program.timers.get(timer.0 as usize)?.variable as usize)
-            }
-            _ => None,
+        self.body
+            .map(|it| program.variables_used(it))
+            .unwrap_or_default()
+    }
+
+    /// The fields within a type that have a mark, each with the name of its record.
+    pub(crate) fn marked_fields<'p>(
+        &self,
+        program: &'p Program,
+        mark: FieldMark,
+        within: TypeId,
+    ) -> Vec<(String, &'p str)> {
+        let (types, marks) = (
+            &program.types,
+            BTreeSet::from_iter(&program.lifetime.dropped),
+        );
+        let records = types.records_within([within]).into_iter();
+        let fields = records.flat_map(|it| {
+            types
+                .fields(it)
+                .iter()
+                .map(move |field| (types.name(it), field.name.as_str()))
         });
-        variables.collect()
+        fields
+            .filter(|(record, field)| marks.contains(&mark.entry(&self.name, record, field)))
+            .collect()
     }
 
     /// The names of the variables that it may write.

@@ -16,12 +16,11 @@ impl Ancestry {
     }
 
     pub fn to_bytes(&self) -> Vec<u8> {
-        // Encoding fails only without memory.
-        postcard::to_stdvec(&self.0).unwrap_or_default()
+        self.0.to_bytes()
     }
 
     pub fn from_bytes(bytes: &[u8]) -> Option<Ancestry> {
-        postcard::from_bytes(bytes).ok().map(Ancestry)
+        Lineage::from_bytes(bytes).map(Ancestry)
     }
 
     fn current(&self) -> Version {

@@ -9,11 +9,20 @@ use std::collections::BTreeMap;
 
 /// The first byte of an encoded lineage.
 pub(super) const FORMAT: u8 = 1;
+/// The first byte of [`Lineage::changed`], which follows the rest. Releases that do not know it ignore it.
+const CHANGES_FORMAT: u8 = 1;
 const MAX_VERSIONS: usize = 1_000;
 /// The names of a service's own variables and files begin with this.
 const OWN: &str = "pasc_";
 /// An entry among a program's dropped variables that lets it go back at any cost. The program's earlier digest follows.
 pub(super) const LATER_VERSIONS: &str = "later versions ";
+/// Likewise, one that makes a program take a state over exactly as `7fa589d` did.
+pub(super) const RELEASED_RULES: &str = "released rules ";
+
+pub(super) fn follows_released_rules(program: &Program) -> bool {
+    let mut dropped = program.lifetime.dropped.iter();
+    dropped.any(|it| it.starts_with(RELEASED_RULES))
+}
 
 #[derive(Clone, Copy, Default, Debug, Serialize, Deserialize)]
 pub(super) struct Version {
@@ -41,6 +50,9 @@ pub(super) struct Lineage {
     pub(super) initial: BTreeMap<String, Value>,
     /// The words between the variables and the heap, which further variables can take.
     pub(super) spare_words: u32,
+    /// The variables that each migration writes, if a version with its body has run.
+    #[serde(skip)]
+    pub(super) changed: BTreeMap<u32, Vec<String>>,
 }
 
 /// Whether pasc has added this one to the variables of a program.
@@ -84,11 +96,12 @@ fn hash_source(program: &Program) -> u64 {
 impl Version {
     pub(super) fn of(program: &Program) -> Version {
         let steps = program.upgrade_steps();
-        let digest = program
-            .lifetime
-            .dropped
-            .iter()
-            .find_map(|it| it.strip_prefix(LATER_VERSIONS)?.parse().ok());
+        let digest = program.lifetime.dropped.iter().find_map(|it| {
+            let digest = it
+                .strip_prefix(LATER_VERSIONS)
+                .or(it.strip_prefix(RELEASED_RULES));
+            digest?.parse().ok()
+        });
         Version {
             source: hash_source(program),
             code: digest.or(program.digest).unwrap_or(0),
@@ -101,6 +114,23 @@ impl Version {
 }
 
 impl Lineage {
+    /// Fails only without memory.
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        let bytes = match self.changed.is_empty() {
+            true => postcard::to_stdvec(self),
+            false => postcard::to_stdvec(&(self, CHANGES_FORMAT, &self.changed)),
+        };
+        bytes.unwrap_or_default()
+    }
+
+    pub(super) fn from_bytes(bytes: &[u8]) -> Option<Lineage> {
+        let (mut lineage, rest): (Lineage, _) = postcard::take_from_bytes(bytes).ok()?;
+        if let [CHANGES_FORMAT, changed @ ..] = rest {
+            lineage.changed = postcard::from_bytes(changed).ok()?;
+        }
+        Some(lineage)
+    }
+
     /// That of a new state.
     pub(super) fn of(program: &Program) -> Lineage {
         let mut lineage = Lineage::default();
@@ -154,13 +184,22 @@ impl Lineage {
             self.current = self.versions.len();
             self.versions.push(version);
         }
-        self.migrations.extend(
-            program
-                .upgrade_steps()
-                .into_iter()
-                .filter(|it| it.number > 0)
-                .map(|it| (it.number, it.name)),
-        );
+        for step in program
+            .upgrade_steps()
+            .into_iter()
+            .filter(|it| it.number > 0)
+        {
+            if step.body.is_some() && !follows_released_rules(program) {
+                let writes = || {
+                    step.writes(program)
+                        .into_iter()
+                        .map(str::to_owned)
+                        .collect()
+                };
+                self.changed.entry(step.number).or_insert_with(writes);
+            }
+            self.migrations.insert(step.number, step.name);
+        }
         self.defaults = program
             .lifetime
             .defaults

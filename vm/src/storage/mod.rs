@@ -8,6 +8,7 @@ pub mod contents;
 pub(crate) mod convert;
 pub(crate) mod defragment;
 mod lineage;
+mod losses;
 pub(crate) mod merge;
 pub(crate) mod redo;
 pub mod released;

@@ -57,7 +57,8 @@ impl Schema {
 
     /// Its bytes in a snapshot. Fails only without memory.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        postcard::to_stdvec(&(self, FORMAT, self.lineage())).unwrap_or_default()
+        let types = postcard::to_stdvec(&(self, FORMAT)).unwrap_or_default();
+        [types, self.lineage().to_bytes()].concat()
     }
 
     /// [`Program::schema`] of programs with this state.
@@ -109,7 +110,7 @@ impl Schema {
         let (mut schema, rest): (Schema, _) = postcard::take_from_bytes(bytes).ok()?;
         schema.lineage = match rest {
             [] => None,
-            [FORMAT, lineage @ ..] => Some(postcard::from_bytes(lineage).ok()?),
+            [FORMAT, lineage @ ..] => Some(Lineage::from_bytes(lineage)?),
             _ => return None,
         };
         matches!(schema.types.get(schema.state), Some(Type::Record { .. })).then_some(schema)

@@ -7,12 +7,13 @@
 pub use super::ancestry::Ancestry;
 #[doc(hidden)]
 pub use super::lineage::is_own_variable;
-use super::lineage::{LATER_VERSIONS, Lineage, Version};
+use super::lineage::{LATER_VERSIONS, Lineage, RELEASED_RULES, Version, follows_released_rules};
 pub use super::schema::Schema;
-use crate::program::Program;
 use crate::program::conversion::{Change, Comparison, Origin, Unknown, default_of};
 use crate::program::migrations::Step;
 use crate::program::types::{Field, Type, TypeId};
+use crate::program::{HandlerId, HandlerKind, Program};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Ends a refusal to go back.
@@ -50,6 +51,10 @@ pub struct Plan {
     /// That of the new state.
     pub(super) lineage: Lineage,
     goes_back: bool,
+    /// The variables and fields whose values it discards, as phrases.
+    losses: Vec<String>,
+    /// The migrations that it goes back over.
+    passed: Vec<String>,
     /// If not, the new program continues with the words of the state as they are.
     pub(crate) converts: bool,
 }
@@ -93,6 +98,13 @@ pub fn keep_released_layout(program: &mut Program) {
     drop_variables(program, [crate::program::RELEASED_LAYOUT.to_owned()]);
 }
 
+/// Makes a program take a state over exactly as `7fa589d` did.
+#[doc(hidden)]
+pub fn keep_released_rules(program: &mut Program) {
+    let mark = format!("{RELEASED_RULES}{}", program.digest.unwrap_or(0));
+    drop_variables(program, [mark]);
+}
+
 #[doc(hidden)]
 pub fn forces_rollback(program: &Program) -> bool {
     program
@@ -125,6 +137,7 @@ impl Plan {
                 program,
                 lineage: &Lineage::of(program),
                 own,
+                obeys_drops: true,
             }
             .plan(Unknown::Discarded, false)?;
             plan.carried
@@ -132,18 +145,25 @@ impl Plan {
             return Ok(plan);
         }
         let (current, known) = (lineage.version(lineage.current), lineage.find(&own));
+        let is_guarded = !follows_released_rules(program);
+        let missing = old
+            .types
+            .last_migration()
+            .filter(|name| is_guarded && program.upgrade_steps().iter().all(|it| it.name != *name));
         own.upgrades = lineage.version(known.unwrap_or(lineage.current)).upgrades;
-        if own.level == 0 || known.is_some() {
+        // If the present version has deleted all its migrations, the next one need not bring them back.
+        if own.level == 0 && missing.is_none() || known.is_some() {
             own.level = lineage.version(known.unwrap_or(lineage.current)).level;
         }
+        let passes_migration = own.level < current.level || missing.is_some();
+        let is_earlier = passes_migration || known.is_some_and(|it| it < lineage.current);
         let planner = Planner {
             old,
             program,
             lineage: &lineage,
             own,
+            obeys_drops: !(is_guarded && is_earlier),
         };
-        let passes_migration = own.level < current.level;
-        let is_earlier = passes_migration || known.is_some_and(|it| it < lineage.current);
         let runs_handler = own.variables != current.variables;
         let forward = planner.plan(Unknown::Refused, runs_handler);
         // An earlier version has had its `on upgrade`, unless that handler is made for this way back.
@@ -156,10 +176,15 @@ impl Plan {
         if forces_rollback(program) {
             return planner.plan(Unknown::Discarded, false);
         }
+        // A program that has skipped a migration, or has another under the same number, needs other advice.
+        planner.runs(false).map_err(|problem| vec![problem])?;
         let losses = planner.losses();
         match lineage.migrations.get(&current.level) {
             Some(name) if passes_migration => Err(vec![format!(
-                "this version is from before `{name}`, and would misread what that has converted{losses}; {WAYS_BACK}. If it is a new version, keep the line `{name}` in it"
+                "this version is from before `{name}`, or lacks its line. That migration has changed {}{losses}. \
+                 Add the line `{name}` only if the code already expects that change, because otherwise it would misread the data. \
+                 To go back, {WAYS_BACK}",
+                planner.changed_by(current.level)
             )]),
             _ if own.upgrades < current.upgrades && forward.is_err() => Err(vec![format!(
                 "this version is from before an `on upgrade`, and would misread what that has converted{losses}; {WAYS_BACK}"
@@ -172,6 +197,49 @@ impl Plan {
     #[doc(hidden)]
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.runs.iter().map(|it| &it.step)
+    }
+
+    /// The variables and fields whose values are discarded, each as a phrase.
+    #[doc(hidden)]
+    pub fn losses(&self) -> &[String] {
+        &self.losses
+    }
+
+    /// Lines for a log, once the plan has been carried out.
+    #[doc(hidden)]
+    pub fn story(&self, program: &Program) -> Vec<String> {
+        let passed = self
+            .passed
+            .iter()
+            .map(|it| format!("went back to before `{it}`, which is not undone"));
+        let ran = self.steps().map(|it| {
+            format!(
+                "ran `{}`, which writes {}",
+                it.name,
+                listed(&it.writes(program))
+            )
+        });
+        let lost = self.losses.iter().map(|it| format!("discarded {it}"));
+        passed.chain(ran).chain(lost).collect()
+    }
+
+    /// The program's invariants that read a variable which a step writes or takes.
+    #[doc(hidden)]
+    pub fn invariants_at_risk(&self, program: &Program) -> Vec<HandlerId> {
+        let taken = self.variables.iter().filter(|it| it.1 == Fate::HandedOver);
+        let changed = self
+            .steps()
+            .flat_map(|it| it.writes(program))
+            .chain(taken.map(|it| it.0.as_str()));
+        let variables = program.types.fields(program.state_record);
+        let changed =
+            BTreeSet::from_iter(changed.filter_map(|name| Some(find(variables, name)?.0)));
+        let handlers = (0..).map(HandlerId).zip(&program.handlers);
+        handlers
+            .filter(|(_, it)| it.kind == HandlerKind::Invariant && !changed.is_empty())
+            .filter(|(_, it)| !program.variables_used(it.body).is_disjoint(&changed))
+            .map(|it| it.0)
+            .collect()
     }
 
     /// Whether the program is an earlier version of the state's own.
@@ -202,14 +270,25 @@ impl Plan {
     }
 }
 
-struct Planner<'p> {
-    old: &'p Schema,
-    program: &'p Program,
+pub(super) struct Planner<'p> {
+    pub(super) old: &'p Schema,
+    pub(super) program: &'p Program,
     lineage: &'p Lineage,
     own: Version,
+    /// The `drop` of an earlier version was meant for still earlier data.
+    obeys_drops: bool,
 }
 
-fn find(variables: &[Field], name: &str) -> Option<(usize, TypeId)> {
+/// Names for a sentence.
+#[doc(hidden)]
+pub fn listed(names: &[impl AsRef<str>]) -> String {
+    match Vec::from_iter(names.iter().map(|it| format!("`{}`", it.as_ref()))) {
+        quoted if quoted.is_empty() => "nothing".to_owned(),
+        quoted => quoted.join(", "),
+    }
+}
+
+pub(super) fn find(variables: &[Field], name: &str) -> Option<(usize, TypeId)> {
     variables
         .iter()
         .position(|it| it.name == name)
@@ -243,7 +322,16 @@ impl<'p> Planner<'p> {
         }
     }
 
-    fn new_variables(&self) -> &'p [Field] {
+    fn changed_by(&self, migration: u32) -> String {
+        let names = self
+            .lineage
+            .changed
+            .get(&migration)
+            .filter(|it| !it.is_empty());
+        names.map_or("the data".to_owned(), |it| listed(it))
+    }
+
+    pub(super) fn new_variables(&self) -> &'p [Field] {
         self.program.types.fields(self.program.state_record)
     }
 
@@ -262,6 +350,11 @@ impl<'p> Planner<'p> {
                 || own.level != current.level
                 || !runs.is_empty(),
             goes_back: unknown != Unknown::Refused,
+            losses: Vec::new(),
+            passed: (self.lineage.migrations.iter())
+                .filter(|(number, _)| own.level < **number && **number <= current.level)
+                .map(|it| it.1.clone())
+                .collect(),
             variables: Vec::new(),
             carried: Vec::new(),
             unused: Vec::new(),
@@ -282,6 +375,9 @@ impl<'p> Planner<'p> {
         plan.variables
             .extend(new.map(|it| (it.name.clone(), Fate::New)));
         if problems.is_empty() {
+            (plan.losses, problems) = self.count_losses(&plan);
+        }
+        if problems.is_empty() {
             Ok(plan)
         } else {
             Err(problems)
@@ -299,6 +395,7 @@ impl<'p> Planner<'p> {
         let taker = plan.runs.iter().rfind(|it| it.takes(from));
         let change = find(self.new_variables(), name)
             .map(|(to, new)| (to, new, comparison.change(*ty, new)));
+        let is_dropped = self.program.lifetime.dropped.contains(name);
         match (change, unknown) {
             _ if taker.is_some_and(|it| it.step.number > 0) => Ok(Fate::HandedOver),
             (Some((to, new, Ok(change))), _) => {
@@ -317,8 +414,12 @@ impl<'p> Planner<'p> {
                 "going back would discard `{name}`, because {problem}; {WAYS_BACK}"
             )),
             (Some((.., Err(problem))), _) => Err(format!("`{name}`: {problem}")),
-            _ if self.program.lifetime.dropped.contains(name) => Ok(Fate::Dropped),
-            (_, Unknown::Unused(_)) => {
+            _ if is_dropped
+                && (self.obeys_drops || is_own_variable(self.old.variables(), name)) =>
+            {
+                Ok(Fate::Dropped)
+            }
+            _ if is_dropped || matches!(unknown, Unknown::Unused(_)) => {
                 plan.unused.push(from);
                 Ok(Fate::Dropped)
             }
@@ -361,7 +462,8 @@ impl Planner<'_> {
         ) = (step, done + 1);
         match self.lineage.migrations.get(number) {
             Some(other) if other != name => Err(format!(
-                "the state has had `{other}`, but the program has `{name}`; keep the old name, or give a new migration the number {next}"
+                "the state has had `{other}`, but the program has `{name}`; if it is the same migration, keep the old name. \
+                 If it is another, first merge the code that expects `{other}`, and give a new migration the number {next}"
             )),
             _ if *number <= self.lineage.version(self.lineage.current).level => Ok(false),
             _ if *number <= done => self.is_undone(step),

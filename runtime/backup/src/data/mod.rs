@@ -2,12 +2,14 @@
 //! it. Reading needs neither a cluster file nor the program. `docs/operating/backups.md` has the format.
 
 mod dump;
+mod example;
 mod header;
 mod invalid;
 mod line;
 mod load;
 mod rehearse;
 mod source;
+mod stored_messages;
 mod survey;
 
 pub(crate) use dump::dump;
@@ -15,5 +17,6 @@ pub(crate) use load::Dump;
 pub use rehearse::{Rehearsal, rehearse};
 pub(crate) use source::{BEHIND, is_source_at};
 pub use source::{Source, active_version, is_source, without_service};
+pub use stored_messages::stored_messages;
 pub use survey::is_dump;
 pub(crate) use survey::is_dump_at;

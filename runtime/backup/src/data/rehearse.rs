@@ -1,7 +1,7 @@
 //! Runs the real conversion on saved data, and compares the state before and after.
 
-use super::line;
-use super::source::{Source, active_version};
+use super::source::active_version;
+use super::{example, line};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::grouped;
 use pasc_host::compact::Origin;
@@ -13,7 +13,6 @@ use pasc_vm::record::contents::{Contents, Item, Part};
 use pasc_vm::upgrade::is_own_variable;
 use std::time::{Duration, Instant};
 
-const MAX_EXAMPLE_CHARACTERS: usize = 160;
 /// An invariant may look at the whole state.
 const INSTRUCTIONS_PER_WORD: u64 = 1_000;
 
@@ -28,10 +27,10 @@ pub struct Rehearsal {
     pub broken_invariants: Vec<String>,
 }
 
-/// `state` is that of `source`. The inner error says why the program cannot take it over.
+/// The conversion consumes `state`, so the comparison reads it again. The inner error says why the program cannot take it over.
 pub fn rehearse(
-    source: &Source,
     state: Contents,
+    read_again: &dyn Fn() -> Result<Contents, Failed>,
     origin: &Origin,
 ) -> Result<Result<Rehearsal, pasc_service::Error>, Failed> {
     let (is_service, before, image) = (
@@ -56,13 +55,16 @@ pub fn rehearse(
         Err(problem) => return Ok(Err(problem)),
     };
     let broken_invariants = broken_invariants(&mut machine)?;
-    let new = Contents::new(machine.into_image().map_err(|why| source.error(why))?)
-        .map_err(|why| source.error(why))?;
+    let trapped = |why: String| Failed::new(Code::Trap, why);
+    let image = machine
+        .into_image()
+        .map_err(|why| trapped(why.to_string()))?;
+    let new = Contents::new(image).map_err(|why| trapped(why.to_string()))?;
     Ok(Ok(Rehearsal {
         took,
         state_bytes: [before, new.used_bytes()],
         peak_bytes,
-        changes: changes(&source.read()?, &new),
+        changes: changes(&read_again()?, &new),
         broken_invariants,
     }))
 }
@@ -165,14 +167,7 @@ fn changes(old: &Contents, new: &Contents) -> Vec<String> {
             ),
             _ => format!("{name} goes from {before} to {after} entries; the first difference:"),
         });
-        for (sign, line) in ['-', '+'].into_iter().zip(example) {
-            report.extend(
-                line.map(|it| match it.char_indices().nth(MAX_EXAMPLE_CHARACTERS) {
-                    Some((end, _)) => format!("  {sign} {}…", &it[..end]),
-                    None => format!("  {sign} {it}"),
-                }),
-            );
-        }
+        report.extend(example::describe(&example));
     }
     report
 }

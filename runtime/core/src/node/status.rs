@@ -100,6 +100,8 @@ pub struct ProcessStatus {
     pub refused: u64,
     pub failed: u64,
     pub sent: u64,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    offer: Vec<(String, u64)>,
     /// The replies to `Observe`, by the names of their messages.
     #[serde(flatten)]
     replies: Map<String, Json>,
@@ -121,6 +123,7 @@ impl ProcessStatus {
             refused: statistics.refused,
             failed: statistics.failed,
             sent: statistics.sent,
+            offer: process.offer.clone(),
             has_stuck_timer: process.hosted().timers().is_some_and(|it| it.is_stuck()),
             ..ProcessStatus::default()
         };

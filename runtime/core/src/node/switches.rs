@@ -171,6 +171,11 @@ impl Core {
 
     /// A change in place takes effect at once. A rebuilt state arrives later, in the same way as a copy.
     fn commit_switch(&mut self, driver: &mut impl Driver, process: usize) -> Result<(), Halt> {
+        for line in switch::story(self.processes.machine(process))? {
+            let address = self.processes[process].address();
+            self.log
+                .write(Level::Info, &format!("{address}: the deploy {line}"));
+        }
         match self.set_stage(process, Stage::Unprepared) {
             Some(Stage::InPlace(change)) => {
                 let refusals = self.system.memory_refusals();

@@ -7,6 +7,7 @@
 //! If the variables can stay where they are, the prepared change is one redo record, and the switch happens in place. Otherwise a
 //! background job rebuilds the whole state, and the node adopts the result like a copy from a peer.
 
+mod invariants;
 mod orders;
 mod stored;
 
@@ -19,6 +20,7 @@ use crate::replica::{Notice, notice, notify_module, twice};
 use crate::rules::Rules;
 use crate::versions::earlier_versions;
 use crate::{Error, active_version, module, offered_version, released};
+use invariants::AtRisk;
 use pasc_host::compact::{EPOCH_GAP, Origin, RESIDUE};
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, checksum};
@@ -27,6 +29,7 @@ use pasc_host::records::{CRC_BYTES, RECORD_HEADER};
 use pasc_host::version::Version;
 use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::RecoverError;
+use pasc_vm::upgrade::Plan;
 use std::hint::black_box;
 
 const DAMAGED: Damaged = Damaged("the new version of a service");
@@ -67,6 +70,9 @@ pub struct Rebuild {
     /// `None` for the first version.
     old: Option<Image>,
     epoch: u64,
+    at_risk: AtRisk,
+    /// The active version, if it has invariants to check on the old state.
+    checks_old_with: Option<Vec<u8>>,
 }
 
 fn decode(version: &[u8]) -> Result<Version, Error> {
@@ -173,17 +179,25 @@ fn prepare_for(
             activation,
             old: None,
             epoch,
+            at_risk: AtRisk::default(),
+            checks_old_with: None,
         }));
     };
     if !Rules::of(active.revision).commits_switches {
         let earlier = earlier_versions(machine)?;
         released::note_lineage(machine, &active, &earlier);
     }
-    if let Some(record) =
-        machine.prepare_switch(verified(&next.executable())?, &options(&activation)?)?
+    let (program, options) = (next.executable(), options(&activation)?);
+    let at_risk = AtRisk::of(machine, &next);
+    if let Some(record) = machine.prepare_switch(verified(&program)?, &options)?
+        && at_risk.check_in_place(machine, &program, &options, &record)?
     {
         return Ok(Prepared::InPlace(InPlace { activation, record }));
     }
+    let checks_old_with = match at_risk.namesakes(&active.program).is_empty() {
+        true => None,
+        false => Some(module::bytes(machine, module::VERSION)?),
+    };
     // The job holds two copies of the state at a time. The ninth byte for each word allows for checksums and growth.
     let (bytes, mut words) = (2 * 9 * machine.usage().top as usize, Vec::new());
     let (head, old_words, tail) = machine.snapshot_parts()?;
@@ -196,7 +210,23 @@ fn prepare_for(
         activation,
         old,
         epoch,
+        at_risk,
+        checks_old_with,
     }))
+}
+
+/// What the switch that a state waits for does to its data, as lines for the log after the commit.
+pub fn story(machine: &mut Machine) -> Result<Vec<String>, Error> {
+    let next = decode(&module::bytes(machine, module::NEXT_VERSION)?)?;
+    let (Some(active), Some(schema)) = (active_version(machine)?, machine.schema()) else {
+        return Ok(Vec::new());
+    };
+    let plan = Plan::new(&schema, &next.executable());
+    let mut lines = plan.map(|it| it.story(&next.program)).unwrap_or_default();
+    if Rules::of(next.revision).commits_switches {
+        lines.extend(stored::discarded(machine, &active.program, &next.program)?);
+    }
+    Ok(lines)
 }
 
 impl Activation {
@@ -255,7 +285,7 @@ impl Rebuild {
     /// Builds the new machine. Like a copy, it gets an epoch that is ahead of all redo records of the old one.
     pub fn run(mut self, mode: ModeName) -> Result<Machine, Error> {
         let mut machine = match self.old.take() {
-            Some(old) => self.build(mode, Some(old))?,
+            Some(old) => self.convert(mode, old)?,
             // The members do not compare the first version's state by a vote, so each builds it twice.
             None => {
                 let digest = self.build(mode, None)?.digest()?;
@@ -266,6 +296,18 @@ impl Rebuild {
             }
         };
         machine.set_epoch(self.epoch + EPOCH_GAP)?;
+        Ok(machine)
+    }
+
+    fn convert(&self, mode: ModeName, mut old: Image) -> Result<Machine, Error> {
+        let mut before = Vec::new();
+        if let Some(active) = &self.checks_old_with {
+            let mut machine = Restoring::of_version(mode, active, Saved::Image(old))?.finish()?;
+            before = self.at_risk.check_old(&mut machine)?;
+            old = machine.into_image()?;
+        }
+        let mut machine = self.build(mode, Some(old))?;
+        self.at_risk.check_rebuilt(&mut machine, &before)?;
         Ok(machine)
     }
 

@@ -16,6 +16,7 @@ use pasc_vm::program::{HandlerKind, MessageId};
 use pasc_vm::upgrade::forces_rollback;
 use pasc_vm::versions::converter;
 use pasc_vm::{Program, Value};
+use std::collections::BTreeMap;
 
 /// A message to `self`.
 struct Waiting {
@@ -40,7 +41,7 @@ pub(super) fn inheritance(
     let earlier = Vec::from_iter(needed.filter_map(|(_, it)| it.to_bytes()));
     let mut inbox = Vec::new();
     if let Some(active) = before.first() {
-        inbox = convert_inbox(machine, &active.program, &next.program)?;
+        inbox = convert_inbox(machine, &active.program, &next.program, &mut |_| ())?;
         check_mailboxes(machine, &active.program, &next.program)?;
     }
     let inbox = inbox.iter().map(|it| PascFrame {
@@ -58,6 +59,22 @@ pub(super) fn inheritance(
             .map(|(owner, size)| (owner.as_bytes(), *size))
             .collect(),
     })
+}
+
+/// The messages to `self` that a forced rollback gives up, as lines for the log.
+pub(super) fn discarded(
+    machine: &mut Machine,
+    old: &Program,
+    new: &Program,
+) -> Result<Vec<String>, Error> {
+    let mut counts = BTreeMap::<String, u64>::new();
+    if forces_rollback(new) {
+        convert_inbox(machine, old, new, &mut |name| {
+            *counts.entry(name).or_default() += 1
+        })?;
+    }
+    let line = |(name, count)| format!("discarded waiting messages to `self`: {count} × `{name}`");
+    Ok(counts.into_iter().map(line).collect())
 }
 
 /// Refuses to turn a reliable mailbox that has letters into an ordinary one, which may drop them.
@@ -112,6 +129,7 @@ fn convert_inbox(
     machine: &mut Machine,
     old: &Program,
     new: &Program,
+    note_discarded: &mut dyn FnMut(String),
 ) -> Result<Vec<Waiting>, Error> {
     let handled = (0..)
         .map(MessageId)
@@ -145,7 +163,7 @@ fn convert_inbox(
             match convert(&waiting.body) {
                 Ok(converted) => (waiting.fingerprint, waiting.body) = converted,
                 // The message stays as it is. When its turn comes, no handler takes it, which discards it.
-                Err(_) if forces_rollback(new) => {}
+                Err(_) if forces_rollback(new) => note_discarded(old.types.name(record)),
                 Err(obstacle) => {
                     let message = old.types.name(record);
                     return Err(Error::MessageWaiting { message, obstacle });

@@ -20,9 +20,16 @@ pub(super) struct Faults {
     /// The links that each partition cuts.
     cuts: Vec<Vec<(usize, usize)>>,
     active_cuts: u32,
+    /// When the latest partition ended.
+    mended: u64,
 }
 
 impl Faults {
+    /// Whether a partition lasts, or has ended after this time.
+    pub(super) fn has_cut_since(&self, time: u64) -> bool {
+        self.active_cuts > 0 || self.mended > time
+    }
+
     pub(super) fn has_postponed(&self) -> bool {
         !self.postponed.is_empty()
     }
@@ -198,6 +205,7 @@ impl World<'_> {
             self.net.cut(from, to, false);
         }
         self.faults.active_cuts -= 1;
+        self.faults.mended = self.time;
         self.changed = self.time;
         let text = format!("{} ends", cut + 1);
         self.note(Entry::All {

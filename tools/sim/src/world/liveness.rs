@@ -11,12 +11,23 @@ use std::collections::BTreeMap;
 /// How often the checks run within the shortest deadline.
 const POLLS: u64 = 8;
 
+/// After a Paxos server has logged this, an election waits this long for running servers that cannot hear it; see `recovery.pasc`.
+pub(super) const RESUMED: &str = "voting again with what the disk has";
+pub(super) const DOUBT_LIFETIME: u64 = 10_000_000;
+
 /// What the checks remember.
 #[derive(Default)]
 pub(super) struct Liveness {
     next_poll: u64,
     /// For each process and session, since when the session has had no client.
     orphans: BTreeMap<(usize, Value), u64>,
+}
+
+impl Liveness {
+    /// Skips the checks until an election has had its time, and a little more.
+    pub(super) fn excuse_until(&mut self, time: u64) {
+        self.next_poll = self.next_poll.max(time + 2_000_000);
+    }
 }
 
 impl World<'_> {

@@ -2,6 +2,7 @@
 
 use super::World;
 use super::driver::{Ports, Wires};
+use super::liveness::{DOUBT_LIFETIME, RESUMED};
 use super::queue::Event;
 use crate::check::history::Wrong;
 use crate::cluster::Cluster;
@@ -364,6 +365,9 @@ impl<'c> World<'c> {
         for (level, line) in lines {
             if self.log.is_some() && !self.is_from_process(&line) {
                 self.note_node(node, &line);
+            }
+            if line.contains(RESUMED) {
+                self.liveness.excuse_until(self.time + DOUBT_LIFETIME);
             }
             if level > Level::Info {
                 self.nodes[node].complaint = line;

@@ -6,6 +6,9 @@ use crate::computer::Disk;
 use crate::log::{Entry, Sort};
 use crate::schedule::{Outage, Restart};
 
+/// How long after a partition a server may need to get its vote back, in microseconds.
+const READMISSION: u64 = 1_000_000;
+
 /// An outage that has begun.
 pub(super) struct Active {
     node: usize,
@@ -150,6 +153,20 @@ impl World<'_> {
         let Some(&Active { node, kind, .. }) = self.outages.get(&index) else {
             return Ok(());
         };
+        // The node counts as out until it has had a chance to be readmitted.
+        let loses_votes = matches!(
+            kind,
+            Outage::LostDisk { .. } | Outage::StaleDisk { .. } | Outage::Restore { .. }
+        );
+        if loses_votes
+            && self
+                .faults
+                .has_cut_since(self.time.saturating_sub(READMISSION))
+        {
+            self.queue
+                .push(self.time + READMISSION, Event::Heal { index });
+            return Ok(());
+        }
         self.note_node(node, &format!("{} ends", kind.names().1[0]));
         if kind == Outage::Pause {
             self.resume(node)?;

@@ -1,0 +1,58 @@
+//! Says which members keep a deploy waiting, from what their nodes report.
+
+use pasc_service::OFFER_ID;
+use serde_json::Value as Json;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The parts of the version that a member was started with, by name.
+type Offer<'j> = BTreeMap<&'j str, &'j Json>;
+
+fn processes(status: &Json) -> impl Iterator<Item = &Json> {
+    status["processes"].as_array().into_iter().flatten()
+}
+
+fn waits(status: &Json) -> Option<bool> {
+    processes(status).find_map(|it| it["Observed"]["waits_for_upgrade"].as_bool())
+}
+
+fn offer(status: &Json) -> Option<Offer<'_>> {
+    let parts = processes(status).find_map(|it| it["offer"].as_array())?;
+    parts
+        .iter()
+        .map(|it| Some((it[0].as_str()?, &it[1])))
+        .collect()
+}
+
+fn differences(one: &Offer, other: &Offer) -> String {
+    let mut names = BTreeSet::from_iter(one.keys().chain(other.keys()).copied());
+    names.retain(|name| one.get(name) != other.get(name));
+    if names.len() > 1 {
+        names.remove(OFFER_ID);
+    }
+    Vec::from_iter(names).join(" and ")
+}
+
+/// One line for each member that does not offer what most of the waiting ones do. A member without a status does not answer.
+pub(super) fn explain(members: &[(&str, Option<&Json>)]) -> Vec<String> {
+    let waiting = members.iter().filter_map(|(name, status)| {
+        let status = status.filter(|it| waits(it) == Some(true))?;
+        Some((*name, offer(status)?))
+    });
+    let waiting = Vec::from_iter(waiting);
+    let supporters = |offer: &Offer| waiting.iter().filter(|it| it.1 == *offer).count();
+    let Some((model, wanted)) = waiting.iter().rev().max_by_key(|it| supporters(&it.1)) else {
+        return Vec::new();
+    };
+    let line = |(name, status): &(&str, Option<&Json>)| {
+        let problem = match status.map(|it| (offer(it), waits(it))) {
+            None => "does not answer".to_owned(),
+            Some((None, Some(_))) => "runs an earlier release of pasc".to_owned(),
+            Some((Some(own), _)) if own != *wanted => {
+                format!("differs from {model} in {}", differences(&own, wanted))
+            }
+            Some(_) => return None,
+        };
+        Some(format!("the deploy waits for {name}, which {problem}"))
+    };
+    members.iter().filter_map(line).collect()
+}
