@@ -369,9 +369,46 @@ fn a_field_that_both_versions_store_is_not_erased_by_omission() {
     }
     let unread = new("rows", "migration 1 cents", "rows.push(line(it))")
         .replace("{ euros: int }", "{ euros: int, phone: text }");
-    let story = Deployed::new(old).deploy(&unread).0.take_story();
-    assert!(
-        story[1].contains("`phone`") && story[1].ends_with("does not read"),
-        "{story:?}"
-    );
+    Deployed::new(old).refuses(&unread, "it does not read that field");
+    Deployed::new(old).deploy(&new(
+        "rows",
+        "migration 1 cents",
+        "if it.euros > 0 { rows = [] }",
+    ));
+}
+
+#[test]
+fn a_field_is_missed_even_if_another_record_of_its_type_is_copied_whole() {
+    let old = "record Place { city: text = \"\", zip: int = 0 }\nrecord User { home: Place, work: Place }\nstate { user: User = User { home: Place {}, work: Place {} } }";
+    let new = "record Town { city: text }\nrecord Was { home: Town, work: Place }\nrecord Old { user: Was }
+        migration 1 towns(old: Old) { user = User { home: Place { city: old.user.home.city }, work: old.user.work } }";
+    Deployed::new(old).refuses(&format!("{old}\n{new}"), "would erase the field `zip`");
+}
+
+#[test]
+fn a_migration_does_not_run_again_on_rows_that_a_rollback_has_kept() {
+    let old =
+        "record Row { price: int, note: int = 0 }\nstate { rows: list<Row> = [Row { price: 5 }] }";
+    let new = "record Row { price: int }\nstate { rows: list<Row> }\nrecord Old { rows: list<Row> }
+        migration 1 cents(old: Old) { rows = [Row { price: it.price * 100 } for it in old.rows] }";
+    Deployed::new(old)
+        .deploy(new)
+        .force(old)
+        .has("price: 500,")
+        .refuses(new, "has already run");
+}
+
+#[test]
+fn a_fix_from_an_old_branch_drops_no_variable_that_was_declared_again() {
+    let used = "state { notes: list<int> }\nmessage Note\non Note { notes.push(1) }";
+    Deployed::new(used)
+        .send("Note", &[])
+        .deploy("drop notes")
+        .deploy(used)
+        .send("Note", &[])
+        .deploy("drop notes")
+        .deploy(&format!("{used}\nmessage Third"))
+        .send("Note", &[])
+        .refuses("drop notes\nmessage Fixed", "`notes` has data")
+        .force("drop notes\nmessage Fixed");
 }

@@ -151,7 +151,7 @@ def reports(_options):
         on Add {{ customers[4] = Customer {{ story: "{"long " * 80}", euros: 5, fax: "555" }}; reply Done {{}}; send self, Refund {{ euros: 3 }} }}
         on Refund(m) {{ send "worker", m }}
     """
-    new = old.replace(", fax: text", "").replace(', fax: "555"', "").replace(", notes: int = 1", "")
+    new = old.replace(", fax: text", ", fee: int = 5").replace(', fax: "555"', "").replace(", notes: int = 1", "")
     new += """
         drop notes
         param rate: int = 1
@@ -178,8 +178,9 @@ def reports(_options):
         deploy([member], new)
         assert "discarded all of `notes`" in member.log() and "discarded the field `fax`" in member.log(), member.log()
         assert "has changed" not in rehearse(member, new.replace("a comment", "another").replace("euros * hundred", "euros*hundred"))
-        for before, after, name in (("int = 100", "int = 10", "`hundred`"), ("* rate", "+ rate", "`cents`")):
-            assert f"uses {name}, which has changed since it ran" in rehearse(member, new.replace(before, after))
+        edits = {"`hundred`": ("int = 100", "int = 10"), "`cents`": ("* rate", "+ rate"), "`Customer`": ("int = 5", "int = 9")}
+        for name, (before, after) in edits.items():
+            assert f"has changed since it ran: {name}" in rehearse(member, new.replace(before, after))
 
 
 def waiting(_options):
@@ -194,9 +195,12 @@ def waiting(_options):
         last.flags += ["--param=tax=2", "--param=fee=3"]
         roll([last], program)
         first.await_status("the deploy waits for n3, which differs from n1 in the parameter `fee`\n")
+        last.flags[-1:] = ["--param=fee=1", "--force-rollback"]
+        roll([last], program)
+        first.await_status("the deploy waits for n3, which differs from n1 in the option `--force-rollback`\n")
         last.stop()
         first.await_status("the deploy waits for n3, which does not answer")
-        last.flags[-1] = "--param=fee=1"
+        last.flags.pop()
         last.start()
         wait_for("the switch", lambda: all(member.metric("program_waits_for_upgrade") == 0 for member in members))
         assert "the deploy waits" not in first.pasc("status", "data/cluster.toml")

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use pasc_vm::program::migrations::{FieldMark, MIGRATIONS};
-use pasc_vm::types::{TypeId, TypeTable};
+use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
@@ -16,9 +16,13 @@ type FieldId = (TypeId, usize);
 #[derive(Default)]
 struct Accesses {
     read: BTreeSet<FieldId>,
-    set: BTreeSet<FieldId>,
-    /// The types of its record literals and constants.
+    assigned: BTreeSet<FieldId>,
+    /// The fields that some literal does not name.
+    omitted: BTreeSet<FieldId>,
+    /// The types of its record literals.
     built: BTreeSet<TypeId>,
+    /// The types of the constants that it uses.
+    constants: BTreeSet<TypeId>,
     written: BTreeSet<StateId>,
     called: BTreeSet<FunctionId>,
     to_visit: Vec<FunctionId>,
@@ -26,17 +30,19 @@ struct Accesses {
 
 impl Visitor for Accesses {
     fn expr(&mut self, expr: &Expr) {
-        if let ExprKind::Record(_) | ExprKind::Prebuilt(..) = expr.kind {
-            self.built.insert(expr.ty);
-        }
         match &expr.kind {
             ExprKind::Field(base, index) => _ = self.read.insert((base.ty, *index)),
-            // A value that the source does not spell out has the position of its literal.
-            ExprKind::Record(values) => self.set.extend(
-                (values.iter().enumerate())
-                    .filter(|(_, value)| value.span.start != expr.span.start)
-                    .map(|(index, _)| (expr.ty, index)),
-            ),
+            ExprKind::Prebuilt(..) => _ = self.constants.insert(expr.ty),
+            ExprKind::Record(values) => {
+                // A value that the source does not spell out has the position of its literal.
+                let omitted = values
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, it)| it.span.start == expr.span.start);
+                self.omitted
+                    .extend(omitted.map(|(index, _)| (expr.ty, index)));
+                self.built.insert(expr.ty);
+            }
             _ => {}
         }
     }
@@ -53,7 +59,7 @@ impl Visitor for Accesses {
         }
         for step in &place.path {
             if let PathStep::Field { record, index } = step {
-                self.set.insert((*record, *index));
+                self.assigned.insert((*record, *index));
             }
         }
     }
@@ -95,26 +101,51 @@ fn marks_of(
     types: &TypeTable,
 ) -> Vec<String> {
     let (accesses, taken) = (Accesses::of(body, module), types.records_within([old]));
-    let written = types.records_within(accesses.written.iter().map(|it| module.state[it.0].ty));
-    let stored = types.records_within([module.state_record]);
+    let variables = Vec::from_iter(accesses.written.iter().map(|it| module.state[it.0].ty));
     let mut marks = Vec::new();
-    let mut add = |mark: FieldMark, record: TypeId, handled: &BTreeSet<FieldId>| {
+    let mut add = |mark: FieldMark, record: TypeId, is_marked: &dyn Fn(&FieldId) -> bool| {
         for (index, field) in types.fields(record).iter().enumerate() {
-            if !handled.contains(&(record, index)) {
+            if is_marked(&(record, index)) {
                 marks.push(mark.entry(step, &types.name(record), &field.name));
             }
         }
     };
     // A record that both versions have can be copied whole.
-    for record in taken.difference(&stored) {
-        add(FieldMark::Unread, *record, &accesses.read);
+    for record in taken.difference(&types.records_within([module.state_record])) {
+        add(FieldMark::Unread, *record, &|it| {
+            !accesses.read.contains(it)
+        });
     }
     // Only a record within the parameter can leave a field out.
-    for record in written.difference(&taken).filter(|_| taken.len() > 1) {
-        match accesses.built.contains(record) {
-            true => add(FieldMark::Defaulted, *record, &accesses.set),
-            false => add(FieldMark::Unset, *record, &accesses.set),
+    if taken.len() > 1 {
+        let constants = types.records_within(accesses.constants.iter().copied());
+        let is_unassigned = |it: &FieldId| !accesses.assigned.contains(it);
+        let is_defaulted = |it: &FieldId| {
+            is_unassigned(it) && (accesses.omitted.contains(it) || constants.contains(&it.0))
+        };
+        for record in types.records_within(variables.iter().copied()) {
+            add(FieldMark::Defaulted, record, &is_defaulted);
+        }
+        for record in single_records(variables, types) {
+            if !taken.contains(&record) && !accesses.built.contains(&record) {
+                add(FieldMark::Unset, record, &is_unassigned);
+            }
         }
     }
     marks
+}
+
+/// The records that values of these types always have, so that no code needs to build them.
+fn single_records(mut todo: Vec<TypeId>, types: &TypeTable) -> BTreeSet<TypeId> {
+    let mut records = BTreeSet::new();
+    while let Some(ty) = todo.pop() {
+        let has_fields = match types.get(ty) {
+            Some(Type::Record { .. }) => records.insert(ty),
+            other => matches!(other, Some(Type::Tuple { .. })),
+        };
+        if has_fields {
+            todo.extend(types.fields(ty).iter().map(|it| it.ty));
+        }
+    }
+    records
 }

@@ -198,7 +198,7 @@ impl Checker<'_> {
     }
 
     fn warn_of_answers(&mut self, module: &Module, marks: &Marks, owner: &str) {
-        let mut callers = BTreeMap::new();
+        let (mut callers, mut taken) = (BTreeMap::new(), BTreeSet::new());
         let mut search = Unanswered {
             module,
             owner,
@@ -217,11 +217,15 @@ impl Checker<'_> {
                 .guard
                 .as_ref()
                 .and_then(|it| it.block.value.as_ref());
+            let applies = guard.map_or(Some(true), |it| search.truth(it));
             if !marks.internal.contains(&name)
-                && guard.and_then(|it| search.truth(it)) != Some(false)
+                && !taken.contains(&message)
+                && applies != Some(false)
             {
                 search.block(&handler.body.block);
             }
+            // Later handlers never get this caller's message.
+            taken.extend((applies == Some(true)).then_some(message));
             for letter in std::mem::take(&mut search.letters) {
                 callers.entry(letter).or_insert_with(|| name.clone());
             }

@@ -187,7 +187,7 @@ fn changed_code(step: &Step, old: &Declarations, new: &Declarations) -> Option<S
         return None;
     } else if before != after {
         return Some(format!(
-            "`{name}` has changed since it ran, and will not run again; put the change into a new migration"
+            "`{name}` has changed since it ran, and will not run again. That is fine if it still gives the same data. If the data must change, write a new migration for the difference"
         ));
     }
     let [before, after] = [old, new].map(|it| it.used_by(step));
@@ -196,7 +196,7 @@ fn changed_code(step: &Step, old: &Declarations, new: &Declarations) -> Option<S
         .filter(|(name, code)| after.get(*name).is_none_or(|it| !code.is_subset(it)));
     let changed = Vec::from_iter(changed.map(|(name, _)| &name.1));
     (!changed.is_empty()).then(|| format!(
-        "`{name}` uses {}, which has changed since it ran. A state that has not had it yet would get other data. \
+        "`{name}` uses code that has changed since it ran: {}. A state that has not had it yet may get other data. \
          Give the migration its own copy of the old code, or delete its body once all states and backups have had it",
         listed(&changed)
     ))

@@ -19,7 +19,7 @@ use pasc_traces::bounded::Bounded;
 use pasc_vm::record::SNAPSHOT_MAGIC;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, force_rollback};
-use pasc_vm::{Options, Program, Value};
+use pasc_vm::{Options, Program};
 use std::path::{Path, PathBuf};
 
 /// Room for the largest state that any limit allows, 32 GiB, and for its types.
@@ -112,15 +112,21 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
     let old = active.as_ref().map(|it| &it.program);
     let mut findings = Findings::new(&state.schema, old, &origin.program, true);
     print(&findings.text)?;
+    let (program, params) = (&origin.program, &origin.options.params);
+    for (name, value) in params
+        .iter()
+        .filter(|it| args.param.iter().all(|given| given.0 != it.0))
+    {
+        if let Some(param) = program.params.iter().find(|it| it.name == *name) {
+            let value = value.display(&program.types, param.ty);
+            print(format!(
+                "the parameter `{name}` is {value}, as in the service\n"
+            ))?;
+        }
+    }
     for name in &findings.parameters {
-        let is_set = |it: &(String, Value)| it.0 == *name;
-        if origin.options.params.iter().any(is_set) {
-            let whence = match args.param.iter().any(|it| it.0 == *name) {
-                true => "as given",
-                false => "as in the service",
-            };
-            print(format!("the parameter `{name}`: {whence}\n"))?;
-        } else if old.is_none_or(|it| it.params.iter().all(|it| it.name != *name)) {
+        let is_known = old.is_some_and(|it| it.params.iter().any(|it| it.name == *name));
+        if !is_known && params.iter().all(|it| it.0 != *name) {
             findings.warnings.push(format!("the conversion uses the parameter `{name}`, which has its default here; if the deploy sets it, rehearse with the same `--param`"));
         }
     }
@@ -156,7 +162,7 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
             for name in &rehearsal.broken_invariants {
                 let problem = format!("afterwards, the invariant \"{name}\" does not hold");
                 match active {
-                    Some(_) => findings.warnings.push(format!("{problem}. That does not stop the deploy, because no migration is known to break it")),
+                    Some(_) => findings.warnings.push(format!("{problem}. That does not stop the deploy, because the old data broke it too, or no migration changes what it reads, or its check takes too long")),
                     None => findings.errors.push(format!("{problem}. Outside a service, a node would start all the same")),
                 }
             }

@@ -13,6 +13,8 @@ pub(super) enum Kind {
     Function,
     Constant,
     Parameter,
+    /// Only the defaults of its fields count.
+    Record,
 }
 
 /// Code without its spaces and comments.
@@ -69,6 +71,7 @@ fn mentions(code: &str) -> impl Iterator<Item = (Kind, String)> {
             let kinds: &[Kind] = match &piece[name.len()..] {
                 "(" => &[Kind::Function],
                 ":" => &[],
+                "{" => &[Kind::Record, Kind::Constant, Kind::Parameter],
                 _ => &[Kind::Constant, Kind::Parameter],
             };
             kinds.iter().map(|kind| (*kind, name.to_owned()))
@@ -103,6 +106,16 @@ impl Declarations {
                 ItemKind::Function(it) => declare(Kind::Function, it.name),
                 ItemKind::Const(it) => declare(Kind::Constant, it.name),
                 ItemKind::Param(it) => declare(Kind::Parameter, it.name),
+                ItemKind::Record(it) => {
+                    let defaults = it.fields.iter().filter_map(|field| {
+                        let value = compact(source.slice(field.value.as_ref()?.span));
+                        Some(format!("{}:{value}", field.name.text))
+                    });
+                    named
+                        .entry((Kind::Record, it.name.text.clone()))
+                        .or_default()
+                        .extend(defaults);
+                }
                 _ => {}
             }
         }

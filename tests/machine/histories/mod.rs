@@ -101,6 +101,7 @@ fn run(seed: u64, seen: &mut BTreeMap<&str, u32>) {
             (Err(why), Ok(_)) => {
                 let is_ordinary = child.is_some()
                     && !model.has_run_earlier(next)
+                    && !model.repeats_drop(&versions[next])
                     && !model.is_rolled_back(&versions);
                 assert!(!is_ordinary || why.contains("would erase"), "{story}");
                 "is refused to be safe"

@@ -15,6 +15,8 @@ pub(super) struct Model {
     pub(super) known: Vec<usize>,
     /// The migrations that have ever run, even if a rollback has passed them.
     done: Vec<Migration>,
+    /// The variables that a version has dropped, unless going back has undone that.
+    dropped: BTreeSet<usize>,
 }
 
 /// The state after a deploy, and what the deploy has to name as discarded.
@@ -35,6 +37,7 @@ impl Model {
                 .collect(),
             current,
             known: vec![current],
+            dropped: versions[current].drops.clone(),
             done: versions[current].migrations.clone(),
         }
     }
@@ -42,6 +45,12 @@ impl Model {
     pub(super) fn has_run_earlier(&self, version: usize) -> bool {
         let mut earlier = self.known.iter().take_while(|it| **it != self.current);
         earlier.any(|it| *it == version)
+    }
+
+    /// Whether a version drops a variable that has been dropped before, and declared again.
+    pub(super) fn repeats_drop(&self, version: &Version) -> bool {
+        let mut repeated = version.drops.intersection(&self.dropped);
+        repeated.any(|it| self.data.contains_key(it))
     }
 
     /// Whether a forced rollback has left results of later migrations behind.
@@ -65,7 +74,7 @@ impl Model {
         if !has_latest && !is_forced {
             return Err("lacks a migration");
         }
-        let goes_back = !has_latest || self.has_run_earlier(index);
+        let goes_back = !has_latest || self.has_run_earlier(index) || self.repeats_drop(new);
         let may_discard = is_forced && goes_back;
         let mut migrated = BTreeSet::new();
         for (number, migration) in new.migrations.iter().enumerate().skip(old.migrations.len()) {
@@ -112,6 +121,10 @@ impl Model {
                 .any(|it| !is_small(&next.data, *it) && !is_excused(*it))
         {
             return Err("breaks an invariant");
+        }
+        next.dropped.extend(&new.drops);
+        if self.has_run_earlier(index) {
+            next.dropped.retain(|it| !new.shape.contains_key(it));
         }
         next.current = index;
         if !next.known.contains(&index) {

@@ -30,9 +30,9 @@ pub struct Step {
 /// its dropped variables.
 #[derive(Clone, Copy, Debug)]
 pub enum FieldMark {
-    /// The step writes a variable with this record, but never gives the field a value.
+    /// The step writes a variable that is such a record, or has one outside collections, but never assigns the field.
     Unset,
-    /// Likewise, and the step builds such records.
+    /// The step builds such a record without naming the field, and never assigns it.
     Defaulted,
     /// The step takes this record, but never reads the field.
     Unread,

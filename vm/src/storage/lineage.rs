@@ -5,11 +5,11 @@ use crate::program::host_value::Value;
 use crate::program::types::{Field, TypeId, TypeTable, continue_hash, hash_bytes};
 use crate::program::{FieldDefault, Program};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The first byte of an encoded lineage.
 pub(super) const FORMAT: u8 = 1;
-/// The first byte of [`Lineage::changed`], which follows the rest. Releases that do not know it ignore it.
+/// The first byte of the fields that follow the rest of a lineage. Releases that do not know them ignore them.
 const CHANGES_FORMAT: u8 = 1;
 const MAX_VERSIONS: usize = 1_000;
 /// The names of a service's own variables and files begin with this.
@@ -53,6 +53,9 @@ pub(super) struct Lineage {
     /// The variables that each migration writes, if a version with its body has run.
     #[serde(skip)]
     pub(super) changed: BTreeMap<u32, Vec<String>>,
+    /// The variables that a version has dropped. If a later one has declared one again, that `drop` was not meant for its data.
+    #[serde(skip)]
+    pub(super) dropped: BTreeSet<String>,
 }
 
 /// Whether pasc has added this one to the variables of a program.
@@ -116,9 +119,9 @@ impl Version {
 impl Lineage {
     /// Fails only without memory.
     pub(super) fn to_bytes(&self) -> Vec<u8> {
-        let bytes = match self.changed.is_empty() {
+        let bytes = match self.changed.is_empty() && self.dropped.is_empty() {
             true => postcard::to_stdvec(self),
-            false => postcard::to_stdvec(&(self, CHANGES_FORMAT, &self.changed)),
+            false => postcard::to_stdvec(&(self, CHANGES_FORMAT, &self.changed, &self.dropped)),
         };
         bytes.unwrap_or_default()
     }
@@ -126,7 +129,7 @@ impl Lineage {
     pub(super) fn from_bytes(bytes: &[u8]) -> Option<Lineage> {
         let (mut lineage, rest): (Lineage, _) = postcard::take_from_bytes(bytes).ok()?;
         if let [CHANGES_FORMAT, changed @ ..] = rest {
-            lineage.changed = postcard::from_bytes(changed).ok()?;
+            (lineage.changed, lineage.dropped) = postcard::from_bytes(changed).ok()?;
         }
         Some(lineage)
     }
@@ -176,7 +179,20 @@ impl Lineage {
 
     /// Makes a program the current version.
     pub(super) fn advance(&mut self, program: &Program, version: Version) {
+        let variables = program.types.fields(program.state_record);
+        if !follows_released_rules(program) {
+            let is_variable = |it: &&String| {
+                !it.starts_with(OWN) && !it.trim_start_matches("timer ").contains(' ')
+            };
+            self.dropped
+                .extend(program.lifetime.dropped.iter().filter(is_variable).cloned());
+        }
         if let Some(index) = self.find(&version) {
+            // Going back undoes the drops of the versions after it.
+            if index < self.current {
+                self.dropped
+                    .retain(|name| variables.iter().all(|it| it.name != *name));
+            }
             (self.current, self.versions[index]) = (index, version);
         } else {
             self.versions
@@ -207,7 +223,6 @@ impl Lineage {
             .filter(|it| it.record != program.params_record)
             .cloned()
             .collect();
-        let variables = program.types.fields(program.state_record);
         self.initial
             .retain(|name, _| variables.iter().any(|it| it.name == *name));
     }

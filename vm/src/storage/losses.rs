@@ -102,26 +102,35 @@ impl Planner<'_> {
                 if plan.variables[*from].1 != Fate::HandedOver {
                     continue;
                 }
-                for field in lost_fields(types, old[*from].ty, change) {
-                    let lost = field.describe(name);
-                    problems.extend(self.unset_heir(plan, step, &field.record, &field.name).map(|heir| format!(
-                        "`{title}` would erase {lost}: its parameter leaves that field out, and it does not set `{0}` in `{heir}`. \
-                         Add the field to the old record and copy it. To discard its values, set `{0}` explicitly",
-                        field.name
-                    )));
-                    losses.push(format!("{lost}, which `{title}` leaves out"));
-                }
-                if unread
-                    .iter()
-                    .flatten()
-                    .any(|it| Some(&it.0) == record.as_ref() && it.1 == taken.name)
-                {
+                let is_unread =
+                    |it: &(String, &str)| Some(&it.0) == record.as_ref() && it.1 == taken.name;
+                if unread.iter().flatten().any(is_unread) {
                     losses.push(format!("all of `{name}`, which `{title}` does not read"));
                     continue;
                 }
-                for (record, field) in step.marked_fields(self.program, FieldMark::Unread, taken.ty)
-                {
-                    losses.push(format!("the field `{field}` of `{record}` in `{name}`, which `{title}` does not read"));
+                let left_out = lost_fields(types, old[*from].ty, change)
+                    .into_iter()
+                    .map(|it| (it, "leaves out"));
+                let unread = step
+                    .marked_fields(self.program, FieldMark::Unread, taken.ty)
+                    .into_iter();
+                let unread = unread.map(|(record, name)| {
+                    (
+                        LostField {
+                            record,
+                            name: name.to_owned(),
+                        },
+                        "does not read",
+                    )
+                });
+                for (field, how) in left_out.chain(unread) {
+                    let lost = field.describe(name);
+                    problems.extend(self.unset_heir(plan, step, &field.record, &field.name).map(|heir| format!(
+                        "`{title}` would erase {lost}: it {how} that field, and does not set `{0}` in `{heir}`. \
+                         Add the field to the old record and copy it. To discard its values, set `{0}` explicitly",
+                        field.name
+                    )));
+                    losses.push(format!("{lost}, which `{title}` {how}"));
                 }
             }
         }

@@ -107,11 +107,14 @@ pub fn keep_released_rules(program: &mut Program) {
 
 #[doc(hidden)]
 pub fn forces_rollback(program: &Program) -> bool {
-    program
-        .lifetime
-        .dropped
-        .iter()
-        .any(|it| it.starts_with(LATER_VERSIONS))
+    let mut dropped = program.lifetime.dropped.iter();
+    dropped.any(|it| is_rollback_mark(it))
+}
+
+/// Whether [`force_rollback`] has added this entry to a program's dropped variables.
+#[doc(hidden)]
+pub fn is_rollback_mark(dropped: &str) -> bool {
+    dropped.starts_with(LATER_VERSIONS)
 }
 
 /// Adds a `drop` for each name. A program that has been damaged stays so.
@@ -156,7 +159,11 @@ impl Plan {
             own.level = lineage.version(known.unwrap_or(lineage.current)).level;
         }
         let passes_migration = own.level < current.level || missing.is_some();
-        let is_earlier = passes_migration || known.is_some_and(|it| it < lineage.current);
+        let is_stale =
+            |name: &String| lineage.dropped.contains(name) && find(old.variables(), name).is_some();
+        let has_stale_drop = is_guarded && program.lifetime.dropped.iter().any(is_stale);
+        let is_earlier =
+            passes_migration || has_stale_drop || known.is_some_and(|it| it < lineage.current);
         let planner = Planner {
             old,
             program,
@@ -181,7 +188,7 @@ impl Plan {
         let losses = planner.losses();
         match lineage.migrations.get(&current.level) {
             Some(name) if passes_migration => Err(vec![format!(
-                "this version is from before `{name}`, or lacks its line. That migration has changed {}{losses}. \
+                "this version is from before `{name}`, or does not declare it. That migration has changed {}{losses}. \
                  Add the line `{name}` only if the code already expects that change, because otherwise it would misread the data. \
                  To go back, {WAYS_BACK}",
                 planner.changed_by(current.level)
@@ -479,29 +486,36 @@ impl Planner<'_> {
 
     /// For a migration that a rollback has passed: whether that has discarded all of its results, or none of them.
     fn is_undone(&self, step: &Step) -> Result<bool, String> {
-        let mut comparison = self.comparison(Unknown::Refused);
-        let mut change = |name| {
-            comparison
-                .change(
-                    find(self.old.variables(), name)?.1,
-                    find(self.new_variables(), name)?.1,
-                )
-                .ok()
+        let (mut forward, defaults) = (self.comparison(Unknown::Refused), &self.lineage.defaults);
+        let mut back = Comparison::new(
+            &self.program.types,
+            &self.old.types,
+            defaults,
+            Unknown::Discarded,
+        );
+        // `None` for a variable that the rollback has discarded, and otherwise whether it has kept it unchanged.
+        let mut is_intact = |name| {
+            let (old, new) = (
+                find(self.old.variables(), name)?.1,
+                find(self.new_variables(), name)?.1,
+            );
+            match forward.change(old, new) {
+                Ok(change) => Some(*change == Change::Same),
+                Err(_) if follows_released_rules(self.program) => None,
+                Err(_) => back.change(new, old).ok().map(|_| false),
+            }
         };
         let taken = step
             .takes
             .into_iter()
             .flat_map(|it| self.program.types.fields(it))
             .map(|it| it.name.as_str());
-        let changes = Vec::from_iter(taken.chain(step.writes(self.program)).map(&mut change));
-        if changes
-            .iter()
-            .all(|it| it.as_deref() == Some(&Change::Same))
-        {
+        let results = Vec::from_iter(taken.chain(step.writes(self.program)).map(&mut is_intact));
+        if results.iter().all(|it| *it == Some(true)) {
             return Ok(false);
         }
         let (name, next) = (&step.name, self.lineage.done() + 1);
-        changes.iter().all(Option::is_none).then_some(true).ok_or_else(|| format!(
+        results.iter().all(Option::is_none).then_some(true).ok_or_else(|| format!(
             "`{name}` has already run, but a rollback has discarded part of its results; delete its body, and put what must be done again into migration {next}"
         ))
     }
