@@ -147,10 +147,21 @@ impl Source {
         let state = self.read_process(&self.address)?;
         match state.bytes_variable(module::VERSION) {
             None => Ok(state),
+            // The member was about to switch to its first version.
+            Some([])
+                if let Some(first) = state
+                    .bytes_variable(module::NEXT_VERSION)
+                    .and_then(Version::from_bytes) =>
+            {
+                self.complete(state, first)
+            }
             Some([]) => Err(self.error(
                 "its member had not saved any data of the service; use the files of another member",
             )),
-            Some(_) => self.complete(state),
+            Some(_) => match active_version(&state) {
+                Some(active) => self.complete(state, active),
+                None => Err(self.error(pasc_service::Error::UnknownActiveVersion)),
+            },
         }
     }
 
@@ -160,9 +171,7 @@ impl Source {
     }
 
     /// One copy of the state is enough, because those who store the result read it twice.
-    fn complete(&self, state: Contents) -> Result<Contents, Failed> {
-        let active = active_version(&state)
-            .ok_or_else(|| self.error(pasc_service::Error::UnknownActiveVersion))?;
+    fn complete(&self, state: Contents, active: Version) -> Result<Contents, Failed> {
         let mut options = active.options();
         options.own_address = self.address.clone();
         let origin = Origin {
