@@ -126,7 +126,12 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
             0,
             "switches to another version",
         ),
-        (converting("on upgrade { total = -1 }"), 1, "total = -1\n"),
+        (
+            converting("on upgrade { total = -1 }"),
+            0,
+            "the invariant \"not negative\" would not hold",
+        ),
+        (COUNTER.replace("+= m.by", "= -m.by"), 1, "total = -1\n"),
         (
             converting("on upgrade { total /= more }"),
             0,
