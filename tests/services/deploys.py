@@ -148,7 +148,11 @@ def reports(_options):
         message Done {{}}
         message Refund internal {{ euros: int }}
         state {{ customers: map<int, Customer>, notes: int = 1 }}
-        on Add {{ customers[4] = Customer {{ story: "{"long " * 80}", euros: 5, fax: "555" }}; reply Done {{}}; send self, Refund {{ euros: 3 }} }}
+        on Add {{
+            customers[4] = Customer {{ story: "{"long " * 80}", euros: 5, fax: "555" }}
+            reply Done {{}}
+            send self, Refund {{ euros: 3 }}
+        }}
         on Refund(m) {{ send "worker", m }}
     """
     new = old.replace(", fax: text", ", fee: int = 5").replace(', fax: "555"', "").replace(", notes: int = 1", "")
