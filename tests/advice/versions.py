@@ -104,7 +104,8 @@ def line_of_migration():
 
 def forgotten_field():
     def version(fields, row, more=""):
-        return program("rows: list<Row>", f"rows.push(Row {{ {row} }})", "rows[0].fee", f"record Row {{ {fields}, fee: int = 0 }}\n{more}")
+        record = f"record Row {{ {fields}, fee: int = 0 }}\n"
+        return program("rows: list<Row>", f"rows.push(Row {{ {row} }})", "sum(it.fee for it in rows)", record + more)
 
     def migrating(taken, given):
         records = f"record Was {{ euros: int, {taken} }}\nrecord Old {{ rows: list<Was> }}\n"
