@@ -15,7 +15,7 @@ use crate::source::Span;
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
-/// The addresses that an expression is known to stand for. A parameter counts with its default.
+/// The addresses that an expression is known to stand for. For a parameter, that is its default.
 fn known_addresses(expr: &Expr, module: &Module) -> Vec<String> {
     match &expr.kind {
         ExprKind::Blob(bytes) => vec![String::from_utf8_lossy(bytes).into_owned()],

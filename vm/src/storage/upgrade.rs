@@ -282,7 +282,7 @@ pub(super) struct Planner<'p> {
     pub(super) program: &'p Program,
     lineage: &'p Lineage,
     own: Version,
-    /// The `drop` of an earlier version was meant for still earlier data.
+    /// False when going back, because the `drop` of an old version was meant for data that is older still.
     obeys_drops: bool,
 }
 

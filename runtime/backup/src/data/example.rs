@@ -7,7 +7,7 @@ const MAX_FIELDS: usize = 5;
 /// How much of a long text is shown before its first difference.
 const LEAD_CHARACTERS: usize = 20;
 
-/// A part in which two values differ: the way to it, and what each has there.
+/// A place where two values differ: its path, and what each value has there.
 type Difference<'j> = (String, [Option<&'j Json>; 2]);
 
 /// The lines for the old and the new entry. Long entries are shown only by the parts that differ.
