@@ -61,7 +61,7 @@ enum Colour {
 /// In the order of the groups in `cli/help.rs`.
 #[derive(Subcommand)]
 enum Command {
-    /// Create a project with a program, tests and a trace
+    /// Create a project with a program, tests, a trace and a listing
     New(source::new::NewArgs),
     /// Check programs for errors
     Check(source::check::CheckArgs),
@@ -78,7 +78,7 @@ enum Command {
     /// Run the language server for an editor, on stdin and stdout
     #[cfg(feature = "lsp")]
     Lsp(source::lsp::LspArgs),
-    /// Run the tests in your programs
+    /// Run the tests in your programs; with `--all`, also check their traces and listings
     Test(run::test::TestArgs),
     /// Generate inputs until an invariant breaks, and print them as a test
     Explore(run::explore::ExploreArgs),
@@ -151,10 +151,10 @@ fn main() -> ExitCode {
         return pasc_inject_native::serve();
     }
     let matches = cli::help::with_groups(Cli::command()).try_get_matches();
-    let ended = match matches.and_then(|mut it| Cli::from_arg_matches_mut(&mut it)) {
-        Ok(Cli { command, color }) => {
+    let ended = match matches.and_then(|it| Ok((Cli::from_arg_matches(&it)?, it))) {
+        Ok((Cli { command, color }, matches)) => {
             report::choose_colours((color != Colour::Auto).then_some(color == Colour::Always));
-            dispatch(&command)
+            cli::files::protect(&matches).and_then(|()| dispatch(&command))
         }
         Err(error) if error.use_stderr() => refuse(&error),
         Err(help) => output::print(help.to_string()).map(|()| Code::Done),

@@ -11,6 +11,8 @@ const MAX_PROGRAMS: usize = 100_000;
 pub(crate) struct Found {
     pub(crate) programs: Vec<PathBuf>,
     pub(crate) listings: Vec<PathBuf>,
+    /// The files in JSON Lines, which may be traces or their expected outputs.
+    pub(crate) recordings: Vec<PathBuf>,
 }
 
 /// The programs of these files and folders.
@@ -38,12 +40,18 @@ impl Found {
         }
         if path == Path::new(".") {
             // Files here are shown without `./`.
-            for file in found.programs.iter_mut().chain(&mut found.listings) {
+            for file in found
+                .programs
+                .iter_mut()
+                .chain(&mut found.listings)
+                .chain(&mut found.recordings)
+            {
                 *file = file.strip_prefix(path).unwrap_or(file).to_owned();
             }
         }
         found.programs.sort();
         found.listings.sort();
+        found.recordings.sort();
         if found.programs.is_empty() {
             let folder = path.display();
             let text = format!("{folder}: no programs here or below; they are named NAME.pasc");
@@ -71,6 +79,8 @@ impl Found {
                 self.programs.push(path);
             } else if name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap") {
                 self.listings.push(path);
+            } else if name.ends_with(b".jsonl") {
+                self.recordings.push(path);
             }
             if self.programs.len() > MAX_PROGRAMS {
                 let text = format!("more than {MAX_PROGRAMS} programs; name a smaller folder");

@@ -10,7 +10,7 @@ pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
     pasc_run::cli::run::run(args, &Node)
 }
 
-struct Node;
+pub(super) struct Node;
 
 impl NodeSupport for Node {
     fn use_two_cores(&self) -> Result<(), Failed> {

@@ -4,7 +4,6 @@ use super::explore::{INPUTS_BEFORE_TRACE, InputArgs};
 use crate::load;
 use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::protect_program;
 use pasc_console::report::say;
 use pasc_run::cli::mode::{self, ModeName};
 use pasc_run::cli::process::ProcessArgs;
@@ -125,17 +124,13 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
         TraceCommand::Verify(args) => with_program(&args.program, &args.own, |whose| {
             verify(whose, &args.trace, args.json)
         }),
-        TraceCommand::Convert(args) => {
-            protect_program(&args.program, &args.output)?;
-            with_program(&args.program, &args.own, |whose| {
-                convert(whose, &args.input, &args.output, args.skip_malformed)
-            })
-        }
+        TraceCommand::Convert(args) => with_program(&args.program, &args.own, |whose| {
+            convert(whose, &args.input, &args.output, args.skip_malformed)
+        }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {
             compare(whose, &args.expected, &args.got)
         }),
         TraceCommand::Shrink(args) => {
-            protect_program(&args.program, &args.output)?;
             let program = load::runnable(&args.program, load::Build::Optimised)?;
             let shrinker = Shrinker {
                 subject: &args.process.subject(&args.program, program)?,
@@ -149,7 +144,6 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
 }
 
 fn generate(args: &GenerateArgs) -> Result<Code, Failed> {
-    protect_program(&args.program, &args.output)?;
     let (inputs, every_us) = (&args.inputs, args.every.unwrap_or(1000));
     let (subject, mut scope) = inputs.load(&args.program)?;
     scope.pauses = args.every.is_none();

@@ -7,7 +7,7 @@ use crate::load::folders;
 use crate::load::{self, SavedSource};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::whole_file;
+use pasc_console::output::{replace_file, whole_file};
 use pasc_console::report::{coloured, count, say};
 use pasc_lang::{SourceFile, Unformatted};
 use pasc_testing::difference;
@@ -77,7 +77,7 @@ fn file(path: &Path, check: bool) -> Result<bool, Failed> {
     }
     let (bytes, has_changed) = formatted_bytes(path, file, check)?;
     if has_changed && !check {
-        whole_file(path, &bytes)?;
+        replace_file(path, &bytes)?;
     }
     Ok(has_changed)
 }

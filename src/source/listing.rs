@@ -1,13 +1,14 @@
 //! `pasc listing`: whether the bytecode of programs is still what it was, in `NAME.pasc.listing` beside
 //! each of them.
 
-use crate::load;
 use crate::load::folders::Found;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::whole_file;
+use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
+use pasc_console::review::{Change, Review};
 use pasc_run::folder::programs_among;
+use pasc_testing::difference::Style;
 use pasc_testing::listing::{self, Extension};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -20,6 +21,9 @@ pub(crate) struct ListingArgs {
     /// Save new listings of the compiled code, instead of reporting what has changed
     #[arg(long)]
     accept: bool,
+    /// Show each difference in full, however long
+    #[arg(long)]
+    full: bool,
 }
 
 /// What became of the listings.
@@ -34,15 +38,28 @@ struct Tally {
 
 /// Compares or accepts.
 pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed> {
-    let found = Found::below(&args.folder)?;
+    review_all(
+        &args.folder,
+        extension,
+        &Review::new(args.accept, args.full),
+    )
+}
+
+/// Compares or accepts the listings of a program, or of those below a folder.
+pub(crate) fn review_all(
+    folder: &Path,
+    extension: Extension,
+    review: &Review,
+) -> Result<Code, Failed> {
+    let found = Found::below(folder)?;
     let mut tally = Tally::default();
     let mut code = Code::Done;
-    let programs = match args.folder.is_dir() {
+    let programs = match folder.is_dir() {
         true => programs_of(&found),
         false => found.programs.iter().cloned().collect(),
     };
     for program in &programs {
-        if let Err(failed) = one(program, extension, args.accept, &mut tally) {
+        if let Err(failed) = one(program, extension, review, &mut tally) {
             code = code.max(failed.report());
         }
     }
@@ -52,9 +69,9 @@ pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, 
             continue;
         }
         if !source.exists() {
-            code = code.max(orphan(kept, args.accept, &mut tally)?);
+            code = code.max(orphan(kept, review, &mut tally)?);
         } else if found.programs.binary_search(&source).is_ok() {
-            stale(kept, args.accept)?;
+            stale(kept, review)?;
         }
     }
     let written = match tally.written {
@@ -73,19 +90,25 @@ pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, 
     Ok(code)
 }
 
-/// The files of a folder that get a listing. Earlier formats were written for every file. So if a module has a listing in
-/// today's format, somebody asked for it, because the module also runs on its own.
-fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
-    let is_current = |kept: &&PathBuf| listing::read(kept).is_ok_and(|it| listing::is_current(&it));
-    let listed = found.listings.iter().filter(is_current);
+/// The files of a folder that get a listing. Format 1 was written for every file. So if a module has a listing in
+/// a later format, somebody asked for it, because the module also runs on its own.
+pub(crate) fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
+    let is_wanted =
+        |kept: &&PathBuf| listing::read(kept).is_ok_and(|it| listing::format(&it) > Some(1));
+    let listed = found.listings.iter().filter(is_wanted);
     let listed = listed.map(|kept| kept.with_extension(""));
     let listed = listed.filter(|source| found.programs.binary_search(source).is_ok());
     listed.chain(programs_among(&found.programs)).collect()
 }
 
 /// Compares or accepts the listing of a program.
-fn one(path: &Path, extension: Extension, accept: bool, tally: &mut Tally) -> Result<(), Failed> {
-    let program = load::program(path).inspect_err(|_| tally.broken += 1)?;
+fn one(
+    path: &Path,
+    extension: Extension,
+    review: &Review,
+    tally: &mut Tally,
+) -> Result<(), Failed> {
+    let program = pasc_run::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
     let now = listing::text(&program);
     let kept = listing::find(path, extension);
     let shown = path.display();
@@ -94,35 +117,53 @@ fn one(path: &Path, extension: Extension, accept: bool, tally: &mut Tally) -> Re
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
         Err(error) => return Err(Failed::read(kept.display(), &error)),
     };
-    let problem = match &old {
-        None => "no listing yet".to_owned(),
-        Some(old) => match listing::compare(old, &now, coloured()) {
-            Ok(None) if accept && !listing::is_current(old) => {
-                format!("listing converted to format {}", listing::FORMAT)
-            }
-            Ok(None) => {
-                tally.same += 1;
-                return Ok(());
-            }
-            Ok(Some(changes)) => format!("{}\n{}", changes.summary, changes.lines.trim_end()),
-            Err(problem) => problem,
-        },
+    let style = Style {
+        coloured: coloured(),
+        is_full: Some(review.is_full),
     };
-    if accept {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        whole_file(&kept, listing::file(&name, &now).as_bytes())?;
-        tally.written += 1;
-        let change = match old {
-            Some(_) => problem.lines().next().unwrap_or(""),
-            None => "listing created",
-        };
-        say(format!("{shown}: {change}"));
-        return Ok(());
+    let is_outdated =
+        review.may_accept() && old.as_deref().and_then(listing::format) != Some(listing::FORMAT);
+    let (problem, lines) = match old
+        .as_ref()
+        .map(|old| listing::compare_in(style, old, &now))
+    {
+        None => ("no listing yet".to_owned(), String::new()),
+        Some(Ok(None)) if is_outdated => (
+            format!("listing converted to format {}", listing::FORMAT),
+            String::new(),
+        ),
+        Some(Ok(None)) => {
+            tally.same += 1;
+            return Ok(());
+        }
+        Some(Ok(Some(changes))) => (changes.summary, changes.lines),
+        Some(Err(problem)) => (problem, String::new()),
+    };
+    let change = Change {
+        summary: format!("{shown}: {problem}"),
+        lines: &lines,
+        advice: format!("`pasc listing --accept {shown}` saves the current listing"),
+    };
+    review
+        .accept(change)
+        .inspect_err(|_| tally.differing += 1)?;
+    let file = listing::file(
+        &path.file_name().unwrap_or_default().to_string_lossy(),
+        &now,
+    );
+    if file.len() > listing::MAX_FILE_BYTES {
+        return Err(Failed::file(
+            shown,
+            "its listing would be too large to read again",
+        ));
     }
-    tally.differing += 1;
-    let text =
-        format!("{shown}: {problem}\n  `pasc listing --accept {shown}` saves the current listing");
-    Err(Failed::new(Code::Found, text))
+    replace_file(&kept, file.as_bytes())?;
+    tally.written += 1;
+    say(format!(
+        "{shown}: {}",
+        old.map_or("listing created", |_| &problem)
+    ));
+    Ok(())
 }
 
 /// The crate insta also names its files `.snap`, and those must not be removed.
@@ -132,9 +173,12 @@ fn is_ours(kept: &Path) -> bool {
 }
 
 /// A listing that an earlier release wrote for a module or test file. It does not fail the comparison.
-fn stale(kept: &Path, accept: bool) -> Result<(), Failed> {
+fn stale(kept: &Path, review: &Review) -> Result<(), Failed> {
     let shown = kept.display();
-    if accept {
+    if review
+        .accept(removal(kept, "only programs have listings"))
+        .is_ok()
+    {
         std::fs::remove_file(kept).map_err(|error| Failed::write(kept.display(), &error))?;
         say(format!(
             "{shown}: removed, because only programs have listings"
@@ -148,16 +192,23 @@ fn stale(kept: &Path, accept: bool) -> Result<(), Failed> {
 }
 
 /// A listing whose program is gone.
-fn orphan(kept: &Path, accept: bool, tally: &mut Tally) -> Result<Code, Failed> {
-    let shown = kept.display();
-    if accept {
-        std::fs::remove_file(kept).map_err(|error| Failed::write(kept.display(), &error))?;
-        say(format!("{shown}: removed, because its program is gone"));
-        return Ok(Code::Done);
+fn orphan(kept: &Path, review: &Review, tally: &mut Tally) -> Result<Code, Failed> {
+    if let Err(failed) = review.accept(removal(kept, "its program is gone")) {
+        tally.differing += 1;
+        return Ok(failed.report());
     }
-    tally.differing += 1;
+    std::fs::remove_file(kept).map_err(|error| Failed::write(kept.display(), &error))?;
     say(format!(
-        "error: {shown}: its program is gone\n  `pasc listing --accept` removes it"
+        "{}: removed, because its program is gone",
+        kept.display()
     ));
-    Ok(Code::Found)
+    Ok(Code::Done)
+}
+
+fn removal(kept: &Path, reason: &str) -> Change<'static> {
+    Change {
+        summary: format!("{}: {reason}", kept.display()),
+        lines: "",
+        advice: "`pasc listing --accept` removes it".to_owned(),
+    }
 }

@@ -12,7 +12,7 @@ use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 /// Lines that are shown before and after a difference.
-const CONTEXT: usize = 3;
+pub(crate) const CONTEXT: usize = 3;
 /// The most lines that are shown.
 const MAX_SHOWN: usize = 60;
 /// The most fields of an object that are shown.
@@ -101,11 +101,51 @@ impl Sides {
 /// The difference between two texts whose first lines have the number `first`; nothing if they are
 /// equal.
 pub fn between(expected: &[&str], got: &[&str], first: usize, coloured: bool) -> Option<String> {
+    between_in(Style::short(coloured), expected, got, first)
+}
+
+/// How a difference is shown.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct Style {
+    pub coloured: bool,
+    /// `None` cuts a long difference. `Some(false)` also says that the option `--full` shows the rest.
+    pub is_full: Option<bool>,
+}
+
+impl Style {
+    pub(crate) fn short(coloured: bool) -> Style {
+        let is_full = None;
+        Style { coloured, is_full }
+    }
+
+    fn fit(self, text: &str) -> String {
+        match self.is_full {
+            Some(true) => text.to_owned(),
+            _ => brief(text),
+        }
+    }
+}
+
+pub(crate) fn align(expected: &[&str], got: &[&str]) -> Vec<DiffOp> {
+    capture_diff_slices_deadline(
+        Algorithm::Myers,
+        expected,
+        got,
+        Some(Instant::now() + MAX_TIME),
+    )
+}
+
+pub(crate) fn between_in(
+    style: Style,
+    expected: &[&str],
+    got: &[&str],
+    first: usize,
+) -> Option<String> {
     if expected == got {
         return None;
     }
-    let deadline = Some(Instant::now() + MAX_TIME);
-    let ops = capture_diff_slices_deadline(Algorithm::Myers, expected, got, deadline);
+    let ops = align(expected, got);
     let mut out = String::new();
     let mut shown = 0;
     for (index, group) in group_diff_ops(ops, CONTEXT).iter().enumerate() {
@@ -116,11 +156,18 @@ pub fn between(expected: &[&str], got: &[&str], first: usize, coloured: bool) ->
         for (tag, number, text, ends_pair) in group.iter().flat_map(|op| changes(op, expected, got))
         {
             shown += 1;
-            if shown > MAX_SHOWN {
-                out.push_str("      … and more\n");
+            if shown > MAX_SHOWN && style.is_full != Some(true) {
+                let advice = style.is_full.map_or("", |_| "; `--full` shows all");
+                out.extend(["      … and more", advice, "\n"]);
                 return Some(out);
             }
-            line(tag, number + first, text, coloured, &mut out);
+            line(
+                tag,
+                number + first,
+                &style.fit(text),
+                style.coloured,
+                &mut out,
+            );
             if ends_pair {
                 fields(before, text, &mut out);
             }
@@ -164,7 +211,7 @@ fn line(tag: ChangeTag, number: usize, text: &str, coloured: bool, out: &mut Str
         ChangeTag::Insert => ('+', "\x1b[32m"),
         ChangeTag::Equal => (' ', ""),
     };
-    let line = format!("{number:>5} {sign} {}", brief(text));
+    let line = format!("{number:>5} {sign} {text}");
     let line = line.trim_end();
     // Writing to a String cannot fail.
     let _ = if coloured && !colour.is_empty() {

@@ -19,7 +19,8 @@
 
 mod bytecode;
 pub mod difference;
-mod expected;
+#[doc(hidden)]
+pub mod expected;
 pub mod listing;
 pub mod snapshot;
 mod trace;

@@ -1,7 +1,7 @@
 //! `assert_trace!`.
 
 use crate::bytecode::{compile_source, source};
-use crate::expected::Expected;
+use crate::expected::{Expected, Failure};
 use pasc_compare::{Budgeted, Builds, Effort, Step};
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
@@ -39,16 +39,15 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
     for (mode, run) in [
         (
             "plain",
-            run::<Plain> as fn(Whose, &[Record]) -> Result<Vec<String>, String>,
+            run::<Plain> as fn(Whose, &[Record], &mut Expected) -> Result<(), String>,
         ),
         ("lockstep", run::<Lockstep>),
     ] {
-        let sent =
-            run(whose, &records).map_err(|problem| format!("{trace} ({mode}): {problem}"))?;
         let wanted = Expected::open(&folder.join(expected), expected, vec![whose]);
         let mut wanted = wanted.map_err(|error| error.to_string())?;
-        let taken = sent.iter().try_for_each(|line| wanted.take(line));
-        let shown = taken.and_then(|()| wanted.finish(false, false));
+        run(whose, &records, &mut wanted)
+            .map_err(|problem| format!("{trace} ({mode}): {problem}"))?;
+        let shown = wanted.finish(false, false);
         if let Some(shown) = shown.map_err(|problem| problem.to_string())? {
             return Err(format!(
                 "{program} ({mode}) does not send what {expected} says (- expected, + sent)\n{shown}"
@@ -88,30 +87,45 @@ fn compare(builds: Builds, whose: Whose, records: &[Record]) -> Result<(), Strin
     Ok(())
 }
 
-/// The lines that a program sends.
-fn run<M: Mode>(whose: Whose, records: &[Record]) -> Result<Vec<String>, String> {
+/// Passes on what a program sends. An input that fails ends the run, unless that is expected.
+fn run<M: Mode>(whose: Whose, records: &[Record], expected: &mut Expected) -> Result<(), String> {
     let options = Options::reproducible(whose.own).sealed();
     let origin = Origin {
         whose,
         options: &options,
     };
     let mut host = Host::<M>::start(origin).map_err(|error| error.to_string())?;
-    let mut lines = Vec::new();
     for (index, record) in inputs(host.starts, records) {
         let record = host.fired(record);
-        match host.handle(&record) {
-            Ok(Outcome::Done(sent)) => lines.extend(sent.iter().map(|frame| {
-                jsonl::output_line(whose, frame, false)
-                    .trim_end()
-                    .to_owned()
-            })),
-            Ok(Outcome::Unhandled) => {}
-            Ok(Outcome::Refused(refusal)) => {
-                return Err(format!("record {index} is refused: {refusal}"));
+        let (failure, text) = match host
+            .handle(&record)
+            .map_err(|it| format!("record {index}: {it}"))?
+        {
+            Outcome::Done(sent) => {
+                let mut lines = sent
+                    .iter()
+                    .map(|frame| jsonl::output_line(whose, frame, false));
+                lines
+                    .try_for_each(|it| expected.take(it.trim_end()))
+                    .map_err(|it| it.to_string())?;
+                continue;
             }
-            Ok(Outcome::Failed(error)) => return Err(format!("record {index}: {error}")),
-            Err(failure) => return Err(format!("record {index}: {failure}")),
+            Outcome::Unhandled => continue,
+            Outcome::Refused(refusal) => (
+                Failure::of_refusal(refusal),
+                format!("record {index} is refused: {refusal}"),
+            ),
+            Outcome::Failed(error) => (
+                Failure::of_error(&error),
+                format!("record {index}: {error}"),
+            ),
+        };
+        if !expected
+            .take_failure(&failure)
+            .map_err(|it| it.to_string())?
+        {
+            return Err(text);
         }
     }
-    Ok(lines)
+    Ok(())
 }

@@ -222,8 +222,9 @@ def upgrade(_options):
         roll([last], without + CENTS.removeprefix(EUROS))
         last.stop()
         shutil.copytree(last.data, last.directory / "before")
-        last.start()
-        deploy(members, last.program)
+        last.start().wait()
+        # The switch begins once these two have the program, and another restart of the third could abort it.
+        deploy(members[:2], last.program)
         deploy(members, without)
         for member in (first, last):
             member.stop()

@@ -202,6 +202,9 @@ def outvoted(_hosts):
     for later_writes in (2, 60, 200):
         with serving(Hosts().first(3)) as (first, second, third):
             total = fork(first, second, third, 50, later_writes)
+            # Until its next start, member 1 can still learn that its files were old, and would stop voting. That is `split_history`.
+            first.stop()
+            first.start().wait()
             await_log(second.start(), "may hold lost writes")
             assert add(second) == total + 1
             # It may have been killed before it had executed the last write.

@@ -62,7 +62,7 @@ impl<'a> Checker<'a> {
         self.add_handlers(handlers?, &mut module)?;
         self.warn_of_lost_letters(&module, &marks);
         module.dropped.extend(field_marks(&module, self.types()));
-        self.watch_parts(&mut module);
+        self.watch_parts(&mut module)?;
         self.add_prebuilt(&mut module)?;
         module.types = std::mem::take(&mut self.names.types);
         Some(module)

@@ -229,15 +229,15 @@ impl<'a> Checker<'a> {
             ExprKind::Slice(base, ..) => self.sketch(base),
             ExprKind::Binary(_, left, right) => self.common_sketch([&**left, &**right]),
             ExprKind::ListComprehension(item, clause) => {
-                self.clause(clause);
+                self.clauses(clause);
                 Form::List.with([self.sketch(item)])
             }
             ExprKind::SetComprehension(item, clause) => {
-                self.clause(clause);
+                self.clauses(clause);
                 Form::Set.with([self.sketch(item)])
             }
             ExprKind::MapComprehension(key, value, clause) => {
-                self.clause(clause);
+                self.clauses(clause);
                 Form::Map.with([self.sketch(key), self.sketch(value)])
             }
             ExprKind::If(value) => self.if_sketch(value),

@@ -2,13 +2,13 @@
 //!
 //! A generic function has one instance for each combination of types and function arguments.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::TypeId;
 
 use super::bodies::BodyFlow;
 use super::scope::CallSite;
-use super::watched::WatchedPart;
+use super::watched::Findings;
 use crate::syntax::ast::{self, TypeForm};
 use crate::typed::FunctionId;
 
@@ -42,8 +42,7 @@ pub(super) struct Functions {
     pub(super) data_changes: Vec<(Option<FunctionId>, crate::source::Span)>,
     /// The bodies that were checked so far.
     pub(super) bodies: Vec<BodyFlow>,
-    /// The parts that need checks at run time, for each body. Bodies with the same text are in the order of checking.
-    pub(super) watched: BTreeMap<crate::source::Span, VecDeque<Vec<WatchedPart>>>,
+    pub(super) watched: Findings,
     /// The function whose body is being checked.
     pub(super) current: Option<FunctionId>,
     /// The module whose code is being checked; empty for the program itself.

@@ -3,7 +3,8 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::checker::Checker;
+use super::checker::{Checker, all};
+use super::nested::{Collected, Loops};
 use super::pattern::{Part, Taken, lets};
 use super::sketch::Form;
 use crate::diagnostics::{Diagnostic, codes};
@@ -51,10 +52,19 @@ impl Checker<'_> {
             return None;
         };
         let (clause, body) = self.scoped(|checker| {
-            let clause = checker.clause(clause);
+            let clause = checker.clauses(clause);
             (clause, checker.asked_value(asked, body))
         });
-        Some(quantified(asked, body?, clause?, span))
+        match (asked, Loops::of(clause?)) {
+            (_, Loops::One(clause)) => Some(quantified(asked, body?, clause, span)),
+            (Asked::Sum, Loops::Nested(clauses)) => {
+                self.collect(clauses, Collected::Sum(body?), span)
+            }
+            (_, Loops::Nested(clauses)) => {
+                let inside_out = clauses.into_iter().rev();
+                Some(inside_out.fold(body?, |body, clause| quantified(asked, body, clause, span)))
+            }
+        }
     }
 
     /// `all(xs)`, `any(xs)` and `sum(xs)`.
@@ -123,6 +133,12 @@ impl Checker<'_> {
         }
         let message = format!("expected {expected}, found `{}`", self.type_name(value.ty));
         self.reject(Diagnostic::new(&codes::MISMATCH, value.span, message))
+    }
+
+    /// All clauses of a comprehension, the outermost first.
+    pub(super) fn clauses(&mut self, first: &ast::ForClause) -> Option<Vec<Clause>> {
+        let clauses = [first].into_iter().chain(&first.further);
+        all(clauses.map(|it| self.clause(it)).collect())
     }
 
     /// A `for … in … if …`; what it declares is to be seen until the scope ends.
@@ -248,21 +264,31 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         let hinted = self.hinted_element(hint);
         let (clause, item) = self.scoped(|checker| {
-            let clause = checker.clause(clause);
+            let clause = checker.clauses(clause);
             let item = checker.expr_expecting(item, hinted);
             (clause, item)
         });
         let item: Box<Expr> = item?.into();
         let element = item.ty;
-        let clause = clause?;
-        let (kind, ty) = if set {
-            let ty = self.set_of(element, hint, span)?;
-            (ExprKind::SetComprehension { item, clause }, ty)
-        } else {
-            let ty = self.names.intern(Type::List { element }, span)?;
-            (ExprKind::ListComprehension { item, clause }, ty)
+        let loops = Loops::of(clause?);
+        let ty = match set {
+            true => self.set_of(element, hint, span)?,
+            false => self.names.intern(Type::List { element }, span)?,
         };
-        Some(Expr::new(kind, ty, span))
+        match loops {
+            Loops::One(clause) if set => Some(Expr::new(
+                ExprKind::SetComprehension { item, clause },
+                ty,
+                span,
+            )),
+            Loops::One(clause) => Some(Expr::new(
+                ExprKind::ListComprehension { item, clause },
+                ty,
+                span,
+            )),
+            Loops::Nested(clauses) if set => self.collect(clauses, Collected::Set(ty, *item), span),
+            Loops::Nested(clauses) => self.collect(clauses, Collected::List(ty, *item), span),
+        }
     }
 
     pub(super) fn map_comprehension(
@@ -275,20 +301,24 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         let parts = self.hinted_parts(hint);
         let (clause, key, value) = self.scoped(|checker| {
-            let clause = checker.clause(clause);
+            let clause = checker.clauses(clause);
             let key = checker.expr_expecting(key, parts.map(|parts| parts.0));
             let value = checker.expr_expecting(value, parts.map(|parts| parts.1));
             (clause, key, value)
         });
         let (key, value) = (key?, value?);
         let ty = self.map_of(key.ty, value.ty, hint, span)?;
-        let (key, value) = (key.into(), value.into());
-        let kind = ExprKind::MapComprehension {
-            key,
-            value,
-            clause: clause?,
-        };
-        Some(Expr::new(kind, ty, span))
+        match Loops::of(clause?) {
+            Loops::One(clause) => {
+                let (key, value) = (key.into(), value.into());
+                Some(Expr::new(
+                    ExprKind::MapComprehension { key, value, clause },
+                    ty,
+                    span,
+                ))
+            }
+            Loops::Nested(clauses) => self.collect(clauses, Collected::Map(ty, key, value), span),
+        }
     }
 }
 

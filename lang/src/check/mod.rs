@@ -33,6 +33,7 @@ mod method;
 mod method_table;
 mod migration;
 mod modules;
+mod nested;
 mod observed;
 mod operator;
 mod order;

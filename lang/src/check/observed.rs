@@ -43,7 +43,11 @@ impl Checker<'_> {
         let is_wanted = self.extras.coverage
             && matches!(
                 self.scope.region,
-                Region::Handler | Region::Alone | Region::Procedure | Region::Pure
+                Region::Handler
+                    | Region::Alone
+                    | Region::Upgrade
+                    | Region::Procedure
+                    | Region::Pure
             )
             && !self.names.module(&self.functions.module).is_library;
         is_wanted.then(|| {

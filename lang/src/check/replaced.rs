@@ -2,7 +2,7 @@
 //!
 //! The name is short for a path. That path leads to the matched part until something replaces an enum, option or
 //! collection on the way, or removes or moves the element. A direct change of this kind before a use is an error. If a change
-//! only might hit the part, as in a call, there is a warning, and `watched.rs` adds a check at run time.
+//! only might hit the part, as in a call, there is a warning, and `watched/` adds a check at run time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::alias;
 use super::bodies::BodyFlow;
 use super::checker::Checker;
 use super::flow::{Builder, ChangeKind, Event, Path, Step};
-use super::watched::{Evidence, WatchedPart};
+use super::watched::WatchedPart;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::typed::{FunctionId, LocalId, Root};
@@ -31,10 +31,10 @@ pub(super) struct MatchedPart {
 }
 
 /// A path, and how it changes.
-type Change = (Path, ChangeKind);
+pub(super) type Change = (Path, ChangeKind);
 
 /// The changes that each function can make in the state and in its `var` parameters.
-type Summaries = BTreeMap<FunctionId, BTreeSet<Change>>;
+pub(super) type Summaries = BTreeMap<FunctionId, BTreeSet<Change>>;
 
 /// The `var` names in the patterns of a body.
 pub(super) fn matched_parts(body: &Builder<'_>, types: &TypeTable) -> Vec<MatchedPart> {
@@ -62,36 +62,24 @@ pub(super) fn matched_parts(body: &Builder<'_>, types: &TypeTable) -> Vec<Matche
     parts.collect()
 }
 
+/// Whether a change may replace, remove or move what these steps lead to. The last step is one that can cease to exist.
+pub(super) fn ends((path, kind): &Change, root: Root, steps: &[Step]) -> bool {
+    // A removal affects its last step, a replacement only the steps after that.
+    let intact = match kind {
+        ChangeKind::Remove => path.steps.len() - 1,
+        ChangeKind::Replace => path.steps.len(),
+        ChangeKind::Update | ChangeKind::Grow => return false,
+    };
+    let may_be_same = |steps: (&Step, &Step)| match steps {
+        (Step::Key(None), _) | (_, Step::Key(None)) => true,
+        (ours, theirs) => ours == theirs,
+    };
+    path.root == root && intact < steps.len() && path.steps.iter().zip(steps).all(may_be_same)
+}
+
 impl MatchedPart {
-    fn overlaps(&self, path: &Path) -> bool {
-        let may_be_same = |steps: (&Step, &Step)| match steps {
-            (Step::Key(None), _) | (_, Step::Key(None)) => true,
-            (ours, theirs) => ours == theirs,
-        };
-        path.root == self.path.root && path.steps.iter().zip(&self.path.steps).all(may_be_same)
-    }
-
-    fn is_ended_by(&self, (path, kind): &Change) -> bool {
-        // A removal affects its last step, a replacement only the steps after that.
-        let intact = match kind {
-            ChangeKind::Remove => path.steps.len() - 1,
-            ChangeKind::Replace => path.steps.len(),
-            ChangeKind::Update | ChangeKind::Grow => return false,
-        };
-        intact < self.fragile && self.overlaps(path)
-    }
-
-    /// How to tell at run time whether code with these changes has ended the part.
-    fn evidence(&self, made: &[Change]) -> Evidence {
-        let (ending, others): (Vec<_>, Vec<_>) = made.iter().partition(|it| self.is_ended_by(it));
-        if !others
-            .iter()
-            .any(|it| it.0.steps.len() >= self.fragile && self.overlaps(&it.0))
-        {
-            return Evidence::Value;
-        }
-        let removals = ending.iter().filter(|it| it.1 == ChangeKind::Remove);
-        Evidence::Lengths(removals.map(|it| it.0.steps.len() - 1).collect())
+    fn is_ended_by(&self, change: &Change) -> bool {
+        ends(change, self.path.root, &self.path.steps[..self.fragile])
     }
 
     /// Whether the code at `span` lies in a guard that does not run before the arm of this name.
@@ -140,10 +128,21 @@ impl Checker<'_> {
             let parts = parts.collect();
             self.functions
                 .watched
+                .parts
                 .entry(body.span)
                 .or_default()
                 .push_back(parts);
         }
+        let events = bodies
+            .iter()
+            .flat_map(|it| &it.graph.nodes)
+            .map(|it| &it.event);
+        let updates = events.filter_map(|event| match event {
+            Event::Change(ChangeKind::Update, target) => Some(target.whole),
+            _ => None,
+        });
+        self.functions.watched.updates = updates.collect();
+        self.functions.watched.summaries = summaries;
     }
 
     /// Leaves out the state variables that are not `matched`. This ends, because no path is longer than its type is deep.
@@ -176,7 +175,7 @@ impl Checker<'_> {
         part: &MatchedPart,
         summaries: &Summaries,
     ) -> Option<WatchedPart> {
-        let (mut seen, mut uses, mut causes) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        let (mut seen, mut uses, mut causes) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         for (index, node) in body.graph.nodes.iter().enumerate() {
             let used = match node.event {
                 Event::Use(name, span) if name == part.name => span,
@@ -190,7 +189,7 @@ impl Checker<'_> {
                     && let Some((span, diagnostic)) = self.cause(event, part, path, used)
                     && !part.skips(span)
                 {
-                    causes.insert(span, part.evidence(&made));
+                    causes.insert(span);
                     found.push(diagnostic);
                 }
                 !matches!(event, Event::Bind(local) if *local == part.subject)
@@ -201,7 +200,7 @@ impl Checker<'_> {
         }
         (!causes.is_empty()).then(|| WatchedPart {
             name: part.text.clone(),
-            alias: part.alias.clone(),
+            alias: part.alias.prefix(part.fragile),
             subject: part.subject,
             uses,
             causes,

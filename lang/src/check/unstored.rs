@@ -82,6 +82,28 @@ impl<'f> Follower<'f> {
         }
     }
 
+    /// Whether the variable goes into a message or a result, directly or through another variable or a call.
+    fn is_sent(&self, local: LocalId) -> bool {
+        let (mut seen, mut open) = (BTreeSet::from([local]), vec![local]);
+        while let Some(local) = open.pop() {
+            let nodes = self.body.graph.nodes.iter();
+            let reads = nodes.filter(
+                |it| matches!(&it.event, Event::Read(path) if path.root == Root::Local(local)),
+            );
+            for sink in reads.flat_map(|it| &it.sinks) {
+                match *sink {
+                    Sink::Message | Sink::Result => return true,
+                    Sink::Argument(callee) if self.functions[callee.0].effects.sends => {
+                        return true;
+                    }
+                    Sink::Variable(Root::Local(next)) if seen.insert(next) => open.push(next),
+                    _ => {}
+                }
+            }
+        }
+        false
+    }
+
     /// Whether the body returns a message.
     fn is_answer(&self) -> bool {
         let result = self
@@ -213,7 +235,14 @@ impl Checker<'_> {
                 continue;
             };
             let message = format!("`{}` is a copy, and its change is never stored", name.text);
-            let hint = self.working_form(name, target) + "; if you only want a copy, add `.copy()`";
+            let working = self.working_form(name, target);
+            // Storing a copy that was edited for its receiver, say to hide a password, would destroy data.
+            let hint = match follower.is_sent(variable.local) {
+                true => format!(
+                    "if the change is only for the message, add `.copy()` where the copy is made. Only if the stored value must change too, {working}"
+                ),
+                false => working + "; if you only want a copy, add `.copy()`",
+            };
             self.report(
                 Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
                     .label(target.span, "this changes only the copy")

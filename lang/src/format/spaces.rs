@@ -64,11 +64,21 @@ fn is_spaced(
         (_, Less | Greater) if generic[index] => false,
         (Greater, LeftParen) if generic[index - 1] => false,
         (Minus, _) if is_sign(pieces, index - 1, before) => false,
+        (By, LeftParen) if is_before_arrow(&pieces[index..]) => true,
         // Whether a word such as `set` or `from` is a name here only the grammar knows.
         (token, LeftParen | LeftBracket) if is_word(token) => next.spaced,
         (token, LeftParen | LeftBracket) => !ends_value(token),
         _ => true,
     }
+}
+
+/// Whether `=>` follows the parentheses that these pieces start with.
+fn is_before_arrow(pieces: &[Piece]) -> bool {
+    let (mut tokens, mut depth) = (pieces.iter().map(|it| it.token), 0);
+    tokens.by_ref().any(|token| {
+        depth += i32::from(token == Token::LeftParen) - i32::from(token == Token::RightParen);
+        depth == 0
+    }) && tokens.next() == Some(Token::FatArrow)
 }
 
 /// Whether the minus with this number is a sign: nothing before it has a value.

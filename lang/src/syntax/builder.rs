@@ -249,6 +249,22 @@ impl<'s> Builder<'s> {
         self.expr(ExprKind::Binary(operator, Box::new(a), Box::new(b)), l, r)
     }
 
+    /// Adds a condition to the last `for` of a comprehension.
+    pub(crate) fn filtered(&mut self, mut clause: ForClause, condition: Expr) -> ForClause {
+        let last = clause
+            .further
+            .last_mut()
+            .map_or(&mut clause.condition, |it| &mut it.condition);
+        *last = Some(match last.take() {
+            Some(first) => {
+                let (start, end) = (first.span.start as usize, condition.span.end as usize);
+                self.binary(BinaryOperator::And, first, condition, start, end)
+            }
+            None => condition,
+        });
+        clause
+    }
+
     pub(crate) fn number(&mut self, text: &str, start: usize, end: usize) -> Expr {
         let number = match literals::duration(text) {
             Some(duration) => duration.map(ExprKind::Duration),
@@ -352,7 +368,11 @@ fn clause_height(clause: &ForClause) -> u32 {
         Source::Values(values) => values.depth,
         Source::Range(from, to) => from.depth.max(to.depth),
     };
-    source.max(height_of(clause.condition.as_ref()))
+    let further = highest(clause.further.iter().map(clause_height));
+    source
+        .max(height_of(clause.condition.as_ref()))
+        .max(further)
+        + clause.further.len() as u32
 }
 
 fn height_of(expr: Option<&Expr>) -> u32 {

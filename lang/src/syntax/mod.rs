@@ -14,6 +14,7 @@ mod parser;
 mod recovery;
 pub(crate) mod released;
 mod token;
+mod tuples;
 
 pub use dump::dump_tokens;
 pub(crate) use lexer::lex;

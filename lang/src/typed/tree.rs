@@ -63,7 +63,7 @@ impl Effects {
 }
 
 /// A function for certain types.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Function {
     pub(crate) name: String,
     /// Whether its text is that of the compiler, which nobody is shown.
@@ -84,7 +84,7 @@ pub(crate) struct Parameter {
 }
 
 /// What a call gives.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Argument {
     Value(Expr),
     Place(Place),
@@ -168,7 +168,7 @@ pub(crate) struct Timer {
 }
 
 /// Code with its own locals.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Body {
     pub(crate) locals: Vec<Local>,
     pub(crate) block: Block,
@@ -179,7 +179,7 @@ pub(crate) struct Body {
 }
 
 /// A local variable.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Local {
     pub(crate) name: String,
     pub(crate) changeable: bool,
@@ -233,7 +233,7 @@ pub(crate) enum TestProbe {
 }
 
 /// Statements and, for blocks that have one, their value.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Block {
     pub(crate) statements: Vec<Statement>,
     pub(crate) value: Option<Box<Expr>>,
@@ -252,14 +252,14 @@ impl Block {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Statement {
     pub(crate) kind: StatementKind,
     pub(crate) span: Span,
 }
 
 /// A block that runs if all its conditions hold.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Arm {
     /// Not empty.
     pub(crate) conditions: Vec<Condition>,
@@ -286,14 +286,14 @@ impl Arm {
 }
 
 /// One of the conditions of an arm.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Condition {
     /// Variables with their values. This condition, those after it and the block see them.
     pub(crate) bound: Vec<(LocalId, Expr)>,
     pub(crate) holds: Expr,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum StatementKind {
     Let {
         local: LocalId,
@@ -362,7 +362,7 @@ pub(crate) enum StatementKind {
 }
 
 /// A block whose changes are undone if it fails.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Attempt {
     pub(crate) body: Block,
     /// Runs after it failed.
@@ -372,7 +372,7 @@ pub(crate) struct Attempt {
 }
 
 /// What changes in a list.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum ListChange {
     /// A value is put at the end.
     Push(Expr),
@@ -383,7 +383,7 @@ pub(crate) enum ListChange {
 }
 
 /// A message to be sent; fields that are `None` (in `expect`) do not matter.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct MessageLiteral {
     /// What binds values of fields that are written in another order than they are declared.
     pub(crate) before: Vec<Statement>,
@@ -401,7 +401,7 @@ pub(crate) enum Root {
 }
 
 /// A variable or a part of one, that can be assigned to.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Place {
     pub(crate) root: Root,
     pub(crate) path: Vec<PathStep>,
@@ -409,7 +409,7 @@ pub(crate) struct Place {
     pub(crate) span: Span,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum PathStep {
     /// The field with this number of a record of this type.
     Field { record: TypeId, index: usize },
@@ -418,14 +418,14 @@ pub(crate) enum PathStep {
 }
 
 /// What a clause goes over.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Source {
     Values(Box<Expr>),
     Range(Box<Expr>, Box<Expr>),
 }
 
 /// A range of an ordered map or set. The default is all of it, in ascending order.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Window {
     /// Each narrows what those before it left. They are computed after the collection is read.
     pub(crate) bounds: Vec<Bound>,
@@ -440,7 +440,7 @@ impl Window {
 }
 
 /// One limit of a [`Window`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Bound {
     pub(crate) kind: BoundKind,
     /// A key, or for `Skip` and `Limit` a number of entries.
@@ -471,7 +471,7 @@ pub(crate) enum Query {
 }
 
 /// `for key, value in source if condition`
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Clause {
     /// A map's key, a set's element, a list's index, a range's number.
     pub(crate) key: Option<LocalId>,
@@ -485,7 +485,7 @@ pub(crate) struct Clause {
     pub(crate) condition: Option<Box<Expr>>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Expr {
     pub(crate) kind: ExprKind,
     pub(crate) ty: TypeId,
@@ -559,7 +559,7 @@ impl Comparison {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum ExprKind {
     Int(i64),
     Float(Float),

@@ -6,5 +6,7 @@ pub mod exit;
 pub mod output;
 pub mod progress;
 pub mod report;
+#[doc(hidden)]
+pub mod review;
 mod streams;
 pub mod unfinished;

@@ -6,9 +6,11 @@
 use crate::exit::{Code, Failed};
 use crate::streams::stdout_is_closed;
 use crate::unfinished::Unfinished;
-use pasc_traces::Output;
-use std::fs::File;
+use pasc_traces::{Output, inputs};
+use std::fs::{File, Metadata};
 use std::io::{self, ErrorKind, StdoutLock, Write};
+#[cfg(unix)]
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// The standard output.
@@ -76,6 +78,35 @@ pub fn protect_program(program: &Path, output: &Path) -> Result<(), Failed> {
     }
 }
 
+/// Refuses an output that the command has read, or is going to read.
+#[doc(hidden)]
+pub fn protect_inputs(output: &Path) -> Result<(), Failed> {
+    match output.as_os_str() != "-" && inputs::contains(output) {
+        true => Err(Failed::usage(format!(
+            "{} is an input of this command, and would be overwritten; choose another output",
+            output.display()
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// Creates a file with the permissions of the one that it will replace, and with its owner if that is allowed.
+fn create_like(path: &Path, replaced: Option<&Metadata>) -> io::Result<File> {
+    let Some(replaced) = replaced else {
+        return File::create(path);
+    };
+    let mut options = File::options();
+    #[cfg(unix)]
+    options.mode(0o600);
+    let file = options.write(true).create(true).truncate(true).open(path)?;
+    #[cfg(unix)]
+    let _ = fchown(&file, Some(replaced.uid()), Some(replaced.gid()))
+        .or_else(|_| fchown(&file, None, Some(replaced.gid())));
+    // Some file systems have no permissions, and refuse this.
+    let _ = file.set_permissions(replaced.permissions());
+    Ok(file)
+}
+
 /// A file to be written, or stdout for `-`.
 pub struct Target(Destination);
 
@@ -97,10 +128,19 @@ impl Target {
         if path.as_os_str() == "-" {
             return Ok(Target(Destination::Standard(Standard::new())));
         }
-        let is_special = path.metadata().is_ok_and(|found| !found.is_file());
+        protect_inputs(path)?;
+        Target::replace(path)
+    }
+
+    /// Like [`Target::create`], for a file that the command has read and is meant to update.
+    #[doc(hidden)]
+    pub fn replace(path: &Path) -> Result<Target, Failed> {
+        inputs::release(path);
+        let replaced = path.metadata().ok();
+        let is_special = replaced.as_ref().is_some_and(|found| !found.is_file());
         let created = match is_special {
             true => File::create(path).map(|file| (file, None)),
-            false => Unfinished::create(path, |path| File::create(path))
+            false => Unfinished::create(path, |path| create_like(path, replaced.as_ref()))
                 .map(|(file, unfinished)| (file, Some(unfinished))),
         };
         let (file, unfinished) = created.map_err(|error| Failed::write(path.display(), &error))?;
@@ -135,6 +175,8 @@ impl Target {
                 name,
                 unfinished,
             } => {
+                // The command may have read the file since it opened this target.
+                protect_inputs(&name)?;
                 let done = out.flush();
                 let done = done.and_then(|()| unfinished.map_or(Ok(()), Unfinished::finish));
                 done.map_err(|error| Failed::write(name.display(), &error))
@@ -151,6 +193,14 @@ pub fn print(result: impl AsRef<[u8]>) -> Result<(), Failed> {
 /// Writes a file completely or not at all; `-` is stdout.
 pub fn whole_file(path: &Path, bytes: &[u8]) -> Result<(), Failed> {
     let mut target = Target::create(path)?;
+    target.write(bytes)?;
+    target.finish()
+}
+
+/// Like [`whole_file`], for a file that the command has read and is meant to update.
+#[doc(hidden)]
+pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Failed> {
+    let mut target = Target::replace(path)?;
     target.write(bytes)?;
     target.finish()
 }

@@ -5,11 +5,11 @@ use hyper::StatusCode;
 use pasc_service::{Version, calls};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{brief, json};
+use pasc_vm::Program;
 use pasc_vm::program::MessageId;
 use pasc_vm::program::marks::Marks;
-use pasc_vm::types::{TypeId, TypeTable};
+use pasc_vm::types::TypeId;
 use pasc_vm::versions::converter;
-use pasc_vm::{Program, Value, wire};
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -96,19 +96,22 @@ impl Catalog {
                 error.valid_up_to() + 1
             ))
         })?;
-        let parsed = json::parse(if text.is_empty() { "{}" } else { text });
-        let parsed = parsed.map_err(|why| Problem::invalid(format!("body: {why}")))?;
-        let value = json::read_request(program, record, &parsed, "body");
+        let text = if text.is_empty() { "{}" } else { text };
+        let body = json::encode_request(program, record, text).map_err(Problem::invalid)?;
+        if body.len() > MAX_MESSAGE_BYTES {
+            let detail = format!("body: as a message, it has more than {MAX_MESSAGE_BYTES} bytes");
+            return Err(Problem::too_large(detail));
+        }
         Ok(calls::Call {
             id: 0,
             version: self.active.id,
             caller: request.caller.to_owned(),
             key: request.key.to_vec(),
             fingerprint: program.types.fingerprint(record),
-            body: encode(&program.types, record, &value.map_err(Problem::invalid)?)?,
+            body,
             checksum: match request.key {
                 [] => 0,
-                _ => checksum(request.route, parsed),
+                _ => checksum(request.route, json::parse(text).map_err(Problem::invalid)?),
             },
         })
     }
@@ -180,17 +183,16 @@ impl Catalog {
         out: &mut String,
     ) -> Option<()> {
         let (program, record) = self.find(fingerprint)?;
-        let value = wire::decode_value(&program.types, record, body)?;
         out.push_str("{\"type\": ");
         json::quote(&program.types.name(record), out);
         out.push_str(", \"body\": ");
-        json::write_as(
+        json::write_body(
             json::Style::quoting(quotes_integers),
             &program.types,
             record,
-            &value,
+            body,
             out,
-        );
+        )?;
         out.push('}');
         Some(())
     }
@@ -207,22 +209,6 @@ fn statuses(program: &Program) -> impl Iterator<Item = (u64, StatusCode)> {
             status.unwrap_or(StatusCode::OK),
         )
     })
-}
-
-/// Encodes one field at a time, so that an error can name it.
-fn encode(types: &TypeTable, record: TypeId, value: &Value) -> Result<Vec<u8>, Problem> {
-    let mut bytes = Vec::new();
-    if let Value::Record(values) = value {
-        for (field, value) in types.fields(record).iter().zip(values) {
-            wire::encode_value(types, field.ty, value, &mut bytes)
-                .map_err(|why| Problem::invalid(format!("body.{}: {why}", field.name)))?;
-        }
-    }
-    if bytes.len() > MAX_MESSAGE_BYTES {
-        let detail = format!("body: as a message, it has more than {MAX_MESSAGE_BYTES} bytes");
-        return Err(Problem::too_large(detail));
-    }
-    Ok(bytes)
 }
 
 /// The service stores this with a key, so it must not depend on the program's version, on spaces or on the order of fields.

@@ -245,7 +245,10 @@ impl Gateway {
                 address, gateway, ..
             } = &self.names[copy];
             pasc_node::watchdog::beat();
-            let frame = Call { id, ..build(copy)? }.to_frame(address, gateway);
+            // Both attempts panic on a request that meets a bug. If only one does, a bit has flipped.
+            let call = pasc_node::watchdog::catch_panic(|| build(copy))
+                .map_err(|_| Problem::unreadable())??;
+            let frame = Call { id, ..call }.to_frame(address, gateway);
             frame.map_err(|why| Problem::too_large(format!("body: {why}")))
         };
         match (attempt(0), attempt(1)) {

@@ -78,6 +78,12 @@ impl Problem {
         }
     }
 
+    pub(crate) fn unreadable() -> Problem {
+        let detail =
+            "pasc failed to read this request, which is a bug in pasc; the call did not run";
+        Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "unreadable", detail)
+    }
+
     pub(crate) fn busy() -> Problem {
         let detail = "the service is busy or has no quorum; the call did not run";
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "busy", detail)

@@ -23,6 +23,7 @@ impl Bounded {
     /// Opens a file.
     pub fn open(path: &Path) -> io::Result<Bounded> {
         let file = File::open(path)?;
+        crate::inputs::note(path);
         let size = file.metadata().map_or(0, |found| found.len());
         Ok(Bounded {
             size,

@@ -9,19 +9,21 @@
 //!
 //! A [`Codec`] writes a line only if it reads it back as the same record; so nothing is lost.
 
-use crate::json;
+use crate::json::typed::{Context, Origin};
+use crate::json::{self, Style};
+use crate::line::{Object, find_message, record_name};
 use crate::near::did_you_mean;
 use crate::record::{Record, Whose};
 use crate::text::Encoding;
 use crate::unusable::brief;
 use crate::window::MAX_JSON_BYTES;
+use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::program::{HandlerKind, TimerId};
 use pasc_vm::timer::{self, Order, Setting};
 use pasc_vm::types::TypeId;
-use pasc_vm::{Program, Value, wire};
 use serde_json::{Map, Value as Json};
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::fmt::Write;
 use std::io::{self, BufRead, ErrorKind, Read};
 
@@ -71,17 +73,17 @@ pub struct Codec<'p> {
     /// The last record's time.
     time: u64,
     /// The last number of each sender.
-    numbers: BTreeMap<String, u64>,
+    numbers: HashMap<String, u64>,
 }
 
 /// The sender of a message, and the message's number among those of the sender.
-type Sent = Option<(String, u64)>;
+type Sent<'o> = Option<(&'o str, u64)>;
 
 /// What a line says.
-struct Line {
+struct Line<'o> {
     record: Record,
     /// Nothing for a line that holds bytes.
-    sent: Sent,
+    sent: Sent<'o>,
 }
 
 impl<'p> Codec<'p> {
@@ -91,7 +93,7 @@ impl<'p> Codec<'p> {
             whose,
             ordinal: first_ordinal(whose.program) - 1,
             time: 0,
-            numbers: BTreeMap::new(),
+            numbers: HashMap::new(),
         }
     }
 
@@ -101,13 +103,26 @@ impl<'p> Codec<'p> {
         if line.trim_ascii().is_empty() {
             return Ok(None);
         }
+        if let Some(record) = self.read_message(line) {
+            return Ok(Some(record));
+        }
         let json = json::parse::bytes(line, Encoding::Utf8).map_err(|error| error.in_line())?;
         self.read_json(json).map(Some)
     }
 
     /// Like [`Codec::read`], for a line that is already parsed.
     pub fn read_json(&mut self, json: Json) -> Result<Record, String> {
-        let line = self.parse(json)?;
+        self.take(&object_of(json)?)
+    }
+
+    /// Like [`Codec::read`], but only for the lines that [`Object::of_message`] takes.
+    pub(crate) fn read_message(&mut self, line: &[u8]) -> Option<Record> {
+        let object = Object::of_message(self.whose.program, str::from_utf8(line).ok()?)?;
+        self.take(&object).ok()
+    }
+
+    fn take(&mut self, object: &Object) -> Result<Record, String> {
+        let line = self.parse(object)?;
         self.note(&line);
         Ok(line.record)
     }
@@ -116,7 +131,8 @@ impl<'p> Codec<'p> {
     pub fn write(&mut self, record: &Record) -> String {
         let named = self.message_line(record);
         if let Some(text) = named.or_else(|| self.event_line(record))
-            && let Ok(line) = json::parse(&text).and_then(|json| self.parse(json))
+            && let Ok(object) = json::parse(&text).and_then(object_of)
+            && let Ok(line) = self.parse(&object)
             && line.record == *record
         {
             self.note(&line);
@@ -136,10 +152,10 @@ impl<'p> Codec<'p> {
 
     fn note(&mut self, line: &Line) {
         (self.ordinal, self.time) = (line.record.ordinal, line.record.time);
-        if let Some((sender, number)) = &line.sent {
+        if let Some((sender, number)) = line.sent {
             match self.numbers.get_mut(sender) {
-                Some(last) => *last = *number,
-                None => drop(self.numbers.insert(sender.clone(), *number)),
+                Some(last) => *last = number,
+                None => drop(self.numbers.insert(sender.to_owned(), number)),
             }
         }
     }
@@ -156,23 +172,18 @@ impl<'p> Codec<'p> {
             .wrapping_add(1)
     }
 
-    fn parse(&self, json: Json) -> Result<Line, String> {
-        let Json::Object(mut object) = json else {
-            return Err("expected a JSON object, {…}".to_owned());
-        };
+    fn parse<'o>(&self, object: &'o Object) -> Result<Line<'o>, String> {
         let kinds: [(&str, &[&str]); 3] = [
             ("frame", &FRAME_KEYS),
             ("timer", &TIMER_KEYS),
             ("start", &START_KEYS),
         ];
-        let kind = kinds.iter().find(|kind| object.contains_key(kind.0));
+        let kind = kinds.iter().find(|kind| object.has(kind.0));
         let keys = kind.map_or(&KEYS[..], |kind| kind.1);
-        if let Some(unknown) = object.keys().find(|key| !keys.contains(&key.as_str())) {
+        if let Some(unknown) = object.keys().find(|key| !keys.contains(key)) {
             let hint = did_you_mean(unknown, keys.iter().copied());
             return Err(format!("unknown key `{}`{hint}", brief(unknown)));
         }
-        let body = object.get_mut("body").map(Json::take);
-        let object = Object(&object);
         if kind.is_some()
             && let Some(to) = object.text("to")?
             && to != self.whose.own
@@ -191,12 +202,12 @@ impl<'p> Codec<'p> {
                     json::unhex(digits).ok_or("`frame` needs an even number of digits 0-9, a-f")?;
                 (bytes, None)
             }
-            None if object.0.contains_key("timer") => (self.parse_timer(&object)?, None),
-            None if object.0.contains_key("start") => match object.0.get("start") {
+            None if kind.is_none() => self.parse_message(object)?,
+            None if object.has("timer") => (self.parse_timer(object)?, None),
+            None => match object.json("start").as_deref() {
                 Some(Json::Bool(true)) => (timer::start_input().to_vec(), None),
                 _ => return Err("`start` must be `true`".to_owned()),
             },
-            None => self.parse_message(&object, body)?,
         };
         let mut record = Record::new(ordinal, time, frame);
         if let Some(crc) = object.number("record_crc")? {
@@ -216,16 +227,12 @@ impl<'p> Codec<'p> {
             return Err(format!("the program has no timer `{}`{hint}", brief(name)));
         };
         let key_type = program.timers[index].key;
-        let mut key = Vec::new();
-        match (has_key(program, key_type), object.0.get("key")) {
+        let key = match (has_key(program, key_type), object.json("key")) {
             (true, None) => return Err("the key `key` is missing".to_owned()),
             (false, Some(_)) => return Err(format!("the timer `{name}` has no key")),
-            (true, Some(json)) => {
-                let value = json::read_with_defaults(program, key_type, json, "key")?;
-                wire::encode_value(&program.types, key_type, &value, &mut key)?;
-            }
-            (false, None) => {}
-        }
+            (true, Some(json)) => encode(program, key_type, &json, "key")?,
+            (false, None) => Vec::new(),
+        };
         let order = Order {
             timer: TimerId(index as u32),
             now: Setting::NONE,
@@ -246,30 +253,22 @@ impl<'p> Codec<'p> {
             out.push_str("\"timer\": ");
             json::quote(&schema.name, &mut out);
             if has_key(program, schema.key) {
-                let value = wire::decode_value(&program.types, schema.key, key)?;
                 out.push_str(", \"key\": ");
-                json::write(&program.types, schema.key, &value, &mut out);
+                json::write_body(Style::Plain, &program.types, schema.key, key, &mut out)?;
             }
         }
         self.end_line(record, &mut out);
         Some(out)
     }
 
-    fn parse_message(
-        &self,
-        object: &Object,
-        body: Option<Json>,
-    ) -> Result<(Vec<u8>, Sent), String> {
+    fn parse_message<'o>(&self, object: &'o Object) -> Result<(Vec<u8>, Sent<'o>), String> {
         let program = self.whose.program;
         let missing = |key: &str| format!("the key `{key}` is missing");
         let sender = object.text("from")?.ok_or_else(|| missing("from"))?;
         let destination = object.text("to")?.unwrap_or(self.whose.own);
         let name = object.text("type")?.ok_or_else(|| missing("type"))?;
-        let message = program
-            .find_message(name)
-            .and_then(|id| program.message_record(id));
         let types = &program.types;
-        let message = message.ok_or_else(|| {
+        let message = find_message(program, name).ok_or_else(|| {
             let names: Vec<String> = program
                 .messages
                 .iter()
@@ -278,7 +277,10 @@ impl<'p> Codec<'p> {
             let hint = did_you_mean(name, names.iter().map(String::as_str));
             format!("the program has no message `{}`{hint}", brief(name))
         })?;
-        let body = encode_body(program, message, body)?;
+        let body = match &object.body {
+            Some(body) => body,
+            None => &encode_body(program, message, object.json("body").as_deref())?,
+        };
         let number = object
             .number("number")?
             .unwrap_or_else(|| self.next_number(sender));
@@ -289,10 +291,7 @@ impl<'p> Codec<'p> {
             sender: sender.as_bytes(),
             destination: destination.as_bytes(),
         };
-        Ok((
-            frame::build(&header, &body)?,
-            Some((sender.to_owned(), number)),
-        ))
+        Ok((frame::build(&header, body)?, Some((sender, number))))
     }
 
     /// The line of a record that holds a message of the program.
@@ -336,31 +335,33 @@ impl<'p> Codec<'p> {
     }
 }
 
-/// The fields of a message. Its `body` may be left out if all of them have defaults.
-fn read_body(program: &Program, message: TypeId, body: Option<&Json>) -> Result<Value, String> {
-    let read = |json| json::read_with_defaults(program, message, json, "body");
+fn object_of(json: Json) -> Result<Object<'static>, String> {
+    match json {
+        Json::Object(object) => Ok(object.into()),
+        _ => Err("expected a JSON object, {…}".to_owned()),
+    }
+}
+
+fn encode(program: &Program, ty: TypeId, json: &Json, place: &str) -> Result<Vec<u8>, String> {
+    json::read::encode(&Context::of(program, Origin::Trace), ty, json, place)
+}
+
+/// A message's `body` may be left out if all of its fields have defaults.
+fn encode_body(program: &Program, message: TypeId, body: Option<&Json>) -> Result<Vec<u8>, String> {
+    let read = |json| encode(program, message, json, "body");
     match body {
         Some(body) => read(body),
         None => read(&Json::Object(Map::new())).map_err(|_| "the key `body` is missing".to_owned()),
     }
 }
 
-/// The bytes of a body. A large one is freed as soon as it is converted.
-fn encode_body(program: &Program, message: TypeId, body: Option<Json>) -> Result<Vec<u8>, String> {
-    let value = read_body(program, message, body.as_ref())?;
-    drop(body);
-    let mut bytes = Vec::new();
-    wire::encode_value(&program.types, message, &value, &mut bytes)?;
-    Ok(bytes)
-}
-
 /// The `body` of an expected output as [`output_line`] writes it, with its defaults. `None` if the object is not a
 /// message of the program.
 pub fn complete_body(program: &Program, output: &Json) -> Option<String> {
-    let message = program.message_record(program.find_message(output.get("type")?.as_str()?)?)?;
-    let value = read_body(program, message, output.get("body")).ok()?;
+    let message = find_message(program, output.get("type")?.as_str()?)?;
+    let bytes = encode_body(program, message, output.get("body")).ok()?;
     let mut body = String::new();
-    json::write(&program.types, message, &value, &mut body);
+    json::write_body(Style::Plain, &program.types, message, &bytes, &mut body)?;
     Some(body)
 }
 
@@ -373,12 +374,10 @@ fn has_key(program: &Program, key: TypeId) -> bool {
 fn write_message(whose: Whose, frame: &Frame, out: &mut String) -> Option<()> {
     let program = whose.program;
     let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
-    let value = wire::decode_value(&program.types, record, frame.body)?;
     out.push_str("\"type\": ");
-    json::quote(&program.types.name(record), out);
+    json::quote(record_name(program, record)?, out);
     out.push_str(", \"body\": ");
-    json::write(&program.types, record, &value, out);
-    Some(())
+    json::write_body(Style::Plain, &program.types, record, frame.body, out)
 }
 
 /// The number of the process that a line is for. One process alone takes every line, and refuses
@@ -410,22 +409,36 @@ pub(crate) fn receiver_of(json: &Json, processes: &[Whose]) -> Result<usize, Str
 /// The line of a frame that the process sent, with a newline; `sender` says whether it tells from
 /// whom.
 pub fn output_line(whose: Whose, bytes: &[u8], sender: bool) -> String {
-    let message = || {
-        let frame = Frame::parse(bytes).ok()?;
-        let mut out = "{".to_owned();
-        if sender {
-            out.push_str("\"from\": ");
-            json::quote(frame.sender, &mut out);
-            out.push_str(", ");
-        }
-        out.push_str("\"to\": ");
-        json::quote(frame.destination, &mut out);
+    let mut line = String::new();
+    match Frame::parse(bytes) {
+        Ok(frame) => push_output_line(whose, &frame, bytes, sender, &mut line),
+        Err(_) => push_raw_line(bytes, &mut line),
+    }
+    line
+}
+
+/// Like [`output_line`], for a caller that has a buffer, and has parsed the `bytes` into `frame`.
+#[doc(hidden)]
+pub fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool, out: &mut String) {
+    let start = out.len();
+    out.push('{');
+    if sender {
+        out.push_str("\"from\": ");
+        json::quote(frame.sender, out);
         out.push_str(", ");
-        write_message(whose, &frame, &mut out)?;
-        let _ = writeln!(out, ", \"crc\": {}}}", frame.crc);
-        Some(out)
-    };
-    message().unwrap_or_else(|| format!("{{\"frame\": \"{}\"}}\n", json::hex(bytes)))
+    }
+    out.push_str("\"to\": ");
+    json::quote(frame.destination, out);
+    out.push_str(", ");
+    if write_message(whose, frame, out).is_none() {
+        out.truncate(start);
+        return push_raw_line(bytes, out);
+    }
+    out.extend([", \"crc\": ", itoa::Buffer::new().format(frame.crc), "}\n"]);
+}
+
+fn push_raw_line(bytes: &[u8], out: &mut String) {
+    out.extend(["{\"frame\": \"", &json::hex(bytes), "\"}\n"]);
 }
 
 /// The next line without its newline; `None` at the end of the input.
@@ -446,43 +459,4 @@ pub fn read_line(input: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
         return Err(io::Error::new(ErrorKind::InvalidData, text));
     }
     Ok(Some(line))
-}
-
-/// The keys of a line.
-struct Object<'j>(&'j Map<String, Json>);
-
-impl<'j> Object<'j> {
-    fn number(&self, key: &str) -> Result<Option<u64>, String> {
-        let Some(json) = self.0.get(key) else {
-            return Ok(None);
-        };
-        let wrong = || {
-            format!(
-                "`{key}` must be a whole number that is not negative, not {}",
-                json::describe(json)
-            )
-        };
-        json.as_u64().map(Some).ok_or_else(wrong)
-    }
-
-    /// The time of the line. After a `+`, it counts from that of the previous line.
-    fn time(&self, previous: u64) -> Result<u64, String> {
-        let Some(Json::String(text)) = self.0.get("at") else {
-            return Ok(self.number("at")?.unwrap_or(previous));
-        };
-        let (start, text) = text
-            .strip_prefix('+')
-            .map_or((0, text.as_str()), |rest| (previous, rest));
-        let micros = crate::time::micros(text).map_err(|why| format!("`at`: {why}"))?;
-        let micros = u64::try_from(micros).map_err(|_| "`at` cannot be negative")?;
-        Ok(start.saturating_add(micros))
-    }
-
-    fn text(&self, key: &str) -> Result<Option<&'j str>, String> {
-        let Some(json) = self.0.get(key) else {
-            return Ok(None);
-        };
-        let wrong = || format!("`{key}` must be a string, not {}", json::describe(json));
-        json.as_str().map(Some).ok_or_else(wrong)
-    }
 }

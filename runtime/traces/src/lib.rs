@@ -6,8 +6,11 @@
 mod ahead;
 pub mod bounded;
 pub mod frames;
+#[doc(hidden)]
+pub mod inputs;
 pub mod json;
 pub mod jsonl;
+mod line;
 pub mod near;
 mod objects;
 pub mod random;

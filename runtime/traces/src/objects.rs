@@ -81,17 +81,23 @@ impl Objects {
 
     /// Skips the next line without parsing it, if it is exactly this JSON text. Returns whether it was.
     pub fn skip_line(&mut self, input: &mut impl BufRead, text: &str) -> Result<bool, Problem> {
+        let skipped = self.read_line(input, |line| (line == text.as_bytes()).then_some(()));
+        skipped.map(|it| it.is_some())
+    }
+
+    /// Lets `read` try the next line outside of an array. The line stays unread if that gives `None`.
+    pub(crate) fn read_line<T>(
+        &mut self,
+        input: &mut impl BufRead,
+        read: impl FnOnce(&[u8]) -> Option<T>,
+    ) -> Result<Option<T>, Problem> {
         if self.state != State::Bare {
-            return Ok(false);
+            return Ok(None);
         }
         self.line = self.window.line();
         let length = self.window.line_length(input);
         let length = length.map_err(|error| self.problem(error.into()))?;
-        let is_equal = self.window.bytes()[..length] == *text.as_bytes();
-        if is_equal {
-            self.window.skip_line(length);
-        }
-        Ok(is_equal)
+        Ok(read(&self.window.bytes()[..length]).inspect(|_| self.window.skip_line(length)))
     }
 
     fn problem(&self, fault: Fault) -> Problem {

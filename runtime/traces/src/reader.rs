@@ -89,6 +89,7 @@ impl<'p> Reader<'p> {
             (Box::new(std::io::stdin()), 0)
         } else {
             let file = File::open(path).map_err(|error| Unusable::read(&name, &error))?;
+            crate::inputs::note(path);
             let size = file.metadata().map_or(0, |found| found.len());
             (Box::new(file), size)
         };
@@ -207,6 +208,13 @@ impl<'p> Reader<'p> {
                 });
             }
         };
+        if let [codec] = &mut codecs[..]
+            && let Some(record) =
+                objects.read_line(&mut self.input, |line| codec.read_message(line))?
+        {
+            self.number = objects.line();
+            return Ok(Some((0, record)));
+        }
         let json = objects.read(&mut self.input);
         self.number = objects.line();
         let Some(json) = json? else {

@@ -1,15 +1,32 @@
 //! Durations and times as people write them.
 
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
-/// Reads a duration such as `3d` or `1h30m`, or a date or RFC 3339 time from 1970 on, as microseconds.
-pub(crate) fn micros(text: &str) -> Result<i64, String> {
-    duration(text).or_else(|| time(text)).ok_or_else(|| {
-        format!(
+/// Whether a time of day may leave out its zone, and is then UTC.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Zone {
+    Optional,
+    Required,
+}
+
+/// The calendar repeats after 400 years, so it also does after this many.
+const CYCLE_YEARS: u32 = 2000;
+const CYCLE_MICROS: i64 = 5 * 146_097 * 86_400 * 1_000_000;
+
+/// Reads a duration such as `3d` or `1h30m`, a date or an RFC 3339 time, as microseconds.
+pub(crate) fn micros(text: &str, zone: Zone) -> Result<i64, String> {
+    let shown = || crate::brief(text);
+    match duration(text).or_else(|| time(text, zone)) {
+        Some(micros) => Ok(micros),
+        None if time(text, Zone::Optional).is_some() => Err(format!(
+            "the time `{}` has no zone; add `Z` for UTC, or an offset such as `+02:00`",
+            shown()
+        )),
+        None => Err(format!(
             "expected a duration such as `3d` or `1h30m`, or a time such as `2030-01-31T08:00:00Z`, found `{}`",
-            crate::brief(text)
-        )
-    })
+            shown()
+        )),
+    }
 }
 
 fn duration(text: &str) -> Option<i64> {
@@ -19,26 +36,106 @@ fn duration(text: &str) -> Option<i64> {
     if units.any(|unit| unit.starts_with(['M', 'y']) || unit.starts_with("mo")) {
         return None;
     }
-    let size = humantime::parse_duration(size).ok()?;
-    let micros = i64::try_from(size.as_micros()).ok()?;
-    size.subsec_nanos()
+    // humantime can panic if the sum of the terms overflows, so it gets one at a time.
+    let (mut sum, mut rest) = (Duration::ZERO, size);
+    loop {
+        let unit = rest.find(char::is_alphabetic).unwrap_or(rest.len());
+        let next = rest[unit..].find(|it: char| it.is_ascii_digit());
+        let (term, later) = rest.split_at(next.map_or(rest.len(), |it| unit + it));
+        // Only a lone `0` needs no unit.
+        if unit == rest.len() && rest.len() < size.len() {
+            return None;
+        }
+        sum = sum.checked_add(humantime::parse_duration(term).ok()?)?;
+        rest = later;
+        if rest.is_empty() {
+            break;
+        }
+    }
+    let micros = i64::try_from(sum.as_micros()).ok()?;
+    sum.subsec_nanos()
         .is_multiple_of(1000)
         .then_some(sign * micros)
 }
 
-fn time(text: &str) -> Option<i64> {
-    let utc = |text: &str| {
-        let time = humantime::parse_rfc3339_weak(text).ok()?;
-        i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()
-    };
+fn time(text: &str, zone: Zone) -> Option<i64> {
     let (date, clock) = text.split_at_checked(10).filter(|_| text.is_ascii())?;
-    match clock.split_once(['+', '-']) {
-        None if clock.is_empty() => utc(&format!("{date}T00:00:00Z")),
-        None => utc(text),
-        Some((local, offset)) => {
-            let offset = utc(&format!("1970-01-01T{offset}:00Z"))?;
-            let sign = if clock.contains('+') { -1 } else { 1 };
-            Some(utc(&format!("{date}{local}Z"))? + sign * offset)
+    if clock.is_empty() {
+        return utc(date, "T00:00:00");
+    }
+    let (local, suffix) = clock.split_at(clock.find(['Z', '+', '-']).unwrap_or(clock.len()));
+    let offset = |text: &str| {
+        utc("1970-01-01", &format!("T{text}:00")).filter(|_| text.len() == "02:00".len())
+    };
+    let offset = match suffix.split_at_checked(1) {
+        None if zone == Zone::Optional => 0,
+        Some(("Z", "")) => 0,
+        Some(("+", text)) => offset(text)?,
+        Some(("-", text)) => -offset(text)?,
+        _ => return None,
+    };
+    Some(utc(date, local)? - offset)
+}
+
+/// `clock` has no zone. humantime knows no year before 1970, so such a date is moved by whole cycles of the calendar.
+fn utc(date: &str, clock: &str) -> Option<i64> {
+    let (year, rest) = date.split_at(4);
+    let year: u32 = year.parse().ok().filter(|_| !year.starts_with('+'))?;
+    let (year, shift) = match year {
+        ..1970 => (year + CYCLE_YEARS, CYCLE_MICROS),
+        _ => (year, 0),
+    };
+    let time = humantime::parse_rfc3339_weak(&format!("{year}{rest}{clock}")).ok()?;
+    Some(i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()? - shift)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: i64 = 1_000_000;
+
+    #[test]
+    fn dates_and_times_with_a_zone_are_read_everywhere() {
+        for (text, seconds) in [
+            ("2030-01-31", 1_896_048_000),
+            ("2030-01-31T08:00:00+02:00", 1_896_069_600),
+            ("2030-01-31 08:00:00.000-00:30", 1_896_078_600),
+            ("1969-12-31T23:59:59Z", -1),
+            ("1970-01-01T00:00:00+01:00", -3600),
+            ("1900-03-01", -2_203_891_200),
+            ("0001-01-01", -62_135_596_800),
+            ("1h 30m1.5s 500ms", 5402),
+            ("-0", 0),
+        ] {
+            assert_eq!(micros(text, Zone::Required), Ok(seconds * SECOND), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_request_needs_the_zone() {
+        let text = "1970-01-01T08:00:00";
+        assert_eq!(micros(text, Zone::Optional), Ok(8 * 3600 * SECOND));
+        assert!(micros(text, Zone::Required).is_err_and(|it| it.contains("has no zone")));
+    }
+
+    #[test]
+    fn overflows_and_text_after_a_time_are_refused() {
+        for text in [
+            "18446744073709551615s 1000ms",
+            "18446744073709551614s 1s 500ms 500ms",
+            "1s 0",
+            "",
+            "1900-02-29",
+            "+970-01-01",
+            "2030-01-31T08:00:00Zjunk",
+            "2030-01-31T08:00:00Z02:00",
+            "2030-01-31T08:00:00Z+02:00",
+            "2030-01-31T08:00:00+02:00:00.5",
+            "2030-01-31T08:00:00+02:00Z",
+            "2030-01-31T08:00:00 ",
+        ] {
+            assert!(micros(text, Zone::Optional).is_err(), "{text}");
         }
     }
 }

@@ -4,6 +4,7 @@ mod build;
 mod report;
 mod rerun;
 mod shared;
+mod snapshots;
 mod watch;
 
 use crate::load::{self, Loaded, folders};
@@ -11,7 +12,8 @@ use build::{Build, Outcome, Settings};
 use clap::Args;
 use pasc_compare::{Effort, Tally};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::say;
+use pasc_console::report::{quoted, say};
+use pasc_console::review::Review;
 use pasc_lang::{Diagnostic, SourceFile, testing};
 use pasc_run::cli::coverage::CoverageArgs;
 use pasc_run::cli::mode::{self, ModeName};
@@ -30,6 +32,10 @@ Examples:
   Run the tests of all programs in this directory and below:
     pasc test
 
+  Also check the traces against their expected outputs, and the listings; then review what has changed:
+    pasc test --all
+    pasc test --accept
+
   Run only the tests with `deposit` in their names, and repeat them whenever the program changes:
     pasc test bank.pasc --filter deposit --watch";
 
@@ -39,6 +45,15 @@ pub(crate) struct TestArgs {
     /// Programs, test files, or directories to search for both
     #[arg(default_value = ".", value_name = "PATH")]
     files: Vec<PathBuf>,
+    /// Also check the traces against their expected outputs, and the programs against their listings
+    #[arg(long, conflicts_with = "filter")]
+    all: bool,
+    /// Like `--all`, but save the changed outputs and listings; on a terminal, ask about each
+    #[arg(long, conflicts_with_all = ["filter", "watch"])]
+    accept: bool,
+    /// With `--all` or `--accept`: show each difference in full, however long
+    #[arg(long)]
+    full: bool,
     /// Run only the tests whose names contain this text
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
@@ -100,8 +115,36 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
         }
     }
     args.coverage.report(&run.coverage)?;
-    run.report.finish(args.filter.as_deref())?;
+    run.report.summarise(args.filter.as_deref())?;
+    if args.all || args.accept {
+        code = code.max(check_snapshots(args, &mut run.report)?);
+    }
+    run.report.finish()?;
     Ok(code)
+}
+
+fn check_snapshots(args: &TestArgs, report: &mut Report) -> Result<Code, Failed> {
+    if report.has_broken_files() {
+        say("note: traces and listings are checked once all programs compile");
+        return Ok(Code::Done);
+    }
+    let paths = args.files.iter().filter(|it| *it != Path::new("."));
+    let paths: String = paths
+        .map(|it| format!(" {}", quoted(&it.to_string_lossy())))
+        .collect();
+    let review = Review::of_project(args.accept, args.full, format!("pasc test --accept{paths}"));
+    pasc_run::load::hide_warnings();
+    let mut worst = Code::Done;
+    for path in &args.files {
+        for (file, code) in snapshots::check(path, &review)? {
+            report.broken(
+                &file,
+                &Failed::new(code, "a trace or a listing does not match its snapshot"),
+            );
+            worst = worst.max(code);
+        }
+    }
+    Ok(worst)
 }
 
 /// One run through all files.

@@ -78,20 +78,29 @@ impl Report {
         }
     }
 
-    /// Completes the reports and prints the totals. A filter that matched nothing is an error.
-    pub(super) fn finish(self, filter: Option<&str>) -> Result<(), Failed> {
+    pub(super) fn has_broken_files(&self) -> bool {
+        self.broken > 0
+    }
+
+    /// Completes the reports for other programs.
+    pub(super) fn finish(self) -> Result<(), Failed> {
+        if let Some(mut out) = self.json {
+            out.flush()?;
+        }
+        let junit = self.junit;
+        junit.map_or(Ok(()), |it| {
+            it.finish(self.passed + self.failed, self.failed, self.broken)
+        })
+    }
+
+    /// Prints the totals of the tests. A filter that matched nothing is an error.
+    pub(super) fn summarise(&self, filter: Option<&str>) -> Result<(), Failed> {
         let (passed, failed) = (self.passed, self.failed);
         if let Some(filter) = filter.filter(|_| passed + failed + self.broken == 0) {
             let names: Vec<_> = self.left_out.iter().map(|it| format!("{it:?}")).collect();
             let names = names.join(", ");
             let text = format!("no test has `{filter}` in its name; there are {names}");
             return Err(Failed::usage(text));
-        }
-        if let Some(mut out) = self.json {
-            out.flush()?;
-        }
-        if let Some(junit) = self.junit {
-            junit.finish(passed + failed, failed, self.broken)?;
         }
         let broken = match self.broken {
             0 => String::new(),

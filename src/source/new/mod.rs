@@ -1,18 +1,21 @@
-//! `pasc new`: creates a folder with a program and its tests, and either a trace or a cluster file.
+//! `pasc new`: creates a folder with a program, its tests and its listing, and either a trace or a cluster file.
 //!
 //! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` and
 //! `PORT` in them are replaced.
 
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::say;
+use pasc_console::report::{quoted, say};
 use pasc_console::unfinished::Unfinished;
-use std::path::Path;
+use pasc_lang::SourceFile;
+use pasc_testing::listing;
+use std::path::{Path, PathBuf};
 
 #[derive(Args)]
 pub(crate) struct NewArgs {
-    /// Name of the project and its directory: a lowercase letter, then lowercase letters, digits, `-` or `_`
-    name: String,
+    /// Directory of the project; its last part names the program: a lowercase letter, then lowercase letters, digits, `-` or `_`
+    #[arg(value_name = "PATH")]
+    folder: PathBuf,
     /// Create a service that runs on three nodes, with a cluster file
     #[arg(long)]
     replicated: bool,
@@ -47,7 +50,12 @@ fn first_port(folder: &Path) -> u32 {
 
 /// Makes a project.
 pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
-    let name = args.name.as_str();
+    // This drops a final `/`.
+    let folder = &PathBuf::from_iter(args.folder.components());
+    let name = &*folder
+        .file_name()
+        .unwrap_or(folder.as_os_str())
+        .to_string_lossy();
     let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
     let starts = name.starts_with(|c: char| c.is_ascii_lowercase());
     if !starts || !name.chars().all(fits) || name.len() > MAX_NAME {
@@ -67,10 +75,10 @@ pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
              contain only lowercase letters, digits, `-` and `_`, at most {MAX_NAME}{hint}"
         )));
     }
-    let folder = Path::new(name);
-    if folder.exists() {
+    let shown = folder.to_string_lossy();
+    if folder.symlink_metadata().is_ok() {
         return Err(Failed::usage(format!(
-            "`{name}` exists already; choose another name"
+            "`{shown}` exists already; choose another name"
         )));
     }
     let (files, command) = match args.replicated {
@@ -78,21 +86,36 @@ pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
         false => (&FILES[..], format!("run {name}.pasc --trace trace.jsonl")),
     };
     let port = format!("port = {}", first_port(folder));
+    let fill = |text: &str| text.replace("NAME", name).replace("port = PORT", &port);
+    let mut files = Vec::from_iter(files.iter().map(|(file, text)| (fill(file), fill(text))));
+    files.push(listing_of(&files[0])?);
     let created = Unfinished::create(folder, |folder| {
-        std::fs::create_dir(folder)?;
-        files.iter().try_for_each(|(file, text)| {
-            let file = folder.join(file.replace("NAME", name));
-            std::fs::write(
-                file,
-                text.replace("NAME", name).replace("port = PORT", &port),
-            )
-        })
+        std::fs::create_dir_all(folder)?;
+        files
+            .iter()
+            .try_for_each(|(file, text)| std::fs::write(folder.join(file), text))
     });
     created
         .and_then(|((), project)| project.finish())
-        .map_err(|error| Failed::write(name, &error))?;
+        .map_err(|error| Failed::write(&shown, &error))?;
     say(format!(
-        "Created the project `{name}`. Try:\n\n  cd {name}\n  pasc test\n  pasc {command}"
+        "Created the project `{name}`. Try:\n\n  cd {}\n  pasc test --all\n  pasc {command}",
+        quoted(&shown)
     ));
     Ok(Code::Done)
+}
+
+/// The name and text of a program's listing.
+fn listing_of((file, text): &(String, String)) -> Result<(String, String), Failed> {
+    let source = SourceFile::new(file.as_str(), text.as_str());
+    let (program, _) = pasc_run::load::compiled(
+        Path::new(file),
+        source,
+        pasc_run::load::Build::Optimised,
+        false,
+    )?;
+    Ok((
+        format!("{file}.listing"),
+        listing::file(file, &listing::text(&program)),
+    ))
 }

@@ -4,18 +4,20 @@
 //! This file finds, reads and compares listing files, also those of earlier formats. `docs/reference/checking-the-compiler.md#listings` says what
 //! their text promises.
 
+mod interface;
+mod stable;
 mod text;
 mod types;
 
 pub use text::text;
 
-use crate::difference;
+use crate::difference::{self, Style};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 /// The version of the text below the header.
-pub const FORMAT: u32 = 2;
+pub const FORMAT: u32 = 3;
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
@@ -23,7 +25,8 @@ const DESCRIPTION: &str = "description: pasc listing, format ";
 const SNAP_DESCRIPTION: &str = "description: pasc snapshot, format ";
 
 /// The size of the largest listing file.
-const MAX_FILE_BYTES: usize = 16 << 20;
+#[doc(hidden)]
+pub const MAX_FILE_BYTES: usize = 1 << 30;
 
 /// Reads a listing file, also one whose line endings a checkout on Windows has changed.
 pub fn read(path: &Path) -> std::io::Result<String> {
@@ -62,14 +65,13 @@ pub fn find(program: &Path, preferred: Extension) -> PathBuf {
 
 /// Whether a file has the header of a listing, in any format.
 pub fn is_listing(file: &str) -> bool {
-    let header = file.split("---\n").nth(1);
-    header.and_then(format_of).is_some()
+    format(file).is_some()
 }
 
-/// Whether a file is a listing in the format that [`file`] writes.
+/// The format that the header of a file names.
 #[doc(hidden)]
-pub fn is_current(file: &str) -> bool {
-    file.split("---\n").nth(1).and_then(format_of) == Some(FORMAT)
+pub fn format(file: &str) -> Option<u32> {
+    file.split("---\n").nth(1).and_then(format_of)
 }
 
 fn format_of(header: &str) -> Option<u32> {
@@ -80,10 +82,15 @@ fn format_of(header: &str) -> Option<u32> {
     format?.trim().parse().ok()
 }
 
-/// A listing file, in the form of the crate insta: a header between lines of three dashes, the text.
-/// `name` is the name of the program's file, without folders.
+/// A listing file, in the form of the crate insta: a header between lines of three dashes, and then the [`text`] without its hash
+/// and its positions. `name` is the name of the program's file, without folders.
 pub fn file(name: &str, text: &str) -> String {
-    format!("---\nsource: {name}\n{DESCRIPTION}{FORMAT}\n---\n{text}")
+    // A name that ended with three dashes would end the header.
+    let name = stable::printable(name).replace("---", "- - -");
+    format!(
+        "---\nsource: {name}\n{DESCRIPTION}{FORMAT}\n---\n{}",
+        stable::text(text)
+    )
 }
 
 /// What changed between a listing and a program.
@@ -97,6 +104,11 @@ pub struct Changes {
 
 /// Compares a listing file with the text of a program now. The error is a sentence about the file.
 pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>, String> {
+    compare_in(Style::short(coloured), file, now)
+}
+
+#[doc(hidden)]
+pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>, String> {
     let mut parts = file.splitn(3, "---\n");
     let (Some(""), Some(header), Some(kept)) = (parts.next(), parts.next(), parts.next()) else {
         return Err("this is not a listing: its header is missing".to_owned());
@@ -113,9 +125,12 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
         true => &with_identity_of(now, kept),
         false => kept,
     };
-    let now = match format {
-        1 => &without_types(now),
-        _ => now,
+    let now = &match format {
+        1 => without(now, |part| {
+            types::is_section(part) || interface::is_section(part)
+        }),
+        2 => without(now, interface::is_section),
+        _ => stable::text(now),
     };
     let (kept, now) = (kept.trim_end(), now.trim_end());
     let [old, new] = [kept, now].map(|text| match format {
@@ -128,16 +143,16 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
     // Numbers of lines are those of the file.
     let first = header.lines().count() + 3;
     let lines = |text| str::lines(text).collect::<Vec<_>>();
-    let found = difference::between(&lines(kept), &lines(now), first, coloured);
+    let found = difference::between_in(style, &lines(kept), &lines(now), first);
     Ok(found.map(|lines| Changes {
         summary: summary(&sections(&old), &sections(&new)),
         lines,
     }))
 }
 
-/// A text without the parts that format 1 does not have.
-fn without_types(text: &str) -> String {
-    let parts = text.split("\n\n").filter(|part| !types::is_section(part));
+/// A text without the parts that an earlier format does not have.
+fn without(text: &str, is_new: impl Fn(&str) -> bool) -> String {
+    let parts = text.split("\n\n").filter(|part| !is_new(part));
     parts.collect::<Vec<_>>().join("\n\n")
 }
 
@@ -161,22 +176,25 @@ fn with_identity_of(new: &str, old: &str) -> String {
     }
 }
 
+/// The handlers for one message share a title.
+type Sections<'t> = BTreeMap<String, Vec<&'t str>>;
+
 /// The parts of a listing by their titles: the tables, then a part for each handler.
-fn sections(text: &str) -> BTreeMap<String, &str> {
-    let mut parts = BTreeMap::new();
+fn sections(text: &str) -> Sections<'_> {
+    let mut parts = Sections::new();
     for part in text.split("\n\n") {
         let first = part.lines().next().unwrap_or("");
         let title = first.split(" ; ").next().unwrap_or("").trim().to_owned();
         // What is told of the program as a whole changes with every part.
         if !title.starts_with("program ") {
-            parts.insert(title, part);
+            parts.entry(title).or_default().push(part);
         }
     }
     parts
 }
 
 /// The titles of the parts that changed, are new or are gone.
-fn summary(kept: &BTreeMap<String, &str>, now: &BTreeMap<String, &str>) -> String {
+fn summary(kept: &Sections, now: &Sections) -> String {
     let changed = kept
         .iter()
         .filter(|(title, part)| now.get(*title).is_some_and(|n| n != *part));
@@ -198,7 +216,7 @@ fn summary(kept: &BTreeMap<String, &str>, now: &BTreeMap<String, &str>) -> Strin
         let _ = write!(out, "{gap}{word}: {}", titles.join(", "));
     }
     if out.is_empty() {
-        "only its identity changed".to_owned()
+        "only its identity, its name or the order of its handlers changed".to_owned()
     } else {
         out
     }

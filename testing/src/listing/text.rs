@@ -1,7 +1,7 @@
 //! The text of a listing: the disassembly without comments, positions, line numbers and places of constants, so that a
 //! change in one handler shows in that handler alone.
 
-use super::types;
+use super::{interface, types};
 use pasc_vm::Program;
 use pasc_vm::disassemble::disassemble;
 use pasc_vm::program::migrations::FieldMark;
@@ -39,6 +39,7 @@ pub fn text(program: &Program) -> String {
             .is_some_and(|l| matches!(l, "guard:" | "body:"));
         if is_handler {
             if times.is_empty() {
+                out.push_str(&interface::section(program));
                 out.push_str(&types::sections(program));
             }
             let title = part.split(" ; ").next().unwrap_or("").trim().to_owned();

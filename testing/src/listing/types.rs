@@ -38,7 +38,7 @@ pub(super) fn sections(program: &Program) -> String {
     lists.chain(types).chain(packings).collect()
 }
 
-fn section(title: &str, lines: impl IntoIterator<Item = String>) -> String {
+pub(super) fn section(title: &str, lines: impl IntoIterator<Item = String>) -> String {
     let lines: String = lines.into_iter().map(|it| format!("  {it}\n")).collect();
     format!("{title}\n{lines}\n")
 }

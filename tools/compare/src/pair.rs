@@ -5,6 +5,7 @@ use crate::report;
 use crate::values::{self, Mismatch};
 use pasc_vm::Program;
 use pasc_vm::error::{ErrorCode, Refusal, RuntimeError};
+use pasc_vm::natives::Native;
 use pasc_vm::process::trial::{self, Answers};
 use pasc_vm::process::{Failure, Handled, Options, Plain, Process, StartError};
 use pasc_vm::program::HandlerId;
@@ -15,7 +16,7 @@ const WORK_PER_WORD_READ: u64 = 10;
 /// What a step on both builds came to.
 pub(crate) enum Trial {
     Same,
-    /// The unoptimised build reached a limit.
+    /// A build reached a limit that a correct compiler does not rule out.
     Exhausted,
     Differs(Vec<Mismatch>),
 }
@@ -167,7 +168,9 @@ fn ends(program: &Program, [optimised, unoptimised]: &[End; 2]) -> Trial {
     if optimised == unoptimised {
         return Trial::Same;
     }
-    if unoptimised.is_exhausted() {
+    // `debug` statements and the marks for coverage are work that only the optimised build does.
+    let does_more = program.calls(Native::Show) || program.calls(Native::Reach);
+    if unoptimised.is_exhausted() || does_more && optimised.is_exhausted() {
         return Trial::Exhausted;
     }
     let texts = [optimised, unoptimised].map(|end| end.text(program));

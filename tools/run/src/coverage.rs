@@ -1,4 +1,4 @@
-//! Which lines of the user's handlers and functions have run.
+//! Which lines of the user's handlers, migrations and functions have run.
 //!
 //! A line counts if a statement or a handler begins on it. The standard library and test files do not count.
 

@@ -69,6 +69,7 @@ fn run_arguments() -> Result<Code, Failed> {
 
 fn main() -> ExitCode {
     report::choose_colours(None);
+    pasc_traces::inputs::track();
     run_arguments()
         .unwrap_or_else(|failed| failed.report())
         .into()

@@ -398,4 +398,6 @@ pub struct ForClause {
     pub source: Source,
     /// Only those for which this holds.
     pub condition: Option<Expr>,
+    /// The later clauses of a comprehension, each of which runs inside the one before it. They have no `further` of their own.
+    pub further: Vec<ForClause>,
 }

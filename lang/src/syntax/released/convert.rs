@@ -98,7 +98,6 @@ structs! {
     Literal { name, fields, span, depth }
     Expr { kind, span, depth }
     Attempt { body, otherwise }
-    ForClause { first, second, source, condition }
 }
 
 /// The variants that both trees have, and after `else` the arms for the others.

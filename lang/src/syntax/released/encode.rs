@@ -86,6 +86,32 @@ impl Convert for own::Fields {
     }
 }
 
+/// The further clauses take the place of the condition, which comes before them in a call.
+impl Convert for own::ForClause {
+    type Released = ForClause;
+
+    fn convert(self) -> ForClause {
+        let mut condition = self.condition.convert();
+        if let Some(span) = self.further.first().map(|it| it.first.span) {
+            let further = self.further.convert().into_iter().map(|clause| {
+                let body = leaf(ExprKind::Bool(true), span).into();
+                leaf(
+                    ExprKind::Quantifier(name("further for", span), body, clause.into()),
+                    span,
+                )
+            });
+            let parts = condition.into_iter().chain(further).collect();
+            condition = Some(call(name("with further", span), parts));
+        }
+        ForClause {
+            first: self.first.convert(),
+            second: self.second.convert(),
+            source: self.source.convert(),
+            condition,
+        }
+    }
+}
+
 impl Convert for own::Assertion {
     type Released = Expr;
 

@@ -294,7 +294,13 @@ impl Generator {
             self.add(key.clone());
             let (volatile, body) = (self.pick(&["", "volatile "]), self.code(1));
             file.text += &format!("{volatile}timer each{ty}({})\n", self.types.name(ty));
-            file.text += &format!("on timer each{ty}({}) {{\n{body}}}\n", key.text);
+            file.text += &match self.types.get(ty).0 == Kind::Tuple && self.chance(50) {
+                true => format!(
+                    "on timer each{ty}((left, right)) {{\nlet {} = (left, right)\n{body}}}\n",
+                    key.text
+                ),
+                false => format!("on timer each{ty}({}) {{\n{body}}}\n", key.text),
+            };
         }
     }
 

@@ -10,6 +10,7 @@ use sha2::{Digest, Sha256};
 
 use super::names::{InModule, Local};
 use super::operators::binary;
+use super::places::Reach;
 use super::process::Evaluator;
 use super::value::Value;
 use super::{Result, Stop, collections, scalars};
@@ -182,14 +183,27 @@ impl<'p> Evaluator<'p> {
             let arguments = self.all(arguments)?;
             arguments.iter().try_for_each(|it| self.spend_on(it))?;
             let place = self.place(base)?;
-            match (name, self.read(&place)?) {
-                ("push" | "extend", Value::List(_)) => {}
-                ("insert" | "remove", Value::Map(_)) => {
-                    self.note_replaced(&place, arguments.first())
+            let (before, keys): (_, Vec<Value>) = match &arguments[..] {
+                [Value::Map(more)] if name == "extend" => {
+                    (self.read(&place)?, more.keys().collect())
                 }
-                _ => self.note_replaced(&place, None),
-            }
-            return collections::change(self.changeable(&place)?, name, &arguments);
+                _ => (
+                    self.read(&place)?,
+                    arguments.iter().take(1).cloned().collect(),
+                ),
+            };
+            let (is_list, length) = (matches!(before, Value::List(_)), before.len() as i64);
+            drop(before);
+            let result = collections::change(self.changeable(&place)?, name, &arguments)?;
+            let reach = match name {
+                "clear" | "pop_front" | "push_front" => Reach::All,
+                "pop" => Reach::From(length - 1),
+                "push" | "extend" if is_list => Reach::From(length),
+                _ if is_list => Reach::From(arguments[0].int()),
+                _ => Reach::Keys(&keys),
+            };
+            self.note_replaced(&place, &reach);
+            return Ok(result);
         }
         let base = self.expr(base)?;
         if let Some(ExprKind::Lambda(parameter, body)) = arguments.first().map(|it| &it.kind) {

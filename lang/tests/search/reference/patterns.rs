@@ -52,9 +52,13 @@ impl<'p> Evaluator<'p> {
                 fields.map(|it| (value.field(&it.0.text), &it.1)).collect()
             }
         };
-        for (at, pattern) in parts {
-            let place =
-                place.map(|place| place.clone().then(Step::Part(value.parts().0.variant, at)));
+        let whole = pattern;
+        for (index, (at, pattern)) in parts.into_iter().enumerate() {
+            let step = match &whole.kind {
+                PatternKind::Record(_, fields) => Step::Field(&fields[index].0.text),
+                _ => Step::Part(value.parts().0.variant, at),
+            };
+            let place = place.map(|place| place.clone().then(step));
             if !self.matches(pattern, &value.parts().1[at], place.as_ref())? {
                 return Ok(false);
             }
@@ -117,12 +121,22 @@ impl<'p> Evaluator<'p> {
         panic!("no arm matches {subject}")
     }
 
-    /// Calls `visit` for each element that meets the clause's condition, until it returns false.
+    /// Calls `visit` for each element that meets the conditions of all clauses, until it returns false.
     pub(super) fn each(
         &mut self,
         clause: &'p ForClause,
         mut visit: impl FnMut(&mut Self) -> Result<bool>,
     ) -> Result<()> {
+        self.turns(clause, &clause.further, &mut visit).map(drop)
+    }
+
+    /// Returns false if `visit` has.
+    fn turns(
+        &mut self,
+        clause: &'p ForClause,
+        further: &'p [ForClause],
+        visit: &mut dyn FnMut(&mut Self) -> Result<bool>,
+    ) -> Result<bool> {
         let rounds: Box<dyn Iterator<Item = (Value, Value)>> = match &clause.source {
             Source::Range(from, to) => {
                 let numbers = self.expr(from)?.int()..self.expr(to)?.int();
@@ -143,12 +157,16 @@ impl<'p> Evaluator<'p> {
                 if let Some(pattern) = &clause.second {
                     this.matches(pattern, &second, None)?;
                 }
-                Ok::<_, Stop>(!this.holds(clause.condition.as_ref())? || visit(this)?)
+                match (this.holds(clause.condition.as_ref())?, further) {
+                    (false, _) => Ok::<_, Stop>(true),
+                    (true, []) => visit(this),
+                    (true, [next, further @ ..]) => this.turns(next, further, visit),
+                }
             });
             if !continues? {
-                break;
+                return Ok(false);
             }
         }
-        Ok(())
+        Ok(true)
     }
 }

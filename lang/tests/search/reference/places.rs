@@ -10,8 +10,16 @@ use super::process::Evaluator;
 use super::value::Value;
 use super::{Result, Stop};
 
-/// Using such a name is a runtime error, unless the machine cannot tell the new value from the old one.
+/// What happens if the guard of an earlier arm has replaced the part.
 pub(super) const REPLACED: Stop = Stop::Unspecified("a `var` of a pattern whose part was replaced");
+
+/// Which parts inside a place a change replaces, removes or moves.
+pub(super) enum Reach<'v> {
+    All,
+    Keys(&'v [Value]),
+    /// The elements of a list from this index on.
+    From(i64),
+}
 
 #[derive(Clone)]
 pub(super) struct Place<'p> {
@@ -78,34 +86,37 @@ impl<'p> Evaluator<'p> {
         })
     }
 
-    /// Marks the names for parts inside a place that got a new value, or only those under one of its keys.
-    pub(super) fn note_replaced(&mut self, changed: &Place, key: Option<&Value>) {
-        let may_be_same = |steps: (&Step, &Step)| match steps {
+    /// Marks the names for the parts that a change reaches.
+    pub(super) fn note_replaced(&mut self, changed: &Place, reach: &Reach) {
+        let is_same = |steps: (&Step, &Step)| match steps {
             (Step::Index(a), Step::Index(b)) => a == b,
             (Step::Field(a), Step::Field(b)) => a == b,
             (Step::Part(_, a), Step::Part(_, b)) => a == b,
-            _ => true,
+            (Step::Field(name), Step::Part(_, at)) | (Step::Part(_, at), Step::Field(name)) => {
+                *name == at.to_string()
+            }
+            _ => false,
         };
-        let key = key.cloned().map(Step::Index);
         for (_, local) in &mut self.locals {
             if let Local::Alias(place) = local
                 && place.root == changed.root
+                && let Some((outside, inside)) = place.path.split_at_checked(changed.path.len())
+                && outside.iter().zip(&changed.path).all(is_same)
             {
-                let mut inside = place.path.iter().skip(changed.path.len());
-                place.is_replaced |= inside
-                    .any(|it| matches!(it, Step::Index(_) | Step::Part(Some(_), _)))
-                    && place
-                        .path
+                place.is_replaced |= match (reach, inside) {
+                    (Reach::Keys(keys), [Step::Index(key), ..]) => keys.contains(key),
+                    (Reach::From(first), [Step::Index(index), ..]) => index.int() >= *first,
+                    _ => inside
                         .iter()
-                        .zip(changed.path.iter().chain(&key))
-                        .all(may_be_same);
+                        .any(|it| matches!(it, Step::Index(_) | Step::Part(Some(_), _))),
+                };
             }
         }
     }
 
     fn check_replaced(&self, place: &Place) -> Result<()> {
         match place.name.map(|it| &self.locals[it].1) {
-            Some(Local::Alias(it)) if it.is_replaced => Err(REPLACED),
+            Some(Local::Alias(it)) if it.is_replaced => Err(ErrorCode::Assertion.into()),
             _ => Ok(()),
         }
     }

@@ -4,6 +4,7 @@ use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 
 use super::operators::binary;
+use super::places::Reach;
 use super::process::{Evaluator, Timer};
 use super::value::Value;
 use super::{Result, Stop};
@@ -76,7 +77,7 @@ impl<'p> Evaluator<'p> {
                 }
                 self.write(&place, value)?;
                 if operator.is_none() {
-                    self.note_replaced(&place, None);
+                    self.note_replaced(&place, &Reach::All);
                 }
             }
             StatementKind::For { clause, body } => {

@@ -1,6 +1,7 @@
-//! Every use of a `var` name from a pattern, beside code that might replace its part but does not.
+//! `var` names from patterns, beside code that might replace their parts.
 //!
-//! The compiler wraps both in checks, which must change neither the results nor the order of evaluation.
+//! The compiler wraps both in checks. Those must fail exactly if the part was replaced, removed or moved, and must change neither the
+//! results nor the order of evaluation.
 
 use pasc_lang::{SourceFile, codes};
 
@@ -69,4 +70,78 @@ on Go{number}(m) {{
                 >= inputs.len()
         );
     }
+}
+
+/// Changes of a list of lists whose elements are all equal, so that only their identity tells them apart. `$` is the whole.
+const CHANGES: &[&str] = &[
+    "$[a][b] = some(0)",
+    "$[a] = $[b].copy()",
+    "$[a].remove(b)",
+    "$[a].insert(b, some(0))",
+    "$[a].truncate(b); $[a].extend([some(0), some(0), some(0)])",
+    "$[a].pop(); $[a].push(some(0))",
+    "$[a].pop_front(); $[a].push(some(0))",
+    "$[a].push_front(some(0))",
+    "$[a].push(some(0))",
+    "$[a] += [some(0)]",
+    "$.remove(a); $[a] = [some(0), some(0), some(0)]",
+    "$.extend({a: [some(0), some(0), some(0)]})",
+    "if a == b { $.clear() }",
+    "if let some(var n) = $[a][b] { n += 1 }; if a > 5 { $.clear() }",
+    "attempt { $[a][b] = none; assert a == b }",
+    "blank($[a][b])",
+    "blank_at($[a], b)",
+];
+
+/// The ways in which a change is reached from the code that has the name.
+const CALLS: &[&str] = &[
+    "direct(m.a, m.b)",
+    "through(rows, m.a, m.b)",
+    "recursive(m.a, m.b, 3)",
+    "attempt { direct(m.a, m.b); if m.a == 0 { fail }; 1 } else { 2 }",
+];
+
+#[test]
+fn a_part_fails_exactly_if_it_was_replaced_or_moved() {
+    let mut errors = 0;
+    for change in CHANGES {
+        let (direct, through) = (change.replace('$', "rows"), change.replace('$', "them"));
+        let mut text = format!(
+            "state {{ rows: map<int, list<option<int>>> }}
+fn blank(var it: option<int>) {{ it = some(0) }}
+fn blank_at(var row: list<option<int>>, at: int) {{ blank(row[at]) }}
+proc direct(a: int, b: int) -> int {{ {direct}; 1 }}
+fn through(var them: map<int, list<option<int>>>, a: int, b: int) -> int {{ {through}; 1 }}
+proc recursive(a: int, b: int, depth: int) -> int {{
+    if depth == 0 {{ return direct(a, b) }}
+    if let some(var n) = rows[2][depth - 1] {{ n += recursive(a, b, depth - 1) }}
+    1
+}}
+"
+        );
+        let mut inputs = Vec::new();
+        for (number, call) in CALLS.iter().enumerate() {
+            text += &format!(
+                "message Go{number} {{ a: int, b: int }}
+on Go{number}(m) {{
+    rows = {{key: [some(0), some(0), some(0)] for key in 0..3}}
+    if let some(var n) = rows[1][1] {{ n += {call} }}
+}}
+"
+            );
+            inputs.extend((0..9).map(|it| {
+                format!(
+                    "send Go{number} {{ a: {}, b: {} }} from \"a\"",
+                    it / 3,
+                    it % 3
+                )
+            }));
+        }
+        let source = SourceFile::new("replaced.pasc", &text);
+        let tally =
+            compare(&source, &inputs, Builds::All).unwrap_or_else(|it| panic!("{text}\n{it}"));
+        assert_eq!(tally.inputs, inputs.len(), "{change}");
+        errors += tally.errors;
+    }
+    assert!(errors > 100, "{errors}");
 }

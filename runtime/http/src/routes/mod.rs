@@ -341,7 +341,7 @@ fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
         return Ok(&[]);
     };
     let key = match key {
-        [b'"', quoted @ .., b'"'] if !quoted.is_empty() => quoted,
+        [b'"', quoted @ .., b'"'] => quoted,
         _ => key,
     };
     if !(1..=MAX_KEY_BYTES).contains(&key.len()) || values.next().is_some() {

@@ -11,10 +11,8 @@ mod verdict;
 
 pub use handler::current_handler;
 pub(crate) use handler::{enter_handler, leave_handler, name_handlers, suspect_input};
-pub(crate) use threads::{
-    LONGEST_REST, catch_panic, receive, receive_within, rest, spawn_for_handlers,
-};
-pub use threads::{beat, beat_between_tasks, is_panic_fatal, sleep, spawn};
+pub(crate) use threads::{LONGEST_REST, receive, receive_within, rest, spawn_for_handlers};
+pub use threads::{beat, beat_between_tasks, catch_panic, is_panic_fatal, sleep, spawn};
 
 use std::cell::LazyCell;
 use std::io;

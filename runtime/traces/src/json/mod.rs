@@ -19,13 +19,17 @@
 //! Reading back what was written gives the same value. A key that occurs twice is refused, where
 //! other readers take the last.
 
+mod body;
 pub(crate) mod parse;
-mod read;
+pub(crate) mod read;
+pub(crate) mod typed;
 mod write;
 
 pub use parse::parse;
-pub use read::{describe, read, read_request, read_stored, read_with_defaults, unhex};
-pub use write::{Style, hex, quote, write, write_as};
+pub use read::{
+    describe, encode_request, read, read_request, read_stored, read_with_defaults, unhex,
+};
+pub use write::{Style, hex, quote, write, write_as, write_body};
 
 #[cfg(test)]
 mod tests {

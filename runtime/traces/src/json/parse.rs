@@ -10,7 +10,7 @@ use std::cell::Cell;
 use std::io::{self, Read};
 
 /// The most keys and values in one JSON value. A frame of the default size holds half as many numbers.
-const MAX_PARTS: usize = 1 << 22;
+pub(crate) const MAX_PARTS: usize = 1 << 22;
 
 /// Why a text is not JSON.
 pub(crate) struct SyntaxError {

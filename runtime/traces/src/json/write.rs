@@ -1,7 +1,9 @@
-//! Values of the language to JSON, by type.
+//! Writes JSON by type, straight from the bytes of a value.
 
-use pasc_vm::Value;
+use super::body::{Cursor, compare, push_value};
+use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
 use pasc_vm::types::{Type, TypeId, TypeTable};
+use pasc_vm::{Float, Value};
 use serde_json::Value as Json;
 use std::fmt::Write;
 
@@ -45,124 +47,200 @@ impl Style {
 /// Like [`write()`], in any style.
 #[doc(hidden)]
 pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
-    match value {
-        // Writing to a String cannot fail.
-        Value::Int(int) | Value::Duration(int) if style.quotes(*int) => {
-            let _ = write!(out, "\"{int}\"");
-        }
-        Value::Int(int) | Value::Duration(int) => drop(write!(out, "{int}")),
-        Value::Float(zero)
-            if style == Style::Portable && zero.get().to_bits() == (-0f64).to_bits() =>
-        {
-            out.push_str("\"-0.0\"")
-        }
-        Value::Float(float) if float.get().is_finite() => drop(write!(out, "{float}")),
-        Value::Float(infinite) => drop(write!(out, "\"{infinite}\"")),
-        Value::List(items) | Value::Set(items) => {
-            let element = match types.get(ty) {
-                Some(
-                    Type::List { element } | Type::Set { element } | Type::OrderedSet { element },
-                ) => *element,
-                _ => ty,
-            };
-            write_array(style, types, items.iter().map(|item| (&element, item)), out);
-        }
-        Value::Bool(bool) => drop(write!(out, "{bool}")),
-        Value::Text(text) | Value::Address(text) => quote(text, out),
-        Value::Bytes(bytes) => match str::from_utf8(bytes) {
-            Ok(text) => quote(text, out),
-            Err(_) => drop(write!(out, "{{\"hex\": \"{}\"}}", hex(bytes))),
-        },
-        Value::Map(entries) => write_map(style, types, ty, entries, out),
-        Value::Record(values) => {
-            out.push('{');
-            for (index, (field, value)) in types.fields(ty).iter().zip(values).enumerate() {
-                separate(index, out);
-                quote(&field.name, out);
-                out.push_str(": ");
-                write_as(style, types, field.ty, value, out);
-            }
-            out.push('}');
-        }
-        Value::Tuple(values) => {
-            if let Some(Type::Tuple { elements }) = types.get(ty) {
-                write_array(style, types, elements.iter().zip(values), out);
-            }
-        }
-        Value::Option(None) => out.push_str("null"),
-        Value::Option(Some(value)) => {
-            if let Some(Type::Option { value: content }) = types.get(ty) {
-                let named = is_named(types, *content);
-                out.push_str(if named { "{\"some\": " } else { "" });
-                write_as(style, types, *content, value, out);
-                out.push_str(if named { "}" } else { "" });
-            }
-        }
-        Value::Variant(index, values) => match types.variants(ty).get(*index as usize) {
-            Some(variant) if values.is_empty() => quote(&variant.name, out),
-            Some(variant) => {
-                out.push('{');
-                quote(&variant.name, out);
-                out.push_str(": ");
-                write_array(style, types, variant.fields.iter().zip(values), out);
-                out.push('}');
-            }
-            None => {}
-        },
-    }
+    let mut bytes = Vec::new();
+    push_value(value, &mut bytes);
+    let mut writer = Writer {
+        style,
+        types,
+        is_message: false,
+        input: Cursor(&bytes),
+        out,
+    };
+    writer.value(ty);
 }
 
-fn write_array<'v>(
-    style: Style,
-    types: &TypeTable,
-    items: impl Iterator<Item = (&'v TypeId, &'v Value)>,
-    out: &mut String,
-) {
-    out.push('[');
-    for (index, (ty, value)) in items.enumerate() {
-        separate(index, out);
-        write_as(style, types, *ty, value, out);
-    }
-    out.push(']');
-}
-
-fn write_map(
+/// Appends the JSON of a message's body. If the bytes are no value of this type, the result is `None`, and `out` is incomplete.
+#[doc(hidden)]
+pub fn write_body(
     style: Style,
     types: &TypeTable,
     ty: TypeId,
-    entries: &[(Value, Value)],
+    body: &[u8],
     out: &mut String,
-) {
-    let (key_type, value_type) = match types.get(ty) {
-        Some(Type::Map { key, value } | Type::OrderedMap { key, value }) => (*key, *value),
-        _ => (ty, ty),
+) -> Option<()> {
+    let mut writer = Writer {
+        style,
+        types,
+        is_message: true,
+        input: Cursor(body),
+        out,
     };
-    let is_numeric = |(key, _): &(Value, Value)| match key {
-        Value::Text(text) | Value::Address(text) => text.parse::<u32>().is_ok(),
-        key => matches!(key, Value::Int(_)),
-    };
-    let would_move =
-        style == Style::Portable && entries.len() > 1 && entries.iter().any(is_numeric);
-    let as_object = has_text_keys(types, key_type) && !would_move;
-    out.push(if as_object { '{' } else { '[' });
-    for (index, (key, value)) in entries.iter().enumerate() {
-        separate(index, out);
-        match key {
-            _ if !as_object => {
-                out.push('[');
-                write_as(style, types, key_type, key, out);
-                out.push_str(", ");
+    writer.value(ty)?;
+    writer.input.0.is_empty().then_some(())
+}
+
+struct Writer<'a> {
+    style: Style,
+    types: &'a TypeTable,
+    /// In a message, keys must ascend and addresses cannot be empty.
+    is_message: bool,
+    input: Cursor<'a>,
+    out: &'a mut String,
+}
+
+impl<'a> Writer<'a> {
+    fn value(&mut self, ty: TypeId) -> Option<()> {
+        match self.types.get(ty)? {
+            Type::Int | Type::Duration => {
+                let int = self.input.int()?;
+                self.word(self.style.quotes(int), itoa::Buffer::new().format(int));
             }
-            Value::Text(text) | Value::Address(text) => quote(text, out),
-            Value::Int(int) => quote(&int.to_string(), out),
-            Value::Bool(bool) => quote(&bool.to_string(), out),
-            _ => quote("", out),
+            Type::Float => {
+                let float = self.input.float()?;
+                self.word(self.quotes(float), &float.to_string());
+            }
+            Type::Bool => *self.out += if self.input.bool()? { "true" } else { "false" },
+            Type::Text => quote(self.input.text()?, self.out),
+            Type::Address => {
+                let is_valid =
+                    |it: &&str| !self.is_message || (1..=MAX_ADDRESS_BYTES).contains(&it.len());
+                quote(self.input.text().filter(is_valid)?, self.out);
+            }
+            Type::Bytes => {
+                let bytes = self.input.bytes()?;
+                match str::from_utf8(bytes) {
+                    Ok(text) => quote(text, self.out),
+                    Err(_) => self.out.extend(["{\"hex\": \"", &hex(bytes), "\"}"]),
+                }
+            }
+            Type::List { element } => {
+                let count = self.input.count()?;
+                self.array(std::iter::repeat_n(*element, count))?;
+            }
+            Type::Set { element } | Type::OrderedSet { element } => self.set(*element)?,
+            Type::Map { key, value } | Type::OrderedMap { key, value } => self.map(*key, *value)?,
+            Type::Record { fields, .. } => {
+                self.out.push('{');
+                for (index, field) in fields.iter().enumerate() {
+                    separate(index, self.out);
+                    quote(&field.name, self.out);
+                    *self.out += ": ";
+                    self.value(field.ty)?;
+                }
+                self.out.push('}');
+            }
+            Type::Tuple { elements } => self.array(elements.iter().copied())?,
+            Type::Option { value } => match self.input.bool()? {
+                false => *self.out += "null",
+                true if is_named(self.types, *value) => {
+                    self.named("some", |it| it.value(*value))?
+                }
+                true => self.value(*value)?,
+            },
+            Type::Enum { variants, .. } => {
+                let variant = variants.get(self.input.tag()?)?;
+                match &variant.fields[..] {
+                    [] => quote(&variant.name, self.out),
+                    fields => self.named(&variant.name, |it| it.array(fields.iter().copied()))?,
+                }
+            }
         }
-        out.push_str(if as_object { ": " } else { "" });
-        write_as(style, types, value_type, value, out);
-        out.push_str(if as_object { "" } else { "]" });
+        Some(())
     }
-    out.push(if as_object { '}' } else { ']' });
+
+    fn quotes(&self, float: Float) -> bool {
+        !float.get().is_finite()
+            || self.style == Style::Portable && float.to_bits() == (-0f64).to_bits()
+    }
+
+    fn word(&mut self, is_quoted: bool, word: &str) {
+        match is_quoted {
+            true => quote(word, self.out),
+            false => *self.out += word,
+        }
+    }
+
+    /// An object with one key.
+    fn named(&mut self, name: &str, content: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+        self.out.push('{');
+        quote(name, self.out);
+        *self.out += ": ";
+        content(self)?;
+        self.out.push('}');
+        Some(())
+    }
+
+    fn array(&mut self, of: impl Iterator<Item = TypeId>) -> Option<()> {
+        self.out.push('[');
+        for (index, ty) in of.enumerate() {
+            separate(index, self.out);
+            self.value(ty)?;
+        }
+        self.out.push(']');
+        Some(())
+    }
+
+    /// Checks that the next key may follow the `last` one, and makes it the last.
+    fn ascends(&self, key: TypeId, last: &mut Option<Cursor<'a>>) -> Option<()> {
+        let last = last.replace(self.input).filter(|_| self.is_message);
+        let is_lower = |last| compare(self.types, key, last, self.input).is_lt();
+        last.is_none_or(is_lower).then_some(())
+    }
+
+    fn set(&mut self, element: TypeId) -> Option<()> {
+        let mut last = None;
+        self.out.push('[');
+        for index in 0..self.input.count()? {
+            separate(index, self.out);
+            self.ascends(element, &mut last)?;
+            self.value(element)?;
+        }
+        self.out.push(']');
+        Some(())
+    }
+
+    fn map(&mut self, key: TypeId, value: TypeId) -> Option<()> {
+        let (count, mut last) = (self.input.count()?, None);
+        let would_move = self.style == Style::Portable
+            && count > 1
+            && self.has_numeric_key(count, key, value)?;
+        let is_object = has_text_keys(self.types, key) && !would_move;
+        self.out.push(if is_object { '{' } else { '[' });
+        for index in 0..count {
+            separate(index, self.out);
+            self.ascends(key, &mut last)?;
+            if is_object {
+                self.key(key)?;
+                *self.out += ": ";
+                self.value(value)?;
+            } else {
+                self.array([key, value].into_iter())?;
+            }
+        }
+        self.out.push(if is_object { '}' } else { ']' });
+        Some(())
+    }
+
+    fn key(&mut self, ty: TypeId) -> Option<()> {
+        match self.types.get(ty)? {
+            Type::Int => quote(itoa::Buffer::new().format(self.input.int()?), self.out),
+            Type::Bool => quote(&self.input.bool()?.to_string(), self.out),
+            _ => self.value(ty)?,
+        }
+        Some(())
+    }
+
+    fn has_numeric_key(&self, count: usize, key: TypeId, value: TypeId) -> Option<bool> {
+        let mut ahead = self.input;
+        for _ in 0..count {
+            match ahead.value(self.types, key)? {
+                Value::Text(text) | Value::Address(text) if text.parse::<u32>().is_err() => {}
+                _ => return Some(!matches!(self.types.get(key)?, Type::Bool)),
+            }
+            ahead.value(self.types, value)?;
+        }
+        Some(false)
+    }
 }
 
 fn separate(index: usize, out: &mut String) {
@@ -184,12 +262,18 @@ pub(super) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
 
 /// Appends a JSON string.
 pub fn quote(text: &str, out: &mut String) {
+    let is_special = |byte| matches!(byte, ..b' ' | b'"' | b'\\');
+    // Without an early exit, the compiler checks many bytes at once.
     match text
         .bytes()
-        .any(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))
+        .fold(false, |found, byte| found | is_special(byte))
     {
         true => out.push_str(&Json::from(text).to_string()),
-        false => out.extend(["\"", text, "\""]),
+        false => {
+            out.push('"');
+            out.push_str(text);
+            out.push('"');
+        }
     }
 }
 

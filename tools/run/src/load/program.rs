@@ -26,6 +26,24 @@ pub fn keep_debug() {
     KEEPS_DEBUG.store(true, Ordering::Relaxed);
 }
 
+/// Whether this command has shown the warnings of its programs already.
+static HIDES_WARNINGS: AtomicBool = AtomicBool::new(false);
+
+/// Programs that are compiled from now on do not show their warnings.
+#[doc(hidden)]
+pub fn hide_warnings() {
+    HIDES_WARNINGS.store(true, Ordering::Relaxed);
+}
+
+/// The program as a server runs it, whether or not this command prints the values of `debug`.
+#[doc(hidden)]
+pub fn without_debug(path: &Path) -> Result<Program, Failed> {
+    let before = KEEPS_DEBUG.swap(false, Ordering::Relaxed);
+    let program = program(path);
+    KEEPS_DEBUG.store(before, Ordering::Relaxed);
+    program
+}
+
 fn extras() -> Extras {
     Extras {
         debug: KEEPS_DEBUG.load(Ordering::Relaxed),
@@ -202,7 +220,7 @@ pub fn compiled(
         Build::Unoptimised => pasc_lang::compile_unoptimised(&source),
     };
     let compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
-    if shows_warnings {
+    if shows_warnings && !HIDES_WARNINGS.load(Ordering::Relaxed) {
         show(&compiled.warnings, &source);
     }
     intact(&compiled.program, path)?;

@@ -7,15 +7,19 @@
 mod flip;
 mod settings;
 mod sink;
+mod snapshot;
 mod stats;
 mod world;
 
 pub use flip::find_process;
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
+#[doc(hidden)]
+pub use snapshot::Snapshots;
 
 use crate::process::{Subject, resume};
 use pasc_compare::{Builds, Comparison, Verdict};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::review::Review;
 use pasc_traces::{Reader, Whose};
 use pasc_vm::record::contents::Contents;
 use std::path::Path;
@@ -34,7 +38,15 @@ pub fn run_compared(
     trace: &Path,
     settings: &Settings,
 ) -> Result<Code, Failed> {
-    run_from(None, subjects, builds, trace, settings)
+    let (review, options) = (&Review::new(false, false), Vec::new());
+    run_from(
+        None,
+        subjects,
+        builds,
+        trace,
+        settings,
+        &Snapshots { review, options },
+    )
 }
 
 /// Like [`run_compared`], but the first process can continue from a saved state.
@@ -45,6 +57,7 @@ pub fn run_from(
     builds: &[Builds],
     trace: &Path,
     settings: &Settings,
+    snapshots: &Snapshots,
 ) -> Result<Code, Failed> {
     let resumed_at = state.as_ref().map(Contents::time);
     let all: Vec<Whose> = subjects.iter().map(Subject::whose).collect();
@@ -73,10 +86,10 @@ pub fn run_from(
     if settings.repairs {
         processes.iter_mut().for_each(|it| it.enable_repair());
     }
-    let sink = sink::Sink::open(settings, all)?;
+    let sink = sink::Sink::open(settings, all, snapshots)?;
     let mut world = world::World::new(settings, processes, comparisons, flips, sink);
     world.resumed_at = resumed_at;
     let ended = world.feed(&mut trace);
     let ended = ended.and_then(|()| world.check_counts(&trace));
-    Ok(world.finish(ended))
+    Ok(world.finish(ended, snapshots.review.project_command.is_none()))
 }

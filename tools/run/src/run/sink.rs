@@ -1,10 +1,10 @@
 //! Where the outputs of a run go: to the standard output, or into a comparison with a file.
 
 use super::settings::{OutputForm, Settings};
+use super::snapshot::{Snapshot, Snapshots};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
-use pasc_console::report::coloured;
-use pasc_testing::Expected;
+use pasc_testing::expected::Failure;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::frame::Frame;
 
@@ -16,29 +16,33 @@ pub(super) struct Sink<'p> {
     several: bool,
     /// The messages taken so far.
     pub(super) taken: u64,
-    /// The file of `--expect`, with its name.
-    expected: Option<(String, Expected<'p>)>,
+    /// The line of the last message.
+    line: String,
+    snapshot: Option<Snapshot<'p>>,
 }
 
 impl<'p> Sink<'p> {
-    pub(super) fn open(settings: &Settings, processes: Vec<Whose<'p>>) -> Result<Sink<'p>, Failed> {
-        let several = processes.len() > 1;
-        let expected = settings.expect.map(|path| {
-            let name = path.display().to_string();
-            Expected::open(path, &name, processes).map(|expected| (name, expected))
-        });
+    pub(super) fn open(
+        settings: &Settings,
+        processes: Vec<Whose<'p>>,
+        snapshots: &Snapshots<'p>,
+    ) -> Result<Sink<'p>, Failed> {
         Ok(Sink {
             out: Standard::new(),
             form: settings.output,
-            several,
+            several: processes.len() > 1,
             taken: 0,
-            expected: expected.transpose()?,
+            line: String::new(),
+            snapshot: settings
+                .expect
+                .map(|it| Snapshot::open(it, processes, snapshots))
+                .transpose()?,
         })
     }
 
     /// Takes a message, unless a fault has damaged it.
     pub(super) fn output(&mut self, whose: Whose, bytes: &[u8]) -> Result<(), Failed> {
-        Frame::parse(bytes).map_err(|refusal| {
+        let frame = Frame::parse(bytes).map_err(|refusal| {
             let text = format!("a message was damaged before it was written: {refusal}");
             Failed::new(Code::Trap, text)
         })?;
@@ -46,11 +50,23 @@ impl<'p> Sink<'p> {
         if self.form == OutputForm::Frames {
             return self.out.write(bytes);
         }
-        let line = jsonl::output_line(whose, bytes, self.several);
-        match &mut self.expected {
-            Some((_, expected)) => Ok(expected.take(line.trim_end())?),
-            None => self.out.write(line.as_bytes()),
+        self.line.clear();
+        jsonl::push_output_line(whose, &frame, bytes, self.several, &mut self.line);
+        match &mut self.snapshot {
+            Some(snapshot) => snapshot.output(self.line.trim_end()),
+            None => self.out.write(self.line.as_bytes()),
         }
+    }
+
+    /// Takes an input that failed, and returns whether that was expected.
+    pub(super) fn failure(&mut self, failure: impl FnOnce() -> Failure) -> Result<bool, Failed> {
+        self.snapshot
+            .as_mut()
+            .map_or(Ok(false), |it| it.failure(&failure()))
+    }
+
+    pub(super) fn may_accept(&self) -> bool {
+        self.snapshot.as_ref().is_some_and(Snapshot::may_accept)
     }
 
     /// Writes a line that is no message.
@@ -67,20 +83,11 @@ impl<'p> Sink<'p> {
         self.out.is_closed()
     }
 
-    /// The end of the outputs. A difference from what was expected is a failure; of a run that was
-    /// cut off nothing further is expected.
-    pub(super) fn finish(&mut self, cut_off: bool) -> Result<(), Failed> {
+    /// Ends the outputs, and returns whether they were saved as the expected ones. A difference that is not accepted is a failure.
+    pub(super) fn finish(&mut self, cut_off: bool) -> Result<bool, Failed> {
         self.out.flush()?;
-        let Some((name, expected)) = self.expected.take() else {
-            return Ok(());
-        };
-        let Some(shown) = expected.finish(cut_off, coloured())? else {
-            return Ok(());
-        };
-        let text = format!(
-            "the outputs differ from {name} (- expected, + sent)\n{}",
-            shown.trim_end()
-        );
-        Err(Failed::new(Code::Found, text))
+        self.snapshot
+            .take()
+            .map_or(Ok(false), |it| it.finish(cut_off))
     }
 }

@@ -18,12 +18,17 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{clear_progress, say};
 use pasc_host::trace::{Outcome, start_before};
+use pasc_testing::expected::Failure;
 use pasc_traces::{Problem, Reader, Record, jsonl};
 use pasc_vm::Value;
 use pasc_vm::extension::observer;
 use pasc_vm::frame::Frame;
 use std::collections::VecDeque;
+use std::fmt::{self, Display};
 use std::time::Instant;
+
+/// Where in the trace an input comes from. Only a report formats it.
+type Place<'a> = &'a dyn Display;
 
 /// A message between two processes on its way.
 struct Sent {
@@ -117,7 +122,7 @@ impl<'a> World<'a> {
                 Err(problem) => return Err(skippable(problem)),
             };
             self.consequences = 0;
-            let place = trace.place();
+            let place = fmt::from_fn(|f| f.write_str(&trace.place()));
             let intact = next.as_ref().is_none_or(|(_, record)| record.is_intact());
             if intact && !std::mem::replace(&mut self.has_started, true) {
                 self.start(next.as_ref(), &place)?;
@@ -185,7 +190,7 @@ impl<'a> World<'a> {
     }
 
     /// Runs `on start` in all processes, before the first intact input.
-    fn start(&mut self, first: Option<&(usize, Record)>, place: &str) -> Result<(), Failed> {
+    fn start(&mut self, first: Option<&(usize, Record)>, place: Place) -> Result<(), Failed> {
         for index in 0..self.members.len() {
             let own = first.filter(|(of, _)| *of == index);
             let time = first.map_or(0, |(_, record)| record.time);
@@ -209,7 +214,7 @@ impl<'a> World<'a> {
     }
 
     /// Fires the timers that are due by a time, the earliest first, if that is for the run to do.
-    fn fire_until(&mut self, until: u64, place: &str) -> Result<(), Failed> {
+    fn fire_until(&mut self, until: u64, place: Place) -> Result<(), Failed> {
         while self.settings.timers == TimersBy::Auto && !self.is_over() {
             let running = self.members.iter_mut().enumerate();
             let running = running.filter(|(index, _)| !self.stopped[*index]);
@@ -242,7 +247,7 @@ impl<'a> World<'a> {
     }
 
     /// Hands one input over, writes what is sent, and looks at the state as far as that is asked for.
-    fn handle(&mut self, index: usize, mut record: Record, place: &str) -> Result<(), Failed> {
+    fn handle(&mut self, index: usize, mut record: Record, place: Place) -> Result<(), Failed> {
         if self.is_over() {
             return Ok(());
         }
@@ -264,10 +269,11 @@ impl<'a> World<'a> {
         }
         let several = self.members.len() > 1;
         let member = &mut self.members[index];
-        let place = match several {
-            true => format!("{place}: {}", member.whose().own),
-            false => place.to_owned(),
-        };
+        let (line, own) = (place, member.whose().own);
+        let place = fmt::from_fn(|f| match several {
+            true => write!(f, "{line}: {own}"),
+            false => line.fmt(f),
+        });
         if self.flips.is_due(self.inputs) {
             self.sink.flush()?;
         }
@@ -284,18 +290,22 @@ impl<'a> World<'a> {
         }
         let handled = match handled {
             Ok(handled) => handled,
-            Err(failure) => return self.stop(index, ended(&place, &failure)),
+            Err(failure) => return self.stop(index, ended(&place.to_string(), &failure)),
         };
         match handled {
             Outcome::Done(sent) => self.send(index, sent, &place)?,
             Outcome::Unhandled => {}
             Outcome::Refused(refusal) => {
-                let code = refusal.code();
-                self.tell(format!("warning: {place}: refused {code}: {refusal}"))?;
+                if !self.sink.failure(|| Failure::of_refusal(refusal))? {
+                    let code = refusal.code();
+                    self.tell(format!("warning: {place}: refused {code}: {refusal}"))?;
+                }
             }
             Outcome::Failed(error) => {
-                self.tell(format!("error: {place}: {error}"))?;
-                self.code = self.code.max(Code::Runtime);
+                if !self.sink.failure(|| Failure::of_error(&error))? {
+                    self.tell(format!("error: {place}: {error}"))?;
+                    self.code = self.code.max(Code::Runtime);
+                }
             }
         }
         self.show_changes()?;
@@ -318,7 +328,7 @@ impl<'a> World<'a> {
     }
 
     /// Compares the builds on the input that a process gets next, if that was asked for.
-    fn compare(&mut self, index: usize, record: &Record, place: &str) -> Result<(), Failed> {
+    fn compare(&mut self, index: usize, record: &Record, place: Place) -> Result<(), Failed> {
         let Some(comparison) = self.comparisons.get_mut(index) else {
             return Ok(());
         };
@@ -343,7 +353,7 @@ impl<'a> World<'a> {
     }
 
     /// Writes messages; those to other processes are on their way.
-    fn send(&mut self, index: usize, sent: Vec<Vec<u8>>, place: &str) -> Result<(), Failed> {
+    fn send(&mut self, index: usize, sent: Vec<Vec<u8>>, place: Place) -> Result<(), Failed> {
         for frame in sent {
             match self.sink.output(self.members[index].whose(), &frame) {
                 Err(failed) if failed.code == Code::Trap => {
@@ -358,7 +368,8 @@ impl<'a> World<'a> {
             let destination = Frame::parse(&frame).map(|frame| frame.destination);
             let mut addresses = self.members.iter().map(|member| member.whose().own);
             if let Some(to) = addresses.position(|own| destination == Ok(own)) {
-                let place = place.split(": ").next().unwrap_or(place).to_owned();
+                let place = place.to_string();
+                let place = place.split(": ").next().unwrap_or(&place).to_owned();
                 self.queue.push_back(Sent { to, frame, place });
             }
         }
@@ -366,14 +377,14 @@ impl<'a> World<'a> {
     }
 
     /// Looks at the invariants, if that was asked for.
-    fn check_invariants(&mut self, index: usize, place: &str) -> Result<(), Failed> {
+    fn check_invariants(&mut self, index: usize, place: Place) -> Result<(), Failed> {
         if !self.settings.checks_invariants {
             return Ok(());
         }
         let violation = self.members[index].violation();
         self.show_debugged()?;
         match violation {
-            Err(failure) => self.stop(index, ended(place, &failure)),
+            Err(failure) => self.stop(index, ended(&place.to_string(), &failure)),
             Ok(None) => Ok(()),
             Ok(Some(text)) => {
                 let text = format!("{place}: after this message {text}");
@@ -405,7 +416,7 @@ impl<'a> World<'a> {
     }
 
     /// Prints the final states, failures and counts. Returns the highest exit code.
-    pub(super) fn finish(mut self, ended: Result<(), Failed>) -> Code {
+    pub(super) fn finish(mut self, ended: Result<(), Failed>, shows_counts: bool) -> Code {
         clear_progress();
         let broken = ended.is_err();
         let mut failures = Vec::from_iter(ended.err());
@@ -418,7 +429,14 @@ impl<'a> World<'a> {
             failures.extend(self.show_stats(form).err());
         }
         // What was sent before a failure has been sent.
-        failures.extend(self.sink.finish(broken).err());
+        match self
+            .sink
+            .finish(broken || self.stopped.contains(&true) && self.sink.may_accept())
+        {
+            // The runtime errors are now expected.
+            Ok(true) => self.code = Code::Done,
+            finished => failures.extend(finished.err()),
+        }
         // If a file or pipe cut the run short, a flip that it never reached is not the user's mistake.
         if !self.sink.is_closed() && failures.iter().all(|failed| failed.code != Code::Io) {
             failures.extend(self.flips.unused(self.inputs).err());
@@ -429,7 +447,7 @@ impl<'a> World<'a> {
             .iter()
             .map(Failed::report)
             .fold(self.code, Code::max);
-        if !self.sink.is_closed() {
+        if shows_counts && !self.sink.is_closed() {
             self.tally.notes().for_each(|it| say(format!("note: {it}")));
             say(self.summary());
         }

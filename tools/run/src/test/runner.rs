@@ -49,6 +49,8 @@ pub(super) struct Runner<'a, 'p> {
     pub(super) script: &'a Script,
     /// The variables that probes cannot compute themselves.
     pub(super) variables: BTreeMap<&'a str, Value>,
+    /// The turns of all loops that have begun.
+    pub(super) turns: usize,
     /// Whether the next step is `expect error`.
     pub(super) may_fail: bool,
     /// The runtime error that it will check.
@@ -86,6 +88,7 @@ impl<'a, 'p> Runner<'a, 'p> {
             numbers: BTreeMap::new(),
             script,
             variables: BTreeMap::new(),
+            turns: 0,
             may_fail: false,
             error: None,
         };

@@ -4,12 +4,16 @@ use super::runner::{Runner, Stepped, broken};
 use crate::literal::literal;
 use crate::message;
 use pasc_console::exit::Code;
+use pasc_console::report::grouped;
 use pasc_lang::Span;
 use pasc_lang::testing::{Action, Assertion, Operand, ProbeId, Setup, Step};
 use pasc_vm::Value;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::timer::start_input;
 use pasc_vm::types::Type;
+
+/// The most turns of all loops of one test. Nested loops could otherwise run for days.
+const MAX_TURNS: usize = 2_000_000;
 
 /// The error has the step that failed.
 type Followed = Result<(), (Span, (Code, String))>;
@@ -71,10 +75,24 @@ impl<'a> Runner<'a, '_> {
     }
 
     fn repeat(&mut self, probe: ProbeId, body: &'a [Step], span: &mut Span) -> Stepped {
-        let (types, (ty, turns)) = (&self.program.types, self.value(probe)?);
+        let too_long = |(code, text): (Code, String)| {
+            (
+                code,
+                text + "\n   = a test computes all turns of a loop before the first one runs",
+            )
+        };
+        let (types, (ty, turns)) = (&self.program.types, self.value(probe).map_err(too_long)?);
         let (Some(Type::List { element }), Value::List(turns)) = (types.get(ty), turns) else {
             unreachable!("the probe of a loop gives a list")
         };
+        self.turns += turns.len();
+        if self.turns > MAX_TURNS {
+            let text = format!(
+                "the loops of this test have more than {} turns in all; use smaller ranges, or split the test",
+                grouped(MAX_TURNS as u64)
+            );
+            return Err((Code::Found, text));
+        }
         for turn in turns {
             let Value::Record(values) = turn else {
                 unreachable!("a turn is a record")

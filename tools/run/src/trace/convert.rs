@@ -3,6 +3,7 @@
 //! What is malformed ends the conversion, or is reported and left out.
 
 use super::writer::Writer;
+use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::say;
@@ -22,6 +23,10 @@ pub fn convert(
         Form::Jsonl => Form::Frames,
         Form::Frames => Form::Jsonl,
     };
+    // Such a conversion loses nothing, so it may replace its input.
+    if !skips_malformed && canonical(input) == canonical(output) {
+        pasc_traces::inputs::release(output);
+    }
     let mut writer = Writer::create(output, whose, other)?;
     let mut progress = Progress::of("record");
     loop {

@@ -1,5 +1,7 @@
 //! `pasc run`: gives a trace to one process or several, and prints what they send.
 
+mod recorded;
+
 use super::coverage::CoverageArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
@@ -8,11 +10,12 @@ use crate::cli::{PROGRAM, assignment, placement};
 use crate::coverage::Coverage;
 use crate::load;
 use crate::process::{Subject, TimersBy};
-use crate::run::{OutputForm, Settings, StateForm, StatsForm, find_process};
+use crate::run::{OutputForm, Settings, Snapshots, StateForm, StatsForm, find_process};
 use clap::Args;
 use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_console::review::Review;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use pasc_vm::process::Options;
@@ -30,7 +33,7 @@ Examples:
     pasc run bank.pasc --trace trace.jsonl
 
   Save the output, then check that a later run prints the same:
-    pasc run bank.pasc --trace trace.jsonl > expected.jsonl
+    pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl --accept
     pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl
 
   Flip bit 5 of the variable `total` just before the program handles the fourth input:
@@ -60,6 +63,12 @@ pub struct RunArgs {
     /// Compare the output with this file instead of printing it; exit 1 if they differ
     #[arg(long, value_name = "FILE", conflicts_with = "output")]
     expect: Option<PathBuf>,
+    /// With `--expect`: save the output, and any runtime errors and refusals, in that file
+    #[arg(long, requires = "expect", conflicts_with_all = ["flip", "from"])]
+    accept: bool,
+    /// With `--expect`: show the whole difference, however long
+    #[arg(long, requires = "expect")]
+    full: bool,
     /// Check the invariants after every message and stop at the first violation
     #[arg(long)]
     check: bool,
@@ -152,6 +161,32 @@ pub trait NodeSupport {
 }
 
 pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
+    if let Some(expected) = args.expect.as_ref().filter(|_| args.accept) {
+        if args.mode.len() > 1 {
+            return Err(Failed::usage("`--accept` takes one `--mode`"));
+        }
+        // If the file is also the program or the trace, reading that protects it again.
+        pasc_traces::inputs::release(expected);
+    }
+    run_reviewed(args, node, &Review::new(args.accept, args.full))
+}
+
+/// Runs a trace of a project, with the options that its file of expected outputs has recorded.
+#[doc(hidden)]
+pub fn run_recorded(
+    [program, trace, expected]: [&Path; 3],
+    node: &dyn NodeSupport,
+    review: &Review,
+) -> Result<Code, Failed> {
+    pasc_traces::inputs::release(expected);
+    run_reviewed(
+        &recorded::arguments(program, trace, expected)?,
+        node,
+        review,
+    )
+}
+
+fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Result<Code, Failed> {
     if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
         let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
         return Err(Failed::usage(text));
@@ -161,7 +196,7 @@ pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     }
     load::keep_debug();
     if let [mode] = args.mode[..] {
-        return run_in(mode, args, node);
+        return run_in(mode, args, node, review);
     }
     if args.trace.as_os_str() == "-" || args.trace.metadata().is_ok_and(|it| !it.is_file()) {
         return Err(Failed::usage(
@@ -171,7 +206,7 @@ pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     let mut result = Code::Done;
     for &mode in &args.mode {
         say(format!("== {}", mode.label()));
-        let code = run_in(mode, args, node)?;
+        let code = run_in(mode, args, node, review)?;
         if result == Code::Done {
             result = code;
         }
@@ -179,7 +214,16 @@ pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     Ok(result)
 }
 
-fn run_in(mode: ModeName, args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
+fn run_in(
+    mode: ModeName,
+    args: &RunArgs,
+    node: &dyn NodeSupport,
+    review: &Review,
+) -> Result<Code, Failed> {
+    let snapshots = Snapshots {
+        review,
+        options: recorded::options(args),
+    };
     let settings = Settings {
         mode,
         timers: args.timers,
@@ -222,7 +266,14 @@ fn run_in(mode: ModeName, args: &RunArgs, node: &dyn NodeSupport) -> Result<Code
         ));
     }
     let (code, observed) = observer::collect(|| {
-        crate::run::run_from(state, &subjects, &builds, &args.trace, &settings)
+        crate::run::run_from(
+            state,
+            &subjects,
+            &builds,
+            &args.trace,
+            &settings,
+            &snapshots,
+        )
     });
     if let Some(program) = covered.filter(|_| code.is_ok()) {
         let mut coverage = Coverage::default();
@@ -230,14 +281,17 @@ fn run_in(mode: ModeName, args: &RunArgs, node: &dyn NodeSupport) -> Result<Code
         args.coverage.report(&coverage)?;
     }
     drop(builds);
-    if matches!(code, Ok(Code::Found)) && may_expect_released_layout(args, &subjects) {
+    if matches!(code, Ok(Code::Found))
+        && !args.accept
+        && may_expect_released_layout(args, &subjects)
+    {
         say(
             "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
         );
         subjects
             .iter_mut()
             .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return crate::run::run_from(None, &subjects, &[], &args.trace, &settings);
+        return crate::run::run_from(None, &subjects, &[], &args.trace, &settings, &snapshots);
     }
     code
 }

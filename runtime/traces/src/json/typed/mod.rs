@@ -1,0 +1,376 @@
+//! Reads JSON by type, straight into the bytes of a value.
+//!
+//! serde supplies the syntax, so the same code reads text and parsed JSON. A value of the wrong type does not stop the parser: it gives
+//! a [`Mismatch`], and the rest of the enclosing array or object is still read. That way, a misspelt field is reported instead of the field
+//! that it leaves missing.
+
+mod arrays;
+mod objects;
+
+use super::body::{Cursor, compare, push_bytes, push_value};
+use super::read::describe;
+use super::write::is_named;
+use crate::near::did_you_mean;
+use crate::time::{self, Zone};
+use crate::unusable::brief;
+use pasc_vm::program::FieldDefault;
+use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
+use pasc_vm::types::{Type, TypeId, TypeTable};
+use pasc_vm::{Float, Program, Value, wire};
+use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::{Number, Value as Json};
+use std::cell::Cell;
+use std::fmt::{self, Display};
+use std::ops::Range;
+
+pub(crate) use objects::Key;
+
+/// The most memory that defaults add to one value. Without a limit, a short list of `{}` could fill the memory.
+const MAX_DEFAULT_BYTES: usize = 1 << 27;
+
+/// Where JSON comes from, which decides a few details.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// A parameter, or a call of the library.
+    Setting,
+    /// A message of a trace.
+    Trace,
+    /// A message over HTTP. Integers may be in quotes, and a time of day needs its zone.
+    Request,
+    /// A value of a state. Integers may be in quotes, maps and sets keep their order, and any map may be an array of pairs.
+    Dump,
+}
+
+/// What is the same for all parts of a value.
+pub(crate) struct Context<'p> {
+    pub(super) types: &'p TypeTable,
+    defaults: &'p [FieldDefault],
+    origin: Origin,
+    /// The memory of the defaults so far.
+    default_bytes: Cell<usize>,
+}
+
+impl<'p> Context<'p> {
+    pub(super) fn new(
+        types: &'p TypeTable,
+        defaults: &'p [FieldDefault],
+        origin: Origin,
+    ) -> Context<'p> {
+        Context {
+            types,
+            defaults,
+            origin,
+            default_bytes: Cell::new(0),
+        }
+    }
+
+    pub(crate) fn of(program: &'p Program, origin: Origin) -> Context<'p> {
+        Context::new(&program.types, &program.lifetime.defaults, origin)
+    }
+
+    fn is_message(&self) -> bool {
+        matches!(self.origin, Origin::Trace | Origin::Request)
+    }
+
+    /// Appends the value of a field that is left out.
+    fn push_default(&self, record: TypeId, index: usize, out: &mut Vec<u8>) -> Outcome {
+        let field = &self.types.fields(record)[index];
+        let is_it = |it: &&FieldDefault| (it.record, it.field as usize) == (record, index);
+        let Some(default) = self.defaults.iter().find(is_it) else {
+            return refuse(format_args!("the field `{}` is missing", field.name));
+        };
+        self.default_bytes
+            .update(|sum| sum + memory(&default.value));
+        if self.default_bytes.get() > MAX_DEFAULT_BYTES {
+            return refuse(format_args!(
+                "too large; defaults add at most {MAX_DEFAULT_BYTES} bytes to a value"
+            ));
+        }
+        if self.is_message() {
+            return wire::encode_value(self.types, field.ty, &default.value, out).or_else(refuse);
+        }
+        push_value(&default.value, out);
+        Ok(())
+    }
+
+    /// The value at the start of these bytes, as an error shows it.
+    fn show(&self, ty: TypeId, bytes: &[u8]) -> String {
+        let value = Cursor(bytes).value(self.types, ty);
+        value.map_or_else(String::new, |it| {
+            brief(&it.display(self.types, ty)).to_string()
+        })
+    }
+}
+
+/// About how many bytes a value takes.
+fn memory(value: &Value) -> usize {
+    let parts = match value {
+        Value::Int(_) | Value::Bool(_) | Value::Duration(_) | Value::Float(_) => 0,
+        Value::Text(text) | Value::Address(text) => text.len(),
+        Value::Bytes(bytes) => bytes.len(),
+        Value::List(items)
+        | Value::Set(items)
+        | Value::Record(items)
+        | Value::Tuple(items)
+        | Value::Variant(_, items) => items.iter().map(memory).sum(),
+        Value::Map(entries) => entries.iter().map(|(k, v)| memory(k) + memory(v)).sum(),
+        Value::Option(content) => content.as_deref().map_or(0, memory),
+    };
+    size_of::<Value>() + parts
+}
+
+/// Why a value does not fit its type. It starts with the place inside the value, as in `.votes[3]: expected int, found true`.
+pub(crate) struct Mismatch(String);
+
+impl Mismatch {
+    /// The same, seen from the value that holds this one at `step`.
+    #[cold]
+    fn within(self, step: impl Display) -> Mismatch {
+        Mismatch(format!("{step}{self}"))
+    }
+}
+
+impl Display for Mismatch {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+pub(crate) type Outcome<T = ()> = Result<T, Mismatch>;
+
+#[cold]
+fn refuse<T>(why: impl Display) -> Outcome<T> {
+    Err(Mismatch(format!(": {why}")))
+}
+
+/// Reads one value of a type, and appends its bytes.
+pub(crate) struct Typed<'a> {
+    context: &'a Context<'a>,
+    ty: TypeId,
+    out: &'a mut Vec<u8>,
+}
+
+impl<'a> Typed<'a> {
+    pub(crate) fn new(context: &'a Context<'a>, ty: TypeId, out: &'a mut Vec<u8>) -> Typed<'a> {
+        Typed { context, ty, out }
+    }
+
+    fn part(&mut self, ty: TypeId) -> Typed<'_> {
+        Typed::new(self.context, ty, self.out)
+    }
+
+    /// The type of a value that is not `null`. An option that does not name its content stands for that content.
+    fn present(&mut self) -> Option<&'a Type> {
+        let types = self.context.types;
+        match types.get(self.ty)? {
+            Type::Option { value } if !is_named(types, *value) => {
+                self.out.push(1);
+                self.ty = *value;
+                types.get(*value)
+            }
+            other => Some(other),
+        }
+    }
+
+    #[cold]
+    fn wrong<T>(&self, found: impl Into<Json>) -> Outcome<T> {
+        let (expected, found) = (self.context.types.name(self.ty), describe(&found.into()));
+        refuse(format_args!("expected {expected}, found {found}"))
+    }
+
+    fn push_word(&mut self, word: i64) -> Outcome {
+        self.out.extend(word.to_le_bytes());
+        Ok(())
+    }
+
+    fn number(mut self, number: Number) -> Outcome {
+        let float = || number.as_f64().and_then(Float::new);
+        match self.present() {
+            Some(Type::Int | Type::Duration) if let Some(int) = number.as_i64() => {
+                self.push_word(int)
+            }
+            Some(Type::Int | Type::Duration) if number.is_u64() => {
+                let name = self.context.types.name(self.ty);
+                refuse(format_args!(
+                    "{number} is outside of {name}, which ends at {}",
+                    i64::MAX
+                ))
+            }
+            Some(Type::Float) if let Some(float) = float() => {
+                self.push_word(float.to_bits().cast_signed())
+            }
+            _ => self.wrong(number),
+        }
+    }
+
+    fn string(mut self, text: &str) -> Outcome {
+        let origin = self.context.origin;
+        let takes_quoted = matches!(origin, Origin::Request | Origin::Dump);
+        match self.present() {
+            Some(Type::Address)
+                if self.context.is_message() && !(1..=MAX_ADDRESS_BYTES).contains(&text.len()) =>
+            {
+                refuse(format_args!(
+                    "an address has 1 to {MAX_ADDRESS_BYTES} bytes"
+                ))
+            }
+            Some(Type::Text | Type::Address | Type::Bytes) => {
+                push_bytes(text.as_bytes(), self.out);
+                Ok(())
+            }
+            Some(Type::Int | Type::Duration)
+                if takes_quoted && let Some(int) = plain_integer(text) =>
+            {
+                self.push_word(int)
+            }
+            Some(Type::Duration) => {
+                let zone = if origin == Origin::Request {
+                    Zone::Required
+                } else {
+                    Zone::Optional
+                };
+                self.push_word(time::micros(text, zone).or_else(refuse)?)
+            }
+            Some(Type::Float) if let Some(float) = Float::parse(text) => {
+                self.push_word(float.to_bits().cast_signed())
+            }
+            Some(Type::Enum { .. }) => {
+                let fields = self.variant(text)?;
+                check_carries(text, fields, 0)
+            }
+            _ => self.wrong(text),
+        }
+    }
+
+    /// Appends the tag of a variant, and returns the types that it carries.
+    fn variant(&mut self, name: &str) -> Outcome<&'a [TypeId]> {
+        let types = self.context.types;
+        let variants = types.variants(self.ty);
+        let Some(tag) = variants.iter().position(|it| it.name == name) else {
+            let hint = did_you_mean(name, variants.iter().map(|it| it.name.as_str()));
+            return refuse(format_args!(
+                "{} has no variant `{}`{hint}",
+                types.name(self.ty),
+                brief(name)
+            ));
+        };
+        self.out.push(tag as u8);
+        Ok(&variants[tag].fields)
+    }
+
+    /// Leaves room for the size of a collection, and returns where its entries start.
+    fn open(&mut self) -> usize {
+        self.out.extend([0; 4]);
+        self.out.len()
+    }
+
+    fn close(&mut self, start: usize, count: usize) {
+        self.out[start - 4..start].copy_from_slice(&(count as u32).to_le_bytes());
+    }
+
+    /// Closes a set or map, whose entries each begin with their key.
+    fn close_sorted(
+        &mut self,
+        start: usize,
+        key: TypeId,
+        noun: &str,
+        entries: &mut [Range<usize>],
+    ) -> Outcome {
+        self.close(start, entries.len());
+        let (types, bytes) = (self.context.types, &self.out[..]);
+        let at = |entry: &Range<usize>| Cursor(&bytes[entry.clone()]);
+        let order =
+            |left: &Range<usize>, right: &Range<usize>| compare(types, key, at(left), at(right));
+        if entries.is_sorted_by(|left, right| order(left, right).is_lt()) {
+            return Ok(());
+        }
+        entries.sort_by(order);
+        if let Some(pair) = entries.windows(2).find(|it| order(&it[0], &it[1]).is_eq()) {
+            return refuse(format_args!(
+                "the {noun} {} occurs twice",
+                self.context.show(key, at(&pair[0]).0)
+            ));
+        }
+        if self.context.origin != Origin::Dump || types.get(self.ty).is_some_and(Type::is_sorted) {
+            self.arrange(start, entries.iter().cloned());
+        }
+        Ok(())
+    }
+
+    /// Replaces the bytes from `start` on with these parts of them.
+    fn arrange(&mut self, start: usize, parts: impl Iterator<Item = Range<usize>>) {
+        let end = self.out.len();
+        parts.for_each(|part| self.out.extend_from_within(part));
+        self.out.drain(start..end);
+    }
+}
+
+/// An integer as the writer spells it, without `+` or leading zeros.
+fn plain_integer(text: &str) -> Option<i64> {
+    let int = text.parse().ok()?;
+    (itoa::Buffer::new().format(int) == text).then_some(int)
+}
+
+fn check_carries(variant: &str, fields: &[TypeId], found: usize) -> Outcome {
+    match fields.len() {
+        expected if expected == found => Ok(()),
+        expected => refuse(format_args!(
+            "the variant `{variant}` carries {expected} values, not {found}"
+        )),
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for Typed<'_> {
+    type Value = Outcome;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Outcome, D::Error> {
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Typed<'_> {
+    type Value = Outcome;
+
+    fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.write_str("a JSON value")
+    }
+
+    fn visit_unit<E>(self) -> Result<Outcome, E> {
+        let is_option = matches!(self.context.types.get(self.ty), Some(Type::Option { .. }));
+        self.out.push(0);
+        Ok(if is_option { Ok(()) } else { self.wrong(()) })
+    }
+
+    fn visit_bool<E>(mut self, value: bool) -> Result<Outcome, E> {
+        let is_bool = matches!(self.present(), Some(Type::Bool));
+        self.out.push(u8::from(value));
+        Ok(if is_bool { Ok(()) } else { self.wrong(value) })
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Outcome, E> {
+        Ok(self.number(value.into()))
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Outcome, E> {
+        Ok(self.number(value.into()))
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Outcome, E> {
+        Ok(match Number::from_f64(value) {
+            Some(number) => self.number(number),
+            None => self.wrong(value),
+        })
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Outcome, E> {
+        Ok(self.string(value))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, items: A) -> Result<Outcome, A::Error> {
+        self.array(items)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, entries: A) -> Result<Outcome, A::Error> {
+        self.object(entries)
+    }
+}

@@ -1,0 +1,128 @@
+//! What `pasc test --all` checks after the tests: the traces of a project against their expected outputs, and its listings.
+//!
+//! `X.jsonl` is a trace if `X.expected.jsonl` lies beside it, or if its folder is named `traces`. A name that ends with `trace.jsonl` is
+//! one too, and has `expected.jsonl` in place of that ending. The trace belongs to the nearest program.
+
+use crate::load::folders::Found;
+use crate::run::replay::Node;
+use crate::source::listing;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::{count, painted, say};
+use pasc_console::review::Review;
+use pasc_run::cli::run::run_recorded;
+use pasc_run::folder::canonical;
+use pasc_testing::listing::Extension;
+use std::path::{Path, PathBuf};
+
+const TRACE: &str = "trace.jsonl";
+const EXPECTED: &str = "expected.jsonl";
+const GREEN: u8 = 32;
+const RED: u8 = 31;
+
+/// Checks a folder, or a program with the traces in and below its folder. Returns the files that have failed, each with its exit code.
+pub(super) fn check(path: &Path, review: &Review) -> Result<Vec<(PathBuf, Code)>, Failed> {
+    let folder = match path.is_dir() {
+        true => path,
+        false => path
+            .parent()
+            .filter(|it| *it != Path::new(""))
+            .unwrap_or(Path::new(".")),
+    };
+    let found = Found::below(folder)?;
+    let programs = Vec::from_iter(listing::programs_of(&found));
+    let is_wanted = |program: &Path| path.is_dir() || canonical(program) == canonical(path);
+    let (traces, mut results) = (traces(&found.recordings), Vec::new());
+    for (trace, expected) in &traces {
+        let ran = match program_of(trace, &programs) {
+            Ok(program) if is_wanted(program) => {
+                run_recorded([program, trace, expected], &Node, review)
+            }
+            Err(failed) if path.is_dir() => Err(failed),
+            _ => continue,
+        };
+        let code = ran.unwrap_or_else(|failed| failed.report());
+        let (word, colour) = if code == Code::Done {
+            ("ok", GREEN)
+        } else {
+            ("FAILED", RED)
+        };
+        say(format!("{} {}", painted(word, colour), trace.display()));
+        results.push((trace.clone(), code));
+    }
+    let passed = results.iter().filter(|it| it.1 == Code::Done).count();
+    say(format!(
+        "{} passed, {} failed",
+        count(passed, "trace"),
+        results.len() - passed
+    ));
+    let is_unused = |it: &&PathBuf| {
+        path.is_dir() && name(it).ends_with(EXPECTED) && traces.iter().all(|trace| trace.1 != **it)
+    };
+    for file in found.recordings.iter().filter(is_unused) {
+        let text = format!(
+            "{}: no trace belongs to it; rename it after its trace, or delete it",
+            file.display()
+        );
+        results.push((file.clone(), Failed::new(Code::Found, text).report()));
+    }
+    results.push((
+        path.to_owned(),
+        listing::review_all(path, Extension::Listing, review)?,
+    ));
+    results.retain(|it| it.1 != Code::Done);
+    Ok(results)
+}
+
+fn name(file: &Path) -> String {
+    file.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
+}
+
+/// The traces among these files, each with the file of its expected outputs.
+fn traces(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
+    let expected_of = |file: &PathBuf| {
+        let (name, beside) = (name(file), file.with_extension(EXPECTED));
+        let is_in_traces = file.parent().is_some_and(|it| it.ends_with("traces"));
+        match name.strip_suffix(TRACE) {
+            _ if name.ends_with(EXPECTED) => None,
+            Some(start) if !beside.exists() => {
+                Some(file.with_file_name(format!("{start}{EXPECTED}")))
+            }
+            _ => (is_in_traces || beside.exists()).then_some(beside),
+        }
+    };
+    files
+        .iter()
+        .filter_map(|it| Some((it.clone(), expected_of(it)?)))
+        .collect()
+}
+
+/// The program in the nearest folder that has any. Among several, it is the one that the trace, or else the folder, is named after.
+fn program_of<'p>(trace: &Path, programs: &'p [PathBuf]) -> Result<&'p PathBuf, Failed> {
+    let stem = |file: &Path| name(file).split('.').next().unwrap_or_default().to_owned();
+    for folder in trace.ancestors().skip(1) {
+        let near = Vec::from_iter(programs.iter().filter(|it| it.parent() == Some(folder)));
+        let named = |wanted: String| near.iter().find(|it| stem(it) == wanted);
+        match (
+            &near[..],
+            named(stem(trace)).or_else(|| named(name(&canonical(&folder.join("."))))),
+        ) {
+            ([], _) => {}
+            ([program], _) | (_, Some(program)) => return Ok(program),
+            ([first, ..], None) => {
+                let (trace, example) =
+                    (trace.display(), format!("{}.{}", stem(first), name(trace)));
+                let text = format!(
+                    "{trace}: several programs are near it; start its name with that of its program, as in `{example}`"
+                );
+                return Err(Failed::usage(text));
+            }
+        }
+    }
+    Err(Failed::usage(format!(
+        "{}: there is no program in its folder or above",
+        trace.display()
+    )))
+}
