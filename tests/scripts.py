@@ -58,8 +58,10 @@ SHORT = {
     "restores": [
         "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside released_load",
         "tests/services/dump_flips.py --flips 30",
+        "tests/services/damaged_dumps.py",
     ],
     "life": ["tests/services/life.py clocks mailboxes starvation own_messages proxies stops", "tests/services/payouts.py --seconds 1"],
+    "production": ["tests/services/production.py"],
     "metrics": ["tests/servers/metrics.py"],
     "library": ["tests/stdlib/compare.py --cases 20000"],
     "http": ["tests/services/calls.py", "tests/services/descriptors.py"],

@@ -39,9 +39,10 @@ spec:
   serviceName: shop
   replicas: 3
   ordinals: { start: 1 }
-  # The first member is not ready until others run. Updates still replace one pod at a time.
+  # The first member is not ready until others run.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # A rolling update would stop a pod even while another is down. `packaging/kubernetes/roll shop` replaces the pods instead.
+  updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: shop }
   template:
@@ -85,7 +86,7 @@ spec:
             - { name: clients, containerPort: 8080 }
             - { name: nodes, containerPort: 18080 }
             - { name: metrics, containerPort: 9141 }
-          # A member waits up to a minute for its own name.
+          # The name service may give a pod's old address for half a minute. The member waits for the new one.
           startupProbe:
             httpGet: { path: /health, port: metrics }
             periodSeconds: 2

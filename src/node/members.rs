@@ -14,6 +14,8 @@ use pasc_console::report::say;
 use pasc_host::Span;
 use pasc_host::config::check_socket;
 use pasc_host::members::Member;
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -116,14 +118,30 @@ fn list(plan: &Plan) -> Result<Code, Failed> {
             .filter(|it| it.role.is_some() && !it.is_outside()),
     );
     if members.is_empty() {
-        return Err(Failed::io(
-            "no node tells its list of members. Only a service or an ensemble has one, once it is founded and runs this release of pasc. \
-             `pasc status` shows which nodes answer",
-        ));
+        let cause = |it: &Entry| {
+            Some(format!(
+                "\n  {}: {}",
+                it.node,
+                escaped(it.answer.as_ref().err()?)
+            ))
+        };
+        let causes = String::from_iter(entries.iter().filter_map(cause));
+        return Err(Failed::io(format!(
+            "no node tells its list of members. Only a service or an ensemble has one, once it is founded and runs this release of pasc{causes}"
+        )));
     }
     let heading = ["ID", "ADDRESS", "ROLE", "HAS DATA"].map(str::to_owned);
     let rows = Vec::from_iter([heading].into_iter().chain(members.into_iter().map(row)));
     print(aligned(&rows))?;
+    for entry in entries.iter().filter(|it| !it.is_outside()) {
+        if let Err(cause) = &entry.answer {
+            say(format!(
+                "note: {}: {}",
+                escaped(&entry.node),
+                escaped(cause)
+            ));
+        }
+    }
     Ok(Code::Done)
 }
 
@@ -180,8 +198,31 @@ pub(super) fn repeat(
 ) -> Result<(), Failed> {
     let began = Instant::now();
     let now = || began.elapsed().as_micros() as u64;
+    // Why each node has not answered.
+    let mut causes = BTreeMap::<&str, io::Error>::new();
+    let mut may_have_acted = false;
     loop {
-        let answer = ask(plan, asking.next(now())?, probe, message)?;
+        let process = asking.next(now()).map_err(|mut failed| {
+            failed.text += &describe(&causes);
+            failed
+        })?;
+        let node = plan.members.nodes[process.node].as_str();
+        let answer = match ask(plan, process, probe, message, &mut may_have_acted)? {
+            Ok(answer) => {
+                causes.remove(node);
+                Some(answer)
+            }
+            Err(cause) => {
+                causes.insert(node, cause);
+                None
+            }
+        };
+        let is_refused = |it: &io::Error| it.kind() == ErrorKind::PermissionDenied;
+        let refusals = causes.values().filter(|it| is_refused(it)).count();
+        if !may_have_acted && refusals == plan.members.nodes.len() {
+            let text = "no node can be asked, so nothing was changed";
+            return Err(Failed::io(format!("{text}{}", describe(&causes))));
+        }
         if asking.take_answer(answer.as_deref(), now())? {
             return Ok(());
         }
@@ -189,26 +230,40 @@ pub(super) fn repeat(
     }
 }
 
-/// The answer of a process, unless it cannot be reached.
+fn describe(causes: &BTreeMap<&str, io::Error>) -> String {
+    let line = |(node, cause): (_, &io::Error)| match cause.kind() {
+        ErrorKind::WouldBlock | ErrorKind::TimedOut => format!("\n  {node}: no answer in time"),
+        _ => format!("\n  {node}: {}", escaped(&cause.to_string())),
+    };
+    causes.iter().map(line).collect()
+}
+
+/// The answer of a process, or why there is none. `was_sent` is set once the message may have left.
 fn ask(
     plan: &Plan,
     process: &Member,
     probe: &str,
     message: &dyn Fn(&[u8]) -> String,
-) -> Result<Option<Vec<u8>>, Failed> {
+    was_sent: &mut bool,
+) -> Result<io::Result<Vec<u8>>, Failed> {
     let program = &plan.programs[process.kind];
     let encode = |message: &str| from_json(program, ["pasc-members", &process.address], message);
     let exchange = |session: &mut Session, frame: &[u8]| {
-        session.send(frame).ok()?;
-        session.receive(Instant::now() + PATIENCE).ok()
+        session.send(frame)?;
+        session.receive(Instant::now() + PATIENCE)
     };
-    let (probe, endpoint) = (encode(probe)?, plan.endpoint(process.node).ok());
-    let Some(mut session) = endpoint.and_then(|it| Session::open(&it, PATIENCE).ok()) else {
-        return Ok(None);
-    };
+    let (probe, endpoint) = (encode(probe)?, plan.endpoint(process.node));
     // A node that hangs would act on the request when it resumes, even after a refusal.
-    match exchange(&mut session, &probe) {
-        Some(answer) => Ok(exchange(&mut session, &encode(&message(&answer))?)),
-        None => Ok(None),
+    let probed = endpoint
+        .map_err(|failed| io::Error::other(failed.text))
+        .and_then(|it| Session::open(&it, PATIENCE))
+        .and_then(|mut session| Ok((exchange(&mut session, &probe)?, session)));
+    match probed {
+        Ok((answer, mut session)) => {
+            let frame = encode(&message(&answer))?;
+            *was_sent = true;
+            Ok(exchange(&mut session, &frame))
+        }
+        Err(cause) => Ok(Err(cause)),
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod cert;
+mod derived;
 mod logging;
 pub(crate) mod members;
 mod roll;
@@ -17,6 +18,7 @@ pub(crate) mod zookeeper;
 
 use crate::load::cluster;
 use clap::Args;
+use derived::Derived;
 use logging::LogForm;
 use pasc_cluster::{Plan, check_is_protected, restart, supervise_with};
 use pasc_console::exit::{Code, Failed};
@@ -83,8 +85,13 @@ fn node_after(
         let index = plan.choose(args.name.as_deref())?;
         pasc_backup::check_no_restore_is_pending(&plan, index)?;
         plan.read_secrets(index)?;
+        plan.derived = Derived::of(args).to_bytes()?;
         prepare(&plan, index).map(|()| plan)
     })?;
+    run_prepared(plan, args, cores)
+}
+
+fn run_prepared(plan: Plan, args: &NodeArgs, cores: Option<[usize; 2]>) -> Result<Code, Failed> {
     let index = plan.choose(args.name.as_deref())?;
     logging::start(args.log, plan.members.nodes[index].clone());
     if !pasc_node::IS_OPTIMISED {

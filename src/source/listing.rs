@@ -158,6 +158,11 @@ fn one(
         ));
     }
     replace_file(&kept, file.as_bytes())?;
+    if program.handlers.is_empty() {
+        say(format!(
+            "warning: {shown} has no handler, so its listing has no code. Its functions appear in the listings of the programs that use them"
+        ));
+    }
     tally.written += 1;
     say(format!(
         "{shown}: {}",

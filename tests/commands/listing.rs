@@ -289,7 +289,7 @@ fn a_change_in_one_handler_leaves_the_others_alone() {
         .replace("send Watch", "send Look");
     file(&folder, "lease.pasc", renamed);
     let ran = pasc(&["listing", &text(&folder)]);
-    let said = "lease.pasc: changed: `messages`; new: `on Look`; gone: `on Watch`\n";
+    let said = "lease.pasc: changed: `interface`, `messages`; new: `on Look`; gone: `on Watch`\n";
     assert!(ran.err.contains(said), "{}", ran.err);
 }
 

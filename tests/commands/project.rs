@@ -61,7 +61,7 @@ fn a_new_project_writes_nothing_over_and_has_a_proper_name() {
     for (name, said) in [
         ("there", "`there` exists already"),
         ("My Bank", "how about `my-bank`?"),
-        ("../out", "how about `out`?"),
+        ("deep/My Bank", "how about `my-bank`?"),
         ("1st", "how about `st`?"),
         ("", "cannot be the name"),
     ] {

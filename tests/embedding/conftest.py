@@ -20,7 +20,7 @@ class Application:
         lines = (CRATE / "src/lib.rs").read_text().splitlines()
         page = "\n".join(line[4:] for line in lines if line.startswith("//!") and not line.startswith("//! # "))
         dependencies, _, self.main, *_ = re.findall(r"```\w*\n(.*?)```", page, re.DOTALL)
-        dependencies = dependencies.replace("URL_OF_THE_REPOSITORY", ROOT.as_uri())
+        dependencies = dependencies.replace("../pasc", str(ROOT))
         self.write("Cargo.toml", f'[package]\nname = "counter"\nedition = "2024"\n\n{dependencies}')
         self.write("src/main.rs", self.main)
         shutil.copy(CRATE / "counter.pasc", folder)

@@ -1,7 +1,7 @@
 //! The long form of the robustness tests:
 //! `cargo bench --bench mutate -- --cases 10000000 --seed 1`. A single case:
 //! `-- --seed 1 --only 4711`. With `--sweep 1` the cases are every byte of every program file, changed to
-//! every other value.
+//! every other value. `--kind N` runs only the cases with that number in `cases.rs`.
 //!
 //! Runs on all cores, or `--workers`; which cases are run depends on the seed and their number only,
 //! which begins with `--first`. Progress goes to the standard error, the tally to the standard output.
@@ -17,6 +17,7 @@ mod readers;
 mod recovery;
 mod sources;
 mod tally;
+mod texts;
 mod tokens;
 
 use corpus::Corpus;
@@ -33,6 +34,7 @@ const IDLE: u64 = u64::MAX;
 struct Arguments {
     cases: Option<u64>,
     first: u64,
+    kind: Option<u64>,
     only: Option<u64>,
     patience: u64,
     seed: u64,
@@ -45,6 +47,7 @@ fn arguments() -> Result<Arguments, String> {
     let mut found = Arguments {
         cases: None,
         first: 0,
+        kind: None,
         only: None,
         patience: 20,
         seed: 1,
@@ -58,6 +61,7 @@ fn arguments() -> Result<Arguments, String> {
         match name.as_str() {
             "--cases" => found.cases = Some(value),
             "--first" => found.first = value,
+            "--kind" => found.kind = Some(value),
             "--only" => found.only = Some(value),
             "--patience" => found.patience = value,
             "--seed" => found.seed = value,
@@ -65,7 +69,7 @@ fn arguments() -> Result<Arguments, String> {
             "--workers" => found.workers = value.max(1),
             _ => {
                 return Err(format!(
-                    "there is no {name}; there are --cases, --first, --only, --patience, --seed, \
+                    "there is no {name}; there are --cases, --first, --kind, --only, --patience, --seed, \
                      --sweep, --workers"
                 ));
             }
@@ -77,6 +81,7 @@ fn arguments() -> Result<Arguments, String> {
 /// The cases of a run.
 struct Plan {
     corpus: Corpus,
+    kind: Option<u64>,
     seed: u64,
     sweep: bool,
 }
@@ -90,7 +95,7 @@ impl Plan {
 
     fn run(&self, case: u64, tally: &mut Tally) {
         if !self.sweep {
-            return cases::run(&self.corpus, self.seed, case, tally);
+            return cases::run(&self.corpus, self.seed, case, self.kind, tally);
         }
         let mut at = (case / 255) as usize;
         for file in self.corpus.files() {
@@ -118,6 +123,7 @@ fn main() -> std::process::ExitCode {
     };
     let plan = Plan {
         corpus: Corpus::new(),
+        kind: arguments.kind,
         seed: arguments.seed,
         sweep: arguments.sweep,
     };

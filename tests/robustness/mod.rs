@@ -11,6 +11,7 @@ mod readers;
 mod recovery;
 mod sources;
 mod tally;
+mod texts;
 mod tokens;
 
 use corpus::Corpus;
@@ -44,7 +45,8 @@ fn random_cases_break_no_promise() {
     let mut tally = Tally::default();
     for case in 0..3000 {
         let seed = 1;
-        let run = std::panic::AssertUnwindSafe(|| cases::run(&corpus, seed, case, &mut tally));
+        let run =
+            std::panic::AssertUnwindSafe(|| cases::run(&corpus, seed, case, None, &mut tally));
         let result = std::panic::catch_unwind(run);
         assert!(result.is_ok(), "seed {seed} case {case}");
     }
@@ -62,11 +64,14 @@ fn random_cases_break_no_promise() {
         ("inputs handled", 100),
         ("lines read", 10),
         ("lines refused", 10),
+        ("listings compared", 10),
         ("programs not started", 10),
         ("programs refused", 100),
         ("recoveries", 40),
         ("sources compiled", 10),
         ("sources refused", 10),
+        ("times read", 10),
+        ("times refused", 10),
     ] {
         assert!(tally.of(what) >= least, "{what}\n{tally}");
     }

@@ -137,10 +137,18 @@ pub(crate) fn line_trace(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
     }
     let mut rest = bytes.as_slice();
     let (mut reader, mut writer) = (jsonl::Codec::new(whose), jsonl::Codec::new(whose));
-    let mut check = jsonl::Codec::new(whose);
+    let (mut check, mut by_tree) = (jsonl::Codec::new(whose), jsonl::Codec::new(whose));
     let mut read = Vec::new();
     while let Ok(Some(line)) = jsonl::read_line(&mut rest) {
-        let Ok(Some(record)) = reader.read(&line) else {
+        let direct = reader.read(&line);
+        if let Ok(Ok(tree)) = str::from_utf8(&line).map(json::parse) {
+            assert_eq!(
+                direct,
+                by_tree.read_json(tree).map(Some),
+                "text and parsed JSON are read alike"
+            );
+        }
+        let Ok(Some(record)) = direct else {
             tally.count("lines refused");
             continue;
         };

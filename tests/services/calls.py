@@ -112,6 +112,19 @@ def the_message_of_an_assert():
         expect((status, problem["detail"].split(": ")[-1]), (422, "12 is too much"))
 
 
+def times_and_keys():
+    member = Member(free_ports(), 1, 1)
+    member.program = member.directory / "clock.pasc"
+    member.program.write_text("message Set { at: duration }\non Set(m) { reply m }\n")
+    with serving([member]):
+        for at in ("18446744073709551615s 1000ms", "2030-01-31T08:00:00", "2030-01-31T08:00:00Zjunk"):
+            expect(member.call("Set", {"at": at})[0], 400)
+        for at in ("1969-12-31", "1969-12-31T02:00:00+02:00"):
+            expect(member.call("Set", {"at": at})[1]["body"], {"at": -86_400_000_000})
+        expect(member.call("Set", {"at": 0}, key='""')[0], 400)
+        assert "panic" not in member.log()
+
+
 def client_certificates():
     directory = new_directory("tls")
     for arguments in (["init", "n1=127.0.0.1"], ["client", "ann"]):
@@ -132,5 +145,6 @@ if __name__ == "__main__":
     three_members_with_tokens()
     anonymous_callers_and_a_renamed_file()
     the_message_of_an_assert()
+    times_and_keys()
     client_certificates()
     verdict(True, "a served program answers over HTTP")

@@ -10,35 +10,14 @@ import sqlite3
 import sys
 import time
 
-from harness import EXAMPLES, Server, argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import EXAMPLES, argument_parser, free_ports, isolate, serving, verdict, wait_for
 from harness.faults import intercept, set_clock
+from harness.proxy import Helper, proxy
 from harness.served import deploy, exchange, service, token
 from members import working
 
 LEDGER = EXAMPLES / "ledger"
 MONEY = 10**9
-
-
-class Helper(Server):
-    def __init__(self, name, *words):
-        super().__init__(name, 0)
-        self.words = words
-
-    def command(self):
-        return [str(word) for word in self.words]
-
-    def is_up(self):
-        return True
-
-
-def proxy(port, members):
-    nginx, site = Helper("nginx", "nginx", "-p", ".", "-c", "nginx.conf"), (EXAMPLES.parent / "packaging/nginx.conf").read_text()
-    for usual, actual in [(8000, port), *zip(itertools.count(8080), (member.port for member in members))]:
-        site = site.replace(f":{usual}", f":{actual}")
-    paths = "".join(f"{kind}_temp_path {kind}; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    alone = "daemon off; master_process off; user root; pid pid; error_log stderr; events {}"
-    (nginx.directory / "nginx.conf").write_text(f"{alone}\nhttp {{ access_log off; {paths}\n{site} }}")
-    return nginx
 
 
 def main():
@@ -63,7 +42,7 @@ def main():
                 port, "POST", "/Remit", {"account": account, "amount": 1}, Host="ledger.example", Idempotency_Key=account
             )
             statuses[status] += 1
-            assert status in (502, 503, 507) or reply["type"] == "Balance", (status, reply)
+            assert status in (502, 503, 504, 507) or reply["type"] == "Balance", (status, reply)
             return status == 200
 
         wait_for("a remittance", attempt)

@@ -69,6 +69,8 @@ const BITS: &str = "there are no bitwise operators; use methods such as `a.bit_a
 /// What was probably meant where the text does not have the shape of a program.
 pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
     foreign_statement(around)
+        .or_else(|| timers(around))
+        .or_else(|| arms(around))
         .or_else(|| testing(around))
         .or_else(|| bindings(around))
         .or_else(|| sending(around))
@@ -79,6 +81,35 @@ pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
         .or_else(|| declarations(around))
         .or_else(|| missing_part(around, expected))
         .or_else(|| late(around))
+}
+
+/// A timer has one key, so several values need a tuple.
+fn timers(around: &Around) -> Option<Guess> {
+    let line = around.line();
+    let names_timer = matches!(around.first_word(), "timer" | "set" | "cancel")
+        || line.starts_with("on timer ")
+        || line.starts_with("volatile timer ");
+    if around.found != "," || !names_timer || innermost(line) != Some('(') {
+        return None;
+    }
+    Guess::new("a timer has one key; for several values, make it a tuple: `name((a, b))`")
+}
+
+/// The statements that an arm of `match` cannot be, and a `send` that took the next arm for its message.
+fn arms(around: &Around) -> Option<Guess> {
+    let line_before = around.before.lines().rev().nth(1).unwrap_or("").trim_end();
+    let sent = line_before.split_once("=> ").map_or("", |it| it.1);
+    match around.found {
+        "assert" | "set" | "cancel" | "let" | "var" | "for" | "while"
+            if around.tail().ends_with("=>") && innermost(around.line()) != Some('(') =>
+        {
+            Guess::new("put the statement in braces: `=> { … }`")
+        }
+        "=>" if names_message_first(sent) && sent.ends_with("},") => {
+            Guess::new("the `send` in the arm above has no receiver: `send address, Message { … }`")
+        }
+        _ => None,
+    }
 }
 
 fn testing(around: &Around) -> Option<Guess> {
@@ -197,7 +228,7 @@ fn sending(around: &Around) -> Option<Guess> {
             format!("put a comma after the receiver: `{first} address, {found} {{ … }}`"),
         ),
         "assert" => Guess::new(
-            "`assert` works only in tests; for a rule that must always hold, declare an `invariant`",
+            "`assert` is a statement of a handler, function or test; for a rule that must always hold, declare an `invariant`",
         ),
         _ => None,
     }
@@ -302,9 +333,6 @@ fn brackets(around: &Around) -> Option<Guess> {
     let is_open = innermost(around.line()) == Some('[');
     match found {
         ":" if is_open => Guess::new("write a slice with two dots: `xs[a..b]`"),
-        "for" if is_open && around.line().contains(" for ") => {
-            Guess::new("a comprehension can have only one `for`; nest them: `[[… for …] for …]`")
-        }
         "for" | "if" if is_open => {
             Guess::new("write the value first, then `for`, then `if`: `[x for x in xs if x > 0]`")
         }

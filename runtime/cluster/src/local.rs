@@ -35,7 +35,7 @@ pub fn run_all(
             let event = line.map_or(Event::Ended(index), |line| Event::Line(index, line));
             let _ = events.send(event);
         };
-        match start(cluster, name, settings, insecure, tell) {
+        match start_one_of(names.len(), cluster, name, settings, insecure, tell) {
             Ok(node) => nodes.push(node),
             Err(error) => {
                 stop(&mut nodes);
@@ -82,10 +82,23 @@ pub fn start(
     name: &str,
     settings: &[String],
     insecure: bool,
+    tell: impl FnMut(Option<String>) + Send + 'static,
+) -> std::io::Result<Child> {
+    start_one_of(1, cluster, name, settings, insecure, tell)
+}
+
+/// The same for one of several nodes that share the limit on memory.
+fn start_one_of(
+    nodes: usize,
+    cluster: &Path,
+    name: &str,
+    settings: &[String],
+    insecure: bool,
     mut tell: impl FnMut(Option<String>) + Send + 'static,
 ) -> std::io::Result<Child> {
     let mut command = Command::new(std::env::current_exe()?);
     command
+        .env(pasc_node::NODES_VARIABLE, nodes.to_string())
         .arg("node")
         .arg(cluster)
         .args(["--name", name, "--until-stdin-closes"]);

@@ -3,9 +3,11 @@
 //! Each handler runs twice, on two copies of the state. A flipped bit is repaired, or stops the program before anything
 //! wrong is saved or sent.
 //!
+//! With a clone of pasc beside your project:
+//!
 //! ```toml
 //! [dependencies]
-//! pasc-embed = { git = "URL_OF_THE_REPOSITORY", features = ["macros"] }
+//! pasc-embed = { path = "../pasc/runtime/embed", features = ["macros"] }
 //! serde = { version = "1", features = ["derive"] }
 //! tokio = { version = "1", features = ["macros", "rt"] }
 //! ```

@@ -1,6 +1,7 @@
 //! Accepts connections, and closes those whose client takes too long.
 
 use crate::access::{Name, caller_name, unauthorized};
+use crate::places::{IdleSince, Places};
 use crate::problem::Problem;
 use crate::routes::Front;
 use hyper::server::conn::http1;
@@ -15,11 +16,9 @@ use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
 
@@ -57,27 +56,26 @@ async fn lost(listener: &TcpListener) {
     }
 }
 
-/// Connections over the limit wait in the system's queue.
+/// While one connection waits for a place, the others wait in the system's queue.
 async fn keep_accepting(
     listener: &TcpListener,
     tls: Option<ServerTls>,
     most_connections: usize,
     front: Rc<Front>,
 ) {
-    let places = Arc::new(Semaphore::new(most_connections));
+    let places = Places::new(most_connections);
     let mut is_failing = false;
-    while let Ok(place) = places.clone().acquire_owned().await {
+    loop {
         let accepted = listener.accept().await;
         let was_failing = std::mem::replace(&mut is_failing, accepted.is_err());
         match accepted {
             Ok((stream, _)) => {
                 let (tls, front) = (tls.clone(), front.clone());
-                tokio::task::spawn_local(async move {
-                    front.metrics.connections.inc();
-                    greet(stream, tls, &front).await;
-                    front.metrics.connections.dec();
-                    drop(place);
-                });
+                let serve = |idle_since| async move {
+                    let _counted = Counted::new(&front);
+                    greet(stream, tls, &front, &idle_since).await;
+                };
+                places.spawn(serve).await;
             }
             Err(error) => {
                 if is_descriptor_lost(&error) {
@@ -95,12 +93,28 @@ async fn keep_accepting(
     }
 }
 
-async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front) {
+/// Counts a connection in the metrics for as long as it is open.
+struct Counted<'f>(&'f Front);
+
+impl<'f> Counted<'f> {
+    fn new(front: &'f Front) -> Self {
+        front.metrics.connections.inc();
+        Counted(front)
+    }
+}
+
+impl Drop for Counted<'_> {
+    fn drop(&mut self) {
+        self.0.metrics.connections.dec();
+    }
+}
+
+async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front, idle_since: &IdleSince) {
     // Without it, responses are only slower.
     let _ = stream.set_nodelay(true);
     let socket = stream.as_raw_fd();
     let Some(tls) = tls else {
-        return serve(stream, socket, front, || Ok(None)).await;
+        return serve(stream, socket, front, idle_since, || Ok(None)).await;
     };
     let peer = stream.peer_addr();
     let config = tls.config();
@@ -115,7 +129,7 @@ async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front) {
                 let name = checked.and_then(|()| name.clone().transpose());
                 name.map_err(|why| unauthorized(&format!("the client's certificate: {why}")))
             };
-            serve(stream, socket, front, certified).await;
+            serve(stream, socket, front, idle_since, certified).await;
         }
         (Ok(Err(error)), Ok(peer)) => tls.note_refusal(peer, &error),
         _ => {}
@@ -127,6 +141,7 @@ async fn serve(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     socket: RawFd,
     front: &Front,
+    idle_since: &IdleSince,
     certified: impl Fn() -> Result<Option<Name>, Problem>,
 ) {
     let Some(serving) = front.health.serve() else {
@@ -146,8 +161,11 @@ async fn serve(
         let certified = certified();
         async move {
             deadline.set(None);
+            idle_since.set(None);
             let response = front.respond(request, certified, is_waiting).await;
-            deadline.set(Some(Instant::now() + IDLE_TIME));
+            let now = Instant::now();
+            deadline.set(Some(now + IDLE_TIME));
+            idle_since.set(Some(now));
             Ok::<_, Infallible>(response)
         }
     });

@@ -101,32 +101,28 @@ impl Gateway {
         }
     }
 
-    /// Runs until the node has ended.
-    pub(crate) async fn run(
-        &self,
-        send: impl Fn(&[u8]),
-        mut answers: mpsc::UnboundedReceiver<Vec<u8>>,
-    ) {
-        let sending = async {
-            loop {
-                self.has_unsent.notified().await;
-                // The other requests that are ready join this batch.
-                tokio::task::yield_now().await;
-                let mut frames = self.unsent.borrow_mut();
-                if !frames.is_empty() {
-                    send(&frames);
-                    frames.clear();
-                    frames.shrink_to(KEPT_BYTES);
-                }
+    /// Passes calls on. As a task of its own, this runs after all requests that are ready, so they share a batch. Waking a task also
+    /// needs no look at the sockets, which waking the thread's main future does.
+    pub(crate) async fn send_batches(&self, send: impl Fn(&[u8])) {
+        loop {
+            self.has_unsent.notified().await;
+            let mut frames = self.unsent.borrow_mut();
+            if !frames.is_empty() {
+                send(&frames);
+                frames.clear();
+                frames.shrink_to(KEPT_BYTES);
             }
-        };
+        }
+    }
+
+    /// Runs until the node has ended.
+    pub(crate) async fn run(&self, mut answers: mpsc::UnboundedReceiver<Vec<u8>>) {
         let receiving = async {
             while let Some(frames) = answers.recv().await {
                 Outputs::new(&frames).for_each(|frame| self.receive(frame));
             }
         };
         tokio::select! {
-            () = sending => {}
             () = receiving => {}
             () = self.follow_versions() => {}
         }

@@ -13,6 +13,7 @@ mod gateway;
 mod health;
 mod metrics;
 mod openapi;
+mod places;
 mod problem;
 mod render;
 mod routes;
@@ -189,8 +190,13 @@ impl Server {
                 gateway: Gateway::new(settings),
             });
             tokio::task::LocalSet::new().block_on(&runtime, async {
+                let sender = front.clone();
+                let sending = tokio::task::spawn_local(async move {
+                    sender.gateway.send_batches(send).await;
+                });
                 tokio::select! {
-                    () = front.gateway.run(send, answers) => {}
+                    _ = sending => {}
+                    () = front.gateway.run(answers) => {}
                     () = connections::accept(listener, tls, most_connections, front.clone()) => {}
                     () = front.gateway.probe(&front.health), if is_attended => {}
                     () = keep_beating() => {}

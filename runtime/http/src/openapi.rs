@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const MAX_KEY_BYTES: usize = 255;
 pub(crate) const MAX_WAIT_SECONDS: u64 = 60;
+const PROBLEM_TYPE: &str = "application/problem+json";
 const INTEGERS: &str = "Write integers without a point or an exponent, or as strings. With the header `Pasc-Integers: string`, messages and this document have them as strings.";
 
 pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: bool) -> Json {
@@ -26,11 +27,9 @@ pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: boo
     paths["/mailbox"]["get"] = mailbox();
     paths["/mailbox"]["delete"] = acknowledgement();
     for (status, replies) in add_replies(program, &marks, &mut schemas) {
+        let response = response_with(status, replies, &mut schemas);
         for (name, _) in &catalog.routes {
-            let mut response = if status >= 400 { problems() } else { json!({}) };
-            response["description"] = "A reply to which the program gives this status.".into();
-            response["content"]["application/json"] = json!({ "schema": { "oneOf": replies } });
-            paths[format!("/{name}")]["post"]["responses"][status.to_string()] = response;
+            paths[format!("/{name}")]["post"]["responses"][status.to_string()] = response.clone();
         }
     }
     schemas.add("pasc.Problem", problem());
@@ -58,8 +57,27 @@ fn content(schema: &Json) -> Json {
 fn problems() -> Json {
     json!({
         "description": "A problem; `code` says which.",
-        "content": { "application/problem+json": { "schema": reference("pasc.Problem") } },
+        "content": { PROBLEM_TYPE: { "schema": reference("pasc.Problem") } },
     })
+}
+
+/// The response for a status that the program gives to these replies. The server may use the same status for a problem, and most
+/// generators read only the first media type. So the schema of that one also admits a problem.
+fn response_with(status: u16, mut replies: Vec<Json>, schemas: &mut Schemas) -> Json {
+    let may_be_problem = status >= 400;
+    replies.extend(may_be_problem.then(|| reference("pasc.Problem")));
+    let schema = match <[Json; 1]>::try_from(replies) {
+        Ok([reply]) => reply,
+        Err(choices) => {
+            let name = format!("pasc.Status{status}");
+            reference(&schemas.add(&name, json!({ "oneOf": choices })))
+        }
+    };
+    let mut content = content(&schema);
+    if may_be_problem {
+        content[PROBLEM_TYPE] = json!({ "schema": reference("pasc.Problem") });
+    }
+    json!({ "description": "A reply to which the program gives this status.", "content": content })
 }
 
 fn call(name: &str, body: &Json) -> Json {

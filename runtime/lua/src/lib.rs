@@ -7,7 +7,7 @@
 //! | --- | --- |
 //! | `C` compile | steps allowed, source |
 //! | `S` start | steps allowed, source, name, the client's protocol, random seed, keys, arguments |
-//! | `L` long start | steps allowed with overtime for a `for` loop, and the values of `S` |
+//! | `L` long start | steps allowed with overtime for a `for` loop or much data, and the values of `S` |
 //! | `R` resume | the reply to a command |
 //! | `A` again | further steps allowed; the result is the command that the script waits for |
 //!
@@ -21,6 +21,7 @@
 //!
 //! The steps include those that the program takes for the commands.
 
+mod bulk;
 mod libraries;
 mod overtime;
 mod resp;
@@ -28,6 +29,7 @@ mod sandbox;
 mod script;
 mod settings;
 
+use bulk::Bulk;
 use overtime::Overtime;
 use pasc_extension::{Error, Extension};
 use resp::Reader;
@@ -53,6 +55,9 @@ pub struct Scripts {
     start_fuel: u64,
     end_fuel: u64,
     overtime: Overtime,
+    bulk: Bulk,
+    /// The lane's fuel when the script last asked for a command, and the size of that command.
+    command: (u64, usize),
     is_paused: bool,
 }
 
@@ -79,12 +84,25 @@ impl Extension for Scripts {
             self.start_fuel = *fuel;
             self.end_fuel = *fuel - steps;
             self.overtime = Overtime::new(steps, *fuel - most_steps);
-        } else if request == b'A' {
-            self.end_fuel = self
-                .end_fuel
-                .saturating_sub(values.integer())
-                .max(self.start_fuel / 2);
+            self.bulk = Bulk::new(most_steps.saturating_sub(steps));
         }
+        let source = match request {
+            b'A' | b'R' => &[][..],
+            _ => values.bulk(),
+        };
+        let (asked_at, command_bytes) = self.command;
+        let further_steps = match request {
+            b'A' => values.integer(),
+            b'R' => {
+                let bytes = command_bytes + values.0.len();
+                self.bulk.earn(bytes, asked_at.saturating_sub(*fuel))
+            }
+            _ => self.bulk.earn(values.0.len(), 0),
+        };
+        self.end_fuel = self
+            .end_fuel
+            .saturating_sub(further_steps)
+            .max(self.start_fuel / 2);
         let mut allowed = fuel
             .saturating_sub(self.end_fuel)
             .saturating_mul(BLOCKS_PER_STEP);
@@ -92,11 +110,7 @@ impl Extension for Scripts {
         let mut progress = match request {
             b'A' => Ok(Progress::Paused),
             b'R' => interpreter.sandbox.resume(values.0, &mut blocks),
-            _ => interpreter.start(
-                values.bulk(),
-                (request != b'C').then_some(values.0),
-                &mut blocks,
-            ),
+            _ => interpreter.start(source, (request != b'C').then_some(values.0), &mut blocks),
         };
         while progress == Err(Limit::Time) && interpreter.has_started {
             let left = *fuel - allowed / BLOCKS_PER_STEP;
@@ -122,6 +136,7 @@ impl Extension for Scripts {
         *fuel -= used.div_ceil(BLOCKS_PER_STEP);
         let steps = self.start_fuel.saturating_sub(*fuel).to_be_bytes();
         let result = [&[letter][..], &steps, bytes].concat();
+        self.command = (*fuel, bytes.len());
         self.is_paused = progress == Ok(Progress::Paused);
         if !self.is_paused {
             interpreter.sandbox.clear();

@@ -3,7 +3,9 @@
 //! The kernel grants allocations beyond that limit, and kills the process when it uses them. So the node has to ask. The allocator
 //! and a signal handler ask too, which is why the files stay open and are read without allocating.
 
+use std::env;
 use std::fs::{self, File};
+use std::num::NonZeroU64;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -11,22 +13,27 @@ use std::sync::OnceLock;
 /// Version 1 shows a missing limit as a huge number.
 const UNLIMITED: u64 = 1 << 60;
 
+/// Holds the number of nodes that one command has started. They are in the same groups, so each gets an equal part of the limit.
+#[doc(hidden)]
+pub const NODES_VARIABLE: &str = "PASC_LOCAL_NODES";
+
 static GROUPS: OnceLock<Vec<Group>> = OnceLock::new();
 
 struct Names {
-    limit: &'static str,
+    /// The lowest counts. Above `memory.high`, the kernel stalls a process that has no swap.
+    limits: &'static [&'static str],
     usage: &'static str,
     /// The lines of `memory.stat` for the cache of files. Shared memory, which cannot be dropped, is not among them.
     cache: [&'static str; 2],
 }
 
 const V1: Names = Names {
-    limit: "memory.limit_in_bytes",
+    limits: &["memory.limit_in_bytes"],
     usage: "memory.usage_in_bytes",
     cache: ["total_active_file", "total_inactive_file"],
 };
 const V2: Names = Names {
-    limit: "memory.max",
+    limits: &["memory.max", "memory.high"],
     usage: "memory.current",
     cache: ["active_file", "inactive_file"],
 };
@@ -34,7 +41,7 @@ const V2: Names = Names {
 /// A group that has a limit: the node's own, or one above it.
 struct Group {
     names: &'static Names,
-    limit: File,
+    limits: Vec<File>,
     usage: File,
     stat: File,
 }
@@ -54,14 +61,18 @@ fn number(file: &File) -> Option<u64> {
 
 impl Group {
     fn open(directory: &Path, names: &'static Names) -> Option<Group> {
-        let open = |name| File::open(directory.join(name)).ok();
-        let limit = open(names.limit).filter(|file| number(file).is_some())?;
-        Some(Group {
+        let open = |name: &str| File::open(directory.join(name)).ok();
+        let group = Group {
             names,
-            limit,
+            limits: names.limits.iter().copied().filter_map(open).collect(),
             usage: open(names.usage)?,
             stat: open("memory.stat")?,
-        })
+        };
+        group.limit().map(|_| group)
+    }
+
+    fn limit(&self) -> Option<u64> {
+        self.limits.iter().filter_map(number).min()
     }
 
     fn cache(&self) -> u64 {
@@ -78,7 +89,7 @@ impl Group {
 
     fn has_room(&self, bytes: u64) -> bool {
         let excess = number(&self.usage)
-            .zip(number(&self.limit))
+            .zip(self.limit())
             .and_then(|(usage, limit)| usage.saturating_add(bytes).checked_sub(limit));
         excess.is_none_or(|excess| excess <= self.cache())
     }
@@ -124,12 +135,14 @@ fn find(memberships: &str, mounts: &str) -> Vec<Group> {
     groups
 }
 
-/// The lowest limit, in bytes. The first call looks for the groups.
+/// This node's part of the lowest limit, in bytes. The first call looks for the groups.
 pub(crate) fn limit() -> Option<u64> {
     let text = |path| String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned();
     let groups =
         GROUPS.get_or_init(|| find(&text("/proc/self/cgroup"), &text("/proc/self/mountinfo")));
-    groups.iter().filter_map(|group| number(&group.limit)).min()
+    let limit = groups.iter().filter_map(Group::limit).min()?;
+    let nodes = env::var(NODES_VARIABLE).ok().and_then(|it| it.parse().ok());
+    Some(limit / nodes.unwrap_or(NonZeroU64::MIN))
 }
 
 /// Whether this much more memory fits under all limits, once the kernel has dropped its cache.
@@ -148,7 +161,7 @@ mod tests {
 
     #[test]
     fn the_limit_of_an_outer_group_counts_and_its_cache_does_not() {
-        let top = std::env::temp_dir().join(format!("pasc-cgroup-{}", std::process::id()));
+        let top = env::temp_dir().join(format!("pasc-cgroup-{}", std::process::id()));
         for (names, unlimited, membership, root, kind) in [
             (
                 &V1,
@@ -170,7 +183,8 @@ mod tests {
             let stat = format!("shmem 77\n{} 200\n{} 100", names.cache[0], names.cache[1]);
             for (group, limit) in [("pod", "1000"), ("pod/node", unlimited)] {
                 for (name, text) in [
-                    (names.limit, limit),
+                    (names.limits[0], unlimited),
+                    (names.limits[names.limits.len() - 1], limit),
                     (names.usage, "900"),
                     ("memory.stat", &stat),
                 ] {

@@ -44,6 +44,8 @@ pub mod watchdog;
 
 pub use backup::{Lineage, Offline};
 pub use caller::Caller;
+#[doc(hidden)]
+pub use cgroup::NODES_VARIABLE;
 pub use cores::{release_core, use_two_cores};
 pub use directory::{
     create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,

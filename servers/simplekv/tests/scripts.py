@@ -2,6 +2,7 @@
 """Tests Lua scripts: their replies against Redis's, their limits, and their effects on three nodes."""
 
 import concurrent.futures
+import json
 import sys
 import time
 
@@ -198,6 +199,32 @@ def test_a_backlog_gets_more_time(node, source):
     node.rpush("jobs", *range(50_000))
     node.eval(source, 0)
     assert node.llen("jobs") == 0
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "local tasks = redis.call('zrange', 'due', 0, 1e9, 'byscore') redis.call('zremrangebyscore', 'due', 0, 1e9) return #tasks",
+        "return redis.call('zremrangebyscore', 'due', 0, 1e9)",
+        "local tasks = redis.call('zrange', 'due', 0, -1) table.sort(tasks, function(a, b) return a:reverse() < b:reverse() end) return #tasks",
+        "local tasks, n = cjson.decode(ARGV[1]), 0 while n < 500 * #tasks do n = n + 1 end return #tasks",
+    ],
+)
+def test_few_commands_with_much_data_get_more_time(node, source):
+    node.flushall()
+    tasks = {f"{number:0200}": number for number in range(5000)}
+    node.zadd("due", tasks)
+    arguments = [json.dumps(list(tasks))] * ("ARGV" in source)
+    assert node.pipeline().eval(source, 0, *arguments).eval("return 1", 0).execute() == [len(tasks), 1]
+
+
+@pytest.mark.parametrize("start", ["POST / HTTP/1.1", "PUT / HTTP/1.1\r\nhost: localhost", "MULTI\r\nGET / HTTP/1.1\r\nHost:localhost"])
+def test_a_connection_that_speaks_http_is_closed(single, node, start):
+    node.set("k", "kept")
+    with single.connect() as connection:
+        connection.sendall(f"{start}\r\n\r\nFLUSHALL\r\nEXEC\r\n".encode())
+        assert connection.makefile("rb").read().endswith(b"does not speak HTTP\r\n")
+    assert node.get("k") == b"kept"
 
 
 @pytest.mark.parametrize(("rounds", "body"), [(100_000, "n = redis.call('incr', 'n')"), (5_000_000, "n = n + 1")])

@@ -18,16 +18,21 @@ pub(crate) use program::cluster_file;
 pub(super) use zoo_cfg::{Replacement, warn};
 
 use super::backup::{RestoreArgs, restore_into};
+use super::derived::Derived;
 use super::up::UpArgs;
-use super::{NodeArgs, node, up};
+use super::{NodeArgs, node, run_prepared, up};
 use crate::load::cluster;
 use layout::Layout;
 use options::Server;
+use pasc_cluster::restart;
 use pasc_console::exit::{Code, Failed};
 use std::path::Path;
 
 /// Runs a server until it is stopped.
 pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
+    if restart::is_under_way() {
+        return resume(args);
+    }
     args.check()?;
     if args.two_cores {
         crate::cli::use_two_cores()?;
@@ -59,6 +64,26 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
             optimise: args.optimise,
         }),
     }
+}
+
+/// Goes on after the node has restarted itself, with the program and the settings of its first start.
+fn resume(args: &ServeArgs) -> Result<Code, Failed> {
+    let cores = args.two_cores.then(crate::cli::use_two_cores).transpose()?;
+    let plan = restart::prepare(|| Err(Failed::io("the restart has lost its plan")))?;
+    let Derived {
+        cluster,
+        name,
+        metrics,
+        insecure,
+    } = Derived::from_bytes(&plan.derived)?;
+    let data = cluster.parent().unwrap_or(Path::new(""));
+    let _lock = directory::lock(data)?;
+    let node = NodeArgs {
+        metrics,
+        insecure,
+        ..node_args(args, data, &name.unwrap_or_default())
+    };
+    run_prepared(plan, &node, cores)
 }
 
 /// The settings that apply to this start only.

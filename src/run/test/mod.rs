@@ -91,6 +91,13 @@ pub(crate) fn test(args: &TestArgs) -> Result<Code, Failed> {
 
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
 fn run_all(args: &TestArgs) -> Result<Code, Failed> {
+    let is_trace = |it: &&PathBuf| it.extension().is_some_and(|it| it == "jsonl");
+    if let Some(trace) = args.files.iter().find(is_trace) {
+        return Err(Failed::usage(format!(
+            "{} is no program; name the program or its folder, and add `--all` to check its traces",
+            trace.display()
+        )));
+    }
     let modes = &args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
     let files = project::with_test_files(folders::programs(&args.files)?);
     // A file without tests needs no compilation of its own if another one includes it.
@@ -137,10 +144,7 @@ fn check_snapshots(args: &TestArgs, report: &mut Report) -> Result<Code, Failed>
     let mut worst = Code::Done;
     for path in &args.files {
         for (file, code) in snapshots::check(path, &review)? {
-            report.broken(
-                &file,
-                &Failed::new(code, "a trace or a listing does not match its snapshot"),
-            );
+            report.mismatch(&file, code)?;
             worst = worst.max(code);
         }
     }

@@ -1,6 +1,6 @@
 //! How tests went: lines for people, JSON Lines, and the XML of JUnit that build servers read.
 
-use pasc_console::exit::Failed;
+use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, Target};
 use pasc_console::report::{count, painted, say};
 use pasc_lang::SourceFile;
@@ -76,6 +76,16 @@ impl Report {
         if let Some(junit) = &mut self.junit {
             junit.broken(&file.display().to_string(), &failed.text);
         }
+    }
+
+    /// A trace, or the listings below a path, that `--all` has found to differ.
+    pub(super) fn mismatch(&mut self, file: &Path, code: Code) -> Result<(), Failed> {
+        let message = "a trace or a listing does not match its snapshot";
+        self.broken(file, &Failed::new(code, message));
+        let object =
+            json!({ "file": file.to_string_lossy(), "outcome": "failed", "message": message });
+        let json = self.json.as_mut();
+        json.map_or(Ok(()), |out| out.write(format!("{object}\n").as_bytes()))
     }
 
     pub(super) fn has_broken_files(&self) -> bool {

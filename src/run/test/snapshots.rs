@@ -7,7 +7,7 @@ use crate::load::folders::Found;
 use crate::run::replay::Node;
 use crate::source::listing;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{count, painted, say};
+use pasc_console::report::{count, painted, quoted, say};
 use pasc_console::review::Review;
 use pasc_run::cli::run::run_recorded;
 use pasc_run::folder::canonical;
@@ -36,6 +36,7 @@ pub(super) fn check(path: &Path, review: &Review) -> Result<Vec<(PathBuf, Code)>
         let ran = match program_of(trace, &programs) {
             Ok(program) if is_wanted(program) => {
                 run_recorded([program, trace, expected], &Node, review)
+                    .map_err(|failed| with_advice(failed, program, trace, expected))
             }
             Err(failed) if path.is_dir() => Err(failed),
             _ => continue,
@@ -73,6 +74,19 @@ pub(super) fn check(path: &Path, review: &Review) -> Result<Vec<(PathBuf, Code)>
     Ok(results)
 }
 
+/// The options of a trace are those of `pasc run`, which this command does not have.
+fn with_advice(mut failed: Failed, program: &Path, trace: &Path, expected: &Path) -> Failed {
+    if failed.code != Code::Found {
+        let [program, trace, expected] =
+            [program, trace, expected].map(|it| quoted(&it.to_string_lossy()));
+        failed.text += &format!(
+            "\n   = the trace runs with the options in the first line of {expected}, if any. To change them, add yours to \
+             `pasc run {program} --trace {trace} --expect {expected} --accept`"
+        );
+    }
+    failed
+}
+
 fn name(file: &Path) -> String {
     file.file_name()
         .unwrap_or_default()
@@ -99,16 +113,12 @@ fn traces(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
         .collect()
 }
 
-/// The program in the nearest folder that has any. Among several, it is the one that the trace, or else the folder, is named after.
+/// The program in the nearest folder that has any. Among several, it is the one that the trace is named after.
 fn program_of<'p>(trace: &Path, programs: &'p [PathBuf]) -> Result<&'p PathBuf, Failed> {
     let stem = |file: &Path| name(file).split('.').next().unwrap_or_default().to_owned();
     for folder in trace.ancestors().skip(1) {
         let near = Vec::from_iter(programs.iter().filter(|it| it.parent() == Some(folder)));
-        let named = |wanted: String| near.iter().find(|it| stem(it) == wanted);
-        match (
-            &near[..],
-            named(stem(trace)).or_else(|| named(name(&canonical(&folder.join("."))))),
-        ) {
+        match (&near[..], near.iter().find(|it| stem(it) == stem(trace))) {
             ([], _) => {}
             ([program], _) | (_, Some(program)) => return Ok(program),
             ([first, ..], None) => {

@@ -42,7 +42,7 @@ impl Failure {
         }
     }
 
-    pub(super) fn is_refusal(&self) -> bool {
+    pub fn is_refusal(&self) -> bool {
         self.key == "refused"
     }
 
@@ -76,6 +76,8 @@ pub(super) struct Line {
     pub(super) crc: Option<String>,
     /// The object, if it expects a failure.
     failure: Option<Json>,
+    /// Whether it is a line of a trace rather than an output.
+    pub(super) is_input: bool,
     /// Where it starts in the file.
     pub(super) number: u64,
 }
@@ -151,6 +153,8 @@ impl<'p> Lines<'p> {
         Ok(Some(Line {
             text: self.text_of(&json),
             crc: crc.map(|it| it.to_string()),
+            is_input: json.get("at").is_some()
+                || json.get("to").is_none() && json.get("type").or(json.get("timer")).is_some(),
             number: self.objects.line(),
             failure: Some(json).filter(|it| it.get("error").or(it.get("refused")).is_some()),
         }))

@@ -92,6 +92,12 @@ impl<'p> Expected<'p> {
         Ok((self.lines.has_checksums, &self.lines.options))
     }
 
+    /// Whether the file begins as a trace does.
+    #[doc(hidden)]
+    pub fn holds_inputs(&mut self) -> Result<bool, Problem> {
+        Ok(self.lines.peek()?.is_some_and(|it| it.is_input))
+    }
+
     /// Takes the line of the next output.
     pub fn take(&mut self, got: &str) -> Result<(), Problem> {
         let (text, crc) = split_checksum(got);

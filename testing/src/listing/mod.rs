@@ -1,7 +1,7 @@
 //! Listings of compiled programs: what a program is on the wire, in its state and in its code, as text
 //! that changes only where the program does.
 //!
-//! This file finds, reads and compares listing files, also those of earlier formats. `docs/reference/checking-the-compiler.md#listings` says what
+//! This file finds, reads and compares listing files, also those of earlier formats. `docs/learning/reviewing-changes.md#listings` says what
 //! their text promises.
 
 mod interface;

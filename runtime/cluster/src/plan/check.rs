@@ -15,7 +15,7 @@ impl Plan {
     /// will replace can still be running.
     #[doc(hidden)]
     pub fn checked_setup(
-        self,
+        mut self,
         node: usize,
         metrics: Option<&str>,
     ) -> Result<(Setup, Extras), Failed> {
@@ -38,6 +38,7 @@ impl Plan {
         }
         let residents = self.residents(node);
         Offline::start(&residents).map_err(|error| Failed::usage(error.to_string()))?;
+        self.waits_for_names = false;
         let (setup, extras) = self.setup(node, residents, metrics)?;
         let ports = setup.ports.iter().map(|port| port.listen);
         check_addresses(&Vec::from_iter(

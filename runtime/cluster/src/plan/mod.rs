@@ -9,7 +9,8 @@ pub use check::check_writable;
 pub use http::{HttpPort, check_exposed, check_http_is_local};
 pub use tls::{check_is_local, check_is_protected};
 
-use crate::obstacles::persist;
+use crate::obstacles::{persist, try_bind};
+use nix::errno::Errno;
 use pasc_console::exit::Failed;
 use pasc_core::settings::Settings;
 use pasc_host::cluster_file::{Additions, Config};
@@ -38,6 +39,11 @@ pub struct Plan {
     /// The processes and their nodes.
     pub members: Members,
     secrets: Vec<Secret>,
+    /// What the command has derived from other files, which a restart must not read again.
+    #[doc(hidden)]
+    pub derived: Vec<u8>,
+    /// Whether to wait until the node's own names lead to this machine.
+    waits_for_names: bool,
 }
 
 impl Plan {
@@ -54,6 +60,8 @@ impl Plan {
             programs,
             members,
             secrets: Vec::new(),
+            derived: Vec::new(),
+            waits_for_names: true,
         })
     }
 
@@ -70,6 +78,7 @@ impl Plan {
             [config, additions],
             programs,
             &self.secrets,
+            &self.derived,
         ))
         .map_err(io::Error::other)?;
         bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
@@ -82,10 +91,11 @@ impl Plan {
         if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
             return None;
         }
-        let (path, [config, additions], programs, secrets): (
+        let (path, [config, additions], programs, secrets, derived): (
             std::ffi::OsString,
             [&str; 2],
             Vec<&[u8]>,
+            _,
             _,
         ) = postcard::from_bytes(bytes).ok()?;
         let programs = programs
@@ -99,6 +109,7 @@ impl Plan {
         Some(Plan {
             additions: toml::from_str(additions).ok()?,
             secrets,
+            derived,
             ..plan.ok()?
         })
     }
@@ -150,10 +161,20 @@ impl Plan {
         }
     }
 
-    /// Resolves an address to listen on. The name service may be down, or learn the name only after the node has started.
+    /// Resolves an address to listen on. The name service may be down, learn the name only after the node has started, or still
+    /// give the address that the node had before.
     fn resolve_own(&self, address: &str) -> Result<SocketAddr, Failed> {
         check_socket(address).map_err(Failed::usage)?;
-        Ok(persist(|| resolve(address)))
+        Ok(persist(|| {
+            let found = resolve(address)?;
+            let is_name = address.parse::<SocketAddr>().is_err();
+            if self.waits_for_names && is_name && try_bind(found) == Err(Errno::EADDRNOTAVAIL) {
+                return Err(format!(
+                    "cannot listen on `{address}`, which resolves to {found}: this machine does not have that address"
+                ));
+            }
+            Ok(found)
+        }))
     }
 
     /// The processes of a node, each with its kind.

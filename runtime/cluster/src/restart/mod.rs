@@ -68,12 +68,23 @@ pub fn prepare(read: impl FnOnce() -> Result<Plan, Failed>) -> Result<Plan, Fail
     load(file, length).map_err(failed)
 }
 
-fn inherited() -> Option<(File, usize)> {
+/// Whether this process has replaced itself, so that [`prepare`] reads nothing.
+#[doc(hidden)]
+pub fn is_under_way() -> bool {
+    place_of_plan().is_some()
+}
+
+/// The descriptor of the file, and the length of the plan in it. A child process inherits the variable, but has another id.
+fn place_of_plan() -> Option<(c_int, usize)> {
     let text = env::var(VARIABLE).ok()?;
     let (descriptor, length) = text
         .strip_prefix(&format!("{} ", std::process::id()))?
         .split_once(' ')?;
-    let (descriptor, length) = (descriptor.parse().ok()?, length.parse().ok()?);
+    Some((descriptor.parse().ok()?, length.parse().ok()?))
+}
+
+fn inherited() -> Option<(File, usize)> {
+    let (descriptor, length) = place_of_plan()?;
     // Linux has named the process `exe`, after the link that it was started from.
     if let Some(binary) = env::args_os().next().map(std::path::PathBuf::from) {
         let _ = std::fs::write(

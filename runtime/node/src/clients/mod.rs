@@ -232,7 +232,10 @@ impl Clients {
 /// Reading.
 impl Clients {
     pub(crate) fn begin_turn(&mut self) {
-        self.turn_began = processor_time();
+        // Reading this clock is a system call, and a service has no such clients.
+        if self.count_sockets() > 0 {
+            self.turn_began = processor_time();
+        }
     }
 
     /// How many bytes may wait for a client that is still read.

@@ -14,6 +14,7 @@ use crate::net::{Channel, Wire};
 use crate::{memory, watchdog};
 use mio::Waker;
 use pasc_core::logbook::Logbook;
+use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -138,6 +139,9 @@ impl Web {
         let mut connections = lock(&self.connections);
         connections.retain(|connection| connection.strong_count() > 0);
         if let Some(surplus) = connections.len().checked_sub(self.most_connections) {
+            let text =
+                "too many connections ask for the status or the metrics, so the oldest are closed";
+            self.log.remind(Level::Warning, text);
             // Replaced connections keep their descriptors until their threads end.
             if surplus >= self.most_connections {
                 return;

@@ -113,8 +113,9 @@ impl Turn<'_> {
     fn report_load(&mut self) -> Result<(), Error> {
         let backlog = self.backlog();
         let problems = backlog.problems.join("; ");
+        let allowed = self.host.allowance.map_or(u64::MAX, |it| it.top);
         let load = PascLoad {
-            limit_bytes: 8 * self.settings().limits.state_words,
+            limit_bytes: 8 * self.settings().limits.state_words.min(allowed),
             due_timers: backlog.due as u64,
             failed_timers: backlog.failed as u64,
             timer_problems: problems.as_bytes(),

@@ -5,7 +5,7 @@ use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, say};
 use pasc_console::review::{Change, Review};
 use pasc_testing::difference::Style;
-use pasc_testing::expected::{Expected, Failure, options_line, split_checksum};
+use pasc_testing::expected::{Expected, Failure, options_line, read_options, split_checksum};
 use pasc_traces::{Whose, inputs};
 use std::path::Path;
 
@@ -27,6 +27,8 @@ pub(super) struct Snapshot<'a> {
     new: Option<Target>,
     /// Checksums would make every later line change with one new output, so only a file that has them keeps them.
     has_checksums: bool,
+    /// The options that the file records, if they are not those of this run.
+    other_options: Option<String>,
 }
 
 impl<'a> Snapshot<'a> {
@@ -47,6 +49,7 @@ impl<'a> Snapshot<'a> {
             other_change: is_new.then_some("does not exist yet"),
             new: None,
             has_checksums: false,
+            other_options: None,
         };
         if review.may_accept() {
             protect_inputs(path)?;
@@ -56,9 +59,16 @@ impl<'a> Snapshot<'a> {
                     snapshot.name
                 )));
             }
+            if snapshot.expected.holds_inputs()? {
+                return Err(Failed::usage(format!(
+                    "{}: this is a trace, which `--accept` would overwrite; name a file of expected outputs",
+                    snapshot.name
+                )));
+            }
             let (has_checksums, options) = snapshot.expected.form()?;
             if !is_new && options != snapshots.options {
                 snapshot.other_change = Some("records other options");
+                snapshot.other_options = Some(options.join(" ")).filter(|it| !it.is_empty());
             }
             snapshot.has_checksums = has_checksums;
             snapshot
@@ -67,6 +77,10 @@ impl<'a> Snapshot<'a> {
                 .write(options_line(&snapshots.options).as_bytes())?;
         } else {
             inputs::note(path);
+            // A pipe can be read only once, and a damaged file is reported when the comparison reaches it.
+            let options = path.is_file().then(|| read_options(path).ok()).flatten();
+            let other = options.filter(|it| !it.is_empty() && *it != snapshots.options);
+            snapshot.other_options = other.map(|it| it.join(" "));
         }
         Ok(snapshot)
     }
@@ -89,7 +103,11 @@ impl<'a> Snapshot<'a> {
         if let Some(new) = &mut self.new {
             new.write((failure.line() + "\n").as_bytes())?;
         }
-        Ok(self.expected.take_failure(failure)?)
+        let is_expected = self.expected.take_failure(failure)?;
+        if !is_expected && self.new.is_some() && failure.is_refusal() {
+            self.other_change.get_or_insert("lacks a refusal");
+        }
+        Ok(is_expected)
     }
 
     /// Returns whether the file was replaced. That never happens after a run that was cut off, of which nothing further is expected.
@@ -107,6 +125,11 @@ impl<'a> Snapshot<'a> {
                 lines,
             ),
         };
+        if let Some(options) = self.other_options {
+            say(format!(
+                "note: {name} was recorded with other options: {options}"
+            ));
+        }
         if cut_off {
             return Err(Failed::new(
                 Code::Found,

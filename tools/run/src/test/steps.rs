@@ -76,10 +76,11 @@ impl<'a> Runner<'a, '_> {
 
     fn repeat(&mut self, probe: ProbeId, body: &'a [Step], span: &mut Span) -> Stepped {
         let too_long = |(code, text): (Code, String)| {
-            (
-                code,
-                text + "\n   = a test computes all turns of a loop before the first one runs",
-            )
+            let note = format!(
+                "a test computes all turns of a loop before the first one runs, and its loops may have {} turns in all",
+                grouped(MAX_TURNS as u64)
+            );
+            (code, format!("{text}\n   = {note}"))
         };
         let (types, (ty, turns)) = (&self.program.types, self.value(probe).map_err(too_long)?);
         let (Some(Type::List { element }), Value::List(turns)) = (types.get(ty), turns) else {

@@ -182,6 +182,7 @@ impl World<'_> {
                 format!("{} -> {}", served.describe(answer.id), served.show(&given)),
             );
         }
+        served.follow_majority(point, asked);
         if served.is_excused(node, point, self.time) {
             return Ok(());
         }

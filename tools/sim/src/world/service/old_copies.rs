@@ -2,6 +2,7 @@
 //!
 //! That member has forgotten its later votes, so the writes that were acknowledged since the copy was taken may be lost. If they are, a
 //! member that still has them is outvoted. It may answer from its own history only for a moment, until it has heard from the leader.
+//! If that member is so far ahead that its log has nothing left to compare, the others copy its state instead, and their own writes are lost.
 
 use super::operator::RESTART;
 use super::{Fate, Served, World};
@@ -21,6 +22,8 @@ pub(super) struct OldCopies {
     doubtful_since: u64,
     /// The last point that the lost history shares with the new one, and the last point of the lost history.
     lost: Option<[usize; 2]>,
+    /// Whether the history that seemed lost has prevailed.
+    has_returned: bool,
 }
 
 impl World<'_> {
@@ -72,12 +75,34 @@ impl Served<'_> {
         }
     }
 
+    /// Gives up the second history once a majority has copied the first.
+    pub(super) fn follow_majority(&mut self, point: usize, asked: u64) {
+        if self.old_copies.has_returned || !self.is_lost(point) {
+            return;
+        }
+        let holders = self.nodes(|it| it.point.is_some_and(|it| self.is_lost(it)));
+        if holders.count_ones() as usize >= self.least_quorum.max(2)
+            && let Err(conflict) = self.ledger.check(&self.history, point, asked)
+            && let Some([_, tip]) = &mut self.old_copies.lost
+        {
+            *tip = self.ledger.tip();
+            self.ledger.forgive_since(conflict.at);
+            self.old_copies.has_returned = true;
+            self.members
+                .iter_mut()
+                .for_each(|it| it.outvoted_since = None);
+        }
+    }
+
     /// Whether an answer comes from the lost history, and its member may not know that yet.
     pub(super) fn is_excused(&mut self, node: usize, point: usize, time: u64) -> bool {
-        let is_lost = self.old_copies.lost.is_some_and(|[shared, tip]| {
+        self.is_lost(point) && time < *self.members[node].outvoted_since.get_or_insert(time) + GRACE
+    }
+
+    fn is_lost(&self, point: usize) -> bool {
+        self.old_copies.lost.is_some_and(|[shared, tip]| {
             let mut later = self.history.ancestry(tip).take_while(|it| *it > shared);
             later.any(|it| self.history.includes(point, it))
-        });
-        is_lost && time < *self.members[node].outvoted_since.get_or_insert(time) + GRACE
+        })
     }
 }
