@@ -46,7 +46,7 @@ fn one_new_output_marks_one_line_and_checksums_still_count() {
     let numbers = || (0..5000).map(|it| it % 90);
     let folder = echo("review_aligned", &calls(numbers()));
     let saved = expect(&folder, "run echo.pasc --trace trace.jsonl", 0);
-    let saved = &saved[..saved.find("handled").unwrap()];
+    let saved = &saved[..saved.rfind("}\n").unwrap() + 2];
     file(
         &folder,
         "expected.jsonl",
