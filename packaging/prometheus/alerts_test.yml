@@ -15,7 +15,9 @@ tests:
         alertname: PascNoQuorum
         exp_alerts:
           - exp_labels: { job: pasc, severity: critical }
-            exp_annotations: { summary: "No majority of pasc is ready. `pasc status` says why." }
+            exp_annotations:
+              summary: "No majority of pasc is ready. `pasc status` says why."
+              runbook: docs/operating/recovery.md#no-quorum
   # No node answers.
   - input_series:
       - { series: 'up{job="pasc", instance="zk1"}', values: 0x5 }
@@ -25,7 +27,9 @@ tests:
         alertname: PascNoQuorum
         exp_alerts:
           - exp_labels: { job: pasc, severity: critical }
-            exp_annotations: { summary: "No majority of pasc is ready. `pasc status` says why." }
+            exp_annotations:
+              summary: "No majority of pasc is ready. `pasc status` says why."
+              runbook: docs/operating/recovery.md#no-quorum
   - input_series:
       - { series: 'pasc_corruptions_total{job="pasc", instance="zk1", place="memory"}', values: 0x4 1x5 }
     interval: 1m
@@ -35,7 +39,9 @@ tests:
         alertname: PascCorruption
         exp_alerts:
           - exp_labels: { job: pasc, instance: zk1, place: memory, severity: critical }
-            exp_annotations: { summary: "zk1 has found corruption (memory). Check its hardware." }
+            exp_annotations:
+              summary: "zk1 has found corruption (memory). Check its hardware."
+              runbook: docs/operating/recovery.md#corruption-and-faulty-hardware
   # A lack of memory does not blame the hardware.
   - input_series:
       - { series: 'pasc_restarts_total{job="pasc", instance="zk1", cause="memory"}', values: 0x4 1x5 }
@@ -46,7 +52,9 @@ tests:
         alertname: PascOutOfMemory
         exp_alerts:
           - exp_labels: { job: pasc, instance: zk1, cause: memory, severity: critical }
-            exp_annotations: { summary: "zk1 has run out of memory. Raise its limit, or store less." }
+            exp_annotations:
+              summary: "zk1 has run out of memory. Raise its limit, or store less."
+              runbook: docs/operating/recovery.md#out-of-memory
   # A tenth of one route's calls fail. Invalid requests to the other are the callers' fault.
   - input_series:
       - { series: 'pasc_http_calls_total{job="shop", route="Buy"}', values: 0+100x20 }
@@ -59,4 +67,6 @@ tests:
         alertname: PascCallsFail
         exp_alerts:
           - exp_labels: { job: shop, route: Buy, severity: warning }
-            exp_annotations: { summary: "More than 5 % of the calls of Buy fail." }
+            exp_annotations:
+              summary: "More than 5 % of the calls of Buy fail."
+              runbook: docs/operating/recovery.md#calls-fail
