@@ -66,6 +66,7 @@ SHORT = {
     "library": ["tests/stdlib/compare.py --cases 20000"],
     "http": ["tests/services/calls.py", "tests/services/descriptors.py"],
     "readme": ["tests/docs/first_service.py"],
+    "recovery": ["tests/docs/recovery.py"],
 }
 SIDE_BY_SIDE = 4
 
@@ -142,6 +143,7 @@ LONG = {
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
         "benches/figures.py cost",
         "benches/storage.py 20",
+        "benches/traces.py --messages 1000 --rounds 1",
         "benches/deploys.py --entries 100000",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",

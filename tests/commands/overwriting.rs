@@ -68,7 +68,16 @@ fn an_output_that_is_an_input_is_refused() {
         let before = read(folder.join(input)).unwrap();
         let ran = pasc_in(&folder, &format!("{args} {input}"));
         assert_eq!(ran.code, 2, "{args}: {}", ran.err);
-        assert_has(&ran.err, "would be overwritten");
+        // `--lcov` refuses these files by their names already.
+        let is_lcov = args.ends_with("--lcov");
+        assert_has(
+            &ran.err,
+            if is_lcov {
+                "name a file for the report"
+            } else {
+                "would be overwritten"
+            },
+        );
         assert_eq!(read(folder.join(input)).unwrap(), before, "{args}");
     }
 }

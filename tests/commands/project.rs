@@ -63,7 +63,7 @@ fn a_new_project_writes_nothing_over_and_has_a_proper_name() {
         ("My Bank", "how about `my-bank`?"),
         ("deep/My Bank", "how about `my-bank`?"),
         ("1st", "how about `st`?"),
-        ("", "cannot be the name"),
+        ("", "a value is required"),
     ] {
         let (code, found) = pasc_in(&folder, &["new", name]);
         assert_eq!(code, Some(2), "{name}: {found}");

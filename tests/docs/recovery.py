@@ -23,13 +23,13 @@ message Sweep  {}
 message Show   {}
 message Orders { ids: list<int>, total: int, sweeps: int }
 state { orders: map<int, text>, total: int = 0, sweeps: int = 0 }
-timer sweep(int)
+timer sweep
 on Order(m) {
     orders[m.id] = m.note
     total += m.id
 }
-on Sweep { set sweep(0) in 1ms }
-on timer sweep(_) { sweeps += 1 }
+on Sweep { set sweep in 1ms }
+on timer sweep { sweeps += 1 }
 on Show { reply Orders { ids: [id for id in 0..1000 if id in orders], total, sweeps } }
 """
 
@@ -310,7 +310,7 @@ def failing_timer():
 
 def destructive_timer():
     shop = Shop()
-    shop.write("shop.pasc", SHOP.replace("sweeps += 1", "for id in 1..3 { orders.remove(id) }\n set sweep(0) in 100ms"))
+    shop.write("shop.pasc", SHOP.replace("sweeps += 1", "for id in 1..3 { orders.remove(id) }\n set sweep in 100ms"))
     with running(shop) as (_, first, _, _):
         first.send("Order", id=0, note="old")
         shop.back_up()

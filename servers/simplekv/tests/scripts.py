@@ -206,7 +206,7 @@ def test_a_backlog_gets_more_time(node, source):
     [
         "local tasks = redis.call('zrange', 'due', 0, 1e9, 'byscore') redis.call('zremrangebyscore', 'due', 0, 1e9) return #tasks",
         "return redis.call('zremrangebyscore', 'due', 0, 1e9)",
-        "local tasks = redis.call('zrange', 'due', 0, -1) table.sort(tasks, function(a, b) return a:reverse() < b:reverse() end) return #tasks",
+        "local all = redis.call('zrange', 'due', 0, -1) table.sort(all, function(a, b) return a:sub(-9) > b:sub(-9) end) return #all",
         "local tasks, n = cjson.decode(ARGV[1]), 0 while n < 500 * #tasks do n = n + 1 end return #tasks",
     ],
 )

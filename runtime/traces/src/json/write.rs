@@ -56,7 +56,15 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
         input: Cursor(&bytes),
         out,
     };
-    writer.value(ty);
+    // A simple value says itself what it is, and callers may rely on that.
+    match value {
+        Value::Int(_) | Value::Duration(_) => writer.value_of(&Type::Int),
+        Value::Float(_) => writer.value_of(&Type::Float),
+        Value::Bool(_) => writer.value_of(&Type::Bool),
+        Value::Text(_) | Value::Address(_) => writer.value_of(&Type::Text),
+        Value::Bytes(_) => writer.value_of(&Type::Bytes),
+        _ => writer.value(ty),
+    };
 }
 
 /// Appends the JSON of a message's body. If the bytes are no value of this type, the result is `None`, and `out` is incomplete.
@@ -90,7 +98,11 @@ struct Writer<'a> {
 
 impl<'a> Writer<'a> {
     fn value(&mut self, ty: TypeId) -> Option<()> {
-        match self.types.get(ty)? {
+        self.value_of(self.types.get(ty)?)
+    }
+
+    fn value_of(&mut self, ty: &'a Type) -> Option<()> {
+        match ty {
             Type::Int | Type::Duration => {
                 let int = self.input.int()?;
                 self.word(self.style.quotes(int), itoa::Buffer::new().format(int));
