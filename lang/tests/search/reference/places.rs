@@ -114,6 +114,13 @@ impl<'p> Evaluator<'p> {
         }
     }
 
+    pub(super) fn count_replaced(&self) -> usize {
+        let locals = self.locals.iter();
+        locals
+            .filter(|it| matches!(&it.1, Local::Alias(place) if place.is_replaced))
+            .count()
+    }
+
     fn check_replaced(&self, place: &Place) -> Result<()> {
         match place.name.map(|it| &self.locals[it].1) {
             Some(Local::Alias(it)) if it.is_replaced => Err(ErrorCode::Assertion.into()),

@@ -69,6 +69,7 @@ impl<'p> Evaluator<'p> {
                 operator,
                 value,
             } => {
+                let may_append = matches!(value.kind, ExprKind::Binary(BinaryOperator::Add, ..));
                 let mut value = self.expr(value)?;
                 let place = self.place(place)?;
                 if let Some(operator) = operator {
@@ -77,7 +78,13 @@ impl<'p> Evaluator<'p> {
                 }
                 self.write(&place, value)?;
                 if operator.is_none() {
+                    let before = self.count_replaced();
                     self.note_replaced(&place, &Reach::All);
+                    if may_append && self.count_replaced() > before {
+                        return Err(Stop::Unspecified(
+                            "`xs = xs + ys` with a `var` name for a part of `xs`",
+                        ));
+                    }
                 }
             }
             StatementKind::For { clause, body } => {
