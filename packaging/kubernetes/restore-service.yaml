@@ -25,10 +25,13 @@ spec:
         - { name: data, mountPath: /data }
         - { name: tls, mountPath: /etc/pasc/tls, readOnly: true }
         - { name: program, mountPath: /etc/pasc/program, readOnly: true }
+        - { name: tokens, mountPath: /etc/pasc/tokens, readOnly: true }
   volumes:
     - name: data
       persistentVolumeClaim: { claimName: data-shop-MEMBER }
     - name: program
       configMap: { name: shop-program }
+    - name: tokens
+      secret: { secretName: shop-tokens, defaultMode: 288 }
     - name: tls
       secret: { secretName: shop-tls, defaultMode: 288 }     # 0440

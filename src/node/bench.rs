@@ -132,7 +132,10 @@ pub(crate) fn bench(args: &BenchArgs) -> Result<Code, Failed> {
     }
     match wrong {
         Some(text) => Err(Failed::new(Code::Found, format!("wrong answers: {text}"))),
-        None if answers == 0 => Err(Failed::new(Code::Undecided, "no operation was answered")),
+        None if answers == 0 => Err(Failed::new(
+            Code::Undecided,
+            "no operation was answered; `pasc status` with this cluster file says why",
+        )),
         None => Ok(Code::Done),
     }
 }

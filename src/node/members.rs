@@ -126,9 +126,13 @@ fn list(plan: &Plan) -> Result<Code, Failed> {
             ))
         };
         let causes = String::from_iter(entries.iter().filter_map(cause));
-        return Err(Failed::io(format!(
-            "no node tells its list of members. Only a service or an ensemble has one, once it is founded and runs this release of pasc{causes}"
-        )));
+        let problem = match entries.iter().any(|it| it.answer.is_ok()) {
+            true => {
+                "no node tells its list of members. Only a service or an ensemble has one, once it is founded and runs this release of pasc"
+            }
+            false => "no node answers",
+        };
+        return Err(Failed::io(format!("{problem}{causes}")));
     }
     let heading = ["ID", "ADDRESS", "ROLE", "HAS DATA"].map(str::to_owned);
     let rows = Vec::from_iter([heading].into_iter().chain(members.into_iter().map(row)));
@@ -203,6 +207,9 @@ pub(super) fn repeat(
     let mut may_have_acted = false;
     loop {
         let process = asking.next(now()).map_err(|mut failed| {
+            if !may_have_acted {
+                failed.text = "no member answers, so nothing was changed".to_owned();
+            }
             failed.text += &describe(&causes);
             failed
         })?;

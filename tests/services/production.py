@@ -53,7 +53,7 @@ int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints
 KUBECTL = """#!/bin/bash
 pod=${!#}; pod=${pod#pod/}
 case $1 in
-get) echo 3 ;;
+get) if [[ $2 == statefulset/* ]]; then echo 3; elif [[ -e unreachable ]]; then exit 1; elif [[ -e $pod ]]; then echo True; fi ;;
 wait) [[ $2 == --for=create || -e $pod ]] ;;
 delete) rm -f $pod; echo $pod $(ls -d shop-? | wc -l) >>deleted; [[ -e broken-$pod ]] || touch $pod ;;
 esac
@@ -89,6 +89,20 @@ def changed_files():
         assert member.ask("POST", "/Add", {"by": 1}, "bob", Idempotency_Key="k")[1]["body"] == {"total": 3}
         second = subprocess.run(member.command(), cwd=member.directory, capture_output=True, text=True)
         assert "another server uses this directory" in second.stderr, second
+
+
+def unusable_credentials():
+    (member,) = service(COUNTER, 1, "--tls=tls")
+    member.pasc("cert", "init", "n1=127.0.0.1")
+    with serving([member]):
+        for name in ("tokens", "tls/node-n1.key"):
+            file, before = member.directory / name, len(member.log())
+            right = file.read_text()
+            file.write_text("a line with a mistake\n")
+            os.kill(member.pid, signal.SIGSEGV)
+            wait_for("the warning", lambda before=before: member.pid and "still trying" in member.log()[before:])
+            file.write_text(right)
+            member.wait().send("Add", by=1)
 
 
 class Configured(ZooKeeper):
@@ -222,7 +236,7 @@ def rollouts():
     def deleted(*files):
         """The pods in the order of their deletion, each with the number of those that stayed ready."""
         directory = new_directory("kubernetes")
-        for name in files:
+        for name in (*files, "deleted"):
             (directory / name).touch()
         ran = run_with(directory, {"kubectl": KUBECTL}, ROOT / "packaging/kubernetes/roll", "shop")
         return ran.returncode, (directory / "deleted").read_text().splitlines()
@@ -231,6 +245,7 @@ def rollouts():
     assert deleted("shop-1", "shop-3") == (0, ["shop-2 2", "shop-1 2", "shop-3 2"])
     assert deleted("shop-1", "shop-3", "broken-shop-2") == (1, ["shop-2 2"])
     assert deleted("shop-1", "shop-2", "shop-3", "broken-shop-1") == (1, ["shop-1 2"])
+    assert deleted("shop-1", "shop-2", "shop-3", "unreachable") == (1, [])
 
 
 def package_upgrade():
@@ -248,7 +263,7 @@ def package_upgrade():
 
 def main():
     every = (changed_files, changed_zoo_cfg, old_address, memory_limits, idle_connections, refused_certificate, generated_client)
-    scenarios = {scenario.__name__: scenario for scenario in (*every, frozen_behind_nginx, rollouts, package_upgrade)}
+    scenarios = {scenario.__name__: scenario for scenario in (*every, unusable_credentials, frozen_behind_nginx, rollouts, package_upgrade)}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="*", help=f"some of: {', '.join(scenarios)} [default: all]")
     names = parser.parse_args().scenarios or list(scenarios)

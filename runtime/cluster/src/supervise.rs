@@ -3,7 +3,7 @@
 //! Once corruption is detected, nothing in memory can be trusted. So the process replaces itself with a new one, which
 //! recovers from disk.
 
-use crate::obstacles::{PORT_ADVICE, wait_for_address};
+use crate::obstacles::{PORT_ADVICE, persist, wait_for_address};
 use crate::plan::HttpPort;
 use crate::restart::{self, Cause};
 use pasc_console::exit::{Code, Failed};
@@ -26,6 +26,14 @@ pub fn supervise_with(
     let ports = ports.chain(http.as_ref().map(|http| http.settings.listen));
     for address in ports.chain([setup.listen]).chain(extras.metrics) {
         wait_for_address(address, restart::has_restarted());
+    }
+    // A running node keeps its old certificates and tokens while their files have a mistake. So that must not end a restart either.
+    if restart::has_restarted() {
+        persist(|| {
+            let tls = http.as_ref().and_then(|it| it.tls.as_ref());
+            pasc_node::check_tls_loads(&setup.name, &extras, tls)?;
+            http.iter().try_for_each(|it| it.settings.check_tokens())
+        });
     }
     let directory = setup.directory.clone();
     let is_new = !directory.exists();

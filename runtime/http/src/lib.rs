@@ -87,6 +87,13 @@ impl Settings {
             on_corruption: |what| log::error!("corruption detected: {what}"),
         }
     }
+
+    /// Fails with a sentence if the file of tokens cannot be used.
+    #[doc(hidden)]
+    pub fn check_tokens(&self) -> Result<(), String> {
+        let mut files = self.tokens.iter();
+        files.try_for_each(|path| Tokens::open(path, &self.service).map(drop))
+    }
 }
 
 /// A server that listens, but does not answer yet.

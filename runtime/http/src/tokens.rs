@@ -25,17 +25,24 @@ pub(crate) struct Tokens {
 impl Tokens {
     /// The error is a sentence that names the file.
     pub(crate) fn watch(path: &Path, service: &str) -> Result<Arc<Tokens>, String> {
-        let tokens = Arc::new(Tokens {
-            path: path.to_owned(),
-            service: service.to_owned(),
-            names: Mutex::default(),
-        });
-        let text = tokens.read()?;
-        tokens.load(&text)?;
+        let (tokens, text) = Tokens::open(path, service)?;
+        let tokens = Arc::new(tokens);
         let weak = Arc::downgrade(&tokens);
         let started = watchdog::spawn("tokens", move || follow(&weak, text));
         started.map_err(|error| format!("tokens cannot be watched: {error}"))?;
         Ok(tokens)
+    }
+
+    /// Reads the file once, and also returns its text.
+    pub(crate) fn open(path: &Path, service: &str) -> Result<(Tokens, String), String> {
+        let tokens = Tokens {
+            path: path.to_owned(),
+            service: service.to_owned(),
+            names: Mutex::default(),
+        };
+        let text = tokens.read()?;
+        tokens.load(&text)?;
+        Ok((tokens, text))
     }
 
     pub(crate) fn name(&self, token: &str) -> Option<Name> {

@@ -67,7 +67,7 @@ pub use setup::{
 };
 pub use tls::{Certificate, Role, read_certificates};
 #[doc(hidden)]
-pub use tls::{ClientChain, ServerTls, check_tls};
+pub use tls::{ClientChain, ServerTls, check_tls, check_tls_loads};
 #[doc(hidden)]
 pub use {
     setup::core_residents, system::offline as offline_system, system::stopped as stopped_system,

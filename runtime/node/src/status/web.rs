@@ -204,7 +204,9 @@ impl Web {
     }
 
     fn forbid(&self, path: &str, channel: &Channel) -> Response {
-        let why = format!("{path} needs an administrator's certificate, on the node port");
+        let why = format!(
+            "{path} needs an administrator's certificate, on the node port. A command sends it only if its cluster file has `[tls]`"
+        );
         if let Ok(from) = channel.socket().peer_addr() {
             let whom = format!("a request from {}", from.ip().to_canonical());
             self.log.refusal(&whom, &why);

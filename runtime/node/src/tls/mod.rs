@@ -23,7 +23,7 @@ mod verifier;
 mod watched;
 
 pub use certificate::{Certificate, Role};
-pub use check::check_tls;
+pub use check::{check_tls, check_tls_loads};
 pub use pem::read_certificates;
 pub use server::{ClientChain, ServerTls};
 
