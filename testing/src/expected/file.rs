@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 use std::fmt::Write;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::Path;
 
 const OPTIONS: &str = "options";
@@ -89,7 +90,8 @@ impl Line {
 }
 
 pub(super) struct Lines<'p> {
-    input: Box<dyn BufRead>,
+    /// `Expected` is public, and has these traits.
+    input: Box<dyn BufRead + Send + Sync + UnwindSafe + RefUnwindSafe>,
     objects: Objects,
     /// The first is meant where a message names no sender.
     senders: Vec<Whose<'p>>,
