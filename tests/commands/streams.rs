@@ -226,7 +226,7 @@ fn every_reader_refuses_large_input_with_little_memory() {
             "a source file has at most",
         ),
         (&["check", "--upgrade", &snapshot, COUNTER], "(33 GiB)"),
-        (&["listing", &program], "a listing has at most 16777216"),
+        (&["listing", &program], "a listing has at most 1073741824"),
         (
             &["sim", "--replay", "/dev/zero"],
             "a replay file has at most 2097152",
