@@ -184,16 +184,22 @@ fn the_generator_uses_every_construct_and_method() {
     let mut missing: Vec<_> = variants
         .filter(|it| !words.contains(*it) && !unused.contains(it))
         .collect();
-    let methods = words_after(
+    let mut methods = words_after(
         include_str!("../../../src/check/method_table.rs"),
         "    (\"",
     );
     assert!(methods.len() > 80, "{methods:?}");
-    missing.extend(
-        methods
-            .into_iter()
-            .filter(|it| !texts.contains(&format!(".{it}("))),
-    );
+    methods.retain(|it| !texts.contains(&format!(".{it}(")));
+    // A few methods occur in only about one program in a thousand.
+    for seed in 1000..20_000 {
+        if methods.is_empty() {
+            break;
+        }
+        let case = generate(seed, false);
+        let text = case.main + &case.lib;
+        methods.retain(|it| !text.contains(&format!(".{it}(")));
+    }
+    missing.extend(methods);
     assert!(missing.is_empty(), "never generated: {missing:?}");
 }
 
