@@ -11,7 +11,7 @@ import subprocess
 import textwrap
 import uuid
 
-from harness import PASC, ROOT, argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import PASC, ROOT, chosen_scenarios, free_ports, isolate, serving, verdict, wait_for
 from harness.entries import FULL
 from harness.served import Served
 
@@ -335,15 +335,12 @@ def destructive_timer():
 def main():
     disks = (lost_disk, two_lost_disks, full_disk)
     every = (alerts, members_down, *disks, wrong_id, stuck_deploys, wrong_program, failing_timer, destructive_timer)
-    scenarios = {scenario.__name__: scenario for scenario in every}
-    parser = argument_parser(__doc__)
-    parser.add_argument("scenarios", nargs="*", help=f"some of: {', '.join(scenarios)} [default: all]")
-    names = parser.parse_args().scenarios or list(scenarios)
-    isolate(needs_namespaces="full_disk" in names)
-    for name in names:
+    scenarios = chosen_scenarios(__doc__, *every)
+    isolate(needs_namespaces="full_disk" in scenarios)
+    for name, scenario in scenarios.items():
         print(name, flush=True)
-        scenarios[name]()
-    verdict(True, f"the manual's commands recover the service: {', '.join(names)}")
+        scenario()
+    verdict(True, f"the manual's commands recover the service: {', '.join(scenarios)}")
 
 
 if __name__ == "__main__":

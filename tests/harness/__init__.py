@@ -4,7 +4,7 @@ A script calls `isolate`, builds servers with `harness.zookeeper` or `harness.si
 scripts have a symbolic link to this package. The variable PASC names the binary to test."""
 
 from .node import EXAMPLES, PASC, SERVERS, Node, pasc_json
-from .report import argument_parser, heading, row, timing_verdict, verdict
+from .report import argument_parser, chosen_scenarios, heading, row, timing_verdict, verdict
 from .sandbox import ROOT, free_ports, isolate, new_directory
 from .server import PATIENCE_SECONDS, Server, serving, wait_for
 
@@ -17,6 +17,7 @@ __all__ = [
     "Node",
     "Server",
     "argument_parser",
+    "chosen_scenarios",
     "free_ports",
     "heading",
     "isolate",

@@ -3,11 +3,20 @@
 import argparse
 import os
 import sys
+from collections.abc import Callable
 from typing import NoReturn
 
 
 def argument_parser(description: str | None) -> argparse.ArgumentParser:
     return argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+
+
+def chosen_scenarios(description: str | None, *every: Callable[[], None]) -> dict[str, Callable[[], None]]:
+    """The scenarios that the command line names, or else all of them."""
+    scenarios = {scenario.__name__: scenario for scenario in every}
+    parser = argument_parser(description)
+    parser.add_argument("scenarios", nargs="*", help=f"some of: {', '.join(scenarios)} [default: all]")
+    return {name: scenarios[name] for name in parser.parse_args().scenarios or scenarios}
 
 
 def row(*cells: object) -> None:

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from harness import PASC, ROOT, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness import PASC, ROOT, chosen_scenarios, free_ports, isolate, new_directory, serving, verdict, wait_for
 from harness.proxy import proxy
 from harness.served import exchange, roll, service, token
 from harness.zookeeper import ZooKeeper
@@ -263,15 +263,12 @@ def package_upgrade():
 
 def main():
     every = (changed_files, changed_zoo_cfg, old_address, memory_limits, idle_connections, refused_certificate, generated_client)
-    scenarios = {scenario.__name__: scenario for scenario in (*every, unusable_credentials, frozen_behind_nginx, rollouts, package_upgrade)}
-    parser = argument_parser(__doc__)
-    parser.add_argument("scenarios", nargs="*", help=f"some of: {', '.join(scenarios)} [default: all]")
-    names = parser.parse_args().scenarios or list(scenarios)
+    scenarios = chosen_scenarios(__doc__, *every, unusable_credentials, frozen_behind_nginx, rollouts, package_upgrade)
     isolate()
-    for name in names:
+    for name, scenario in scenarios.items():
         print(name, flush=True)
-        scenarios[name]()
-    verdict(True, f"a service holds up in production: {', '.join(names)}")
+        scenario()
+    verdict(True, f"a service holds up in production: {', '.join(scenarios)}")
 
 
 if __name__ == "__main__":

@@ -87,7 +87,7 @@ pub fn start(
     start_one_of(1, cluster, name, settings, insecure, tell)
 }
 
-/// The same for one of several nodes that share the limit on memory.
+/// Like [`start`], for a node that shares its memory limit: it gets one part in `nodes`.
 fn start_one_of(
     nodes: usize,
     cluster: &Path,

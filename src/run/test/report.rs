@@ -78,7 +78,7 @@ impl Report {
         }
     }
 
-    /// A trace, or the listings below a path, that `--all` has found to differ.
+    /// Records that a trace, or a listing below this path, does not match its snapshot.
     pub(super) fn mismatch(&mut self, file: &Path, code: Code) -> Result<(), Failed> {
         let message = "a trace or a listing does not match its snapshot";
         self.broken(file, &Failed::new(code, message));

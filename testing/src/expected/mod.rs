@@ -42,7 +42,7 @@ struct Rest {
     got: Side,
     /// The lines that may expect a failure which has not come yet.
     failures: Vec<Line>,
-    /// Where the first expected line stands in the file.
+    /// The line number of the first expected message that differs.
     first_line: Option<u64>,
 }
 
@@ -120,7 +120,7 @@ impl<'p> Expected<'p> {
         Ok(())
     }
 
-    /// Takes an input that failed, and returns whether the file expects that. A refusal that it does not expect is no difference.
+    /// Takes an input that failed, and returns whether the file expects that. An unexpected refusal does not count as a difference.
     #[doc(hidden)]
     pub fn take_failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
         if self.rest.is_none() {

@@ -93,7 +93,7 @@ const CHANGES: &[&str] = &[
     "blank_at($[a], b)",
 ];
 
-/// The ways in which a change is reached from the code that has the name.
+/// How the code that holds the `var` name calls the code that makes the change.
 const CALLS: &[&str] = &[
     "direct(m.a, m.b)",
     "through(rows, m.a, m.b)",
