@@ -210,6 +210,8 @@ def outvoted(_hosts):
             # It may have been killed before it had executed the last write.
             kept = re.search(r'"total", "value": (\d+)', second.pasc("dump", f"{second.files}.diverged-1"))
             assert int(kept[1]) > 49_000
+            # It answers calls as soon as it has the copy, but is ready only once it votes again.
+            second.wait()
             first.kill()
             assert add(second) == total + 2
 
