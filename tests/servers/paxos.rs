@@ -138,11 +138,20 @@ fn what_was_wrong_in_these_runs_is_right() {
     for run in [
         "tests/heal.toml --seed 44",
         "tests/heal.toml --seed 527",
+        "tests/heal.toml --seed 9110799",
         "tests/rejoin.toml --seed 509",
     ] {
         let (code, report) = sim(run);
         assert_eq!((code, kind(&report)), (0, "nothing"), "{run}: {report}");
     }
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn a_run_ends_although_a_node_stops_after_every_start() {
+    let (_, report) = sim("tests/heal.toml --seed 9110799 --set process.store.anew=false");
+    let report = report.to_string();
+    assert!(report.contains("n3 stops after every start"), "{report}");
 }
 
 const CLUSTER: &str = "run servers/paxos/paxos.pasc \

@@ -34,6 +34,11 @@ const LONG_TURN: u64 = 20_000;
 /// A node that takes longer to stop is killed.
 const STOP_DEADLINE: u64 = 8_000_000;
 
+/// Each restart reads more files than the one before, so a node that stops this often in a row ends the run long before the
+/// limit on messages would.
+const MAX_RELAPSES: u32 = 200;
+const RELAPSE_WITHIN: u64 = 2_000_000;
+
 /// The jobs come first, because they must end before the core is dropped.
 pub(super) struct Running {
     pub(super) jobs: Jobs,
@@ -80,6 +85,9 @@ pub(super) struct Node {
     pub(super) unreadable_since: Option<u64>,
     /// The latest warning or error in its log.
     pub(super) complaint: String,
+    pub(super) started_at: u64,
+    /// How often in a row it has reported corruption within [`RELAPSE_WITHIN`] of a start.
+    relapses: u32,
     /// Whether an outage makes it count as down. A slow disk does not.
     pub(super) is_impaired: bool,
     /// How many steps of the story it has yet to recover from.
@@ -116,6 +124,8 @@ impl Node {
             failed_starts: 0,
             unreadable_since: None,
             complaint: String::new(),
+            started_at: 0,
+            relapses: 0,
             is_impaired: false,
             troubles: 0,
             backlog: None,
@@ -220,12 +230,44 @@ impl<'c> World<'c> {
             }
             Some(Err(Halt::Corrupted(why))) => {
                 self.check_confinement(node, &why);
+                self.blame_processes(node, false);
+                self.count_relapse(node, &why);
                 self.fail(node, &why);
             }
             Some(Err(Halt::Failed(failed))) => self.fail(node, &explain(&failed)),
-            None => self.die(node, Ending::Panic),
+            None => {
+                self.blame_processes(node, true);
+                self.die(node, Ending::Panic);
+            }
         }
         None
+    }
+
+    /// Applies `anew` to a process whose damaged state has stopped its node outside a handler, such as while memory was reclaimed.
+    fn blame_processes(&mut self, node: usize, has_panicked: bool) {
+        for member in self.members_of(node) {
+            let has_trapped = self.machine(member).is_some_and(|it| it.trap().is_some());
+            let host = &mut self.hosts[member];
+            if has_trapped || has_panicked && host.spoilt {
+                host.anew = self.cluster.kind_of(member).anew;
+            }
+        }
+    }
+
+    /// Gives up on a run that waits for a node whose saved state stops it after every start.
+    fn count_relapse(&mut self, node: usize, why: &str) {
+        let state = &mut self.nodes[node];
+        let has_just_started = self.time < state.started_at + RELAPSE_WITHIN;
+        state.relapses = if has_just_started {
+            state.relapses + 1
+        } else {
+            0
+        };
+        if state.relapses > MAX_RELAPSES && self.settings.until.is_none() {
+            let name = &self.cluster.nodes[node];
+            self.outcome.undecided = Some(format!("{name} stops after every start: {why}"));
+            self.over = true;
+        }
     }
 
     /// Takes a turn with these inputs, and then runs whatever is due on the node.

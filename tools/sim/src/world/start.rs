@@ -344,6 +344,7 @@ impl<'c> World<'c> {
         let state = &mut self.nodes[node];
         (state.running, state.failed_starts, state.last_input) =
             (Some(running.into()), 0, self.time);
+        state.started_at = self.time;
         (self.down, self.changed) = (self.down - 1, self.time);
         if let Some(service) = &mut self.service {
             service.note_start(node);
