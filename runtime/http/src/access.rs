@@ -35,8 +35,11 @@ fn guarded(name: String) -> Name {
 /// A name that no other request has, on any member.
 pub(crate) fn anonymous() -> Name {
     let bits = u128::from(random()) << 64 | u128::from(random());
-    let digit = |place: u32| char::from(b"0123456789abcdef"[(bits >> (4 * place)) as usize % 16]);
-    guarded(std::iter::once('~').chain((0..32).map(digit)).collect())
+    let name: [u8; 33] = std::array::from_fn(|index| match index {
+        0 => b'~',
+        _ => b"0123456789abcdef"[(bits >> (4 * (index - 1))) as usize % 16],
+    });
+    guarded(str::from_utf8(&name).unwrap_or_default().to_owned())
 }
 
 /// The standard library seeds its hashers from the system's random numbers, and gives each one another key.

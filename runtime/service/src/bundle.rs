@@ -51,11 +51,17 @@ fn bundle_once(frames: &[u8]) -> Option<Vec<u8>> {
                 open.count += 1;
                 entry.encode(&mut open.entries);
             }
-            _ => bundles.push(Bundle {
-                kind,
-                count: 1,
-                entries: entry.to_body(),
-            }),
+            _ => {
+                // Most often, all calls are of one kind.
+                let expected = if bundles.is_empty() { frames.len() } else { 0 };
+                let mut entries = Vec::with_capacity(expected.min(MAX_BYTES));
+                entry.encode(&mut entries);
+                bundles.push(Bundle {
+                    kind,
+                    count: 1,
+                    entries,
+                });
+            }
         }
     }
     for bundle in bundles {

@@ -11,6 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Frames beyond this many bytes are dropped while the node takes no inputs.
 const MAX_WAITING_BYTES: usize = 64 << 20;
+/// The outputs of a turn get as much room as those of the turn before, up to this limit.
+const MAX_RESERVED_BYTES: usize = 64 << 10;
 
 /// Passes frames to the processes of a node, from any thread.
 #[derive(Clone)]
@@ -67,7 +69,8 @@ impl Front {
 
     pub(super) fn flush(&mut self) {
         if !self.outputs.is_empty() {
-            (self.deliver)(std::mem::take(&mut self.outputs));
+            let next = Vec::with_capacity(self.outputs.len().min(MAX_RESERVED_BYTES));
+            (self.deliver)(std::mem::replace(&mut self.outputs, next));
         }
     }
 }

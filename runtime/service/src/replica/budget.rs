@@ -27,7 +27,7 @@ pub(super) enum Work {
 }
 
 /// The destination of a frame that may lack its CRC.
-fn destination(frame: &[u8]) -> Option<&[u8]> {
+pub(super) fn destination(frame: &[u8]) -> Option<&[u8]> {
     let (&[.., sender, destination, _, _], rest) = frame.split_first_chunk::<HEADER_BYTES>()?;
     rest.get(sender.into()..)?.get(..destination.into())
 }

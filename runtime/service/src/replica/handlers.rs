@@ -1,6 +1,6 @@
 //! Runs one handler of the user's program under the program's limits, and tells the module what it has done.
 
-use super::budget::Work;
+use super::budget::{Work, destination};
 use super::pass::Ended;
 use super::{DAMAGED, Turn};
 use crate::calls::Outcome;
@@ -8,7 +8,7 @@ use crate::protocol::{Decode, Encode, Message, NEEDS_LOG, PascRan, PascRun, Pasc
 use crate::rules::HandlerFailure;
 use crate::{Error, released};
 use pasc_host::compact::RESIDUE;
-use pasc_host::control::Event;
+use pasc_host::control::{self, Event};
 use pasc_host::timers::Timers;
 use pasc_vm::frame::Frame;
 use pasc_vm::timer::Setting;
@@ -144,7 +144,9 @@ impl Turn<'_> {
                 return Err(DAMAGED.into());
             } else if Timers::is_order(output) {
                 self.host.timers.apply(output);
-            } else if let Some((event, _)) = self.host.settings.control.event(output) {
+            } else if destination(output) == Some(control::HOST.as_bytes())
+                && let Some((event, _)) = self.host.settings.control.event(output)
+            {
                 if let Event::Notice | Event::Alarm = event {
                     lines.push(output.to_vec());
                 }

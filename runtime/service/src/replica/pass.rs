@@ -36,6 +36,8 @@ enum Entry {
     Receipt(Receipt),
     /// The checksum of a question, and its answer.
     Answer(u64, Box<dyn Any + Send + Sync>),
+    /// The top of the state. Every handler needs it, so it is not boxed like other answers.
+    Top(u64),
 }
 
 impl Transcript {
@@ -188,13 +190,27 @@ impl<'p> Pass<'p> {
 
     /// Sets the limits of the handlers that follow. What the state already uses stays within them.
     pub(super) fn set_limits(&mut self, limits: &Limits) -> Result<(), Error> {
-        let top = self.read(&"top", |it, _| Ok(it.top()))?;
+        let top = self.top()?;
         self.limits = *limits;
         self.limits.state_words = limits.state_words.max(top);
         if self.side == 0 {
             self.machine.set_limits(limits);
         }
         Ok(())
+    }
+
+    fn top(&mut self) -> Result<u64, Error> {
+        if self.side != 0 {
+            return match self.transcript.entries.pop_front() {
+                Some(Entry::Top(top)) => Ok(top),
+                _ => Err(DAMAGED.into()),
+            };
+        }
+        if self.is_checked {
+            let second = Entry::Top(black_box(&mut *self.machine).top());
+            self.transcript.entries.push_back(second);
+        }
+        Ok(black_box(&mut *self.machine).top())
     }
 
     /// Sets limits that are the greatest possible, and so beyond any state.
