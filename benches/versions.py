@@ -126,11 +126,10 @@ def three_nodes(binaries: list[str], rounds: int) -> None:
             raise SystemExit("error: the counter has missed increments")
 
 
-def half_writes(servers: Sequence[Server]) -> float:
+def requests(servers: Sequence[Server], writes_percent: int) -> float:
     before, addresses = seconds(servers), ",".join(server.address for server in servers)
-    report = pasc_json(
-        "bench", f"--load=zookeeper={addresses}", "--size=1024", "--writes=50", "--clients=96", "--keys=10", "--for=3s", "--warmup=0s"
-    )
+    load = ("--size=1024", f"--writes={writes_percent}", "--clients=96", "--keys=10", "--for=3s", "--warmup=0s")
+    report = pasc_json("bench", f"--load=zookeeper={addresses}", *load)
     return (seconds(servers) - before) / (3 * float(report["per_second"]))
 
 
@@ -141,7 +140,8 @@ def zookeeper(binaries: list[str], rounds: int) -> None:
         members = "--members=" + ",".join(f"127.0.0.1:{ports + number}" for number in (1, 2, 3))
         ensembles.append([BuiltInZooKeeper(binary, "zookeeper", ports + 10 * number, members, f"--id={number}") for number in (1, 2, 3)])
     with serving(ensembles[0] + ensembles[1]):
-        compare("ZooKeeper, half writes", rounds, [partial(half_writes, servers) for servers in ensembles])
+        for name, percent in (("half", 50), ("only", 100)):
+            compare(f"ZooKeeper, {name} writes", rounds, [partial(requests, servers, percent) for servers in ensembles])
 
 
 def calls(members: Sequence[services.Member], clients: int, writes: bool) -> float:
