@@ -32,6 +32,7 @@ impl World<'_> {
     ) -> Result<End, Halt> {
         let node = self.cluster.node_of(member);
         if hosted.is_replica() {
+            self.notice_unreported_copy(member, hosted);
             self.locate_replica(node, hosted);
         }
         self.check_founding(member, hosted, input);

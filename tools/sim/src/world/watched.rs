@@ -3,6 +3,9 @@
 use super::World;
 use crate::check::history::Wrong;
 use pasc_core::header;
+use pasc_core::instance::Instance;
+use pasc_host::compact::EPOCH_GAP;
+use pasc_host::guard::Damaged;
 use pasc_inject::framework::watch::{self, Scope, Wish};
 use pasc_vm::frame::Frame;
 use pasc_vm::trap::TrapKind;
@@ -10,6 +13,13 @@ use std::collections::{HashMap, VecDeque};
 
 /// How long a node stays down when the campaign restarts it, in microseconds.
 const DOWN: u64 = 100_000;
+
+/// The variables of a node that are compared with their own checksums and with nothing else.
+const CHECKSUMMED: [&str; 3] = [
+    "the deadline of a timer",
+    "a route",
+    "a setting of the node",
+];
 
 /// A real node checks the answers on each client's connection, and stops if one is missing, repeated or damaged. That code comes with
 /// the sockets, which the simulator lacks, so this imitates it.
@@ -79,13 +89,27 @@ impl World<'_> {
         watch::victim() == Some(node) || self.members_of(node).any(|it| self.hosts[it].is_touched())
     }
 
-    /// No message can make the lanes of a healthy node differ, or change its program. So after such a trap, the fault has written
-    /// through the heap that only simulated nodes share. Nothing in this run can be trusted then, and it counts like one that has crashed.
+    /// A fault can garble the note by which a node tells the simulator of a copy or a switch. The jump of the epoch shows both too.
+    pub(super) fn notice_unreported_copy(&mut self, member: usize, replica: &mut Instance) {
+        let node = self.cluster.node_of(member);
+        if watch::victim() == Some(node)
+            && replica.machine().epoch() >= self.hosts[member].epoch + EPOCH_GAP
+            && let Some(service) = &mut self.service
+        {
+            service.members[node].point = None;
+        }
+    }
+
+    /// No message can make the lanes of a healthy node differ, change its program, or part one of its variables from its checksum. So
+    /// after such a finding, the fault has written through the heap that only simulated nodes share. Nothing in this run can be trusted
+    /// then, and it counts like one that has crashed.
     pub(super) fn check_heap_is_private(&self, node: usize, finding: &str) {
         use TrapKind::{Constant, ControlFlow, Decoded, Fuel, Handler, Input, State};
         let inner = [Constant, ControlFlow, Decoded, Fuel, Handler, Input, State];
         let is_inner = |it: &TrapKind| finding.contains(&format!("trap T{:02}", it.code()));
-        if watch::victim().is_some() && !self.is_touched(node) && inner.iter().any(is_inner) {
+        let is_guarded = |name: &&'static str| finding.ends_with(&Damaged(name).to_string());
+        let is_impossible = inner.iter().any(is_inner) || CHECKSUMMED.iter().any(is_guarded);
+        if watch::victim().is_some() && !self.is_touched(node) && is_impossible {
             std::process::abort();
         }
     }
