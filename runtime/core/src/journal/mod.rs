@@ -32,6 +32,7 @@ use pasc_host::store::Store;
 use pasc_vm::process::Outputs;
 use pasc_vm::record::needs_sync;
 use std::collections::BTreeSet;
+use std::hint::black_box;
 use std::io;
 use std::mem::{replace, take};
 use std::sync::Arc;
@@ -102,7 +103,7 @@ pub struct Journal {
     /// How many records of the batch outputs must wait for. It confirms what `group` decides.
     awaited: usize,
     /// The checksum of the batch that is being synced. Its outputs leave only on a receipt for that very batch.
-    syncing: u32,
+    syncing: Option<u32>,
     /// The backups that wait for the current batch.
     cuts: Vec<CutReceiver>,
     /// The connections that processes believe to be open: process and number.
@@ -135,7 +136,7 @@ impl Journal {
             sets_aside: false,
             needs_snapshots: false,
             awaited: 0,
-            syncing: 0,
+            syncing: None,
             cuts: Vec::new(),
             connections: connections.iter().copied().collect(),
             sync_started: 0,
@@ -163,7 +164,7 @@ impl Journal {
             self.batch.push(process, Entry::Record(record));
         }
         let earlier = self.group.add_record(record, durability, now);
-        if self.awaited > 0 && !earlier.is_empty() {
+        if !earlier.is_empty() && self.must_hold_outputs() {
             self.batch.spoil();
             return Vec::new();
         }
@@ -272,7 +273,7 @@ impl Journal {
             self.repairs += u64::from(!take(&mut self.needs_snapshots));
             self.next_repair = None;
         } else if !self.is_due(now) {
-            return Ok(take(&mut self.group.outputs));
+            return self.release_without_sync();
         }
         self.start_sync(now, snapshots, state_bytes)?;
         Ok(Vec::new())
@@ -281,9 +282,23 @@ impl Journal {
     fn commit_without_disk(&mut self) -> Result<Vec<u8>, Halt> {
         // Only a node with a disk has records, and one flipped bit can make `disk` look empty.
         match self.batch.is_empty() {
-            true => Ok(take(&mut self.group.outputs)),
+            true => self.release_without_sync(),
             false => Err(Damaged("the handle of the log").into()),
         }
+    }
+
+    fn release_without_sync(&mut self) -> Result<Vec<u8>, Halt> {
+        let outputs = take(&mut self.group.outputs);
+        match !outputs.is_empty() && self.must_hold_outputs() {
+            true => Err(Damaged("the decision to skip a sync").into()),
+            false => Ok(outputs),
+        }
+    }
+
+    /// Decides again, from other variables than `group`, whether outputs depend on records that are not on disk yet.
+    fn must_hold_outputs(&self) -> bool {
+        let journal = black_box(self);
+        journal.awaited > 0 || journal.syncing.is_some()
     }
 
     fn start_sync(
@@ -298,7 +313,7 @@ impl Journal {
         {
             batch = squash(batch)?;
         }
-        self.syncing = batch.checksum();
+        self.syncing = Some(batch.checksum());
         let order = Order {
             batch,
             state_bytes,
@@ -371,7 +386,7 @@ impl Journal {
             return Ok(Vec::new());
         };
         let receipt = written.map_err(Failed::Disk)?;
-        if receipt.checksum != self.syncing {
+        if Some(receipt.checksum) != self.syncing.take() {
             return Err(Failed::Disk(Damaged("the receipt for a batch").into()));
         }
         self.spare = receipt.spare;
@@ -506,7 +521,7 @@ mod tests {
             });
             journal.hold(b"answer");
             journal.group.start_sync();
-            journal.syncing = own;
+            journal.syncing = Some(own);
             let released = journal.finish_sync(Some(Ok(Receipt {
                 checksum: written,
                 is_safe: true,
@@ -529,6 +544,17 @@ mod tests {
         journal.hold(b"answer");
         let released = journal.commit_without_disk();
         assert!(matches!(released, Err(Halt::Corrupted(_))));
+    }
+
+    #[test]
+    fn a_wrong_decision_to_skip_a_sync_releases_nothing() {
+        for (awaited, syncing) in [(0, None), (1, None), (0, Some(7))] {
+            let mut journal = Journal::new(None, &[], &[]);
+            (journal.awaited, journal.syncing) = (awaited, syncing);
+            journal.hold(b"vote");
+            let may_leave = (awaited, syncing) == (0, None);
+            assert_eq!(journal.release_without_sync().is_ok(), may_leave);
+        }
     }
 
     #[test]
