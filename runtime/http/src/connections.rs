@@ -10,7 +10,7 @@ use hyper_util::rt::TokioIo;
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 use pasc_host::guard::Damaged;
-use pasc_node::{ClientChain, ServerTls, is_descriptor_lost};
+use pasc_node::{Claim, ClientChain, ServerTls, is_descriptor_lost};
 use socket2::SockRef;
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
@@ -70,10 +70,17 @@ async fn keep_accepting(
         let was_failing = std::mem::replace(&mut is_failing, accepted.is_err());
         match accepted {
             Ok((stream, _)) => {
+                let mut accepted = match Claim::of_socket(&stream) {
+                    Ok(_claim) => Accepted { _claim, stream },
+                    Err(damaged) => {
+                        drop(front.gateway.corrupted(damaged));
+                        continue;
+                    }
+                };
                 let (tls, front) = (tls.clone(), front.clone());
                 let serve = |idle_since| async move {
                     let _counted = Counted::new(&front);
-                    greet(stream, tls, &front, &idle_since).await;
+                    greet(&mut accepted, tls, &front, &idle_since).await;
                 };
                 places.spawn(serve).await;
             }
@@ -93,6 +100,11 @@ async fn keep_accepting(
     }
 }
 
+struct Accepted {
+    _claim: Claim,
+    stream: TcpStream,
+}
+
 /// Counts a connection in the metrics for as long as it is open.
 struct Counted<'f>(&'f Front);
 
@@ -109,7 +121,13 @@ impl Drop for Counted<'_> {
     }
 }
 
-async fn greet(stream: TcpStream, tls: Option<ServerTls>, front: &Front, idle_since: &IdleSince) {
+async fn greet(
+    accepted: &mut Accepted,
+    tls: Option<ServerTls>,
+    front: &Front,
+    idle_since: &IdleSince,
+) {
+    let stream = &mut accepted.stream;
     // Without it, responses are only slower.
     let _ = stream.set_nodelay(true);
     let socket = stream.as_raw_fd();

@@ -22,6 +22,7 @@
 pub mod backup;
 mod caller;
 mod cgroup;
+mod claims;
 mod clients;
 mod copy;
 mod cores;
@@ -46,6 +47,8 @@ pub use backup::{Lineage, Offline};
 pub use caller::Caller;
 #[doc(hidden)]
 pub use cgroup::NODES_VARIABLE;
+#[doc(hidden)]
+pub use claims::Claim;
 pub use cores::{release_core, use_two_cores};
 pub use directory::{
     create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,

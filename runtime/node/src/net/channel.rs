@@ -1,6 +1,7 @@
 //! A blocking connection, with or without TLS, for tools and for the threads that answer HTTP.
 
 use super::Wire;
+use crate::claims::Claim;
 use crate::tls::{Certificate, Session};
 use std::io::{self, IoSlice, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -8,14 +9,23 @@ use std::sync::Arc;
 
 /// A connection between a tool and a node.
 pub struct Channel {
+    _claim: Option<Claim>,
     socket: Arc<TcpStream>,
     session: Option<Session>,
 }
 
 impl Channel {
     pub(crate) fn new(socket: TcpStream, session: Option<Session>) -> Channel {
-        let socket = Arc::new(socket);
-        Channel { socket, session }
+        let (claim, socket) = (Claim::of_socket(&socket).ok(), Arc::new(socket));
+        if claim.is_none() {
+            // If it were closed, every later connection would get the same number, and be shut down too.
+            std::mem::forget(socket.clone());
+        }
+        Channel {
+            _claim: claim,
+            socket,
+            session,
+        }
     }
 
     pub(crate) fn from_wire(wire: Wire) -> io::Result<Channel> {

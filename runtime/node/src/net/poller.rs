@@ -15,11 +15,10 @@ use pasc_core::logbook::Logbook;
 use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
 use slab::Slab;
-use std::cell::{Cell, RefCell};
-use std::collections::{BTreeSet, VecDeque};
+use std::cell::Cell;
+use std::collections::VecDeque;
 use std::io;
 use std::mem::{replace, take};
-use std::os::fd::{AsRawFd, RawFd};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -153,7 +152,7 @@ impl Poller {
     }
 
     pub(crate) fn watch_wire(&self, wire: &mut Wire, source: Source) -> io::Result<()> {
-        if CLAIMED.with_borrow(|claimed| claimed.contains(&wire.tcp().as_raw_fd())) {
+        if !wire.owns_descriptor() {
             self.has_lost_socket.set(true);
             return Err(io::Error::from_raw_os_error(EEXIST));
         }
@@ -187,32 +186,9 @@ impl Poller {
     }
 }
 
-thread_local! {
-    /// The descriptors of all [`Socket`]s. If a fault closes one of them, the system gives its number to the next connection, which
-    /// would then get the answers for the old one.
-    static CLAIMED: RefCell<BTreeSet<RawFd>> = const { RefCell::new(BTreeSet::new()) };
-}
-
-struct Claim(RawFd);
-
-impl Claim {
-    fn new(wire: &Wire) -> Claim {
-        let descriptor = wire.tcp().as_raw_fd();
-        CLAIMED.with_borrow_mut(|claimed| claimed.insert(descriptor));
-        Claim(descriptor)
-    }
-}
-
-impl Drop for Claim {
-    fn drop(&mut self) {
-        CLAIMED.with_borrow_mut(|claimed| claimed.remove(&self.0));
-    }
-}
-
 /// A connection that the node has accepted. It is in each queue of the poller at most once for each refresh.
 pub(crate) struct Socket {
     wire: Wire,
-    _claim: Claim,
     source: Source,
     is_read_queued: bool,
     is_write_queued: bool,
@@ -237,7 +213,6 @@ impl Socket {
             return None;
         }
         Some(Socket {
-            _claim: Claim::new(&wire),
             wire,
             source,
             is_read_queued: false,
@@ -326,11 +301,13 @@ mod tests {
     #[test]
     fn a_connection_with_the_descriptor_of_a_socket_in_use_is_damage() -> io::Result<()> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
-        let mut wire = Wire::new(mio::net::TcpStream::connect(listener.local_addr()?)?, None);
-        let (poller, claim) = (Poller::new()?, Claim::new(&wire));
+        let tcp = mio::net::TcpStream::connect(listener.local_addr()?)?;
+        let (poller, claim) = (Poller::new()?, crate::Claim::of_socket(&tcp)?);
+        let mut wire = Wire::new(tcp, None);
         assert!(poller.watch_wire(&mut wire, Source::Client(0)).is_err());
         assert!(poller.check().is_err());
         drop(claim);
+        let mut wire = Wire::new(wire.into_parts().0, None);
         poller.watch_wire(&mut wire, Source::Client(0))
     }
 

@@ -4,6 +4,7 @@
 //! TLS holds the last bytes back until a flush succeeds.
 
 use super::stream::{peek, receive, send, twice};
+use crate::claims::Claim;
 use crate::tls::{Certificate, Session};
 use mio::net::TcpStream;
 use pasc_host::guard::Damaged;
@@ -11,6 +12,8 @@ use std::io::{self, ErrorKind, IoSlice, Read, Write};
 use std::net::{IpAddr, Shutdown};
 
 pub(crate) struct Wire {
+    /// `None` if the descriptor already had an owner.
+    claim: Option<Claim>,
     tcp: TcpStream,
     session: Option<Session>,
     /// Whether a read has stopped at an error or at the end, which only the next read can return.
@@ -20,6 +23,7 @@ pub(crate) struct Wire {
 impl Wire {
     pub(crate) fn new(tcp: TcpStream, session: Option<Session>) -> Wire {
         Wire {
+            claim: Claim::of_socket(&tcp).ok(),
             tcp,
             session,
             has_ended: false,
@@ -28,6 +32,10 @@ impl Wire {
 
     pub(crate) fn into_parts(self) -> (TcpStream, Option<Session>) {
         (self.tcp, self.session)
+    }
+
+    pub(super) fn owns_descriptor(&self) -> bool {
+        self.claim.is_some()
     }
 
     pub(crate) fn tcp(&self) -> &TcpStream {

@@ -300,10 +300,11 @@ impl Link {
         let session = trust.map(|trust| trust.credentials().connect(&self.node_name()));
         self.attempt += 1;
         let turn = (self.attempt as usize).checked_rem(self.addresses.len());
-        let mut stream = TcpStream::connect(self.addresses[turn.ok_or(io::ErrorKind::NotFound)?])?;
+        let stream = TcpStream::connect(self.addresses[turn.ok_or(io::ErrorKind::NotFound)?])?;
         give_up_after(&stream, SILENCE)?;
-        poller.watch(&mut stream, source)?;
-        Ok(Wire::new(stream, session.transpose()?))
+        let mut wire = Wire::new(stream, session.transpose()?);
+        poller.watch_wire(&mut wire, source)?;
+        Ok(wire)
     }
 
     /// Continues at another address.

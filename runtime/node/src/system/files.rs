@@ -1,6 +1,7 @@
 //! Files on a real disk.
 
 use super::Os;
+use crate::claims::Claim;
 use pasc_core::error::lacks_descriptors;
 use pasc_core::system::{self, Access, FileSystem, Metadata};
 use std::fs::{self, DirBuilder, File, TryLockError};
@@ -8,7 +9,10 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
-struct RealFile(File);
+struct RealFile {
+    _claim: Claim,
+    file: File,
+}
 
 fn describe(file: fs::Metadata) -> Metadata {
     Metadata {
@@ -27,7 +31,15 @@ impl FileSystem for Os {
             .read(access == Access::Read)
             .write(access != Access::Read);
         options.create_new(access == Access::Create).mode(0o600);
-        Ok(Box::new(RealFile(options.open(path)?)))
+        let file = options.open(path)?;
+        match Claim::of_file(&file) {
+            Ok(_claim) => Ok(Box::new(RealFile { _claim, file })),
+            Err(damaged) => {
+                // Closing it would hit the other owner.
+                std::mem::forget(file);
+                Err(damaged.into())
+            }
+        }
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
@@ -51,7 +63,11 @@ impl FileSystem for Os {
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        fs::remove_file(path)
+        // One flipped bit turns `unlink` into `mkdir`, and the empty directory would then block every start.
+        fs::remove_file(path).or_else(|error| match error.kind() {
+            io::ErrorKind::NotFound => Err(error),
+            _ => fs::remove_dir(path).map_err(|_| error),
+        })
     }
 
     fn truncate(&self, path: &Path, length: u64) -> io::Result<()> {
@@ -105,50 +121,52 @@ impl FileSystem for Os {
 
 impl system::File for RealFile {
     fn read_exact_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
-        self.0.read_exact_at(into, offset)
+        self.file.read_exact_at(into, offset)
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.0.write_all_at(bytes, offset)
+        self.file.write_all_at(bytes, offset)
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.0.sync_data()
+        self.file.sync_data()
     }
 
     fn sync_all(&self) -> io::Result<()> {
-        self.0.sync_all()
+        self.file.sync_all()
     }
 
     fn metadata(&self) -> io::Result<Metadata> {
-        self.0.metadata().map(describe)
+        self.file.metadata().map(describe)
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
-        self.0.set_len(length)
+        self.file.set_len(length)
     }
 
     #[cfg(target_os = "linux")]
     fn allocate(&self, length: u64) -> io::Result<()> {
-        let start = self.0.metadata()?.len();
+        let start = self.file.metadata()?.len();
         match length.saturating_sub(start) {
             0 => Ok(()),
-            more => Ok(nix::fcntl::posix_fallocate(&self.0, start as _, more as _)?),
+            more => Ok(nix::fcntl::posix_fallocate(
+                &self.file, start as _, more as _,
+            )?),
         }
     }
 
     #[cfg(not(target_os = "linux"))]
     fn allocate(&self, length: u64) -> io::Result<()> {
         let zeros = vec![0; 1 << 20];
-        let mut starts = (self.0.metadata()?.len()..length).step_by(zeros.len());
+        let mut starts = (self.file.metadata()?.len()..length).step_by(zeros.len());
         starts.try_for_each(|start| {
-            self.0
+            self.file
                 .write_all_at(&zeros[..zeros.len().min((length - start) as usize)], start)
         })
     }
 
     fn try_lock(&self) -> io::Result<bool> {
-        match self.0.try_lock() {
+        match self.file.try_lock() {
             Ok(()) => Ok(true),
             Err(TryLockError::WouldBlock) => Ok(false),
             Err(TryLockError::Error(error)) => Err(error),
@@ -156,34 +174,34 @@ impl system::File for RealFile {
     }
 
     fn is_only_handle(&self) -> bool {
-        is_only_handle(&self.0)
+        is_only_handle(&self.file)
     }
 }
 
 impl Read for RealFile {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        self.0.read(into)
+        self.file.read(into)
     }
 
     /// A file knows its length, and so takes no more memory than it needs.
     fn read_to_end(&mut self, into: &mut Vec<u8>) -> io::Result<usize> {
-        self.0.read_to_end(into)
+        self.file.read_to_end(into)
     }
 }
 
 impl Write for RealFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.write(bytes)
+        self.file.write(bytes)
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
+        self.file.flush()
     }
 }
 
 impl Seek for RealFile {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        self.0.seek(to)
+        self.file.seek(to)
     }
 }
 
@@ -219,6 +237,17 @@ mod tests {
     use pasc_host::batch::{Batch, Entry};
     use pasc_host::log::Log;
     use pasc_host::store::Store;
+
+    #[test]
+    fn an_empty_directory_does_not_block_the_name_of_a_file() {
+        let directory = std::env::temp_dir().join(format!("pasc-blocked-{}", std::process::id()));
+        std::fs::create_dir_all(directory.join("empty")).unwrap();
+        std::fs::create_dir_all(directory.join("full/content")).unwrap();
+        let files = Files::new(&crate::system::offline(), &directory);
+        assert!(files.create_file("empty").is_ok());
+        assert!(files.create_file("full").is_err());
+        std::fs::remove_dir_all(directory).unwrap();
+    }
 
     #[test]
     fn only_a_batch_that_was_written_gets_its_checksum() {
