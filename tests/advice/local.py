@@ -84,9 +84,10 @@ def failed_restore():
         server.stop()
         server.wipe()
         obstacle = server.data / "n2" / "lock"
-        obstacle.mkdir(parents=True)
+        (obstacle / "content").mkdir(parents=True)
         message = restore(server, backup, succeeds=False)
         says(message, "The restore of n2, n3 is unfinished")
+        (obstacle / "content").rmdir()
         obstacle.rmdir()
         says(refusal(server), "n2 did not finish")
         restore(server, backup, named(message, "safe to repeat it with `(.*?)`"))
