@@ -17,7 +17,7 @@ fn claimed() -> MutexGuard<'static, BTreeSet<RawFd>> {
     CLAIMED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Must be dropped before its descriptor is closed, so declare it as an earlier field.
+/// A claim must be dropped before its descriptor is closed, so declare it before the field that holds the descriptor.
 pub struct Claim(RawFd);
 
 impl Claim {

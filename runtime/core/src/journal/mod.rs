@@ -295,7 +295,7 @@ impl Journal {
         }
     }
 
-    /// Decides again, from other variables than `group`, whether outputs depend on records that are not on disk yet.
+    /// Whether outputs depend on records that are not on disk yet. This is a second opinion, so it does not look at `group`.
     fn must_hold_outputs(&self) -> bool {
         let journal = black_box(self);
         journal.awaited > 0 || journal.syncing.is_some()

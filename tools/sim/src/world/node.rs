@@ -34,8 +34,8 @@ const LONG_TURN: u64 = 20_000;
 /// A node that takes longer to stop is killed.
 const STOP_DEADLINE: u64 = 8_000_000;
 
-/// Each restart reads more files than the one before, so a node that stops this often in a row ends the run long before the
-/// limit on messages would.
+/// A run ends once a node has stopped this often in a row, each time right after its start. The limit on messages would take far too
+/// long, because each restart reads more files than the one before.
 const MAX_RELAPSES: u32 = 200;
 const RELAPSE_WITHIN: u64 = 2_000_000;
 

@@ -14,7 +14,7 @@ use std::collections::{HashMap, VecDeque};
 /// How long a node stays down when the campaign restarts it, in microseconds.
 const DOWN: u64 = 100_000;
 
-/// The variables of a node that are compared with their own checksums and with nothing else.
+/// Variables that a node checks only against their own checksums, so no message can make that check fail.
 const CHECKSUMMED: [&str; 3] = [
     "the deadline of a timer",
     "a route",
@@ -100,7 +100,7 @@ impl World<'_> {
         }
     }
 
-    /// No message can make the lanes of a healthy node differ, change its program, or part one of its variables from its checksum. So
+    /// No message can make the lanes of a healthy node differ, change its program, or break the checksum of one of its variables. So
     /// after such a finding, the fault has written through the heap that only simulated nodes share. Nothing in this run can be trusted
     /// then, and it counts like one that has crashed.
     pub(super) fn check_heap_is_private(&self, node: usize, finding: &str) {
