@@ -25,9 +25,8 @@ use access::Access;
 use gateway::Gateway;
 use health::{Health, Watch};
 use metrics::Metrics;
-use pasc_node::{ServerTls, watchdog};
+use pasc_node::{ServerTls, listen, watchdog};
 use routes::Front;
-use socket2::{Domain, Socket, Type};
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
@@ -40,7 +39,6 @@ use tokio::sync::{Semaphore, mpsc};
 #[doc(hidden)]
 pub use sites::Sites;
 
-const BACKLOG: i32 = 4096;
 const HEARTBEAT: Duration = Duration::from_millis(100);
 
 type SendFrames = Box<dyn Fn(&[u8]) + Send>;
@@ -212,15 +210,6 @@ impl Server {
         });
         started.map(drop)
     }
-}
-
-fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
-    socket.set_reuse_address(true)?;
-    socket.set_nonblocking(true)?;
-    socket.bind(&address.into())?;
-    socket.listen(BACKLOG)?;
-    Ok(socket.into())
 }
 
 async fn keep_beating() {

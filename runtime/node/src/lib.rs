@@ -60,6 +60,8 @@ pub use error::is_descriptor_lost;
 pub use hardware::RECENT_FAULTS;
 pub use net::Channel;
 #[doc(hidden)]
+pub use net::listen;
+#[doc(hidden)]
 pub use node::{CallReceipt, FrontHealth, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;

@@ -47,6 +47,15 @@ def leak_watches(server, count):
     return client
 
 
+def connect_in_a_burst(server):
+    """The clients of a failed server come all at once. The port must let them wait, however busy the server is."""
+    server.pause()
+    clients = [server.connect() for _ in range(500)]
+    server.resume()
+    for client in clients:
+        client.close()
+
+
 def begin_large_request(server):
     client = server.connect()
     with contextlib.suppress(OSError):
@@ -79,6 +88,7 @@ def main():
     processes = ["server", "store"] if options.cluster == "external.toml" else ["server"]
     with serving(ensemble([f"process.{it}.limits.state_words={options.words}" for it in processes], options.cluster)) as servers:
         first, second, last = servers
+        connect_in_a_burst(last)
         # The first client exceeds the budget at once, and the second one as the tree grows.
         clients = [leak_watches(first, options.words // 25), leak_watches(first, options.words // 100)]
         small = fill(last, "small", 1000)

@@ -2,13 +2,14 @@
 
 mod channel;
 pub(crate) mod framing;
-
+mod listen;
 mod poller;
 
 pub(crate) mod stream;
 mod wire;
 
 pub use channel::Channel;
+pub use listen::listen;
 pub(crate) use pasc_core::header;
 pub(crate) use pasc_core::routes::{Route, Routes};
 pub(crate) use poller::{Poller, Socket, Source, due_for_refresh};

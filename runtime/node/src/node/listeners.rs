@@ -2,7 +2,7 @@
 
 use crate::clients::Protocol;
 use crate::net::stream::try_io;
-use crate::net::{Poller, Source};
+use crate::net::{Poller, Source, listen};
 use crate::setup::{Extras, Setup};
 use crate::tls::{Credentials, Usage, Watched};
 use mio::net::{TcpListener, TcpStream};
@@ -165,7 +165,7 @@ impl Listeners {
 
 fn bind(address: SocketAddr, purpose: Purpose, name: &str) -> Result<Listener, Failed> {
     let failed = |error| cannot_listen(address, error);
-    let socket = TcpListener::bind(address).map_err(failed)?;
+    let socket = TcpListener::from_std(listen(address).map_err(failed)?);
     Ok(Listener {
         address: socket.local_addr().map_err(failed)?,
         socket,
