@@ -114,7 +114,11 @@ def check_silent(server):
     connections = []
 
     def is_full_after_one_more():
-        connections.append(server.connect())
+        try:
+            connections.append(server.connect())
+        except (BrokenPipeError, ConnectionResetError):
+            # A full server can reset the connection before `connect` has returned.
+            return True
         return not server.word(b"ruok")
 
     wait_for("the limit on connections", is_full_after_one_more)
