@@ -263,6 +263,7 @@ def stuck_deploys():
         sees("a-deploy-waits", "the deploy waits for n2, which differs from n1 in the program", first.status)
         shop.roll(failing)
         sees("a-deploy-was-aborted", "the deploy was aborted, and the old program stays active", first.status)
+        sees("a-deploy-was-aborted", "the upgrade was aborted", first.log)
         shop.check()
 
         fixed = SHOP + "migration 1 count { sweeps = 7 }"
