@@ -64,7 +64,7 @@ def bootstrap():
     with contextlib.ExitStack() as stack:
         for member in members:
             stack.callback(member.kill)
-        flag = named(logged(first.start(), "a new cluster needs only a majority"), "with `(.*?)`")
+        flag = named(logged(first.start(), "a new cluster needs only a majority"), "with `(--.*?)`")
         first.stop()
         for member in members:
             member.flags.append(flag)
