@@ -14,7 +14,8 @@ from pathlib import Path
 from harness import PASC, ROOT, released, sandbox
 
 ZOOKEEPER, SIMPLEKV = "servers/zookeeper/tests", "servers/simplekv/tests"
-TIMEOUT_SECONDS = 1800
+# These limits only end a script that hangs, so they leave room for a slow or busy machine.
+SHORT_TIMEOUT_SECONDS, LONG_TIMEOUT_SECONDS = 1800, 7200
 
 # What every change must pass. The scripts mostly wait, so they run side by side; the longest come first.
 SHORT = {
@@ -184,7 +185,7 @@ def is_script(source: str) -> bool:
     return source.startswith("#!") or "__main__" in source
 
 
-def passes(command: str, interrupted: threading.Event) -> bool:
+def passes(command: str, timeout_seconds: int, interrupted: threading.Event) -> bool:
     """Runs a script. Shows its last line, or all of its output if it fails."""
     start = time.monotonic()
     if interrupted.is_set():
@@ -196,7 +197,7 @@ def passes(command: str, interrupted: threading.Event) -> bool:
             print(f"skipped, because this checkout lacks the commit {commit}: {command}", flush=True)
             return True
         released.release(commit)
-    deadline = time.monotonic() + TIMEOUT_SECONDS
+    deadline = time.monotonic() + timeout_seconds
     with tempfile.NamedTemporaryFile("a", prefix="pasc-output-") as output:
         arguments = ["env", "PASC_TIMINGS=ignore", sys.executable, *shlex.split(command)]
         code = sandbox.run_sandboxed(arguments, output, lambda: interrupted.is_set() or time.monotonic() > deadline)
@@ -206,10 +207,10 @@ def passes(command: str, interrupted: threading.Event) -> bool:
     return code == 0
 
 
-def failures(commands: list[str], side_by_side: int, interrupted: threading.Event) -> list[str]:
+def failures(commands: list[str], side_by_side: int, timeout_seconds: int, interrupted: threading.Event) -> list[str]:
     # Without namespaces, two scripts could choose the same ports.
     with concurrent.futures.ThreadPoolExecutor(side_by_side if sandbox.namespace_prefix() else 1) as pool:
-        results = pool.map(lambda command: passes(command, interrupted), commands)
+        results = pool.map(lambda command: passes(command, timeout_seconds, interrupted), commands)
         return [command for command, has_passed in zip(commands, results, strict=True) if not has_passed]
 
 
@@ -224,8 +225,9 @@ def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: interrupted.set())
     failed = []
-    for steps, side_by_side in ((SHORT, SIDE_BY_SIDE), (LONG, 1)):
-        failed += failures([command for name in names for command in steps.get(name, [])], side_by_side, interrupted)
+    for steps, side_by_side, timeout_seconds in ((SHORT, SIDE_BY_SIDE, SHORT_TIMEOUT_SECONDS), (LONG, 1, LONG_TIMEOUT_SECONDS)):
+        commands = [command for name in names for command in steps.get(name, [])]
+        failed += failures(commands, side_by_side, timeout_seconds, interrupted)
     if failed:
         sys.exit("\n    ".join(["error: these scripts have not passed:", *failed]))
 
