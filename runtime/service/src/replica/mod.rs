@@ -314,7 +314,7 @@ impl Replica {
         {
             return Err(DAMAGED.into());
         }
-        self.transcript.clear();
+        self.transcript.close()?;
         Ok(value)
     }
 

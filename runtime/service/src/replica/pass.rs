@@ -30,6 +30,9 @@ pub(super) struct Transcript {
     entries: VecDeque<Entry>,
     /// What the machine gives for one handler.
     latest: Batch,
+    /// Set when either pass begins, and cleared only when a second pass has accounted for everything. A fault that turns the second
+    /// pass into another first one, or skips it, leaves this set.
+    needs_second_pass: bool,
 }
 
 enum Entry {
@@ -41,11 +44,16 @@ enum Entry {
 }
 
 impl Transcript {
-    pub(super) fn clear(&mut self) {
+    /// Ends a turn.
+    pub(super) fn close(&mut self) -> Result<(), Error> {
+        if self.needs_second_pass {
+            return Err(DAMAGED.into());
+        }
         self.frames.clear();
         self.frames.shrink_to(MAX_KEPT_BYTES);
         self.entries.clear();
         self.entries.shrink_to(MAX_KEPT_BYTES / size_of::<Entry>());
+        Ok(())
     }
 
     pub(super) fn shrink_buffers(&mut self, max_bytes: usize) {
@@ -96,6 +104,7 @@ impl<'p> Pass<'p> {
         transcript: &'p mut Transcript,
         results: &'p mut Batch,
     ) -> Result<(Pass<'p>, u64), Error> {
+        transcript.needs_second_pass = machine.is_hardened();
         let mut pass = Pass {
             is_checked: machine.is_hardened(),
             machine,
@@ -116,13 +125,16 @@ impl<'p> Pass<'p> {
 
     /// The second pass must have accounted for everything that the first has done.
     pub(super) fn end(self) -> Result<(), Error> {
+        if self.side == 0 {
+            return Ok(());
+        }
         let mut records = Outputs::new(&self.results.records);
-        let is_whole = self.side == 0
-            || self.transcript.entries.is_empty()
-                && self.frames_read == self.transcript.frames.len()
-                && self.outputs_read == self.results.frames.len()
-                && self.records == records.by_ref().count()
-                && records.bytes().is_empty();
+        let is_whole = self.transcript.entries.is_empty()
+            && self.frames_read == self.transcript.frames.len()
+            && self.outputs_read == self.results.frames.len()
+            && self.records == records.by_ref().count()
+            && records.bytes().is_empty();
+        self.transcript.needs_second_pass = !is_whole;
         Ok(is_whole.then_some(()).ok_or(DAMAGED)?)
     }
 
@@ -237,6 +249,7 @@ impl<'p> Pass<'p> {
             frames,
             entries,
             latest,
+            ..
         } = self.transcript;
         let end = match commits {
             true => Some(self.machine.handle(input, latest)),
@@ -328,5 +341,36 @@ impl<'p> Pass<'p> {
         self.outputs_read = place.end;
         let is_same = self.results.frames.get(place) == Some(frame);
         Ok(is_same.then_some(()).ok_or(DAMAGED)?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_host::config::ModeName;
+    use pasc_vm::Options;
+
+    fn take_turn(sides: &[usize]) -> Result<(), Error> {
+        let source =
+            pasc_lang::SourceFile::new("main.pasc", "message Ping {}\non Ping {}".to_owned());
+        let program = pasc_lang::compile_once(&source, false).expect("a program");
+        let started = Machine::start(ModeName::Lockstep, &program, &Options::reproducible("shop"));
+        let mut machine = started.expect("a machine");
+        let (mut transcript, mut results) = (Transcript::default(), Batch::default());
+        let limits = pasc_host::version::unlimited();
+        for &side in sides {
+            let (pass, _) =
+                Pass::begin(side, &limits, &mut machine, &mut transcript, &mut results)?;
+            pass.end()?;
+        }
+        transcript.close()
+    }
+
+    #[test]
+    fn a_turn_ends_only_after_a_first_and_a_second_pass() {
+        assert!(take_turn(&[0, 1]).is_ok());
+        for sides in [&[0][..], &[0, 0], &[1, 1]] {
+            assert!(take_turn(sides).is_err(), "{sides:?}");
+        }
     }
 }
