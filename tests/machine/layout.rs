@@ -41,8 +41,15 @@ fn the_revision_decides_on_the_layout_and_the_names_of_variables_do_not() {
             options: Options::reproducible("p"),
         };
         let mut version = pasc_service::offered_version(&origin).unwrap();
-        assert_eq!(used_words(&version.executable()), current, "{variables}");
+        assert_eq!(
+            used_words(&version.clone().into_executable()),
+            current,
+            "{variables}"
+        );
         version.revision = Revision::SingleCalls;
-        assert!(used_words(&version.executable()) > current, "{variables}");
+        assert!(
+            used_words(&version.into_executable()) > current,
+            "{variables}"
+        );
     }
 }

@@ -490,7 +490,7 @@ impl Restoring {
             Saved::Image(image) => image.bytes_variable(VERSION),
         };
         if let Some((active, options)) = version::active_in(variable)? {
-            return Restoring::exactly(mode, verified(&active.executable())?, &options, saved);
+            return Restoring::exactly(mode, verified(&active)?, &options, saved);
         }
         // Until the log names the first version, a member can change its program freely.
         let (mut program, mut options) = (program.program().clone(), options.clone());
@@ -505,8 +505,8 @@ impl Restoring {
         version: &[u8],
         saved: Saved,
     ) -> Result<Restoring, RecoverError> {
-        let (version, options) = version::decode_for_machine(version)?;
-        Restoring::exactly(mode, verified(&version.executable())?, &options, saved)
+        let (program, options) = version::decode_for_machine([version; 2])?;
+        Restoring::exactly(mode, verified(&program)?, &options, saved)
     }
 
     fn exactly(
@@ -537,7 +537,7 @@ impl Restoring {
         each!(Restoring, &mut self, recovery => {
             // A replicated service has switched in place since its snapshot.
             if let Some(bytes) = recovery.variable_after_switch(VERSION) && let Some((active, options)) = version::active_in(Some(bytes))? {
-                recovery.replace_program(verified(&active.executable())?, &options)?;
+                recovery.replace_program(verified(&active)?, &options)?;
             }
         });
         Ok(match self {

@@ -9,7 +9,6 @@ use pasc_vm::process::Options;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::trap::Trap;
 use pasc_vm::{Program, Value, file};
-use std::borrow::Cow;
 use std::hint::black_box;
 
 /// The variable that holds the active [`Version`].
@@ -124,13 +123,13 @@ impl Version {
 
     /// The program as a machine must run it. The machine lays memory out and takes a state over before any handler runs, so the
     /// program has to say how its revision does that.
-    pub fn executable(&self) -> Cow<'_, Program> {
-        let mut program = Cow::Borrowed(&self.program);
+    pub fn into_executable(self) -> Program {
+        let mut program = self.program;
         if self.revision == Revision::SingleCalls {
-            pasc_vm::upgrade::keep_released_layout(program.to_mut());
+            pasc_vm::upgrade::keep_released_layout(&mut program);
         }
         if (self.revision as u32) < Revision::GuardedDeploys as u32 {
-            pasc_vm::upgrade::keep_released_rules(program.to_mut());
+            pasc_vm::upgrade::keep_released_rules(&mut program);
         }
         program
     }
@@ -159,28 +158,29 @@ pub fn max_state_words(program: &Program, options: &Options) -> u64 {
     }
 }
 
-/// Decodes a version and its options. It does so twice, because a fault before the options are sealed would reach both lanes.
-pub(crate) fn decode_for_machine(bytes: &[u8]) -> Result<(Version, Options), RecoverError> {
-    let once = || {
+/// Decodes the program and the options of a version's machine from each of two copies, which may be the same bytes. A fault before
+/// they have their digests would reach both lanes, so the two results must agree.
+pub fn decode_for_machine(copies: [&[u8]; 2]) -> Result<(Program, Options), RecoverError> {
+    let once = |bytes| {
         let version = Version::from_bytes(black_box(bytes));
         let version = version.ok_or(RecoverError::Data(RecoveryError::Version))?;
         let options = version.options();
-        Ok::<_, RecoverError>((version, options))
+        Ok::<_, RecoverError>((version.into_executable(), options))
     };
-    let (first, second) = (once()?, once()?);
-    match (first.0.revision, first.1.digest) == (second.0.revision, second.1.digest) {
+    let (first, second) = (once(copies[0])?, once(copies[1])?);
+    match (first.0.digest, first.1.digest) == (second.0.digest, second.1.digest) {
         true => Ok(first),
         false => Err(RecoverError::Failure(Failure::Trap(Trap::Constant))),
     }
 }
 
-/// The version in the variable [`VERSION`] of a saved state; `None` until the log has named the first one.
+/// The program and options in the variable [`VERSION`] of a saved state; `None` until the log has named the first version.
 pub(crate) fn active_in(
     variable: Option<&[u8]>,
-) -> Result<Option<(Version, Options)>, RecoverError> {
+) -> Result<Option<(Program, Options)>, RecoverError> {
     match variable {
         Some([]) => Ok(None),
-        Some(bytes) => decode_for_machine(bytes).map(Some),
+        Some(bytes) => decode_for_machine([bytes; 2]).map(Some),
         None => {
             let problem = "it was saved by a process that is not replicated";
             Err(RecoverError::Upgrade(vec![problem.to_owned()]))

@@ -26,10 +26,11 @@ use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, checksum};
 use pasc_host::machine::{Machine, Restoring, Saved, verified};
 use pasc_host::records::{CRC_BYTES, RECORD_HEADER};
-use pasc_host::version::Version;
+use pasc_host::version::{Version, decode_for_machine};
 use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::RecoverError;
 use pasc_vm::upgrade::Plan;
+use pasc_vm::{Options, Program};
 use std::hint::black_box;
 
 const DAMAGED: Damaged = Damaged("the new version of a service");
@@ -85,15 +86,10 @@ fn encode(origin: &Origin) -> Result<Vec<u8>, Error> {
         .ok_or(DAMAGED)?)
 }
 
-/// Decodes the options from each copy of the new version, because a fault before they are sealed would reach both lanes.
-fn options(activation: &[Activation; 2]) -> Result<pasc_vm::Options, Error> {
-    let [first, second] = activation
-        .each_ref()
-        .map(|it| decode(&it.version).map(|it| it.options()));
-    let (first, second) = (first?, second?);
-    Ok((first.digest == second.digest)
-        .then_some(first)
-        .ok_or(DAMAGED)?)
+/// The program and the options of the new version's machine.
+fn executable(activation: &[Activation; 2]) -> Result<(Program, Options), Error> {
+    let copies = activation.each_ref().map(|it| it.version.as_slice());
+    Ok(decode_for_machine(copies).map_err(|_| DAMAGED)?)
 }
 
 /// The switch that a state waits for, if any.
@@ -187,7 +183,7 @@ fn prepare_for(
         let earlier = earlier_versions(machine)?;
         released::note_lineage(machine, &active, &earlier);
     }
-    let (program, options) = (next.executable(), options(&activation)?);
+    let (program, options) = executable(&activation)?;
     let at_risk = AtRisk::of(machine, &next);
     if let Some(record) = machine.prepare_switch(verified(&program)?, &options)?
         && at_risk.check_in_place(machine, &program, &options, &record)?
@@ -221,7 +217,7 @@ pub fn story(machine: &mut Machine) -> Result<Vec<String>, Error> {
     let (Some(active), Some(schema)) = (active_version(machine)?, machine.schema()) else {
         return Ok(Vec::new());
     };
-    let plan = Plan::new(&schema, &next.executable());
+    let plan = Plan::new(&schema, &next.clone().into_executable());
     let mut lines = plan.map(|it| it.story(&next.program)).unwrap_or_default();
     if Rules::of(next.revision).commits_switches {
         lines.extend(stored::discarded(machine, &active.program, &next.program)?);
@@ -271,12 +267,8 @@ impl InPlace {
 
     /// Returns the redo records. After an error, the machine must not go on.
     pub fn commit(self, machine: &mut Machine) -> Result<Vec<u8>, Error> {
-        let version = &self.activation[0].version;
-        let record = machine.switch(
-            verified(&decode(version)?.executable())?,
-            &options(&self.activation)?,
-            self.record,
-        )?;
+        let (program, options) = executable(&self.activation)?;
+        let record = machine.switch(verified(&program)?, &options, self.record)?;
         Ok([record, activate(machine, &self.activation)?].concat())
     }
 }
@@ -313,8 +305,8 @@ impl Rebuild {
 
     fn build(&self, mode: ModeName, old: Option<Image>) -> Result<Machine, Error> {
         let next = decode(&self.activation[0].version)?;
-        let (program, options) = (next.executable(), &options(&self.activation)?);
-        let program = verified(&program)?;
+        let (program, options) = &executable(&self.activation)?;
+        let program = verified(program)?;
         let mut machine = match old {
             Some(old) => Machine::rebuild(mode, program, options, old, next.limits),
             None if Rules::of(next.revision).commits_switches => {
