@@ -251,7 +251,8 @@ impl<'b> Iterator for Entries<'b> {
 }
 
 /// Whether the CRC at the end of a record matches.
-fn is_intact(bytes: &[u8]) -> bool {
+#[doc(hidden)]
+pub fn is_intact(bytes: &[u8]) -> bool {
     let parts = bytes.split_last_chunk::<CRC_BYTES>();
     parts.is_some_and(|(content, crc)| crc32fast::hash(content) == u32::from_le_bytes(*crc))
 }

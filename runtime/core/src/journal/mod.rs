@@ -20,7 +20,7 @@ use crate::storage::files::Files;
 use crate::storage::notes::{self, Notes};
 use crate::storage::room::MARGIN;
 use crate::storage::volume::Volume;
-use pasc_host::batch::{Batch, Entry};
+use pasc_host::batch::{Batch, Entry, is_intact};
 use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
 use pasc_host::config::Durability;
@@ -178,7 +178,7 @@ impl Journal {
         let is_there = records
             .last_chunk()
             .is_none_or(|end| self.batch.ends_with(end));
-        let is_awaited = self.awaited > 0 || !Outputs::new(records).any(needs_sync);
+        let is_awaited = self.awaited > 0 || need_no_sync(records);
         (is_there && is_awaited)
             .then_some(())
             .ok_or(Damaged("a record on its way to the log"))
@@ -505,6 +505,13 @@ impl Journal {
     }
 }
 
+/// A record's own flag says that it needs no sync. The log checks the record only after the outputs have left, so the CRC must
+/// vouch for that flag here.
+fn need_no_sync(records: &[u8]) -> bool {
+    let mut records = Outputs::new(records);
+    records.all(|it| !needs_sync(it) && is_intact(it)) && records.bytes().is_empty()
+}
+
 #[cfg(test)]
 mod tests {
     use super::writer::Receipt;
@@ -554,6 +561,19 @@ mod tests {
             journal.hold(b"vote");
             let may_leave = (awaited, syncing) == (0, None);
             assert_eq!(journal.release_without_sync().is_ok(), may_leave);
+        }
+    }
+
+    #[test]
+    fn a_record_that_has_lost_its_need_for_a_sync_is_not_confirmed() {
+        for (flag_under_crc, is_confirmed) in [(0, true), (1, false)] {
+            let mut record = vec![0; 40];
+            (record[4], record[28]) = (44, flag_under_crc);
+            record.extend(crc32fast::hash(&record).to_le_bytes());
+            record[28] = 0;
+            let mut journal = Journal::new(None, &[], &[]);
+            assert!(journal.append(0, &record, Durability::Synced, 0).is_empty());
+            assert_eq!(journal.confirm_appended(&record).is_ok(), is_confirmed);
         }
     }
 

@@ -178,7 +178,7 @@ impl Core {
                 .append(process, record, durability, self.clock.now());
             self.release(driver, &earlier);
         }
-        Ok(())
+        Ok(self.confirm_saved(process, records)?)
     }
 
     pub fn route(&self, driver: &mut impl Driver, frame: &[u8]) -> Option<Route> {
