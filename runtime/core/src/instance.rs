@@ -58,9 +58,10 @@ impl Instance {
                 replica,
                 last,
             } => {
-                match last.update(|(number, time)| (*number, *time) = (*number + 1, now.max(*time)))
+                match last
+                    .update_twice(|(number, time)| (*number, *time) = (*number + 1, now.max(*time)))
                 {
-                    Ok(()) => replica.handle(machine, input, results),
+                    Ok(_) => replica.handle(machine, input, results),
                     Err(damaged) => End::Stopped(damaged.to_string()),
                 }
             }

@@ -24,7 +24,7 @@ pub struct Clock {
     system: Arc<dyn System>,
 }
 
-#[derive(Hash)]
+#[derive(Clone, Hash)]
 struct Setting {
     /// Elapsed time minus uptime.
     origin: u64,
@@ -87,7 +87,8 @@ impl Clock {
         {
             return Ok(None);
         }
-        self.setting.update(|setting| setting.offset = measured)?;
+        self.setting
+            .update_twice(|setting| setting.offset = measured)?;
         Ok(Some(measured - known))
     }
 
@@ -101,25 +102,26 @@ impl Clock {
     /// Nudges elapsed time towards wall time, if a program may be using it as the date. Called once a second.
     pub fn slew(&mut self) -> Result<(), Damaged> {
         let correction = self.measure().clamp(-SLEW, SLEW);
-        self.setting.update(|setting| {
+        self.setting.update_twice(|setting| {
             if setting.follows_wall {
                 setting.origin = setting.origin.wrapping_add_signed(correction);
             }
-        })
+        })?;
+        Ok(())
     }
 
     /// Returns an anchor to save, unless the last one is still accurate.
     pub fn anchor(&mut self) -> Result<Option<Anchor>, Damaged> {
-        self.setting.update(|setting| {
-            let is_accurate = |offset: i64| offset.abs_diff(setting.offset) < ANCHOR_STEP;
-            if setting.anchored.is_some_and(is_accurate) {
-                return None;
-            }
-            setting.anchored = Some(setting.offset);
-            let reading = reading(&*self.system);
-            let now = setting.origin.wrapping_add(reading.uptime);
-            Some(Anchor { now, reading })
-        })
+        let setting = self.setting.get()?;
+        let is_accurate = |offset: i64| offset.abs_diff(setting.offset) < ANCHOR_STEP;
+        if setting.anchored.is_some_and(is_accurate) {
+            return Ok(None);
+        }
+        let reading = reading(&*self.system);
+        let now = setting.origin.wrapping_add(reading.uptime);
+        self.setting
+            .update_twice(|setting| setting.anchored = Some(setting.offset))?;
+        Ok(Some(Anchor { now, reading }))
     }
 }
 

@@ -68,6 +68,20 @@ impl<T: Hash> Guarded<T> {
         Ok(result)
     }
 
+    /// Like [`Guarded::update`], for a change that can be repeated. The new checksum comes from changing a copy, so a fault during
+    /// the change shows too. Returns the new value.
+    #[doc(hidden)]
+    pub fn update_twice(&mut self, mut change: impl FnMut(&mut T)) -> Result<&T, Damaged>
+    where
+        T: Clone,
+    {
+        let mut copy = self.clone();
+        copy.update(&mut change)?;
+        self.checksum = black_box(&copy).checksum;
+        change(black_box(&mut self.value));
+        self.get()
+    }
+
     /// Returns the value without a check, for uses that decide no input or output.
     pub fn unchecked(&self) -> &T {
         &self.value
@@ -114,6 +128,18 @@ mod tests {
             *word.unwrap_or(&mut guarded.checksum) ^= 1 << (bit % 64);
             assert!(guarded.update(|pair| pair[0] += 1).is_err());
             assert_eq!(guarded.get(), Err(Damaged("the pair")));
+        }
+    }
+
+    #[test]
+    fn a_fault_in_either_run_of_a_repeated_change_is_noticed() {
+        for faulty_run in 0..3 {
+            let (mut guarded, mut run) = (Guarded::new("the pair", [7u64, 0]), 0);
+            let updated = guarded.update_twice(|pair| {
+                run += 1;
+                *pair = [pair[0] + 1, pair[1] ^ u64::from(run == faulty_run)];
+            });
+            assert_eq!(updated.ok(), (faulty_run == 0).then_some(&[8, 0]));
         }
     }
 }

@@ -56,12 +56,10 @@ impl Hosted {
         given: &mut Batch,
         run: impl FnOnce(&mut Machine, Input, &mut Batch) -> End,
     ) -> End {
-        let input = self.last.update(|(ordinal, time)| {
-            (*ordinal, *time) = (*ordinal + 1, now.max(*time));
-            Input::new(*ordinal, *time, bytes)
-        });
-        let input = match input {
-            Ok(input) => input,
+        let advance =
+            |(ordinal, time): &mut (u64, u64)| (*ordinal, *time) = (*ordinal + 1, now.max(*time));
+        let input = match self.last.update_twice(advance) {
+            Ok(&(ordinal, time)) => Input::new(ordinal, time, bytes),
             Err(damaged) => return End::Stopped(damaged.to_string()),
         };
         let end = run(&mut self.machine, input, given);

@@ -155,6 +155,9 @@ impl Beginning {
             length: self.bytes.len() as u64,
             run: self.run,
         };
+        if Stored::parse(&self.bytes).is_none_or(|(it, _)| store.header.get() != Ok(&it.header)) {
+            return Err(Unusable::Memory(name));
+        }
         if store.run.is_some() {
             store
                 .note_mark(true)
@@ -263,7 +266,7 @@ impl<D: Disk> Store<D> {
             return Err(io::Error::new(ErrorKind::InvalidData, text));
         };
         self.epochs
-            .update(|epochs| sealed.track(epochs, &mut self.connections))?;
+            .update_twice(|epochs| sealed.track(epochs, &mut self.connections))?;
         self.length += bytes.len() as u64;
         self.last += 1;
         self.before = !self.last;
@@ -311,17 +314,16 @@ impl<D: Disk> Store<D> {
     }
 
     fn start_file(&mut self, connections: Vec<(usize, u64)>, reuses: bool) -> io::Result<u64> {
-        let header = self.header.update(|header| {
+        let header = self.header.update_twice(|header| {
             header.file += 1;
-            (header.after, header.connections) = (self.last, connections);
-            header.clone()
+            (header.after, header.connections) = (self.last, connections.clone());
         })?;
         if header.after != !self.before {
             return Err(Damaged("the number of the last batch").into());
         }
         let (file, epochs) = (header.file, self.epochs.get()?.clone());
         let stored = Stored {
-            header,
+            header: header.clone(),
             epochs,
             previous: Some(*self.checksum.get()?),
             nonce: None,
@@ -330,7 +332,12 @@ impl<D: Disk> Store<D> {
         let previous = self
             .checksum
             .update(|checksum| std::mem::replace(checksum, crc_at_end(&bytes)))?;
-        if black_box(&stored).previous != Some(previous) {
+        let is_right = |(parsed, _): (Stored, usize)| {
+            self.header.get() == Ok(&parsed.header)
+                && self.epochs.get() == Ok(&parsed.epochs)
+                && parsed.previous == Some(previous)
+        };
+        if !Stored::parse(&bytes).is_some_and(is_right) {
             return Err(Damaged("the header of the log").into());
         }
         if reuses {

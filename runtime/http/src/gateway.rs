@@ -231,10 +231,11 @@ impl Gateway {
         &self,
         build: impl Fn(usize) -> Result<Call, Problem>,
     ) -> Result<(u64, Vec<u8>), Problem> {
-        let id = self.last_id.borrow_mut().update(|id| {
-            *id += 1;
-            *id
-        });
+        let id = self
+            .last_id
+            .borrow_mut()
+            .update_twice(|id| *id += 1)
+            .copied();
         let id = id.map_err(|damaged| self.corrupted(damaged))?;
         let attempt = |copy: usize| {
             let Names {

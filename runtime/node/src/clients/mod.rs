@@ -158,8 +158,9 @@ impl Clients {
         if socket.wire().session().is_some() {
             socket.queue_read(&mut network.poller);
         }
-        self.last_number.update(|number| *number += NUMBER_STEP)?;
-        let number = *self.last_number.get()?;
+        let number = *self
+            .last_number
+            .update_twice(|number| *number += NUMBER_STEP)?;
         let address = connection_address(node, number);
         network
             .routes
