@@ -82,6 +82,7 @@ impl Slot {
 
 /// An attempt that has ended.
 pub(crate) struct Finished {
+    pub(crate) process: usize,
     pub(crate) source: String,
     pub(crate) took: Duration,
     pub(crate) outcome: Outcome,
@@ -187,6 +188,7 @@ impl Copies {
         };
         let Attempt { source, began, .. } = slot.attempt.take()?;
         Some(Finished {
+            process: std::hint::black_box(process),
             source,
             took: self.system.elapsed(began),
             outcome,

@@ -10,6 +10,7 @@ use crate::instance::Instance;
 use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
+use pasc_host::guard::Damaged;
 
 /// The receiving end.
 impl Core {
@@ -74,32 +75,45 @@ impl Core {
                     self.deliver(driver, process, &input).map(drop)
                 })
             }
-            Outcome::Adopted { hosted, .. } if source == address => {
-                self.swap(driver, process, *hosted, Occurrence::Switched)
-            }
+            Outcome::Adopted { hosted, .. } if source == address => self.swap(
+                driver,
+                [process, finished.process],
+                *hosted,
+                Occurrence::Switched,
+            ),
             Outcome::Adopted { hosted, bytes } => {
                 let (megabytes, seconds) = (bytes as f64 / 1e6, finished.took.as_secs_f64());
                 let text = format!(
                     "{address}: copied the state of {source}, {megabytes:.1} MB in {seconds:.1} s"
                 );
                 self.log.write(Level::Info, &text);
-                self.swap(driver, process, *hosted, Occurrence::Copied(source))
+                self.swap(
+                    driver,
+                    [process, finished.process],
+                    *hosted,
+                    Occurrence::Copied(source),
+                )
             }
         }
     }
 
-    /// To the process and its clients, this looks like a restart of the node with the copy on its disk.
+    /// To the process and its clients, this looks like a restart of the node with the copy on its disk. `owner` is a second
+    /// copy of `process`, because a wrong number would give the state to another process.
     fn swap(
         &mut self,
         driver: &mut impl Driver,
-        process: usize,
-        copy: Instance,
+        [process, owner]: [usize; 2],
+        mut copy: Instance,
         how: Occurrence,
     ) -> Result<(), Halt> {
         for client in driver.clients_of(process) {
             self.hang_up(driver, client)?;
         }
+        let epoch = copy.machine().epoch();
         dispose(&self.system, self.processes.replace(process, copy));
+        if process != owner || self.processes.machine(owner).epoch() != epoch {
+            return Err(Damaged("the number of a process").into());
+        }
         driver.note(process, how);
         self.end_switch(driver, process)?;
         self.limit_state(process)?;

@@ -85,6 +85,8 @@ impl Core {
         })?;
         if is_handled {
             self.dispatch(driver, process, &results)?;
+        } else if !black_box(&results).records.is_empty() {
+            return Err(Damaged("the outcome of a handler").into());
         }
         self.results = results;
         Ok(is_handled)
@@ -225,10 +227,20 @@ impl Core {
             && matches!(route, Some(Route::Client(client)) if driver.is_connected(client));
         let is_right = black_box(self).way_of(process, frame, route)? == way
             && !is_unexpected
+            && !(matches!(way, Way::Send(_)) && self.is_from_another(driver, process, frame))
             && (route.is_some() || Frame::parse(frame).is_ok());
         is_right
             .then_some(())
             .ok_or(Damaged("the destination of an output"))
+    }
+
+    /// Whether another process of this node has sent a frame. Under a wrong number, an output would follow that process's durability.
+    #[inline]
+    fn is_from_another(&self, driver: &mut impl Driver, process: usize, frame: &[u8]) -> bool {
+        let own = self.processes[process].address().as_bytes();
+        let sender = header::sender(frame).filter(|it| *it != own);
+        let route = sender.and_then(|it| driver.routes().get(it));
+        matches!(route, Some(Route::Process(other)) if other != process)
     }
 
     /// Acts on a message from a process to its host.
