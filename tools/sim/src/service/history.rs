@@ -4,8 +4,10 @@
 
 use super::Service;
 use pasc_host::machine::Machine;
+use pasc_inject::framework::watch;
 use pasc_service::{Step, Version, module};
-use pasc_vm::Value;
+use pasc_vm::trap::Trap;
+use pasc_vm::{Failure, Value};
 use std::collections::HashMap;
 
 /// The state before the first version is active.
@@ -43,6 +45,12 @@ pub(crate) struct History {
 pub(super) fn number(machine: &mut Machine, name: &str) -> Option<u64> {
     match machine.variable(name) {
         Ok(Some(Value::Int(value) | Value::Duration(value))) => Some(value as u64),
+        // A fault has damaged a name that only the simulator looks up. The node goes on, but the simulator cannot follow it.
+        Err(Failure::Trap(Trap::Constant))
+            if watch::victim().is_some() && machine.trap().is_none() =>
+        {
+            std::process::abort()
+        }
         _ => None,
     }
 }

@@ -4,6 +4,7 @@ use super::World;
 use crate::check::history::Wrong;
 use pasc_core::header;
 use pasc_core::instance::Instance;
+use pasc_core::processes::Processes;
 use pasc_host::compact::EPOCH_GAP;
 use pasc_host::guard::Damaged;
 use pasc_inject::framework::watch::{self, Scope, Wish};
@@ -103,10 +104,20 @@ impl World<'_> {
     /// No message can make the lanes of a healthy node differ, change its program, or break the checksum of one of its variables. So
     /// after such a finding, the fault has written through the heap that only simulated nodes share. Nothing in this run can be trusted
     /// then, and it counts like one that has crashed.
-    pub(super) fn check_heap_is_private(&self, node: usize, finding: &str) {
+    pub(super) fn check_heap_is_private(
+        &self,
+        node: usize,
+        finding: &str,
+        processes: &mut Processes,
+    ) {
         use TrapKind::{Constant, ControlFlow, Decoded, Fuel, Handler, Input, State};
         let inner = [Constant, ControlFlow, Decoded, Fuel, Handler, Input, State];
-        let is_inner = |it: &TrapKind| finding.contains(&format!("trap T{:02}", it.code()));
+        // A process that has trapped earlier only says that it has stopped.
+        let traps =
+            Vec::from_iter((0..processes.count()).filter_map(|it| processes.machine(it).trap()));
+        let is_inner = |it: &TrapKind| {
+            traps.contains(it) || finding.contains(&format!("trap T{:02}", it.code()))
+        };
         let is_guarded = |name: &&'static str| finding.ends_with(&Damaged(name).to_string());
         let is_impossible = inner.iter().any(is_inner) || CHECKSUMMED.iter().any(is_guarded);
         if watch::victim().is_some() && !self.is_touched(node) && is_impossible {
