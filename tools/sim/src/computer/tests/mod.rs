@@ -4,6 +4,7 @@
 
 mod changes;
 mod damage;
+mod outcomes;
 mod space;
 
 use super::{Computer, Disk, Jobs, Os, Site, lock};
@@ -39,6 +40,7 @@ message Add { count: int, length: int }
 message Drop { one_in: int }
 message Tick {}
 message Pull {}
+message Vote {}
 message CopyState { source: address, note: bytes, reseeds: bool }
 message CopyWanted { receiver: address, note: bytes }
 message Copied { source: address, note: bytes }
@@ -46,6 +48,7 @@ message CopyVerdict { problem: text }
 on Add(m) { for _ in 0..m.count { added += 1; values[added] = "x".repeat(m.length) } }
 on Drop(m) { for key in values.keys() { if key % m.one_in == 0 { values.remove(key) } } }
 on Tick { ticks += 1 }
+on Vote { added += 1; send "far", Tick {} }
 on Pull { send "#node", CopyState { source: "far", note: b"", reseeds: false } }
 on CopyWanted or Copied { reply CopyVerdict { problem: "" } }
 "##;
@@ -271,6 +274,10 @@ impl Node {
 
     /// Returns whether the message has been handled, and the node is still up.
     fn send(&mut self, process: usize, message: &str, fields: &[i64]) -> bool {
+        self.run(1) && self.deliver(process, message, fields).is_ok_and(|it| it) && self.run(30_000)
+    }
+
+    fn deliver(&mut self, process: usize, message: &str, fields: &[i64]) -> Result<bool, Halt> {
         let (program, address) = (
             self.core.processes[process].program(),
             self.core.processes[process].address(),
@@ -292,12 +299,7 @@ impl Node {
             &Vec::from_iter(fields.iter().flat_map(|it| it.to_le_bytes())),
         )
         .unwrap();
-        self.run(1)
-            && self
-                .core
-                .deliver(&mut self.wires, process, &frame)
-                .is_ok_and(|it| it)
-            && self.run(30_000)
+        self.core.deliver(&mut self.wires, process, &frame)
     }
 
     fn stop(mut self) {
@@ -346,7 +348,13 @@ struct Wires {
     inquiries: Vec<Inquiry>,
     /// The answer to a request for a copy.
     offer: Vec<u8>,
+    /// Changes what the next handler has returned.
+    fault: Option<Fault>,
+    /// How many frames have left the node.
+    sent: usize,
 }
+
+type Fault = Box<dyn FnOnce(&mut End, &mut Batch)>;
 
 impl Driver for Wires {
     fn execute(
@@ -357,7 +365,11 @@ impl Driver for Wires {
         now: u64,
         results: &mut Batch,
     ) -> Result<End, Halt> {
-        Ok(hosted.handle(input, now, results))
+        let mut end = hosted.handle(input, now, results);
+        if let Some(fault) = self.fault.take() {
+            fault(&mut end, results);
+        }
+        Ok(end)
     }
     fn routes(&mut self) -> &mut Routes {
         &mut self.routes
@@ -381,7 +393,9 @@ impl Driver for Wires {
     fn is_linked(&self, _: usize) -> bool {
         false
     }
-    fn send(&mut self, _: Route, _: &[u8], _: bool) {}
+    fn send(&mut self, _: Route, _: &[u8], _: bool) {
+        self.sent += 1;
+    }
     fn clients_of(&self, _: usize) -> Vec<usize> {
         Vec::new()
     }
