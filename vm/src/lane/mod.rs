@@ -460,8 +460,42 @@ impl Lane {
             && self.decoded_words == other.decoded_words
             && self.work.local.arena().get(..self.decoded_words)
                 == other.work.local.arena().get(..other.decoded_words)
+            && self.knows_own_address()
+    }
+
+    /// Whether the fixed area still has an address. A loop that runs too far can fill the memory of both lanes with the same poison.
+    #[inline]
+    fn knows_own_address(&self) -> bool {
+        touch(&self.constants.own_address);
+        let place = (self.constants.own_address ^ LANE) as usize;
+        self.work.local.words.get(place).is_some_and(|header| {
+            touch(header);
+            (1..=abi::MAX_ADDRESS_BYTES).contains(&(*header as u32 as usize))
+        })
     }
 }
 
 /// Where the elements of a vector without room lie at most: such places are no memory.
 const NO_ROOM: usize = 4096;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::process::tests::{options, program};
+
+    #[test]
+    fn lanes_whose_memory_was_overwritten_alike_do_not_have_the_same_input() {
+        let (program, options) = (program(), options().sealed());
+        let parts = LaneParts {
+            program: &program,
+            options: &options,
+        };
+        for poison in [0, !0] {
+            let [mut a, mut b] = [0, !0].map(|own| Lane::new(&parts, own).expect("a lane").0);
+            assert!(a.has_same_input(&b));
+            a.work.local.words.fill(poison);
+            b.work.local.words.fill(poison);
+            assert!(!a.has_same_input(&b));
+        }
+    }
+}

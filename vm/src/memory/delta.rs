@@ -29,6 +29,9 @@ const FILTER: usize = if cfg!(pasc_probe) { 2 } else { 256 };
 /// The epoch of a log that has lost a write. One stray store can make both logs lose the same one, so comparing them is not enough.
 const INCOMPLETE: u64 = u64::MAX - 1;
 
+/// Marks a page that is in use. A loop that runs too far can fill the pages of both logs with the same poison, and erases this mark.
+const SEAL: u32 = 0x5ea1_ed01;
+
 /// Which message a log belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Stamp {
@@ -231,9 +234,11 @@ impl Delta {
         touch(&self.filter);
         touch(&self.pages_end);
         touch(&page.number);
+        touch(&page.seal);
         touch(&page.written);
         touch(&page.words[word]);
         page.number = number as u32;
+        page.seal = SEAL;
         page.written = 1 << word;
         page.words[word] = value;
         *entry = index as u32 + 1;
@@ -259,6 +264,7 @@ impl Delta {
             let words = [self.poison; PAGE_WORDS as usize];
             self.pages.push(Page {
                 number: 0,
+                seal: 0,
                 written: 0,
                 words,
             });
@@ -290,6 +296,7 @@ impl Delta {
         touch(&self.pages);
         for page in self.pages.iter().take(self.used) {
             touch(&page.number);
+            touch(&page.seal);
             touch(&page.written);
             page.each_word(|word, _| touch(&page.words[word]));
         }
@@ -334,10 +341,24 @@ impl Delta {
             return false;
         }
         let mut different = 0;
-        for (a, b) in self.pages.iter().zip(&other.pages).take(self.used) {
+        let pairs = self.pages.iter().zip(&other.pages).take(self.used);
+        for (index, (a, b)) in pairs.enumerate() {
+            if !self.holds(index, a) {
+                return false;
+            }
             different |= a.difference(b);
         }
         different == 0
+    }
+
+    /// Whether the page at this index is sealed, and the table leads to it. This finds damage that is the same in both logs.
+    #[inline(always)]
+    fn holds(&self, index: usize, page: &Page) -> bool {
+        touch(&self.table);
+        self.table.get(page.number as usize).is_some_and(|entry| {
+            touch(entry);
+            *entry as usize == index + 1 && page.seal == SEAL
+        })
     }
 
     /// Writes the log to the copy, advances the copy's epoch and consumes the log.
@@ -383,6 +404,10 @@ impl Delta {
             let Some(page) = self.pages.get_mut(index) else {
                 return Err(Trap::Address.into());
             };
+            touch(&page.seal);
+            if page.seal != SEAL {
+                return Err(Trap::Delta.into());
+            }
             touch(&page.number);
             touch(&page.written);
             let mut number = page.number as usize;
@@ -502,6 +527,8 @@ impl Delta {
 pub(crate) struct Page {
     /// The first word's address divided by 64.
     pub(crate) number: u32,
+    /// [`SEAL`], once the page is in use.
+    pub(crate) seal: u32,
     /// Bit `i` is set if word `i` was written.
     pub(crate) written: u64,
     pub(crate) words: [u64; PAGE_WORDS as usize],
@@ -512,6 +539,7 @@ impl Page {
     fn moved(&self) -> Page {
         Page {
             number: opaque(u64::from(self.number)) as u32,
+            seal: opaque(u64::from(self.seal)) as u32,
             written: opaque(self.written),
             words: std::array::from_fn(|word| opaque(self.words[word])),
         }
@@ -613,6 +641,32 @@ mod tests {
         assert!(!delta.agrees_with(&delta.clone()));
         let applied = delta.apply(STAMP, &mut StateCopy::new(10, [1, 2], 0));
         assert_eq!(applied, Err(Trap::Epoch.into()));
+    }
+
+    #[test]
+    fn logs_whose_pages_were_overwritten_alike_neither_agree_nor_apply() {
+        for (address, poison) in [(5, 0), (195, 0), (5, !0), (195, !0)] {
+            let mut delta = log(&[(address, 5)]);
+            delta.pages[0] = Page {
+                number: poison as u32,
+                seal: poison as u32,
+                written: poison,
+                words: [poison; PAGE_WORDS as usize],
+            };
+            delta.set(address + 1, 6);
+            assert!(!delta.agrees_with(&delta.clone()));
+            let applied = delta.apply(STAMP, &mut StateCopy::new(10, [1, 2], 0));
+            assert_eq!(applied, Err(Trap::Delta.into()));
+        }
+    }
+
+    #[test]
+    fn logs_whose_tables_were_overwritten_alike_do_not_agree() {
+        let mut delta = log(&[(195, 5)]);
+        delta.table.fill(0);
+        assert!(!delta.agrees_with(&delta.clone()));
+        delta.set(196, 6);
+        assert!(!delta.agrees_with(&delta.clone()));
     }
 
     #[test]

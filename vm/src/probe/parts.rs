@@ -192,6 +192,7 @@ impl Visit for Delta {
         v.length("log.table.length", table, 0);
         let spare = Page {
             number: 0,
+            seal: 0,
             written: 0,
             words: [0; 64],
         };
@@ -199,10 +200,12 @@ impl Visit for Delta {
         for (place, page) in pages.iter_mut().enumerate() {
             let Page {
                 number,
+                seal,
                 written,
                 words,
             } = page;
             v.one_of("log.page.number", place, number);
+            v.one_of("log.page.seal", place, seal);
             v.one_of("log.page.written", place, written);
             v.part_of("log.page.word", place * words.len(), words);
         }

@@ -457,4 +457,4 @@ impl<M: Mode> Process<M> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
