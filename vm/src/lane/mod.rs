@@ -477,25 +477,3 @@ impl Lane {
 
 /// Where the elements of a vector without room lie at most: such places are no memory.
 const NO_ROOM: usize = 4096;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::process::tests::{options, program};
-
-    #[test]
-    fn lanes_whose_memory_was_overwritten_alike_do_not_have_the_same_input() {
-        let (program, options) = (program(), options().sealed());
-        let parts = LaneParts {
-            program: &program,
-            options: &options,
-        };
-        for poison in [0, !0] {
-            let [mut a, mut b] = [0, !0].map(|own| Lane::new(&parts, own).expect("a lane").0);
-            assert!(a.has_same_input(&b));
-            a.work.local.words.fill(poison);
-            b.work.local.words.fill(poison);
-            assert!(!a.has_same_input(&b));
-        }
-    }
-}

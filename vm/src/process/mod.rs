@@ -457,4 +457,4 @@ impl<M: Mode> Process<M> {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

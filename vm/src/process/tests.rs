@@ -3,6 +3,7 @@
 use super::*;
 use crate::base::error::ErrorCode;
 use crate::base::limits::Limits;
+use crate::lane::{Lane, LaneParts};
 use crate::process::recovery::{RecoverError, Recovery, Released};
 use crate::program::types::{Field, Type, TypeTable};
 use crate::program::{Debug, Lifetime, Param};
@@ -196,4 +197,20 @@ fn an_error_that_the_lanes_have_not_met_is_a_trap() {
         fail::<Plain>(ErrorCode::BadBound),
         Failure::Error(_)
     ));
+}
+
+#[test]
+fn lanes_whose_memory_was_overwritten_alike_do_not_have_the_same_input() {
+    let (program, options) = (program(), options().sealed());
+    let parts = LaneParts {
+        program: &program,
+        options: &options,
+    };
+    for poison in [0, !0] {
+        let [mut a, mut b] = [0, !0].map(|own| Lane::new(&parts, own).expect("a lane").0);
+        assert!(a.has_same_input(&b));
+        a.work.local.words.fill(poison);
+        b.work.local.words.fill(poison);
+        assert!(!a.has_same_input(&b));
+    }
 }
