@@ -68,8 +68,8 @@ impl<T: Hash> Guarded<T> {
         Ok(result)
     }
 
-    /// Like [`Guarded::update`], for a change that can be repeated. The new checksum comes from changing a copy, so a fault during
-    /// the change shows too. Returns the new value.
+    /// Like [`Guarded::update`], but also applies the change to a copy, and takes the new checksum from that copy. So a fault during
+    /// the change is detected too. The change must be repeatable. Returns the new value.
     #[doc(hidden)]
     pub fn update_twice(&mut self, mut change: impl FnMut(&mut T)) -> Result<&T, Damaged>
     where

@@ -463,7 +463,7 @@ impl Lane {
             && self.knows_own_address()
     }
 
-    /// Whether the fixed area still has an address. A loop that runs too far can fill the memory of both lanes with the same poison.
+    /// Whether the fixed area still holds the process's address. A loop that overruns its buffer could erase it in both lanes alike.
     #[inline]
     fn knows_own_address(&self) -> bool {
         touch(&self.constants.own_address);

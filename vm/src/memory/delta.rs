@@ -29,7 +29,7 @@ const FILTER: usize = if cfg!(pasc_probe) { 2 } else { 256 };
 /// The epoch of a log that has lost a write. One stray store can make both logs lose the same one, so comparing them is not enough.
 const INCOMPLETE: u64 = u64::MAX - 1;
 
-/// Marks a page that is in use. A loop that runs too far can fill the pages of both logs with the same poison, and erases this mark.
+/// Marks a page that is in use. If a loop overruns its buffer and wipes a page of both logs alike, only the missing mark shows it.
 const SEAL: u32 = 0x5ea1_ed01;
 
 /// Which message a log belongs to.

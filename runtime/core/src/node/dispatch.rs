@@ -234,7 +234,7 @@ impl Core {
             .ok_or(Damaged("the destination of an output"))
     }
 
-    /// Whether another process of this node has sent a frame. Under a wrong number, an output would follow that process's durability.
+    /// Whether the frame's sender is another process of this node. If a fault changes `process`, an output could leave before its sync.
     #[inline]
     fn is_from_another(&self, driver: &mut impl Driver, process: usize, frame: &[u8]) -> bool {
         let own = self.processes[process].address().as_bytes();

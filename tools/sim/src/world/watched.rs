@@ -112,7 +112,7 @@ impl World<'_> {
     ) {
         use TrapKind::{Constant, ControlFlow, Decoded, Fuel, Handler, Input, State};
         let inner = [Constant, ControlFlow, Decoded, Fuel, Handler, Input, State];
-        // A process that has trapped earlier only says that it has stopped.
+        // If a process trapped earlier, the finding does not name the trap, so ask its machine.
         let traps =
             Vec::from_iter((0..processes.count()).filter_map(|it| processes.machine(it).trap()));
         let is_inner = |it: &TrapKind| {
