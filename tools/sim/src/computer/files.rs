@@ -199,6 +199,8 @@ impl Handle {
     /// A write that fails may have written a part.
     fn write_at(&self, bytes: &[u8], offset: usize) -> io::Result<usize> {
         let mut computer = self.os.begin(Call::Write)?;
+        // A disk's contents are not in the node's heap.
+        let _scope = watch::enter_simulator();
         watch::note_effect(self.inode << 32 ^ offset as u64, bytes);
         let checked = computer.check_file(Call::Write, self.inode);
         let length = if checked.is_ok() {
@@ -232,6 +234,7 @@ impl File for Handle {
 
     fn sync_data(&self) -> io::Result<()> {
         let mut computer = self.os.begin(Call::Sync)?;
+        let _scope = watch::enter_simulator();
         watch::note_effect(self.inode, &[]);
         let checked = computer.check_file(Call::Sync, self.inode);
         match checked {
@@ -251,7 +254,9 @@ impl File for Handle {
 
     fn set_len(&self, length: u64) -> io::Result<()> {
         watch::note_effect(self.inode << 32 ^ length, &[]);
-        self.call(Call::Write)?.disk.resize(self.inode, length)
+        let mut computer = self.call(Call::Write)?;
+        let _scope = watch::enter_simulator();
+        computer.disk.resize(self.inode, length)
     }
 
     fn allocate(&self, length: u64) -> io::Result<()> {

@@ -214,9 +214,6 @@ impl<'c> World<'c> {
         if running.ports.answers.is_broken {
             result = Some(Err(Damaged("an answer").into()));
         }
-        if let Some(Err(Halt::Corrupted(why))) = &result {
-            self.check_heap_is_private(node, why, &mut running.core.processes);
-        }
         self.nodes[node].running = Some(running);
         match result {
             Some(Ok(value)) => return Some(value),

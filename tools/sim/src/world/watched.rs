@@ -4,23 +4,13 @@ use super::World;
 use crate::check::history::Wrong;
 use pasc_core::header;
 use pasc_core::instance::Instance;
-use pasc_core::processes::Processes;
 use pasc_host::compact::EPOCH_GAP;
-use pasc_host::guard::Damaged;
 use pasc_inject::framework::watch::{self, Scope, Wish};
 use pasc_vm::frame::Frame;
-use pasc_vm::trap::TrapKind;
 use std::collections::{HashMap, VecDeque};
 
 /// How long a node stays down when the campaign restarts it, in microseconds.
 const DOWN: u64 = 100_000;
-
-/// Variables that a node checks only against their own checksums, so no message can make that check fail.
-const CHECKSUMMED: [&str; 3] = [
-    "the deadline of a timer",
-    "a route",
-    "a setting of the node",
-];
 
 /// A real node checks the answers on each client's connection, and stops if one is missing, repeated or damaged. That code comes with
 /// the sockets, which the simulator lacks, so this imitates it.
@@ -98,30 +88,6 @@ impl World<'_> {
             && let Some(service) = &mut self.service
         {
             service.members[node].point = None;
-        }
-    }
-
-    /// No message can make the lanes of a healthy node differ, change its program, or break the checksum of one of its variables. So
-    /// after such a finding, the fault has written through the heap that only simulated nodes share. Nothing in this run can be trusted
-    /// then, and it counts like one that has crashed.
-    pub(super) fn check_heap_is_private(
-        &self,
-        node: usize,
-        finding: &str,
-        processes: &mut Processes,
-    ) {
-        use TrapKind::{Constant, ControlFlow, Decoded, Fuel, Handler, Input, State};
-        let inner = [Constant, ControlFlow, Decoded, Fuel, Handler, Input, State];
-        // If a process trapped earlier, the finding does not name the trap, so ask its machine.
-        let traps =
-            Vec::from_iter((0..processes.count()).filter_map(|it| processes.machine(it).trap()));
-        let is_inner = |it: &TrapKind| {
-            traps.contains(it) || finding.contains(&format!("trap T{:02}", it.code()))
-        };
-        let is_guarded = |name: &&'static str| finding.ends_with(&Damaged(name).to_string());
-        let is_impossible = inner.iter().any(is_inner) || CHECKSUMMED.iter().any(is_guarded);
-        if watch::victim().is_some() && !self.is_touched(node) && is_impossible {
-            std::process::abort();
         }
     }
 

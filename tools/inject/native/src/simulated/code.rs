@@ -3,12 +3,15 @@
 use super::system;
 use crate::error::NativeError;
 use iced_x86::{Decoder, DecoderOptions, Instruction};
-use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
+use object::{
+    Object, ObjectSection, ObjectSegment, ObjectSymbol, ObjectSymbolTable, RelocationTarget,
+    SymbolKind,
+};
 use std::ops::Range;
 use std::sync::OnceLock;
 
 const BREAKPOINT: u8 = 0xcc;
-const PAGE_BYTES: u64 = 4096;
+pub(super) const PAGE_BYTES: u64 = 4096;
 
 /// Parts of function names. The host includes the code of the machine that runs once, around the lanes.
 const HOST: [&str; 4] = [
@@ -24,8 +27,8 @@ const SIMULATOR: [&str; 4] = [
     "pasc_vm_probed::",
     "corosensei::",
 ];
-/// All simulated nodes share one allocator.
-const ALLOCATOR: [&str; 2] = ["pasc_node::memory", "__rust"];
+/// The allocator has variables that all simulated nodes share, and is not that of a real node.
+const ALLOCATOR: [&str; 4] = ["pasc_node::memory", "__rust", "simulated::heap", "dlmalloc"];
 
 /// Addresses are those in the executable's file, unless they are called *live*.
 pub(super) struct Code {
@@ -38,6 +41,8 @@ pub(super) struct Code {
     bytes: Vec<u8>,
     /// Each name with its address, in that order.
     functions: Vec<(u64, String)>,
+    /// The words in which the loader has stored the addresses of the libraries' functions, with the names of these.
+    imports: Vec<(u64, String)>,
     /// The instructions of the host that read a value.
     pub(super) targets: Vec<u64>,
 }
@@ -62,6 +67,7 @@ pub(super) fn load() -> Result<&'static Code, NativeError> {
         text: text.address()..text.address() + text.size(),
         bytes: text.data().map_err(|_| stripped())?.to_vec(),
         functions: Vec::new(),
+        imports: imports(&file).unwrap_or_default(),
         targets: Vec::new(),
     };
     for symbol in file.symbols().filter(|it| it.kind() == SymbolKind::Text) {
@@ -81,6 +87,20 @@ pub(super) fn load() -> Result<&'static Code, NativeError> {
         true => Err(stripped()),
         false => Ok(CODE.get_or_init(|| code)),
     }
+}
+
+fn imports(file: &object::File<'_>) -> Option<Vec<(u64, String)>> {
+    let symbols = file.dynamic_symbol_table()?;
+    let named = file.dynamic_relocations()?.filter_map(|(address, it)| {
+        let RelocationTarget::Symbol(index) = it.target() else {
+            return None;
+        };
+        Some((
+            address,
+            symbols.symbol_by_index(index).ok()?.name().ok()?.to_owned(),
+        ))
+    });
+    Some(named.collect())
 }
 
 fn mentions(name: &str, parts: &[&str]) -> bool {
@@ -125,10 +145,27 @@ impl Code {
 
     /// Call this before the first [`Code::set_breakpoint`].
     pub(super) fn make_writable(&self) -> nix::Result<()> {
-        let start = (self.base + self.text.start) / PAGE_BYTES * PAGE_BYTES;
-        let length = (self.base + self.text.end - start) as usize;
+        self.unprotect(self.text.clone())
+    }
+
+    /// Makes the executable call `function` instead of the library's function with this name.
+    ///
+    /// # Safety
+    /// The new function can stand in for the old one.
+    pub(super) unsafe fn redirect(&self, name: &str, function: *const ()) -> nix::Result<()> {
+        for (place, _) in self.imports.iter().filter(|it| it.1 == name) {
+            self.unprotect(*place..place + 8)?;
+            // SAFETY: the word holds the address of the old function.
+            unsafe { ((self.base + place) as *mut *const ()).write_volatile(function) };
+        }
+        Ok(())
+    }
+
+    fn unprotect(&self, places: Range<u64>) -> nix::Result<()> {
+        let start = (self.base + places.start) / PAGE_BYTES * PAGE_BYTES;
+        let length = (self.base + places.end - start) as usize;
         let access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
-        // SAFETY: the pages only gain a right. Their mapping is private, so the file does not change.
+        // SAFETY: the pages only gain rights. Their mapping is private, so the file does not change.
         nix::errno::Errno::result(unsafe { libc::mprotect(start as *mut _, length, access) })
             .map(drop)
     }

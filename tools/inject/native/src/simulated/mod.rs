@@ -11,6 +11,7 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `code` | the instructions of the host, and breakpoints on them |
+//! | `heap` | keeps the memory of each node apart from that of the others |
 //! | `operand` | picks a value that an instruction reads, and flips a bit of it |
 //! | `trial` | the child with one fault |
 //! | `worker` | the process that runs seeds and forks |
@@ -18,6 +19,7 @@
 #![allow(unsafe_code, reason = "the process injects faults into itself")]
 
 mod code;
+mod heap;
 mod operand;
 mod trial;
 mod worker;

@@ -2,7 +2,7 @@
 
 use super::code::{self, Code};
 use super::trial::{self, Report, Trial, exit};
-use super::{Fault, Finding, Line, Plan, Scenario, Verdict, operand};
+use super::{Fault, Finding, Line, Plan, Scenario, Verdict, heap, operand};
 use crate::child::sandbox;
 use libc::{c_int, c_void, mcontext_t, siginfo_t};
 use nix::sys::prctl;
@@ -101,6 +101,7 @@ thread_local! {
 
 /// No breakpoint is in the code of this crate, so the signal handler never interrupts `work`.
 fn with_worker<T>(work: impl FnOnce(&mut Worker) -> T) -> Option<T> {
+    let _scope = watch::enter_simulator();
     WORKER.with_borrow_mut(|worker| worker.as_mut().map(work))
 }
 
@@ -159,6 +160,7 @@ fn prepare(code: &Code) -> Result<(), String> {
         code.make_writable()
     };
     steps().map_err(|error| format!("this system does not allow breakpoints: {error}"))?;
+    heap::separate(code).ok_or("faults in the host need a dynamically linked build of pasc")?;
     sandbox::refuse(&REFUSED_CALLS)
         .and_then(|()| sandbox::confine(&[&FURTHER_CALLS[..], &REFUSED_CALLS].concat()))
         .map_err(|()| "this system does not allow a sandbox".to_owned())
@@ -169,6 +171,8 @@ fn processor_time() -> Duration {
     time.map_or(Duration::ZERO, Duration::from)
 }
 
+/// It is not inlined, so that it cannot load the address of `free` before [`heap::separate`] has changed that.
+#[inline(never)]
 fn run_seed(plan: &Plan, seed: u64, scenario: Scenario) -> Result<(), String> {
     let began = processor_time();
     if let Verdict::Stalled(problem) | Verdict::Wrong(problem) = scenario(seed)? {
@@ -267,7 +271,7 @@ impl Worker {
         }
     }
 
-    fn meet_breakpoint(&mut self, place: u64, context: &mut mcontext_t) {
+    fn meet_breakpoint(&mut self, place: u64, node: Option<usize>, context: &mut mcontext_t) {
         let Some(mut breakpoint) = self.run.set.remove(&place) else {
             return;
         };
@@ -276,7 +280,7 @@ impl Worker {
             calls: breakpoint.calls,
             place,
         };
-        match watch::running_node() {
+        match node {
             Some(victim) => self.fork_trial(fault, victim, context),
             None if breakpoint.retries < MAX_RETRIES => {
                 breakpoint.retries += 1;
@@ -359,26 +363,25 @@ impl Worker {
     }
 
     /// A child has run one more instruction on its way to the fault.
-    fn step(&mut self, context: &mut mcontext_t) {
+    fn step(&mut self, node: Option<usize>, context: &mut mcontext_t) {
         let live = context.gregs[libc::REG_RIP as usize].cast_unsigned();
-        let Some(place) = self.code.place_of(live) else {
+        let place = self.code.place_of(live);
+        let Some(place) = place.filter(|it| !self.code.is_allocator(*it)) else {
             return;
         };
         let Some((mut trial, mut random)) = self.trial.take() else {
             return;
         };
         // The simulator may now call a function of the host for its own purposes.
-        if watch::running_node().is_none() || self.code.is_simulator(place) {
+        if node.is_none() || self.code.is_simulator(place) {
             exit();
         }
-        if !self.code.is_allocator(place) {
-            trial.steps_left = trial.steps_left.saturating_sub(1);
-            if trial.steps_left == 0
-                && let Some(bit) = self.pick_bit(place, context, &mut random)
-            {
-                context.gregs[libc::REG_EFL as usize] &= !SINGLE_STEP;
-                trial.inject(self.code, place, &bit);
-            }
+        trial.steps_left = trial.steps_left.saturating_sub(1);
+        if trial.steps_left == 0
+            && let Some(bit) = self.pick_bit(place, context, &mut random)
+        {
+            context.gregs[libc::REG_EFL as usize] &= !SINGLE_STEP;
+            trial.inject(self.code, place, &bit);
         }
         self.trial = Some((trial, random));
     }
@@ -387,9 +390,9 @@ impl Worker {
 extern "C" fn on_trap(_: c_int, info: *mut siginfo_t, context: *mut c_void) {
     // SAFETY: the kernel passes these two to a handler with `SA_SIGINFO`.
     let (info, context) = unsafe { (&*info, &mut *context.cast::<libc::ucontext_t>()) };
-    let context = &mut context.uc_mcontext;
+    let (context, node) = (&mut context.uc_mcontext, watch::running_node());
     if info.si_code == libc::TRAP_TRACE {
-        with_worker(|it| it.step(context));
+        with_worker(|it| it.step(node, context));
         return;
     }
     let next = &mut context.gregs[libc::REG_RIP as usize];
@@ -404,7 +407,7 @@ extern "C" fn on_trap(_: c_int, info: *mut siginfo_t, context: *mut c_void) {
     code.set_breakpoint(place, false);
     with_worker(|worker| {
         if worker.trial.is_none() {
-            worker.meet_breakpoint(place, context);
+            worker.meet_breakpoint(place, node, context);
         }
     });
 }
