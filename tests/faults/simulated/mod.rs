@@ -25,9 +25,10 @@ fn count(ran: &Ran, effect: &str) -> u64 {
 fn check_sample(scenario: &str) {
     let faults = if is_full() { 50_000 } else { 400 };
     let ran = run(scenario, &format!("--host-faults {faults} --threads 2"));
-    assert_eq!(ran.code, 0, "{}", ran.err);
+    println!("{}", ran.err);
+    assert_eq!(ran.code, 0);
     for effect in ["masked", "stopped", "tolerated"] {
-        assert!(count(&ran, effect) > faults / 50, "{}", ran.err);
+        assert!(count(&ran, effect) > faults / 50, "{effect}");
     }
 }
 

@@ -238,10 +238,12 @@ mod tests {
             let simulators = Box::new(0);
             assert!(zeros.iter().all(|it| *it == 0) && list[..3] == [1, 2, 3]);
             assert!(is_in(node, zeros.as_ptr()) && is_in(node, list.as_ptr()));
-            assert!(is_in(node, &*aligned) && black_box(&raw const *aligned).addr() % 256 == 0);
+            assert!(is_in(node, &*aligned));
+            assert!(black_box(&raw const *aligned).is_aligned());
             assert!(owner(black_box(&raw const *simulators).cast_mut().cast()).is_none());
         }
-        separate(super::super::code::load().unwrap()).unwrap();
+        let code = super::super::code::load().expect("the test has symbols");
+        assert!(separate(code).is_some());
         (0..3).for_each(check);
     }
 }
