@@ -321,7 +321,7 @@ impl Machine {
         each!(Machine, self, process => process.is_reclaim_due(reclaim))
     }
 
-    pub fn reclaim(&mut self, reclaim: &Reclaim) -> Result<Option<Vec<u8>>, Failure> {
+    pub fn reclaim(&mut self, reclaim: [&Reclaim; 2]) -> Result<Option<Vec<u8>>, Failure> {
         each!(Machine, self, process => process.reclaim(reclaim))
     }
 

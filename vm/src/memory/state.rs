@@ -61,7 +61,7 @@ pub(super) const SPAN_MASK: u64 = 15;
 /// The address of the first list of spans.
 pub(super) const SPAN_LISTS: u64 = 156;
 /// The address of the number of free words that no size class has.
-pub(super) const SPARE_WORDS: u64 = 183;
+pub(crate) const SPARE_WORDS: u64 = 183;
 /// The address of the words of a merge.
 pub(super) const MERGE: u64 = 184;
 /// The address of the words of `reclaim.rs`.

@@ -214,3 +214,25 @@ fn lanes_whose_memory_was_overwritten_alike_do_not_have_the_same_input() {
         assert!(!a.has_same_input(&b));
     }
 }
+
+#[test]
+fn a_wrong_request_to_reclaim_misleads_only_one_lane() {
+    use crate::memory::{reclaim::Reclaim, state::SPARE_WORDS};
+    let [eager, patient] = [0, 5_000].map(|least_words| Reclaim {
+        least_words,
+        is_urgent: true,
+        merges: true,
+    });
+    let reclaim = |requests| {
+        let mut process = Process::<Hardened>::start(&program(), &options()).expect("it starts");
+        for copy in process.gate.parts_mut().1 {
+            copy.overwrite(SPARE_WORDS as usize, &1_000u64.to_le_bytes());
+        }
+        assert_eq!(process.is_reclaim_due(&eager), Ok(true));
+        process.reclaim(requests)
+    };
+    assert_eq!(reclaim([&patient; 2]), Ok(None));
+    for requests in [[&eager, &patient], [&patient, &eager]] {
+        assert_eq!(reclaim(requests), Err(Failure::Trap(Trap::State)));
+    }
+}

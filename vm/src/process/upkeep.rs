@@ -37,12 +37,13 @@ impl<M: Mode> Process<M> {
 
     /// Whether [`Process::reclaim`] would take a step.
     pub fn is_reclaim_due(&mut self, reclaim: &Reclaim) -> Result<bool, Failure> {
-        let step = self.repairing(|process| due_step(process.gate.parts().1, reclaim));
+        let step = self.repairing(|process| due_step(process.gate.parts().1, [reclaim; 2]));
         step.map(|it| it.is_some()).map_err(|stop| self.fail(stop))
     }
 
-    /// Takes the next step in reclaiming free memory, if one is due, and returns its redo record.
-    pub fn reclaim(&mut self, reclaim: &Reclaim) -> Result<Option<Vec<u8>>, Failure> {
+    /// Takes the next step in reclaiming free memory, if one is due, and returns its redo record. Each lane gets its own reference to the
+    /// request, so that one wrong pointer cannot mislead both.
+    pub fn reclaim(&mut self, reclaim: [&Reclaim; 2]) -> Result<Option<Vec<u8>>, Failure> {
         if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
@@ -152,15 +153,15 @@ impl<M: Mode> Process<M> {
 }
 
 /// Each lane reads `reclaim` by itself.
-fn due_step(copies: &[StateCopy], reclaim: &Reclaim) -> Result<Option<Step>, Stop> {
-    let due = |side: usize| Ok(Heap(copies[side].words()).due_step(*black_box(reclaim)));
+fn due_step(copies: &[StateCopy], reclaim: [&Reclaim; 2]) -> Result<Option<Step>, Stop> {
+    let due = |side: usize| Ok(Heap(copies[side].words()).due_step(*black_box(reclaim[side])));
     agree(due(0), due(copies.len() - 1), Trap::State)
 }
 
 /// Each lane plans the step on its own copy, and both must arrive at the same record.
 fn plan(
     (lanes, copies): (&[Lane], &[StateCopy]),
-    reclaim: &Reclaim,
+    reclaim: [&Reclaim; 2],
 ) -> Result<Option<Vec<u8>>, Stop> {
     let last = copies.len() - 1;
     let Some(step) = due_step(copies, reclaim)? else {
@@ -168,7 +169,7 @@ fn plan(
     };
     let record = |side: usize| {
         let heap = Heap(copies[side].words());
-        heap.due_step(*black_box(reclaim))
+        heap.due_step(*black_box(reclaim[side]))
             .and_then(|step| heap.plan(step))
             .and_then(|edits| record_of(&lanes[side], &copies[side], edits))
             .ok_or(Stop::from(Trap::State))

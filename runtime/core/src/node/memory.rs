@@ -309,11 +309,12 @@ impl Core {
         // A program's own merge logs far more.
         let merges = self.is_disk_full() || !self.memory.shares.get()?[process].merges_itself;
         let is_urgent = self.is_disk_full() || least_words == 0;
-        let record = self.processes.machine(process).reclaim(&Reclaim {
+        let reclaim = Reclaim {
             least_words,
             is_urgent,
             merges,
-        });
+        };
+        let record = self.processes.machine(process).reclaim([&reclaim; 2]);
         let Some(record) = record.map_err(|why| {
             Halt::Corrupted(format!("{}: {why}", self.processes[process].address()))
         })?

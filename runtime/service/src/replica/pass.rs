@@ -148,13 +148,19 @@ impl<'p> Pass<'p> {
 
     /// The first pass does `work`, which gives an answer for each pass. `question` has all that the work depends on. Its checksum is
     /// taken afterwards, so that it shows any damage which the work has seen.
+    ///
+    /// The work gets a reference to the question for each answer. Each reference is made from the one before, and the checksum uses the
+    /// last. So a wrong pointer either misleads only one answer, or spoils the checksum.
     pub(super) fn ask<Q: Hash, T: Any + Send + Sync>(
         &mut self,
         question: &Q,
-        work: impl FnOnce(&mut Machine, &Q) -> Result<[T; 2], Error>,
+        work: impl FnOnce(&mut Machine, [&Q; 2]) -> Result<[T; 2], Error>,
     ) -> Result<T, Error> {
         if self.side == 0 {
-            let [first, second] = work(self.machine, black_box(question))?;
+            let for_first = black_box(question);
+            let for_second = black_box(for_first);
+            let question = black_box(for_second);
+            let [first, second] = work(self.machine, [for_first, for_second])?;
             if self.is_checked {
                 let entry = Entry::Answer(checksum(black_box(question)), Box::new(second));
                 self.transcript.entries.push_back(entry);
@@ -178,9 +184,9 @@ impl<'p> Pass<'p> {
         if !self.is_checked {
             return work(self.machine, question);
         }
-        self.ask(question, |machine, question| {
-            let mut once = || work(black_box(&mut *machine), black_box(question));
-            Ok([once()?, once()?])
+        self.ask(question, |machine, [first, second]| {
+            let mut once = |question| work(black_box(&mut *machine), black_box(question));
+            Ok([once(first)?, once(second)?])
         })
     }
 
@@ -188,7 +194,7 @@ impl<'p> Pass<'p> {
     pub(super) fn change<Q: Hash>(
         &mut self,
         question: &Q,
-        work: impl FnOnce(&mut Machine, &Q) -> Result<Vec<u8>, Error>,
+        work: impl FnOnce(&mut Machine, [&Q; 2]) -> Result<Vec<u8>, Error>,
     ) -> Result<(), Error> {
         let mut record = Vec::new();
         self.ask(question, |machine, question| {

@@ -165,7 +165,8 @@ impl Turn<'_> {
         let by = request.by.cast_signed();
         let last_time = |turn: &mut Turn| turn.pass.read(&"time", |it, _| Ok(it.last_input().1));
         let before = last_time(self)?;
-        self.pass.change(&by, |it, by| Ok(it.shift_time(*by)?))?;
+        self.pass
+            .change(&by, |it, [by, _]| Ok(it.shift_time(*by)?))?;
         if last_time(self)? != before.saturating_add_signed(by) {
             return Err(DAMAGED.into());
         }
