@@ -118,6 +118,10 @@ impl Core {
         self.confirm_saved(process, &results.records)?;
         for frame in Outputs::new(&results.frames) {
             let Some(number) = self.processes.count_output(process, frame)? else {
+                // The output has been counted, so nothing else would notice that it is skipped.
+                if !Timers::is_order(black_box(frame)) {
+                    return Err(Damaged("the destination of an output").into());
+                }
                 continue;
             };
             let route = self.route(driver, frame);

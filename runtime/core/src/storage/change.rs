@@ -248,6 +248,7 @@ impl Change {
         self.verify()?;
         let volume = self.volume.clone();
         volume.files.sync()?;
+        self.confirm_names()?;
         let state = volume.lock()?;
         let manifest = Guarded::new("the manifest", self.applied_to(state.manifest.get()?)?);
         // A wrong checksum would make a start refuse intact files.
@@ -261,6 +262,15 @@ impl Change {
         }
         self.staged.clear();
         volume.switch(state, manifest, self.keeps_spare)
+    }
+
+    /// A file that a fault has staged under another name would be left out. Listed files need no check, because the manifest reads them.
+    fn confirm_names(&self) -> io::Result<()> {
+        for name in self.staged.difference(&self.listed) {
+            found(self.volume.files.metadata(&staged_name(self.tag, name)))?
+                .ok_or(Damaged("the name of a file"))?;
+        }
+        Ok(())
     }
 
     /// Such a change lists all files itself.

@@ -136,7 +136,11 @@ impl FileSystem for Os {
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        self.call(Call::Name, path)?.disk.remove(path)
+        let disk = &mut self.call(Call::Name, path)?.disk;
+        match disk.list(path)?.is_empty() {
+            true => disk.remove(path),
+            false => Err(ErrorKind::IsADirectory.into()),
+        }
     }
 
     fn truncate(&self, path: &Path, length: u64) -> io::Result<()> {
@@ -153,7 +157,7 @@ impl FileSystem for Os {
     }
 
     fn remove_directory(&self, path: &Path) -> io::Result<()> {
-        self.remove(path)
+        self.call(Call::Name, path)?.disk.remove(path)
     }
 
     fn free_bytes(&self, directory: &Path) -> Option<u64> {
@@ -236,6 +240,10 @@ impl File for Handle {
         let mut computer = self.os.begin(Call::Sync)?;
         let _scope = watch::enter_simulator();
         watch::note_effect(self.inode, &[]);
+        #[cfg(test)]
+        if let Some(fault) = computer.before_sync {
+            fault(&mut computer.disk);
+        }
         let checked = computer.check_file(Call::Sync, self.inode);
         match checked {
             Ok(()) => computer.disk.sync(self.inode),

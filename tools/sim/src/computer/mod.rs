@@ -56,6 +56,9 @@ pub(crate) struct Computer {
     pub(crate) lines: Vec<(Level, String)>,
     /// How the latest run has died.
     pub(crate) ending: Ending,
+    /// Lets a test change the disk in the middle of a start.
+    #[cfg(test)]
+    before_sync: Option<fn(&mut Disk)>,
     sync_time: [u64; 2],
     time: u64,
     boot: u32,
@@ -110,6 +113,8 @@ impl Computer {
             compactions: 0,
             lines: Vec::new(),
             ending: Ending::Kill,
+            #[cfg(test)]
+            before_sync: None,
             sync_time,
             time: 0,
             boot: 0,

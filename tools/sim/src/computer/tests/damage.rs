@@ -173,3 +173,33 @@ fn a_node_does_without_both_manifests() {
     lock(&rig.0).disk.inode(inode).bad_sector = Some(0);
     assert_eq!(rig.start(&Launch::new()).unwrap().number(0, "added"), 6);
 }
+
+#[test]
+fn a_file_that_is_staged_under_a_wrong_name_stops_its_change() {
+    let (rig, launch) = (Rig::filled(3), Launch::new());
+    let states = rig.start(&launch).unwrap().states();
+    lock(&rig.0).before_sync = Some(|disk| {
+        let staged = disk.list("n1".as_ref()).unwrap();
+        let find = |end: &str| {
+            let mut names = staged.iter();
+            names.find(|it| it.starts_with("next-") && it.ends_with(end))
+        };
+        // The mark is the last file of the change.
+        if let Some((clock, _)) = find("-clock").zip(find("-synced")) {
+            let path = std::path::Path::new("n1").join(clock);
+            disk.rename(&path, "n1/misnamed".as_ref()).unwrap();
+        }
+    });
+    let refusal = rig.start(&launch).err().unwrap();
+    assert!(refusal.contains("the name of a file"), "{refusal}");
+    lock(&rig.0).before_sync = None;
+    assert_eq!(rig.start(&launch).unwrap().states(), states);
+}
+
+#[test]
+fn an_empty_name_does_not_remove_the_directory() {
+    let rig = Rig::filled(1);
+    let before = rig.contents();
+    assert!(rig.files().remove("").is_err());
+    assert_eq!(rig.contents(), before);
+}
