@@ -27,7 +27,7 @@ const SIMULATOR: [&str; 4] = [
     "pasc_vm_probed::",
     "corosensei::",
 ];
-/// The allocator has variables that all simulated nodes share, and is not that of a real node.
+/// Faults skip the allocator, because it differs from a real node's and has variables that all simulated nodes share.
 const ALLOCATOR: [&str; 4] = ["pasc_node::memory", "__rust", "simulated::heap", "dlmalloc"];
 
 /// Addresses are those in the executable's file, unless they are called *live*.

@@ -3,7 +3,7 @@
 //! Real nodes share no memory. So after a wrong length or pointer, a node must overwrite its own data, and not that of a healthy node
 //! or of the simulator. The heaps lie so far apart that no overflow and no single flipped bit leads from one into another.
 //!
-//! The worker redirects the executable's calls of `malloc` and its relatives. So other commands pay nothing for this.
+//! The worker redirects the executable's calls of `malloc` and its relatives at run time, so other commands are not slowed down.
 
 use super::code::Code;
 use dlmalloc::Dlmalloc;
@@ -39,7 +39,7 @@ struct Library {
     malloc_usable_size: unsafe extern "C" fn(*mut u8) -> usize,
 }
 
-/// The pages of one heap. They are never given back.
+/// The pages of one heap. They are never returned to the system.
 struct Region {
     end: Cell<usize>,
 }
@@ -111,10 +111,11 @@ fn library() -> &'static Library {
     LIBRARY.get().unwrap_or_else(|| std::process::abort())
 }
 
-// SAFETY, for these six functions: the callers have the duties that C gives them. Only one thread runs nodes, and a signal handler
-// allocates as the simulator, so no two calls use a node's heap at once.
+// Callers of these six functions follow the rules of C. A node's heap is never in use twice at once, because only one thread runs
+// nodes, and the signal handler uses the simulator's heap.
 
 unsafe extern "C" fn malloc(size: usize) -> *mut u8 {
+    // SAFETY: no other call is using the node's heap, and both allocators accept any size.
     match current() {
         Some(heap) => unsafe { (*heap).c_malloc(size) },
         None => unsafe { (library().malloc)(size) },
@@ -122,6 +123,7 @@ unsafe extern "C" fn malloc(size: usize) -> *mut u8 {
 }
 
 unsafe extern "C" fn calloc(count: usize, size: usize) -> *mut u8 {
+    // SAFETY: no other call is using the node's heap, and both allocators accept any size.
     match current() {
         Some(heap) => unsafe { (*heap).calloc(count.saturating_mul(size), 1) },
         None => unsafe { (library().calloc)(count, size) },
@@ -130,17 +132,21 @@ unsafe extern "C" fn calloc(count: usize, size: usize) -> *mut u8 {
 
 unsafe extern "C" fn posix_memalign(result: *mut *mut u8, align: usize, size: usize) -> c_int {
     let Some(heap) = current() else {
+        // SAFETY: the arguments are passed on unchanged.
         return unsafe { (library().posix_memalign)(result, align, size) };
     };
+    // SAFETY: no other call is using the heap, and the caller gives a valid alignment.
     let block = unsafe { (*heap).c_memalign(align, size) };
     if block.is_null() {
         return libc::ENOMEM;
     }
+    // SAFETY: the caller gives a place for the result.
     unsafe { result.write(block) };
     0
 }
 
 unsafe extern "C" fn realloc(block: *mut u8, size: usize) -> *mut u8 {
+    // SAFETY: the block goes to the allocator that made it, which no other call is using.
     match owner(block) {
         Some(heap) => unsafe { (*heap).c_realloc(block, size) },
         None => unsafe { (library().realloc)(block, size) },
@@ -148,6 +154,7 @@ unsafe extern "C" fn realloc(block: *mut u8, size: usize) -> *mut u8 {
 }
 
 unsafe extern "C" fn free(block: *mut u8) {
+    // SAFETY: the block goes to the allocator that made it, which no other call is using.
     match owner(block) {
         Some(heap) => unsafe { (*heap).c_free(block) },
         None => unsafe { (library().free)(block) },
@@ -156,6 +163,7 @@ unsafe extern "C" fn free(block: *mut u8) {
 
 /// pasc needs the answer only to ask for huge pages, which a node's heap does without.
 unsafe extern "C" fn malloc_usable_size(block: *mut u8) -> usize {
+    // SAFETY: the block goes to the allocator that made it, which no other call is using.
     match owner(block) {
         Some(_) => 0,
         None => unsafe { (library().malloc_usable_size)(block) },
