@@ -321,6 +321,7 @@ impl<'c> World<'c> {
             if self.settings.until.is_some_and(|until| time > until) || !self.obey_watcher(time) {
                 break;
             }
+            debug_assert!(time >= self.time, "an event was planned for the past");
             self.time = time;
             if time.saturating_sub(since.0) >= WHILE {
                 since = (time, self.work());

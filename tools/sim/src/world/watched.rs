@@ -58,7 +58,11 @@ impl World<'_> {
         match watch::watcher().map_or(Wish::GoOn, |it| it.before_event(time)) {
             Wish::GoOn => {}
             Wish::Restart(node) if self.is_down(node) => {}
-            Wish::Restart(node) => self.halt(node, "its node is killed", DOWN),
+            Wish::Restart(node) => {
+                // Counted from the previous event, the downtime could end before this one.
+                self.time = time;
+                self.halt(node, "its node is killed", DOWN);
+            }
             Wish::End => {
                 self.settings.until = Some(self.time);
                 return false;
@@ -98,5 +102,71 @@ impl World<'_> {
             let text = format!("after a fault in {victim}, {name} reports: {finding}");
             self.violate(Wrong::Confinement, text);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Cluster, Schedule, Settings, Worker, parse};
+    use std::cell::RefCell;
+
+    const CLUSTER: &str = r#"
+        name = "quiet"
+        process = [{ name = "counter", program = "counter.pasc" }]
+
+        [clients]
+        count = 1
+        operations = 20
+        think = ["300ms", "900ms"]
+        to = ["@counter"]
+        operation = [{ kind = "add", send = "Increment", body = { by = 1 } }]
+        reply = { receive = "Count" }
+    "#;
+
+    /// Restarts the node whenever nothing has happened for longer than a restart takes.
+    #[derive(Default)]
+    struct Restarter {
+        times: RefCell<Vec<u64>>,
+    }
+
+    impl watch::Watcher for Restarter {
+        fn before_event(&self, time: u64) -> Wish {
+            let mut times = self.times.borrow_mut();
+            let was_quiet = times.last().is_some_and(|last| time > last + DOWN);
+            times.push(time);
+            match was_quiet {
+                true => Wish::Restart(0),
+                false => Wish::GoOn,
+            }
+        }
+
+        fn before_node(&self) {}
+        fn note_effect(&self, _: u64) {}
+        fn note_stop(&self, _: usize) {}
+
+        fn victim(&self) -> Option<usize> {
+            None
+        }
+    }
+
+    #[test]
+    fn a_restart_after_a_quiet_period_does_not_turn_time_back() {
+        let source = include_str!("../../../../examples/counter/counter.pasc");
+        let compiled = pasc_lang::compile(&pasc_lang::SourceFile::new("counter.pasc", source));
+        let programs = vec![compiled.expect("it compiles").program];
+        let config = parse(CLUSTER.parse().expect("it is TOML")).expect("it parses");
+        let cluster = Cluster::new(config, programs).expect("it is valid");
+        let restarter = Box::leak(Box::new(Restarter::default()));
+        watch::install(restarter);
+        let settings = Settings {
+            until: Some(10_000_000),
+            ..Settings::default()
+        };
+        let ran = Worker::new(&cluster).run(&Schedule::draw(&cluster, 1), settings);
+        ran.expect("it runs");
+        let times = restarter.times.borrow();
+        assert!(times.windows(2).any(|pair| pair[1] > pair[0] + DOWN));
+        assert!(times.is_sorted());
     }
 }
