@@ -59,7 +59,7 @@ impl World<'_> {
             Wish::GoOn => {}
             Wish::Restart(node) if self.is_down(node) => {}
             Wish::Restart(node) => {
-                // Counted from the previous event, the downtime could end before this one.
+                // The downtime starts now. If it started at the previous event, the node could boot in the past.
                 self.time = time;
                 self.halt(node, "its node is killed", DOWN);
             }
