@@ -166,6 +166,19 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
     }
 }
 
+/// With this seed, a member runs out of memory during the deploy of a sound version.
+#[test]
+#[ignore = "second tier: slow"]
+fn a_deploy_that_a_fault_aborts_is_not_blamed_on_the_program() {
+    let [old, new, trace] = ["bank.pasc", "in_place.pasc", "calls.jsonl"]
+        .map(|name| format!("tests/faults/simulated/{name}"));
+    let command = format!("sim {old} --trace {trace} --upgrade {new} --nodes 3 --seed 9310023");
+    let warning = format!(
+        "a deploy of {new} was aborted, and {old} stayed active: bank2: it stopped answering"
+    );
+    expect(&pasc(&Vec::from_iter(command.split(' '))), 0, &warning);
+}
+
 #[test]
 #[ignore = "second tier: slow"]
 fn the_end_of_a_long_trace_is_reached() {

@@ -61,9 +61,10 @@ impl World<'_> {
             {
                 let [new, old] = [version, served.history.points[point].version]
                     .map(|it| &service.versions[it].name);
-                service
-                    .remarks
-                    .add(format!("{new} cannot take over from {old}: {why}"));
+                // An injected fault can abort a deploy too, so only the reason may blame the program.
+                service.remarks.add(format!(
+                    "a deploy of {new} was aborted, and {old} stayed active: {why}"
+                ));
             }
             self.count("refused_switches");
         } else if point == points && served.history.ancestry(point).nth(1).is_some() {
