@@ -29,6 +29,7 @@ test("the first screen of a chart explains the disagreement", async (t) => {
   for (const view of ["Possible influences", "Everything"]) {
     await page.getByRole("radio", { name: view }).check();
     assert.match((await onScreen(".wrong")).join(), /processes disagree/);
+    assert.deepEqual(await onScreen(".wrong b"), ["Execute", "Execute"], view);
     assert.ok((await onScreen("th text")).includes("r1"));
   }
   await screenshot(page, "chart-everything");

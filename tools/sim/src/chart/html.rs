@@ -41,7 +41,8 @@ pub fn html(chart: &Chart, title: &str, wrong: &str) -> String {
 }
 
 fn table(chart: &Chart, rows: &Selection) -> String {
-    let shown: Selection = rows.iter().rev().take(MOST_ROWS).copied().collect();
+    let mut shown: Selection = rows.iter().rev().take(MOST_ROWS).copied().collect();
+    shown.extend(rows.iter().filter(|row| chart.is_blamed(**row)));
     let mut lanes = Lanes::new(chart, &shown);
     let mut out = format!(
         "<table><thead><tr><th>seconds<th>{}<th>event</thead><tbody>\n",
