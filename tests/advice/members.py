@@ -99,7 +99,9 @@ def provoke_dispute(first, second, last):
     last.stop()
 
     def has_spread():
-        corrupt(second, b"original-note", b"modified-note")
+        # The damage can also make the node restart. If it then hit every start too, the node would give up.
+        if second.is_up():
+            corrupt(second, b"original-note", b"modified-note")
         status, reply = exchange(second.port, "POST", "/Spread")
         return status == 200 and "wrong" in reply["body"]["notes"] or "no majority agrees" in second.log()
 
