@@ -275,6 +275,18 @@ fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
 
 #[test]
 #[ignore = "second tier: slow"]
+fn letters_do_not_count_as_injected_faults() {
+    let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 1 --faults none --json -";
+    let ran = pasc(&Vec::from_iter(command.split(' ')));
+    let report: Value = serde_json::from_str(&ran.out).unwrap();
+    let count = |key: &str| report["faults"][key].as_u64().unwrap_or(0);
+    assert!(count("letters") > 0, "{report}");
+    let injected = count("lost") + count("duplicated");
+    expect(&ran, 0, &format!(" {injected} injected fault"));
+}
+
+#[test]
+#[ignore = "second tier: slow"]
 fn a_member_can_die_while_its_rebuilt_state_waits_for_the_decision() {
     let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 650788";
     expect(&pasc(&Vec::from_iter(command.split(' '))), 0, "PASS");
