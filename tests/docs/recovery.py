@@ -287,12 +287,18 @@ def wrong_program():
         wrong = SHOP + "migration 1 shift { total += 5000 }\n"
         shop.deploy(wrong)
         shop.order()
+        # Following the entry again must not overwrite what the first attempt has saved.
+        backup = first.directory / "now.backup"
+        assert "the file exists" in shop.execute(first, compare.splitlines()[1], 2)
+        backup.rename(backup.with_stem("first-attempt"))
         shop.run(compare, [first], code=1)
+        saved = backup.read_bytes()
         fixed = wrong + "migration 2 shift_back { total -= 5000 }"
         first.write("fixed.pasc", fixed)
         shop.run(*blocks("a-deploy-was-aborted"), [first])
         shop.deploy(fixed)
         shop.check()
+        assert backup.read_bytes() == saved
 
 
 def failing_timer():
