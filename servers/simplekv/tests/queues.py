@@ -18,7 +18,8 @@ from harness import ROOT, SERVERS, argument_parser, free_ports, isolate, new_dir
 from harness.sandbox import process_group
 from harness.simplekv import Redis, cluster
 
-DEADLINE_SECONDS = 300
+# If timings are ignored, the deadline only ends a run that hangs, so it leaves room for a busy machine.
+DEADLINE_SECONDS = 1200 if os.environ.get("PASC_TIMINGS") == "ignore" else 300
 
 PROGRAMS = SERVERS / "simplekv/tests/queues"
 TOOLS = ROOT / "target/tools/queues"
