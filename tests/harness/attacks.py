@@ -12,6 +12,7 @@ import resource
 import signal
 import socket
 import statistics
+import subprocess
 import sys
 import threading
 import time
@@ -80,13 +81,15 @@ def run(options: argparse.Namespace, attacks: Mapping[str, Attack], protocol: st
     for attack in options.only or attacks:
         for server in servers:
             before = server.memory_bytes()
-            share = share_kept(options, attacks[attack], protocol, server.port)
+            share = share_kept(options, attacks[attack], protocol, server.port, may_stall=server is not servers[0])
             row(attack, type(server).__name__, f"{share:.2f}", f"{before / 1e6:.0f} MB", f"{server.memory_bytes('VmHWM') / 1e6:.0f} MB")
             kept.setdefault(attack, share)
     return kept
 
 
-def share_kept(options: argparse.Namespace, attack: Attack, protocol: str, port: int) -> float:
+def share_kept(options: argparse.Namespace, attack: Attack, protocol: str, port: int, may_stall: bool) -> float:
+    """With `may_stall`, a server that does not answer during the attack gets a share of 0. It must still answer afterwards."""
+
     def rate() -> float:
         load = ["--load", f"{protocol}=127.0.0.1:{port}", "--clients", 8]
         return float(pasc_json("bench", *load, "--for", f"{options.seconds}s", "--warmup", "200ms")["per_second"])
@@ -94,7 +97,12 @@ def share_kept(options: argparse.Namespace, attack: Attack, protocol: str, port:
     shares, before = [], rate()
     for _ in range(options.rounds):
         with attacked(attack, port):
-            during = rate()
+            try:
+                during = rate()
+            except subprocess.CalledProcessError:
+                if not may_stall:
+                    raise
+                during = 0.0
         time.sleep(0.5)  # the server closes the connections
         after = rate()
         shares.append(2 * during / (before + after))
