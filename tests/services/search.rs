@@ -166,7 +166,7 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
     }
 }
 
-/// With this seed, a member runs out of memory during the deploy of a sound version.
+/// With this seed, a member runs out of memory during the deploy of a correct program.
 #[test]
 #[ignore = "second tier: slow"]
 fn a_deploy_that_a_fault_aborts_is_not_blamed_on_the_program() {

@@ -61,7 +61,7 @@ impl World<'_> {
             {
                 let [new, old] = [version, served.history.points[point].version]
                     .map(|it| &service.versions[it].name);
-                // An injected fault can abort a deploy too, so only the reason may blame the program.
+                // An injected fault can abort a deploy too, so do not assume that the program is to blame.
                 service.remarks.add(format!(
                     "a deploy of {new} was aborted, and {old} stayed active: {why}"
                 ));
