@@ -1,6 +1,6 @@
 //! Selects the rows that led to a violation.
 
-use super::{Chart, What};
+use super::{Chart, MOST_ROWS, What};
 use crate::log::Sort;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,6 +108,14 @@ impl Chart {
         let is_sending = |row: usize| matches!(self.rows[row].what, What::Sent { .. });
         (0..self.rows.len())
             .filter(|row| !is_sending(*row) || self.is_blamed(*row))
+            .collect()
+    }
+
+    /// The last rows of a selection. Blamed rows and their marks stay, however early they are.
+    pub(super) fn abridge(&self, rows: &Selection) -> Selection {
+        let blamed = self.blamed().flat_map(|row| [row, row + 1]);
+        let last = rows.iter().rev().take(MOST_ROWS).copied();
+        last.chain(blamed.filter(|row| rows.contains(row)))
             .collect()
     }
 

@@ -3,7 +3,7 @@
 //! The page has up to three views, from the direct causes of a violation to everything. Each opens at its end.
 
 use super::causes::Selection;
-use super::{Chart, MOST_ROWS, What};
+use super::{Chart, What};
 use crate::log::Sort;
 
 /// Pixels: the height of a row, and the width of a character in a column's name.
@@ -41,8 +41,7 @@ pub fn html(chart: &Chart, title: &str, wrong: &str) -> String {
 }
 
 fn table(chart: &Chart, rows: &Selection) -> String {
-    let mut shown: Selection = rows.iter().rev().take(MOST_ROWS).copied().collect();
-    shown.extend(rows.iter().filter(|row| chart.is_blamed(**row)));
+    let shown = chart.abridge(rows);
     let mut lanes = Lanes::new(chart, &shown);
     let mut out = format!(
         "<table><thead><tr><th>seconds<th>{}<th>event</thead><tbody>\n",

@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::log::{Entry, Log, Sort};
 use std::collections::HashMap;
 
-/// The most rows that a chart shows: the last ones.
+/// How many of its last rows a chart shows. It also shows any earlier row that a failed check is about.
 pub const MOST_ROWS: usize = 600;
 
 /// Something in a chart.

@@ -1,6 +1,6 @@
 //! A chart as text: a column for each process and client, time goes down.
 
-use super::{Chart, MOST_ROWS, What};
+use super::{Chart, What};
 use crate::log::Sort;
 use std::fmt::Write;
 
@@ -16,24 +16,42 @@ Time goes down. --> message  --x lost message  ? request  ! answer  t timer  L n
 
 /// Draws a chart.
 pub fn text(chart: &Chart) -> String {
-    let mut out = String::new();
-    let left_out = chart.rows.len().saturating_sub(MOST_ROWS);
-    if left_out > 0 {
-        // Writing to a String cannot fail.
-        let _ = writeln!(out, "({left_out} earlier rows are not shown)");
-    }
-    out += LEGEND;
+    let mut out = LEGEND.to_owned();
     let heads: String = chart
         .names
         .iter()
         .map(|name| format!("{:^WIDTH$}", shortened(name)))
         .collect();
+    // Writing to a String cannot fail.
     let _ = writeln!(out, "{:>12} {}", "seconds", heads.trim_end());
     let mut down = vec![false; chart.names.len()];
-    for row in &chart.rows[left_out..] {
+    let rows = chart.everything();
+    let shown = chart.abridge(&rows);
+    let mut left_out = 0;
+    for index in rows {
+        let row = &chart.rows[index];
+        if let What::Mark {
+            at,
+            sort: sort @ (Sort::Down | Sort::Up),
+            ..
+        } = row.what
+        {
+            down[at] = sort == Sort::Down;
+        }
+        if !shown.contains(&index) {
+            left_out += 1;
+            continue;
+        }
+        if left_out > 0 {
+            let _ = writeln!(out, "({left_out} earlier rows are not shown)");
+            left_out = 0;
+        }
         let seconds = row.time as f64 / 1e6;
         let (cells, note) = match &row.what {
-            What::Sent { .. } => continue,
+            What::Sent { from, to, label } => {
+                let note = format!("{} sends {label}", chart.names[*from]);
+                (arrow(&down, *from, to.unwrap_or(*from), false), note)
+            }
             What::Message {
                 from,
                 to,
@@ -58,11 +76,6 @@ pub fn text(chart: &Chart) -> String {
                 )
             }
             What::Mark { at, sort, text } => {
-                match sort {
-                    Sort::Down => down[*at] = true,
-                    Sort::Up => down[*at] = false,
-                    _ => {}
-                }
                 let mut cells = lifelines(&down);
                 cells[*at * WIDTH + WIDTH / 2] = sort.sign();
                 (cells, format!("{} {}{text}", chart.names[*at], sort.word()))
@@ -105,4 +118,48 @@ fn arrow(down: &[bool], from: usize, to: usize, lost: bool) -> Vec<char> {
         cells[start + 1] = if lost { 'x' } else { '<' };
     }
     cells
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::chart::{MOST_ROWS, Row};
+
+    #[test]
+    fn a_long_chart_keeps_contradicting_messages_and_early_crashes() {
+        let mark = |at, sort| What::Mark {
+            at,
+            sort,
+            text: String::new(),
+        };
+        let sent = |label: &str| What::Sent {
+            from: 0,
+            to: Some(1),
+            label: label.to_owned(),
+        };
+        let mut events = vec![mark(2, Sort::Down), sent("First"), mark(0, Sort::Wrong)];
+        events.extend(vec![mark(0, Sort::Timer); MOST_ROWS + 10]);
+        events.extend([sent("Harmless"), sent("Second"), mark(0, Sort::Wrong)]);
+        let drawn = text(&Chart {
+            names: ["a", "b", "c"].map(String::from).into(),
+            rows: events
+                .into_iter()
+                .map(|what| Row { time: 0, what })
+                .collect(),
+        });
+        let lines: Vec<&str> = drawn.lines().map(str::trim).collect();
+        let marked = lines.windows(2).filter(|it| it[1].contains("VIOLATION"));
+        assert_eq!(
+            Vec::from_iter(marked.map(|it| it[0])),
+            [
+                "0.000000     |------->|        :     a sends First",
+                "0.000000     |------->|        :     a sends Second"
+            ]
+        );
+        assert!(
+            lines.contains(&"(12 earlier rows are not shown)"),
+            "{drawn}"
+        );
+        assert!(!drawn.contains("Harmless"), "{drawn}");
+    }
 }
