@@ -93,6 +93,8 @@ impl fmt::Display for Unusable {
             Unusable::Version(file) => {
                 write!(f, "`{file}` was written by another version of pasc")
             }
+            // No single file is to blame, and the caller names the directory.
+            Unusable::Io(file, error) if file == "." => error.fmt(f),
             Unusable::Io(file, error) => write!(f, "`{file}`: {error}"),
         }
     }

@@ -10,7 +10,7 @@ use pasc_host::batch::{Batch, Entry};
 use pasc_host::compact::{Origin, compact, load, restore, rewrite, write_snapshot};
 use pasc_host::config::ModeName;
 use pasc_host::disk::{Check, Disk};
-use pasc_host::log::{Log, MARK, SPARE, name};
+use pasc_host::log::{Log, MARK, SPARE, Unusable, name};
 use pasc_host::machine::{End, Machine};
 use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::memory::Memory;
@@ -496,4 +496,12 @@ fn a_log_is_compacted_right_after_a_start_that_repeats_a_batch() {
     let file = Host::start(&disk, &origin).unwrap().store.file();
     compact(&disk, std::slice::from_ref(&origin), file).unwrap();
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered + 1);
+}
+
+#[test]
+fn an_error_of_the_whole_directory_names_no_file() {
+    let text =
+        |file: &str| Unusable::Io(file.to_owned(), io::Error::other("no access")).to_string();
+    assert_eq!(text("."), "no access");
+    assert_eq!(text("manifest"), "`manifest`: no access");
 }
