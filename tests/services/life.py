@@ -3,6 +3,7 @@
 
 import base64
 import hashlib
+import json
 import socket
 import subprocess
 import time
@@ -67,6 +68,12 @@ def clocks():
             try_clocks(members)
 
 
+def dumped_time(member, name):
+    """The `time` in the dump of a new backup, in seconds."""
+    member.pasc("backup", "data/cluster.toml", name)
+    return json.loads(member.pasc("dump", name).splitlines()[0])["time"] / 1e6
+
+
 def try_clocks(members):
     first = members[0].send("Hold", "kept", id=1, seconds=3600)
 
@@ -93,12 +100,15 @@ def try_clocks(members):
     set_years(members, 0)
     check(1)
     members[0].await_status("run `pasc reset-time`")
+    before_reset = dumped_time(members[0], "before.backup")
     for _ in range(2):
         members[0].pasc("reset-time", "data/cluster.toml", "--wait=3m")
         check(0)
         members[0].kill()
         members[0].start().wait()
     assert "at an operator's command" in members[0].log()
+    # recovery.md warns that the older copy now has the higher time.
+    assert before_reset - dumped_time(members[0], "after.backup") > YEAR / 2
 
 
 def read(member, caller="worker", after=0):
