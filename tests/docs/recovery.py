@@ -95,7 +95,7 @@ class Shop:
 
     def run(self, block, members=None, code=0):
         """Runs a block on some members, or on all. Its first line says whether one member finishes before the next begins."""
-        place, *lines = block.splitlines()
+        place, *lines = block.replace("&&\n", "&& ").splitlines()
         assert (members is None) == place.startswith("# On every member"), place
         members = members or self.members
         if "at the same time" in place:
@@ -195,11 +195,13 @@ def two_lost_disks():
             member.start()
         sees("a-majority-lost-their-disks", "If half of the members or more have lost their files", first.status)
         stop, copy, restore, start = blocks("a-majority-lost-their-disks")
-        shop.run(stop)
-        shop.run(copy, [first])
-        shop.run(restore)
-        shop.run(start)
-        shop.check()
+        # The second attempt must keep the order that was placed after the first.
+        for _ in range(2):
+            shop.run(stop)
+            shop.run(copy, [first])
+            shop.run(restore)
+            shop.run(start)
+            shop.check()
 
 
 def wrong_id():
@@ -289,7 +291,7 @@ def wrong_program():
         shop.order()
         # Following the entry again must not overwrite what the first attempt has saved.
         backup = first.directory / "now.backup"
-        assert "the file exists" in shop.execute(first, compare.splitlines()[1], 2)
+        assert "the file exists" in shop.run(compare, [first], code=2)[0]
         backup.rename(backup.with_stem("first-attempt"))
         shop.run(compare, [first], code=1)
         saved = backup.read_bytes()
@@ -318,7 +320,7 @@ def failing_timer():
 def destructive_timer():
     shop = Shop()
     shop.write("shop.pasc", SHOP.replace("sweeps += 1", "for id in 1..3 { orders.remove(id) }\n set sweep in 100ms"))
-    with running(shop) as (_, first, _, _):
+    with running(shop) as (_, first, second, _):
         first.send("Order", id=0, note="old")
         shop.back_up()
         first.send("Order", id=0, note="new")
@@ -327,16 +329,25 @@ def destructive_timer():
         wait_for("the damage", lambda: 1 not in first.send("Show")["ids"])
         stop, dump, merge, restore, start = blocks("a-timer-destroys-data")
         shop.run(stop)
-        times = shop.run(dump)[1::2]
+        times = [output.split()[0] for output in shop.run(dump)]
         assert all(int(time) > 0 for time in times), times
+        # This member lacks the backup, so it must not produce a dump that repairs nothing.
+        shop.run(merge, [second], code=5)
+        assert not (second.directory / "rescue/merged.jsonl").exists()
         shop.run(merge, [first])
-        assert '"new"' in (first.directory / "orders.jsonl").read_text()
+        assert '"new"' in (first.directory / "rescue/orders.jsonl").read_text()
         shop.write("fixed.pasc", SHOP)
         shop.run(restore)
         shop.run(start)
         # The timer is still set, and now runs the corrected handler.
         wait_for("the timer", lambda: first.send("Show")["sweeps"])
         shop.check(ids=[0, *shop.ids, len(shop.ids) + 1], sweeps=1)
+
+        # A second attempt keeps the order that was placed after the first, and the first attempt's files.
+        for block in (stop, dump, merge, restore, start):
+            shop.run(block, [first] if block == merge else None)
+        shop.check(ids=[0, *shop.ids, len(shop.ids) + 1], sweeps=1)
+        assert list(first.directory.glob("rescue-*/now.jsonl"))
 
 
 def main():

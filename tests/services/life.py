@@ -107,7 +107,7 @@ def try_clocks(members):
         members[0].kill()
         members[0].start().wait()
     assert "at an operator's command" in members[0].log()
-    # recovery.md warns that the older copy now has the higher time.
+    # docs/operating/recovery.md warns that the older copy now has the higher time.
     assert before_reset - dumped_time(members[0], "after.backup") > YEAR / 2
 
 
