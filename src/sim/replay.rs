@@ -98,6 +98,7 @@ pub(super) fn shrink(
         + "\n"
         + &toml::to_string(&appendix).map_err(|error| Failed::usage(error.to_string()))?;
     let named = |end: &str| folder.join(format!("seed-{seed}.{end}"));
+    keep_earlier_replay(&named("toml"), &text)?;
     whole_file(&named("toml"), text.as_bytes())?;
     draw(cluster, &outcome, &log, &named("txt"))?;
     draw(cluster, &outcome, &log, &named("html"))?;
@@ -107,6 +108,24 @@ pub(super) fn shrink(
         super::compare_option(args),
         quoted(&named("toml").display().to_string())
     )))
+}
+
+/// Another failure can have the same seed, and its file may be in use as a regression test.
+fn keep_earlier_replay(path: &Path, new_text: &str) -> Result<(), Failed> {
+    if !path.is_file() || std::fs::read(path).is_ok_and(|old| old == new_text.as_bytes()) {
+        return Ok(());
+    }
+    let mut names = (1u64..).map(|number| path.with_extension(format!("replaced-{number}.toml")));
+    let kept = names
+        .find(|name| name.symlink_metadata().is_err())
+        .unwrap_or_default();
+    std::fs::copy(path, &kept).map_err(|error| Failed::write(kept.display(), &error))?;
+    say(format!(
+        "the earlier {} is kept as {}",
+        path.display(),
+        kept.display()
+    ));
+    Ok(())
 }
 
 /// The path of a file as it is written in a folder.

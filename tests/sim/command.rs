@@ -188,6 +188,34 @@ fn the_report_counts_what_happened() {
 }
 
 #[test]
+fn shrinking_keeps_the_replay_files_of_other_failures() {
+    let folder = folder("sim_shrink_again");
+    let options = "--seeds 50 --threads 1 --set process.server.durability=early --set faults.asc=0 --shrink-runs 1 --shrink";
+    let shrink = || {
+        let ran = sim(
+            "register",
+            &Vec::from_iter(options.split(' ').chain([text(&folder).as_str()])),
+        );
+        assert_eq!(ran.code, 1, "{}", ran.err);
+        Vec::from_iter(
+            std::fs::read_dir(&folder)
+                .unwrap()
+                .map(|it| it.unwrap().path()),
+        )
+    };
+    let replay = shrink()[0].with_extension("toml");
+    assert_eq!(shrink().len(), 3, "the same run needs no copy");
+    for number in ["1", "2"] {
+        std::fs::write(&replay, number).unwrap();
+        shrink();
+    }
+    for number in ["1", "2"] {
+        let kept = replay.with_extension(format!("replaced-{number}.toml"));
+        assert_eq!(read_to_string(kept).unwrap(), number);
+    }
+}
+
+#[test]
 fn a_run_that_fails_is_made_smaller_drawn_and_fails_again() {
     let folder = folder("sim_shrink");
     let change = "process.server.durability=early";
