@@ -55,6 +55,10 @@ fn every_order_of_messages_is_right_and_wrong_variants_are_found() {
             drawn.contains("Accept ") && drawn.contains("VIOLATION"),
             "{drawn}"
         );
+        // Eager messages, senders outside the cluster, and the ends of long names.
+        for part in ["Accepted {", "} from u ", "1        2\n"] {
+            assert!(drawn.contains(part), "{part}: {drawn}");
+        }
     }
     assert_eq!(model(&["--set", "model.states=100"]).code, 6);
     let apart = model(&["--set", "model.symmetric=[]"]);
@@ -153,4 +157,17 @@ fn a_handler_that_fails_is_a_violation() {
     );
     let ran = pasc(&["model", &path, "--set", "checks.errors=false"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+fn a_chart_ends_at_the_first_violation() {
+    let command = "model tests/sim/paxos.toml --set process.proposer.params.asks_first=false --set process.proposer.params.slots=1 --threads 1 --chart -";
+    let ran = pasc(&Vec::from_iter(command.split(' ')));
+    assert!(
+        ran.out.contains("`chosen` has different values"),
+        "{}",
+        ran.out
+    );
+    // Two majorities of two acceptors each.
+    assert_eq!(ran.out.matches("Accepted {").count(), 4, "{}", ran.out);
 }

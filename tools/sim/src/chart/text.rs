@@ -11,19 +11,13 @@ const WIDTH: usize = 9;
 const LEGEND: &str = "\
 Time goes down. --> message  --x lost message  ? request  ! answer  t timer  L new leader
                 % fault  X process goes down  ^ and is up again  : it is down  * error
+                |< message from the process itself, or from outside the cluster
 
 ";
 
 /// Draws a chart.
 pub fn text(chart: &Chart) -> String {
-    let mut out = LEGEND.to_owned();
-    let heads: String = chart
-        .names
-        .iter()
-        .map(|name| format!("{:^WIDTH$}", shortened(name)))
-        .collect();
-    // Writing to a String cannot fail.
-    let _ = writeln!(out, "{:>12} {}", "seconds", heads.trim_end());
+    let mut out = LEGEND.to_owned() + &headings(&chart.names);
     let mut down = vec![false; chart.names.len()];
     let rows = chart.everything();
     let shown = chart.abridge(&rows);
@@ -43,6 +37,7 @@ pub fn text(chart: &Chart) -> String {
             continue;
         }
         if left_out > 0 {
+            // Writing to a String cannot fail.
             let _ = writeln!(out, "({left_out} earlier rows are not shown)");
             left_out = 0;
         }
@@ -91,8 +86,19 @@ pub fn text(chart: &Chart) -> String {
     out
 }
 
-fn shortened(name: &str) -> String {
-    name.chars().take(WIDTH - 1).collect()
+/// A name that is too long for its column continues on the next line.
+fn headings(names: &[String]) -> String {
+    let mut rests: Vec<_> = names.iter().map(|name| name.chars()).collect();
+    let (mut out, mut margin) = (String::new(), "seconds");
+    while rests.iter().any(|rest| !rest.as_str().is_empty()) {
+        let pieces = rests
+            .iter_mut()
+            .map(|rest| String::from_iter(rest.take(WIDTH - 1)));
+        let line: String = pieces.map(|piece| format!("{piece:^WIDTH$}")).collect();
+        out += &format!("{margin:>12} {}\n", line.trim_end());
+        margin = "";
+    }
+    out
 }
 
 /// The lines of all columns: nothing where one is down.

@@ -105,6 +105,8 @@ pub struct Network {
     cluster: Arc<Cluster>,
     tables: RwLock<Tables>,
     first: Whole,
+    /// The eager messages that arrive before the first step.
+    first_eager: Vec<u32>,
     /// Where each process begins.
     begins: Vec<u32>,
     exchanges: Vec<Exchange>,
@@ -143,6 +145,7 @@ impl Network {
                 crashes: cluster.config.model.crashes,
                 disagree: false,
             },
+            first_eager: Vec::new(),
             tables: RwLock::default(),
             begins: Vec::new(),
             exchanges: symmetric::exchanges(&cluster)?,
@@ -165,11 +168,11 @@ impl Network {
             sent.extend(outputs);
         }
         network.first.parts = parts;
+        let (mut first, mut eager) = (network.first.clone(), Vec::new());
         for id in sent {
-            let mut first = network.first.clone();
-            network.add(&mut first, id);
-            network.first = first;
+            network.add(&mut first, id, &mut |id| eager.push(id));
         }
+        (network.first, network.first_eager) = (first, eager);
         Ok(network)
     }
 
@@ -307,7 +310,7 @@ impl Network {
     }
 
     /// Adds a message to those that were sent.
-    fn add(&self, whole: &mut Whole, id: u32) {
+    fn add(&self, whole: &mut Whole, id: u32, on_eager: &mut impl FnMut(u32)) {
         let (word, bit) = (id as usize / 64, id % 64);
         if whole.sent.len() <= word {
             whole.sent.resize(word + 1, 0);
@@ -320,7 +323,7 @@ impl Network {
             return self.left_out(whole, id);
         }
         if self.tables().messages[id as usize].is_eager {
-            return self.come_at_once(whole, id);
+            return self.come_at_once(whole, id, on_eager);
         }
         whole.sent[word] |= 1 << bit;
         if self.cluster.agree_messages.is_empty() {

@@ -23,9 +23,17 @@ impl Network {
             .into_iter()
             .min_by_key(|(name, _)| *name);
         let violation = found.map(|(_, path)| {
-            let steps = network.unfolded(path.into_vec());
-            let last = steps.last().map(|(whole, _)| whole.clone());
+            let mut steps = network.unfolded(path.into_vec());
             let refuted = network.tables().refuted.clone();
+            // The checker's path can go on past the first state that fails a check.
+            let fails = |whole: &Whole| !network.agrees(whole) || network.violated(whole).is_some();
+            if refuted.is_none()
+                && let Some(first) = steps.iter().position(|(whole, _)| fails(whole))
+            {
+                steps.truncate(first + 1);
+                steps[first].1 = None;
+            }
+            let last = steps.last().map(|(whole, _)| whole.clone());
             let shows = |whole| network.violated(&whole).or_else(|| network.differs(&whole));
             let text = refuted.or_else(|| last.and_then(shows));
             let text = text.unwrap_or_else(|| {
@@ -47,43 +55,49 @@ impl Network {
         }
     }
 
-    /// The way to a state, as a log: a step a millisecond.
+    /// The log entry for sending a message. If the sender or the receiver is not a process, the other end stands for both.
+    fn departure(&self, id: u32) -> Entry {
+        let tables = self.tables();
+        let message = &tables.messages[id as usize];
+        let mut label = crate::cluster::label::message(&self.cluster, &message.frame);
+        let sender = self.cluster.directory.get(&message.from).copied();
+        if sender.is_none() {
+            label += &format!(" from {}", message.from);
+        }
+        let from = sender.or(message.to).unwrap_or_default();
+        let (from, to) = (from as u16, message.to.unwrap_or(from) as u16);
+        Entry::Sent {
+            id,
+            from,
+            to,
+            label,
+        }
+    }
+
+    fn arrival(&self, id: u32) -> Entry {
+        let to = self.tables().messages[id as usize].to.unwrap_or_default() as u16;
+        Entry::Came { id, to }
+    }
+
+    /// The steps to a state as a log, in which each step takes a millisecond.
     fn log(&self, steps: &[(Whole, Option<Step>)], text: &str) -> Log {
         let mut log = Log::default();
-        let tables = self.tables();
-        let label = |id: u32| {
-            crate::cluster::label::message(&self.cluster, &tables.messages[id as usize].frame)
-        };
         let mut sent_before: Vec<u64> = Vec::new();
+        let mut eager = self.first_eager.clone();
         for (index, (whole, step)) in steps.iter().enumerate() {
             let time = 1_000 * index as u64;
+            for id in eager.drain(..) {
+                log.add(time, self.departure(id));
+                log.add(time, self.arrival(id));
+            }
             for id in ids(&whole.sent).filter(|id| !has(&sent_before, *id)) {
-                let message = &tables.messages[id as usize];
-                let from = self
-                    .cluster
-                    .directory
-                    .get(&message.from)
-                    .copied()
-                    .or(message.to)
-                    .unwrap_or_default();
-                // What nobody handles is drawn as said to oneself.
-                let to = message.to.unwrap_or(from);
-                let (id, from, to, label) = (id, from as u16, to as u16, label(id));
-                log.add(
-                    time,
-                    Entry::Sent {
-                        id,
-                        from,
-                        to,
-                        label,
-                    },
-                );
+                log.add(time, self.departure(id));
             }
             sent_before.clone_from(&whole.sent);
             match step {
-                Some(Step::Deliver(id)) => {
-                    let to = tables.messages[*id as usize].to.unwrap_or_default() as u16;
-                    log.add(time + 500, Entry::Came { id: *id, to });
+                Some(step @ Step::Deliver(id)) => {
+                    log.add(time + 500, self.arrival(*id));
+                    self.take_step(whole, *step, &mut |id| eager.push(id));
                 }
                 Some(Step::Crash(member)) => {
                     let (who, sort) = (*member as u16, Sort::Down);
@@ -122,6 +136,11 @@ impl Network {
 
     /// The state that a step leads to; nothing if that is the same one.
     pub(super) fn next(&self, last: &Whole, step: Step) -> Option<Whole> {
+        self.take_step(last, step, &mut |_| ())
+    }
+
+    /// Like [`Network::next`], and reports each eager message that arrives during the step.
+    fn take_step(&self, last: &Whole, step: Step, on_eager: &mut impl FnMut(u32)) -> Option<Whole> {
         match step {
             Step::Deliver(id) => {
                 let to = self.tables().messages[id as usize].to?;
@@ -133,7 +152,8 @@ impl Network {
                 let mut whole = last.clone();
                 whole.parts[to] = self.moved(last, to, (part, before), next);
                 self.leave_out(&mut whole, to, (part, next));
-                sent.iter().for_each(|id| self.add(&mut whole, *id));
+                sent.iter()
+                    .for_each(|id| self.add(&mut whole, *id, on_eager));
                 Some(whole)
             }
             Step::Crash(member) => {

@@ -112,7 +112,7 @@ impl Network {
     }
 
     /// A message comes as it is sent, and does nothing if it comes again.
-    pub(super) fn come_at_once(&self, whole: &mut Whole, id: u32) {
+    pub(super) fn come_at_once(&self, whole: &mut Whole, id: u32, on_eager: &mut impl FnMut(u32)) {
         let Some(to) = self.tables().messages[id as usize].to else {
             return;
         };
@@ -125,7 +125,8 @@ impl Network {
             self.leave_out(whole, to, (part, next));
             self.must_do_nothing(next, id);
         }
-        sent.iter().for_each(|id| self.add(whole, *id));
+        on_eager(id);
+        sent.iter().for_each(|id| self.add(whole, *id, on_eager));
     }
 
     fn refute(&self, rule: usize, why: &str) {
