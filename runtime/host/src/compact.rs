@@ -5,7 +5,7 @@
 use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::guard::Damaged;
+use crate::guard::{Damaged, decide_twice};
 use crate::log::{Log, SPARE, Unusable, header, name, present, unreadable};
 use crate::machine::{Machine, Restoring, Saved, verified};
 use crate::merge::{self, Merge};
@@ -310,11 +310,17 @@ pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusabl
 /// Drops the files of the log before this one, and keeps the last of them for reuse.
 fn retire<D: Disk>(disk: &D, before: u64) -> Result<(), Lost> {
     check_snapshots_reach(disk, before)?;
-    for name in present(disk)?
-        .into_iter()
-        .filter(|file| *file < before)
-        .map(name)
-    {
+    let files = present(disk)?;
+    let old = decide_twice("the list of old files", || {
+        Vec::from_iter(
+            files
+                .iter()
+                .copied()
+                .filter(|file| *file < before)
+                .map(name),
+        )
+    });
+    for name in old.map_err(|damaged| Unusable::Io(name(before), damaged.into()))? {
         disk.rename(&name, SPARE)
             .map_err(|error| Unusable::Io(name, error))?;
     }

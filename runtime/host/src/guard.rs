@@ -88,6 +88,19 @@ impl<T: Hash> Guarded<T> {
     }
 }
 
+/// Returns a decision only if a second call comes to the same one. For steps that cannot be undone, such as deleting files.
+#[doc(hidden)]
+pub fn decide_twice<T: PartialEq>(
+    name: &'static str,
+    decide: impl Fn() -> T,
+) -> Result<T, Damaged> {
+    let first = black_box(black_box(&decide)());
+    match first == black_box(&decide)() {
+        true => Ok(first),
+        false => Err(Damaged(name)),
+    }
+}
+
 /// A checksum that changes whenever exactly one word of the value does. It is for memory only, not for files.
 pub fn checksum(value: &impl Hash) -> u64 {
     let mut hasher = Checksum(1);
@@ -128,6 +141,17 @@ mod tests {
             *word.unwrap_or(&mut guarded.checksum) ^= 1 << (bit % 64);
             assert!(guarded.update(|pair| pair[0] += 1).is_err());
             assert_eq!(guarded.get(), Err(Damaged("the pair")));
+        }
+    }
+
+    #[test]
+    fn one_wrong_comparison_cannot_change_a_decision() {
+        for faulty in 0..=6 {
+            let comparisons = std::cell::Cell::new(1);
+            let is_old =
+                |file: &u64| (*file < 5) ^ (comparisons.replace(comparisons.get() + 1) == faulty);
+            let old = decide_twice("the old files", || Vec::from_iter((4..7).filter(is_old)));
+            assert_eq!(old.ok(), (faulty == 0).then_some(vec![4]));
         }
     }
 

@@ -401,7 +401,7 @@ impl Offline {
         let mut lock = Lock::new(files)?;
         let is_taken = directory::has_state(files)?;
         if !is_taken {
-            directory::blank(files)?;
+            directory::blank_unused(files)?;
         } else if !replaces {
             return Err(Error::HasState);
         }

@@ -128,11 +128,7 @@ impl Opener<'_> {
         let is_new = directory::own_files(files).map_err(failed)?.is_empty()
             || directory::is_blank(files).map_err(failed)?;
         if is_new {
-            // One flipped flag must not empty the directory.
-            if directory::has_state(black_box(files)).map_err(failed)? {
-                return Err(Failed::Disk(Damaged("the list of the node's files").into()));
-            }
-            directory::blank(files).map_err(failed)?;
+            directory::blank_unused(files).map_err(failed)?;
         }
         let view = View::open(files).map_err(|unusable| self.lost(unusable))?;
         let mut loaded = Loaded {

@@ -6,6 +6,7 @@ use super::files::{Files, UNFINISHED, parent};
 use super::manifest::STAGED;
 use super::room::RESERVE;
 use pasc_host::disk::Disk;
+use pasc_host::guard::Damaged;
 use pasc_host::log::SPARE;
 use serde::Serialize;
 use std::io;
@@ -134,7 +135,17 @@ fn keep_if(files: &Files, reason: Reason, is_wanted: fn(&str) -> bool) -> io::Re
         names
             .iter()
             .filter(is_needed)
-            .try_for_each(|name| link(files, &aside, name))
+            .try_for_each(|name| link(files, &aside, name))?;
+        // The originals are about to go, so a fault must not have left one out.
+        let linked = system.list(aside.path())?;
+        match contents(files)?
+            .iter()
+            .filter(is_needed)
+            .all(|name| linked.contains(name))
+        {
+            true => Ok(()),
+            false => Err(Damaged("the list of the node's files").into()),
+        }
     });
     kept.and_then(|()| aside.sync())
         .inspect_err(|_| _ = delete(&aside))?;

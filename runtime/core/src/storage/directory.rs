@@ -9,7 +9,9 @@ use super::room::RESERVE;
 use crate::error::is_unreadable;
 use crate::system::{Access, File};
 use pasc_host::disk::Disk;
+use pasc_host::guard::Damaged;
 use pasc_host::log::{MARK, SPARE};
+use std::hint::black_box;
 use std::io::{self, Read};
 
 /// The file that earlier releases lock.
@@ -114,6 +116,14 @@ pub fn blank(files: &Files) -> io::Result<()> {
     files.sync()?;
     let mut names = own_files(files)?.into_iter().filter(|name| name != LOCK);
     names.try_for_each(|name| files.remove(&name))
+}
+
+/// Like [`blank`], for a directory in which the caller has found no state. It looks again, so that one flipped flag cannot delete any.
+pub(crate) fn blank_unused(files: &Files) -> io::Result<()> {
+    match has_state(black_box(files))? {
+        true => Err(Damaged("the list of the node's files").into()),
+        false => blank(files),
+    }
 }
 
 const BLANK_TEXT: &[u8] = b"pasc will set up this directory from scratch\n";

@@ -251,6 +251,10 @@ pub(super) fn free(file: Box<dyn File>) -> io::Result<()> {
         return Ok(());
     };
     let pieces = length / FREED_PIECE;
+    // One flipped flag must not empty a file that a backup or a directory that was set aside still uses.
+    if pieces > 0 && !(file.metadata().is_ok_and(|it| it.links == 0) && file.is_only_handle()) {
+        return Ok(());
+    }
     for pieces in (0..pieces).rev() {
         file.set_len(pieces * FREED_PIECE)?;
         // Otherwise a fault has made the call hit another file, perhaps the log.

@@ -6,11 +6,13 @@ use super::manifest::{Manifest, STAGED, checksum_of};
 use super::notes::{self, MANIFEST};
 use super::room::Room;
 use super::view::View;
-use crate::system::{File, lock_patiently};
+use crate::system::{Access, File, lock_patiently};
 use pasc_host::disk::Disk;
-use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::guard::{Damaged, Guarded, decide_twice};
 use pasc_host::log::{Foreign, SPARE, number_of};
+use std::hint::black_box;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 pub(crate) struct Volume {
@@ -50,10 +52,20 @@ impl Volume {
         }
         files.sync()?;
         volume.follow(manifest, false)?;
-        let mut leftovers = own_files(files)?
-            .into_iter()
-            .filter(|name| name.ends_with(UNFINISHED) || name.starts_with(STAGED));
-        leftovers.try_for_each(|name| files.remove(&name))?;
+        let names = own_files(files)?;
+        let leftovers = decide_twice("the list of unfinished files", || {
+            let is_leftover =
+                |name: &&String| name.ends_with(UNFINISHED) || name.starts_with(STAGED);
+            Vec::from_iter(
+                names
+                    .iter()
+                    .filter(is_leftover)
+                    .map(|name| files.path().join(name)),
+            )
+        })?;
+        leftovers
+            .iter()
+            .try_for_each(|path| files.system().remove(path))?;
         Ok(Arc::new(volume))
     }
 
@@ -104,33 +116,30 @@ impl Volume {
     /// Gives staged files their final names, and drops old files of the log.
     fn follow(&self, manifest: &Manifest, keeps_spare: bool) -> io::Result<Dropped> {
         let (files, mut dropped) = (&self.files, Vec::new());
-        let is_due =
-            |name: &String| manifest.final_name(name).is_some() || manifest.has_dropped(name);
-        let mut names = Vec::from_iter(files.list()?.into_iter().filter(is_due));
-        // The new file of the log goes first, because its version keeps earlier releases away from the others.
-        names.sort_by_key(|name| {
-            (
-                manifest.final_name(name).and_then(number_of).is_none(),
-                number_of(name),
-            )
-        });
-        for name in &names {
-            let target = manifest
-                .final_name(name)
-                .or((keeps_spare && Some(name) == names.last()).then_some(SPARE));
-            dropped.extend(files.writable(target.unwrap_or(name)));
-            match target {
-                Some(target) => files
-                    .system()
-                    .rename(&files.path().join(name), &files.path().join(target))?,
-                None => files.remove(name)?,
+        let (system, names) = (files.system(), files.list()?);
+        let moves = decide_twice("the list of old files", || {
+            plan(manifest, files.path(), &names, keeps_spare)
+        })?;
+        for Move {
+            name,
+            from,
+            to,
+            needs_sync,
+        } in &moves
+        {
+            dropped.extend(system.open(to.as_ref().unwrap_or(from), Access::Write));
+            match to {
+                Some(to) => system.rename(from, to)?,
+                // One flipped flag must not delete a file that only needs its final name.
+                None if manifest.has_dropped(black_box(name)) => system.remove(from)?,
+                None => return Err(Damaged("the name of a file").into()),
             }
-            if target.and_then(number_of).is_some() {
+            if *needs_sync {
                 files.sync()?;
             }
         }
         files.sync()?;
-        match files.list()?.iter().any(is_due) {
+        match files.list()?.iter().any(|name| is_due(manifest, name)) {
             true => Err(Damaged("the name of a file").into()),
             false => Ok(dropped),
         }
@@ -168,4 +177,44 @@ impl Volume {
             false => notes::write(&self.files, MANIFEST, manifest).map(|()| true),
         }
     }
+}
+
+/// Renames a file, or deletes it if there is no `to`.
+#[derive(PartialEq)]
+struct Move<'n> {
+    name: &'n str,
+    from: PathBuf,
+    to: Option<PathBuf>,
+    /// Whether the new name must reach the disk before the next move.
+    needs_sync: bool,
+}
+
+fn is_due(manifest: &Manifest, name: &str) -> bool {
+    manifest.final_name(name).is_some() || manifest.has_dropped(name)
+}
+
+/// The moves that make a directory with these files follow the manifest.
+fn plan<'n>(
+    manifest: &Manifest,
+    directory: &Path,
+    names: &'n [String],
+    keeps_spare: bool,
+) -> Vec<Move<'n>> {
+    let is_new_log = |name: &str| manifest.final_name(name).and_then(number_of).is_some();
+    let mut due = Vec::from_iter(names.iter().filter(|name| is_due(manifest, name)));
+    // The new file of the log goes first, because its version keeps earlier releases away from the others.
+    due.sort_by_key(|name| (!is_new_log(name), number_of(name)));
+    let moves = due.iter().map(|name| {
+        let spare = (keeps_spare && Some(name) == due.last()).then_some(SPARE);
+        Move {
+            name,
+            from: directory.join(name),
+            to: manifest
+                .final_name(name)
+                .or(spare)
+                .map(|it| directory.join(it)),
+            needs_sync: is_new_log(name),
+        }
+    });
+    moves.collect()
 }
