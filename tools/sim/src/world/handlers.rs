@@ -1,6 +1,7 @@
 //! Runs one input of a process for its node's core: with a planned fault, and with everything that the log and the checks need.
 
 use super::World;
+use super::watched::end_exposure;
 use crate::check::history::Wrong;
 use crate::cluster::label;
 use crate::computer::lock;
@@ -51,7 +52,7 @@ impl World<'_> {
                 host.run(machine, input, results, hit)
             })
         });
-        drop(exposed);
+        let node = end_exposure(exposed, node);
         let mut end = end.unwrap_or_else(crashed);
         let grown = hosted.machine().pages().saturating_sub(pages);
         if grown > 0

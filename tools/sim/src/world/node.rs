@@ -4,6 +4,7 @@ use super::World;
 use super::driver::{Ports, Wires};
 use super::liveness::{DOUBT_LIFETIME, RESUMED};
 use super::queue::Event;
+use super::watched::end_exposure;
 use crate::check::history::Wrong;
 use crate::cluster::Cluster;
 use crate::computer::{Computer, Ending, Jobs, Os, lock};
@@ -210,7 +211,7 @@ impl<'c> World<'c> {
             ports: &mut running.ports,
         };
         let mut result = catch_quietly(|| work(&mut running.core, &mut wires));
-        drop(exposed);
+        let node = end_exposure(exposed, node);
         if running.ports.answers.is_broken {
             result = Some(Err(Damaged("an answer").into()));
         }

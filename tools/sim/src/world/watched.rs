@@ -43,6 +43,16 @@ impl Answers {
     }
 }
 
+/// Ends [`World::expose`], and returns the node that has run. The caller's `node` has shared the stack with that node's code, where a
+/// stray write can change it. The simulator would then blame a healthy node.
+pub(super) fn end_exposure(exposed: Scope, node: usize) -> usize {
+    let running = watch::running_node();
+    drop(exposed);
+    running
+        .filter(|_| running == watch::victim())
+        .unwrap_or(node)
+}
+
 impl World<'_> {
     /// Whether a frame goes from a server to a client, or to a process that stands for one, in a run that checks [`Answers`].
     pub(super) fn is_watched_answer(&self, node: usize, frame: &[u8]) -> bool {
@@ -128,6 +138,7 @@ mod tests {
     #[derive(Default)]
     struct Restarter {
         times: RefCell<Vec<u64>>,
+        victim: Option<usize>,
     }
 
     impl watch::Watcher for Restarter {
@@ -146,8 +157,19 @@ mod tests {
         fn note_stop(&self, _: usize) {}
 
         fn victim(&self) -> Option<usize> {
-            None
+            self.victim
         }
+    }
+
+    #[test]
+    fn a_damaged_index_does_not_shift_the_blame_to_another_node() {
+        watch::install(Box::leak(Box::new(Restarter {
+            victim: Some(3),
+            ..Restarter::default()
+        })));
+        assert_eq!(end_exposure(watch::enter_node(3), 0), 3);
+        assert_eq!(end_exposure(watch::enter_node(1), 1), 1);
+        assert_eq!(end_exposure(watch::enter_simulator(), 2), 2);
     }
 
     #[test]

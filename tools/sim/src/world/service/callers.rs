@@ -7,6 +7,7 @@ use crate::cluster::label;
 use crate::computer::Ending;
 use crate::log::Sort;
 use crate::world::driver::front_of;
+use crate::world::watched::end_exposure;
 use pasc_service::bundle;
 use pasc_service::calls::Call;
 use pasc_vm::frame::Frame;
@@ -66,7 +67,7 @@ impl World<'_> {
         }
         let exposed = self.expose(node);
         let bundles = pasc_inject::catch_quietly(|| bundle(&frames));
-        drop(exposed);
+        let node = end_exposure(exposed, node);
         let Some(Ok(bundles)) = bundles else {
             self.die(node, Ending::Panic);
             return Ok(());
