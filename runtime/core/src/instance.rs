@@ -1,7 +1,7 @@
 //! A running process: an ordinary one with its timers, or a member of a replicated service, whose time and timers come from the log.
 
 use pasc_host::compact::Origin;
-use pasc_host::guard::Guarded;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
@@ -73,6 +73,20 @@ impl Instance {
         match self {
             Instance::Ordinary(hosted) => hosted.last_input(),
             Instance::Replica { last, .. } => *last.unchecked(),
+        }
+    }
+
+    /// The node's time at the last input of a process that has just been loaded. It is checked, because the clock continues from it.
+    pub(crate) fn saved_time(&mut self) -> Result<u64, Damaged> {
+        match self {
+            Instance::Ordinary(hosted) => {
+                let time = hosted.last_input().1;
+                let is_intact = time == hosted.machine().last_input().1;
+                is_intact
+                    .then_some(time)
+                    .ok_or(Damaged("the time of the last input"))
+            }
+            Instance::Replica { last, .. } => Ok(last.get()?.1),
         }
     }
 
@@ -157,5 +171,31 @@ impl Instance {
             Instance::Ordinary(_) => Vec::new(),
             Instance::Replica { replica, .. } => replica.take_steps(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_host::config::ModeName;
+    use pasc_vm::process::Options;
+
+    #[test]
+    fn the_clock_does_not_continue_from_a_time_whose_copies_differ() {
+        let source = pasc_lang::SourceFile::new(
+            "start.pasc",
+            "state { starts: int = 0 }\non start { starts += 1 }",
+        );
+        let program = pasc_lang::compile(&source).expect("it compiles").program;
+        let machine = Machine::start(ModeName::Lockstep, &program, &Options::reproducible("a"));
+        let host = |machine| Instance::Ordinary(Hosted::new(machine).expect("it is intact"));
+        let mut instance = host(machine.expect("it starts"));
+        // This changes the machine's copy, but not the host's.
+        let start = pasc_vm::timer::start_input();
+        instance
+            .machine()
+            .handle(Input::new(1, 7, &start), &mut Batch::default());
+        assert!(instance.saved_time().is_err());
+        assert_eq!(host(instance.into_machine()).saved_time(), Ok(7));
     }
 }

@@ -89,7 +89,7 @@ impl Opener<'_> {
                 disk: None,
                 connections: Vec::new(),
                 identity: self.new_identity(DiskState::NoDisk),
-                clock: self.clock(None, &[]),
+                clock: self.clock(None, &mut [])?,
                 is_end_certain: true,
             });
         }
@@ -223,10 +223,11 @@ impl Opener<'_> {
             .take()
             .unwrap_or_else(|| self.new_identity(holdings));
         // Without an anchor, time continues from the wall clock or from the last saved input.
-        let [mut clock, again] = [&loaded; 2].map(|loaded| {
-            let anchor = notes::read(&black_box(loaded).view, CLOCK).ok().flatten();
-            self.clock(anchor, &loaded.processes)
-        });
+        let resume = |loaded: &mut Loaded| {
+            let anchor = notes::read(&loaded.view, CLOCK).ok().flatten();
+            self.clock(anchor, &mut loaded.processes)
+        };
+        let (mut clock, again) = (resume(&mut loaded)?, resume(black_box(&mut loaded))?);
         // Time never goes back, so a flipped bit here would stay in every state.
         if clock.now().abs_diff(again.now()) > MAX_CLOCK_DIFFERENCE {
             return Err(Failed::Disk(Damaged("the clock").into()));
@@ -407,21 +408,26 @@ impl Opener<'_> {
         Ok(log)
     }
 
-    fn clock(&self, anchor: Option<Anchor>, processes: &[(Instance, bool)]) -> Clock {
-        let saved = processes
-            .iter()
-            .map(|(process, _)| process.last_input().1)
-            .max();
+    fn clock(
+        &self,
+        anchor: Option<Anchor>,
+        processes: &mut [(Instance, bool)],
+    ) -> Result<Clock, Failed> {
+        let mut saved = 0;
+        for (process, _) in processes {
+            let time = process.saved_time();
+            saved = saved.max(time.map_err(|damaged| Failed::Disk(damaged.into()))?);
+        }
         let mut programs = self
             .residents
             .iter()
             .map(|resident| &resident.origin.program);
-        Clock::new(
+        Ok(Clock::new(
             self.files.system(),
             anchor.as_ref(),
-            saved.unwrap_or(0),
+            saved,
             programs.any(follows_wall),
-        )
+        ))
     }
 
     fn needs(&self, volume: Arc<Volume>) -> Needs {
