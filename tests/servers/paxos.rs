@@ -149,9 +149,10 @@ fn what_was_wrong_in_these_runs_is_right() {
 #[test]
 #[ignore = "second tier: slow"]
 fn a_run_ends_although_a_node_stops_after_every_start() {
-    let (_, report) = sim("tests/heal.toml --seed 9110799 --set process.store.anew=false");
-    let report = report.to_string();
-    assert!(report.contains("n3 stops after every start"), "{report}");
+    // About one seed in fifteen damages a saved state in this way.
+    let scenario = "tests/heal.toml --set process.store.anew=false --set faults.corrupt=200";
+    let mut reports = (1..=200).map(|seed| sim(&format!("{scenario} --seed {seed}")).1.to_string());
+    assert!(reports.any(|it| it.contains("stops after every start")));
 }
 
 const CLUSTER: &str = "run servers/paxos/paxos.pasc \
