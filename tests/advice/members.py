@@ -48,7 +48,7 @@ def most_members_damaged():
             damage(member.files / f"snapshot-entries{number}-paxos")
         for member in members:
             member.start()
-        members[0].await_status("or from a copy of an intact member's directory")
+        members[0].await_status("restore each from a copy of an intact member's directory")
         stop(members)
         intact = shutil.copytree(members[2].files, members[2].directory / "intact")
         for member in members:
