@@ -7,7 +7,10 @@ use object::{
     Object, ObjectSection, ObjectSegment, ObjectSymbol, ObjectSymbolTable, RelocationTarget,
     SymbolKind,
 };
+use std::io;
 use std::ops::Range;
+use std::os::fd::AsRawFd;
+use std::ptr::null_mut;
 use std::sync::OnceLock;
 
 const BREAKPOINT: u8 = 0xcc;
@@ -38,7 +41,7 @@ pub(super) struct Code {
     end: u64,
     text: Range<u64>,
     /// The code without breakpoints.
-    bytes: Vec<u8>,
+    bytes: &'static [u8],
     /// Each name with its address, in that order.
     functions: Vec<(u64, String)>,
     /// The words in which the loader has stored the addresses of the libraries' functions, with the names of these.
@@ -54,8 +57,8 @@ pub(super) fn loaded() -> Option<&'static Code> {
 }
 
 pub(super) fn load() -> Result<&'static Code, NativeError> {
-    let file = std::fs::read("/proc/self/exe").map_err(system("read the executable"))?;
-    let file = object::File::parse(&*file).map_err(system("read the executable"))?;
+    let file = map_executable().map_err(system("read the executable"))?;
+    let file = object::File::parse(file).map_err(system("read the executable"))?;
     let stripped = || NativeError::Stripped("pasc".to_owned());
     let text = file.section_by_name(".text").ok_or_else(stripped)?;
     // SAFETY: this only reads a number that the kernel has passed to the process.
@@ -65,7 +68,7 @@ pub(super) fn load() -> Result<&'static Code, NativeError> {
         base: live_entry - file.entry(),
         end: ends.max().unwrap_or(0),
         text: text.address()..text.address() + text.size(),
-        bytes: text.data().map_err(|_| stripped())?.to_vec(),
+        bytes: text.data().map_err(|_| stripped())?,
         functions: Vec::new(),
         imports: imports(&file).unwrap_or_default(),
         targets: Vec::new(),
@@ -86,6 +89,20 @@ pub(super) fn load() -> Result<&'static Code, NativeError> {
     match code.targets.is_empty() {
         true => Err(stripped()),
         false => Ok(CODE.get_or_init(|| code)),
+    }
+}
+
+/// The file stays mapped for good. If it were read into the heap, every fork would have to copy the page tables for it.
+fn map_executable() -> io::Result<&'static [u8]> {
+    let file = std::fs::File::open("/proc/self/exe")?;
+    let length = file.metadata()?.len() as usize;
+    let (access, flags) = (libc::PROT_READ, libc::MAP_PRIVATE);
+    // SAFETY: the mapping is new and is never removed, and Linux refuses writes to the file of a running executable.
+    unsafe {
+        match libc::mmap(null_mut(), length, access, flags, file.as_raw_fd(), 0) {
+            libc::MAP_FAILED => Err(io::Error::last_os_error()),
+            start => Ok(std::slice::from_raw_parts(start.cast(), length)),
+        }
     }
 }
 

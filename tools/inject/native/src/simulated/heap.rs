@@ -21,6 +21,8 @@ const FIRST_ADDRESS: usize = 0x6800_0000_0000;
 const HEAP_BYTES: usize = 1 << 32;
 /// The addresses that are set aside for each node.
 const SHARE_BYTES: usize = 4 * HEAP_BYTES;
+/// A heap grows by huge pages, where the system has them. Each fault needs a fork, whose cost depends on the number of pages.
+const HUGE_PAGE_BYTES: usize = 2 << 20;
 /// Any further nodes use the simulator's heap.
 const MAX_NODES: usize = 256;
 
@@ -48,12 +50,17 @@ struct Region {
 unsafe impl dlmalloc::Allocator for Region {
     fn alloc(&self, size: usize) -> (*mut u8, usize, u32) {
         let start = self.end.get() as *mut libc::c_void;
+        let Some(size) = size.checked_next_multiple_of(HUGE_PAGE_BYTES) else {
+            return (null_mut(), 0, 0);
+        };
         let access = libc::PROT_READ | libc::PROT_WRITE;
         let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE;
         // SAFETY: the call fails if the addresses are in use.
         if unsafe { libc::mmap(start, size, access, flags, -1, 0) } != start {
             return (null_mut(), 0, 0);
         }
+        // SAFETY: this advice does not change the contents of the pages.
+        unsafe { libc::madvise(start, size, libc::MADV_HUGEPAGE) };
         self.end.set(start.addr() + size);
         (start.cast(), size, 0)
     }
@@ -161,7 +168,7 @@ unsafe extern "C" fn free(block: *mut u8) {
     }
 }
 
-/// pasc needs the answer only to ask for huge pages, which a node's heap does without.
+/// pasc needs the answer only to ask for huge pages, which a node's heap has already.
 unsafe extern "C" fn malloc_usable_size(block: *mut u8) -> usize {
     // SAFETY: the block goes to the allocator that made it, which no other call is using.
     match owner(block) {
