@@ -91,7 +91,7 @@ impl Hash for Membership {
 
 impl Membership {
     pub fn new(
-        identity: Identity,
+        identity: Guarded<Identity>,
         settings: &Settings,
         notes: Option<Arc<Notes>>,
         system: &Arc<dyn System>,
@@ -103,8 +103,8 @@ impl Membership {
             .filter(|peer| peer.has_disk)
             .map(|peer| &peer.name);
         Membership {
-            must_announce_backup: identity.is_continued(),
-            identity: Guarded::new("the identity of the cluster", identity),
+            must_announce_backup: identity.unchecked().is_continued(),
+            identity,
             voters: peers
                 .chain(notes.as_ref().map(|_| &settings.node))
                 .cloned()

@@ -24,7 +24,7 @@ use crate::time::Clock;
 use pasc_host::clock::{Anchor, follows_wall};
 use pasc_host::compact::{Lost, Origin, check_snapshot, load, snapshot_name};
 use pasc_host::config::Durability;
-use pasc_host::guard::{Damaged, checksum};
+use pasc_host::guard::{Damaged, Guarded, checksum};
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
 use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
@@ -48,7 +48,7 @@ pub(crate) struct Opened {
     pub(crate) disk: Option<OpenDisk>,
     /// Connections of which processes do not know yet that they are closed: process and number.
     pub(crate) connections: Vec<(usize, u64)>,
-    pub(crate) identity: Identity,
+    pub(crate) identity: Guarded<Identity>,
     pub(crate) clock: Clock,
     /// If not, the processes may have forgotten their last changes.
     pub(crate) is_end_certain: bool,
@@ -88,7 +88,7 @@ impl Opener<'_> {
                 processes: processes.collect::<Result<_, _>>()?,
                 disk: None,
                 connections: Vec::new(),
-                identity: self.new_identity(DiskState::NoDisk),
+                identity: guarded(self.new_identity(DiskState::NoDisk)),
                 clock: self.clock(None, &mut [])?,
                 is_end_certain: true,
             });
@@ -218,10 +218,8 @@ impl Opener<'_> {
         } else {
             DiskState::Data
         };
-        let identity = loaded
-            .identity
-            .take()
-            .unwrap_or_else(|| self.new_identity(holdings));
+        let saved = loaded.identity.clone();
+        let identity = guarded(saved.unwrap_or_else(|| self.new_identity(holdings)));
         // Without an anchor, time continues from the wall clock or from the last saved input.
         let resume = |loaded: &mut Loaded| {
             let anchor = notes::read(&loaded.view, CLOCK).ok().flatten();
@@ -281,7 +279,7 @@ impl Opener<'_> {
         &self,
         volume: &Arc<Volume>,
         loaded: &mut Loaded,
-        identity: &Identity,
+        identity: &Guarded<Identity>,
         clock: &mut Clock,
         run: Run,
     ) -> io::Result<Store<Files>> {
@@ -294,8 +292,12 @@ impl Opener<'_> {
         {
             change.put_machine(address, process.machine(), Pace::Sync)?;
         }
-        if !notes::has_copies(&self.files, IDENTITY, identity) {
-            change.put_note(IDENTITY, identity)?;
+        if !notes::has_copies(&self.files, IDENTITY, identity.get()?) {
+            // The damage may be in memory, and must then not replace intact files.
+            if loaded.identity.is_some() {
+                notes::confirm(&self.files, IDENTITY, identity.get()?)?;
+            }
+            change.put_note(IDENTITY, identity.get()?)?;
         }
         change.put_note(CLOCK, &clock.anchor()?)?;
         let numbered = |(address, connection)| {
@@ -466,6 +468,10 @@ pub(super) fn is_kept(resident: &Resident) -> bool {
 pub(super) fn start(origin: &Origin) -> Result<Machine, Failed> {
     let machine = Machine::start(origin.mode, &origin.program, &origin.options);
     machine.map_err(|error| Failed::Setup(format!("{}: {error}", origin.options.own_address)))
+}
+
+fn guarded(identity: Identity) -> Guarded<Identity> {
+    Guarded::new("the identity of the cluster", identity)
 }
 
 fn hosted(machine: Machine, resident: &Resident) -> Result<Instance, Failed> {

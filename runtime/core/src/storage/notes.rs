@@ -3,7 +3,7 @@
 //! Those that a node cannot do without are saved twice.
 
 use super::files::Files;
-use crate::error::is_unreadable;
+use crate::error::{is_from_system, is_unreadable};
 use crate::logbook::Logbook;
 use crate::system::Level;
 use crate::system::{Bell, LOST_JOB, Next, System, Task};
@@ -43,6 +43,23 @@ pub(crate) fn has_copies<T: DeserializeOwned + PartialEq>(
 ) -> bool {
     copies_of(name)
         .all(|name| read_file(files, &name).is_ok_and(|found| found.as_ref() == Some(content)))
+}
+
+/// Checks that `content`, which was read from this note earlier, has not been damaged in memory since. A file that has become
+/// unreadable proves nothing, so it counts as a match.
+pub(crate) fn confirm<T: DeserializeOwned + PartialEq>(
+    files: &impl Disk,
+    name: &str,
+    content: &T,
+) -> Result<(), Damaged> {
+    let may_match = |copy: String| match read_file(files, &copy) {
+        Ok(found) => found.as_ref() == Some(content),
+        Err(error) => is_from_system(&error),
+    };
+    match copies_of(name).any(may_match) {
+        true => Ok(()),
+        false => Err(Damaged("the content of the manifest or the identity")),
+    }
 }
 
 /// Reads the first intact file of a note, or returns `None` if it has no files.

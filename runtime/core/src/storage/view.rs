@@ -3,10 +3,11 @@
 
 use super::files::found;
 use super::manifest::{Manifest, STAGED, staged_name};
-use super::notes::MANIFEST;
+use super::notes::{self, MANIFEST};
 use crate::error::is_unreadable;
 use either::Either;
 use pasc_host::disk::Disk;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::log::{Foreign, MARK, Unusable, header_checksum, number_of};
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -62,6 +63,20 @@ impl<D: Disk> View<D> {
             manifest,
             has_failed: Cell::new(false),
         })
+    }
+
+    /// The manifest, checked against the disk. The view's copy has no checksum, and a wrong one would delete files that still count.
+    pub(super) fn confirmed_manifest(&self) -> Result<Guarded<Manifest>, Damaged> {
+        let guarded = Guarded::new("the manifest", self.manifest.clone());
+        let manifest = guarded.get()?;
+        if *manifest != Manifest::default() {
+            notes::confirm(&self.disk, MANIFEST, manifest)?;
+        } else if !self.has_failed()
+            && View::open(&self.disk).is_ok_and(|again| again.manifest.exists())
+        {
+            return Err(Damaged("the manifest"));
+        }
+        Ok(guarded)
     }
 
     /// Whether the disk has failed to read something. It may be intact all the same.
@@ -177,5 +192,76 @@ impl<D: Disk> Disk for View<D> {
 
     fn open(&self, _: &str, _: usize) -> io::Result<D::File> {
         Err(ErrorKind::ReadOnlyFilesystem.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_host::memory::Memory;
+
+    fn manifest(generation: u64) -> Manifest {
+        Manifest {
+            generation,
+            tag: 7,
+            first_log: 2,
+            files: [("snapshot-a".to_owned(), 9)].into(),
+        }
+    }
+
+    fn text(generation: u64) -> String {
+        notes::encode(&manifest(generation)).expect("it is intact")
+    }
+
+    /// With these contents for the manifest and its copy.
+    fn view(contents: &[String]) -> View<Memory> {
+        let files = notes::copies_of(MANIFEST).zip(contents.iter().map(|it| it.clone().into()));
+        View::open(&Memory::of(files.collect())).expect("it opens")
+    }
+
+    /// Both files intact, one missing, one damaged, an interrupted commit, and no manifest at all.
+    fn views() -> [View<Memory>; 5] {
+        [
+            view(&[text(1), text(1)]),
+            view(&[text(1)]),
+            view(&["damaged".to_owned(), text(1)]),
+            view(&[text(2), text(1)]),
+            view(&[]),
+        ]
+    }
+
+    #[test]
+    fn an_intact_manifest_is_confirmed_whatever_has_happened_to_its_other_file() {
+        for view in views() {
+            let confirmed = view.confirmed_manifest().expect("it is intact");
+            assert_eq!(confirmed.get(), Ok(&view.manifest));
+        }
+    }
+
+    #[test]
+    fn a_manifest_with_any_flipped_bit_is_refused() {
+        let flips: [fn(&mut Manifest, u32); 4] = [
+            |it, bit| it.generation ^= 1 << bit,
+            |it, bit| it.tag ^= 1 << (bit % 32),
+            |it, bit| it.first_log ^= 1 << bit,
+            |it, bit| *it.files.entry("snapshot-a".to_owned()).or_default() ^= 1 << bit,
+        ];
+        for (case, view) in views().into_iter().enumerate() {
+            for (field, flip) in flips.iter().enumerate() {
+                for bit in 0..64 {
+                    let mut damaged = view.clone();
+                    flip(&mut damaged.manifest, bit);
+                    let confirmed = damaged.confirmed_manifest();
+                    assert!(confirmed.is_err(), "case {case}, field {field}, bit {bit}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_manifest_that_was_overlooked_is_noticed() {
+        let mut view = view(&[text(1), text(1)]);
+        view.manifest = Manifest::default();
+        assert!(view.confirmed_manifest().is_err());
     }
 }

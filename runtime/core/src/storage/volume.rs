@@ -35,15 +35,16 @@ pub(super) type Dropped = Vec<Box<dyn File>>;
 impl Volume {
     /// Completes the last change if it was committed, and removes the files of any other.
     pub(crate) fn open(files: &Files, view: &View<Files>) -> io::Result<Arc<Volume>> {
-        let (room, manifest) = (Arc::new(Room::new(files)), &view.manifest);
+        let (room, guarded) = (Arc::new(Room::new(files)), view.confirmed_manifest()?);
         let volume = Volume {
             files: files.with_room(&room),
             room,
             state: Mutex::new(State {
-                manifest: Guarded::new("the manifest", manifest.clone()),
+                manifest: guarded.clone(),
                 is_settled: true,
             }),
         };
+        let manifest = guarded.get()?;
         match manifest.exists() {
             true if notes::has_copies(files, MANIFEST, manifest) => {}
             true => notes::write(&volume.files, MANIFEST, manifest)?,
@@ -51,7 +52,7 @@ impl Volume {
                 .try_for_each(|name| found(files.remove(&name)).map(drop))?,
         }
         files.sync()?;
-        volume.follow(manifest, false)?;
+        volume.follow(&guarded, false)?;
         let names = own_files(files)?;
         let leftovers = decide_twice("the list of unfinished files", || {
             let is_leftover =
@@ -108,18 +109,20 @@ impl Volume {
                 return Err(Damaged("the manifest").into());
             }
         }
-        let dropped = self.follow(state.manifest.get()?, keeps_spare)?;
+        let dropped = self.follow(&state.manifest, keeps_spare)?;
         state.is_settled = true;
         Ok(dropped)
     }
 
     /// Gives staged files their final names, and drops old files of the log.
-    fn follow(&self, manifest: &Manifest, keeps_spare: bool) -> io::Result<Dropped> {
+    fn follow(&self, guarded: &Guarded<Manifest>, keeps_spare: bool) -> io::Result<Dropped> {
         let (files, mut dropped) = (&self.files, Vec::new());
         let (system, names) = (files.system(), files.list()?);
         let moves = decide_twice("the list of old files", || {
-            plan(manifest, files.path(), &names, keeps_spare)
+            plan(guarded.unchecked(), files.path(), &names, keeps_spare)
         })?;
+        // Both plans come from the same copy, so it must still be intact after them.
+        let manifest = guarded.get()?;
         for Move {
             name,
             from,

@@ -3,6 +3,7 @@
 use super::*;
 use crate::computer::{Call, Errors};
 use pasc_core::system::FileSystem;
+use std::path::Path;
 
 fn failing_reads(files: &str, once: bool) -> Option<Errors> {
     Some(Errors {
@@ -186,7 +187,7 @@ fn a_file_that_is_staged_under_a_wrong_name_stops_its_change() {
         };
         // The mark is the last file of the change.
         if let Some((clock, _)) = find("-clock").zip(find("-synced")) {
-            let path = std::path::Path::new("n1").join(clock);
+            let path = Path::new("n1").join(clock);
             disk.rename(&path, "n1/misnamed".as_ref()).unwrap();
         }
     });
@@ -194,6 +195,26 @@ fn a_file_that_is_staged_under_a_wrong_name_stops_its_change() {
     assert!(refusal.contains("the name of a file"), "{refusal}");
     lock(&rig.0).before_sync = None;
     assert_eq!(rig.start(&launch).unwrap().states(), states);
+}
+
+#[test]
+fn a_start_does_not_overwrite_intact_files_with_another_identity() {
+    let (rig, launch) = (Rig::filled(3), Launch::new());
+    let other = Rig::filled(2).contents()["identity"].clone();
+    assert_ne!(other, rig.contents()["identity"]);
+    rig.files().replace("other", &other).unwrap();
+    // To the node, this looks as if the identity had changed in its memory after it read the files.
+    lock(&rig.0).before_sync = Some(|disk| {
+        let [own, copy, other] = ["n1/identity", "n1/identity-copy", "n1/other"].map(Path::new);
+        if let Ok(inode) = disk.find(other) {
+            disk.rename(other, own).unwrap();
+            disk.remove(copy).unwrap();
+            disk.link(inode, copy).unwrap();
+        }
+    });
+    let refusal = rig.start(&launch).err().unwrap();
+    assert!(refusal.contains("damaged in memory"), "{refusal}");
+    assert_eq!(rig.contents()["identity"], other);
 }
 
 #[test]
