@@ -138,6 +138,38 @@ def retired_process():
         for _ in range(2):
             says(node.start().wait().send("kept", "Show {}"), '["for kept"]')
             node.stop()
+        node.processes = ["retired", "kept"]
+        (node.directory / name).rename(node.data / "n1" / name)
+        for _ in range(2):
+            says(node.start().wait().send("retired", "Show {}"), '["for retired"]')
+            node.stop()
+
+
+def process_returns_late():
+    with serving([Plain("retired", "kept")]) as (node,):
+        node.send("retired", 'Add { note: "early" }')
+        pasc(node, "backup", "cluster.toml", "before.backup")
+        node.stop()
+        snapshot = node.data / "n1" / "snapshot-retired"
+        aside = snapshot.rename(node.directory / "aside")
+        node.processes = ["kept"]
+
+        def has_compacted():
+            # Each start begins a file of the log, and a node merges them once there are many.
+            node.start().wait().send("kept", "Show {}")
+            node.stop()
+            return not (node.data / "n1" / "log-1").exists()
+
+        wait_for("a compaction", has_compacted, 600)
+        node.processes = ["retired", "kept"]
+        aside.rename(snapshot)
+        message = refusal(node)
+        (node.data / "n1" / named(message, "To start `retired` empty, move `(.*?)` out of that directory")).rename(aside)
+        says(node.start().wait().send("retired", "Show {}"), "[]")
+        node.stop()
+        says(message, "If you need the data of `retired`, restore a backup")
+        pasc(node, "restore", "cluster.toml", "before.backup", "--name=n1", "--replace")
+        says(node.start().wait().send("retired", "Show {}"), '["early"]')
 
 
 @contextlib.contextmanager

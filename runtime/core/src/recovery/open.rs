@@ -182,8 +182,10 @@ impl Opener<'_> {
         loaded: &mut Loaded,
     ) -> Result<(), Failed> {
         let (address, Loaded { view, log, .. }) = (resident.address(), &*loaded);
-        let (mut machine, is_unsaved) = if !is_kept(resident) || !log.knows(&address) {
-            (start(&resident.origin)?, is_kept(resident))
+        let (mut machine, is_unsaved) = if !is_kept(resident) {
+            (start(&resident.origin)?, false)
+        } else if !log.knows(&address) {
+            (self.load_newcomer(resident, view, log)?, true)
         } else if empties
             && may_start_empty(resident)
             && check_snapshot(view, &address).is_err_and(|lost| is_damage(&lost))
@@ -202,6 +204,33 @@ impl Opener<'_> {
             .processes
             .push((hosted(machine, resident)?, is_unsaved));
         Ok(())
+    }
+
+    /// Loads or starts a process that the previous run did not keep. An earlier run may have kept it, until the operator moved its
+    /// snapshot away. If that snapshot is back, the process continues from it.
+    fn load_newcomer(
+        &self,
+        resident: &Resident,
+        view: &View<Files>,
+        log: &Log,
+    ) -> Result<Machine, Failed> {
+        let (address, origin) = (resident.address(), &resident.origin);
+        let (name, mut earlier) = (snapshot_name(&address), log.clone());
+        while !earlier.knows(&address) && earlier.segments.pop().is_some() {}
+        match (earlier.knows(&address), self.has(view, &name)?) {
+            (true, true) => load(view, &earlier, origin)
+                .map(|(machine, _)| machine)
+                .map_err(|lost| self.lost(lost)),
+            // Its old records must not be replayed into its new state.
+            (true, false) => start_after(&earlier, origin),
+            (false, true) => Err(Failed::Setup(format!(
+                "{} holds `{name}`, but the log has none of the changes that `{address}` made after that snapshot. \
+                 Nothing was changed. If you need the data of `{address}`, restore a backup. \
+                 To start `{address}` empty, move `{name}` out of that directory",
+                self.settings.directory.display()
+            ))),
+            (false, false) => start(origin),
+        }
     }
 
     /// Begins a new file of the log, and starts the jobs that write to the directory.
@@ -364,7 +393,7 @@ impl Opener<'_> {
                 }
                 Err(Failed::Setup(format!(
                     "{} belongs to node `{node}` of the cluster `{cluster}`, but this is node `{}` of `{}`. \
-                     Nothing was changed. Check `--name` and `nodes.directory`, and which disk is mounted there. \
+                     Nothing was changed. Check the node's name or id, its data directory, and which disk is mounted there. \
                      If you renamed the node or the cluster on purpose, stop all nodes and rename the file `{IDENTITY}` on each",
                     self.settings.directory.display(),
                     self.settings.node,
@@ -401,8 +430,9 @@ impl Opener<'_> {
             if self.has(files, &name)? {
                 return Err(Failed::Setup(format!(
                     "{} holds the state of `{address}`, which the cluster file does not keep on this node. \
-                     Nothing was changed. Check `--name` and `nodes.directory`. \
-                     If `{address}` will never come back, move `{name}` out of that directory",
+                     Nothing was changed. Check the node's name or id, and its data directory. \
+                     If `{address}` will never come back, move `{name}` out of that directory. \
+                     That gives up its data, because the file lacks the latest changes, so take a backup first",
                     self.settings.directory.display()
                 )));
             }

@@ -118,7 +118,7 @@ pub fn blank(files: &Files) -> io::Result<()> {
     names.try_for_each(|name| files.remove(&name))
 }
 
-/// Like [`blank`], for a directory in which the caller has found no state. It looks again, so that one flipped flag cannot delete any.
+/// Like [`blank`], for a directory in which the caller has found no state. It checks that again, so that a flipped flag cannot delete data.
 pub(crate) fn blank_unused(files: &Files) -> io::Result<()> {
     match has_state(black_box(files))? {
         true => Err(Damaged("the list of the node's files").into()),

@@ -251,7 +251,7 @@ pub(super) fn free(file: Box<dyn File>) -> io::Result<()> {
         return Ok(());
     };
     let pieces = length / FREED_PIECE;
-    // One flipped flag must not empty a file that a backup or a directory that was set aside still uses.
+    // Checked again, because a flipped flag would truncate a file that is still linked from a backup or from a directory set aside.
     if pieces > 0 && !(file.metadata().is_ok_and(|it| it.links == 0) && file.is_only_handle()) {
         return Ok(());
     }

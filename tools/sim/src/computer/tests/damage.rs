@@ -203,10 +203,11 @@ fn a_start_does_not_overwrite_intact_files_with_another_identity() {
     let other = Rig::filled(2).contents()["identity"].clone();
     assert_ne!(other, rig.contents()["identity"]);
     rig.files().replace("other", &other).unwrap();
-    // To the node, this looks as if the identity had changed in its memory after it read the files.
+    rig.files().remove("lock").unwrap();
+    // The node creates `lock` after it has read the files. To the node, this looks as if the identity had then changed in its memory.
     lock(&rig.0).before_sync = Some(|disk| {
         let [own, copy, other] = ["n1/identity", "n1/identity-copy", "n1/other"].map(Path::new);
-        if let Ok(inode) = disk.find(other) {
+        if let Ok(inode) = disk.find("n1/lock".as_ref()).and(disk.find(other)) {
             disk.rename(other, own).unwrap();
             disk.remove(copy).unwrap();
             disk.link(inode, copy).unwrap();

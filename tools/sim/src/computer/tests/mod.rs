@@ -5,6 +5,7 @@
 mod changes;
 mod damage;
 mod outcomes;
+mod retirement;
 mod space;
 
 use super::{Computer, Disk, Jobs, Os, Site, lock};
