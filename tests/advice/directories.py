@@ -112,12 +112,15 @@ class Plain(Server):
         super().__init__("n1", free_ports())
         self.processes = processes
 
-    def command(self):
+    def write_cluster_file(self):
         lines = ['name = "plain"', f'nodes = {{ port = {self.port}, directory = "data" }}']
         lines += [f'[[process]]\nname = "{name}"\nprogram = "notes.pasc"\nnode = "n1"' for name in self.processes]
         (self.directory / "cluster.toml").write_text("\n".join(lines))
         (self.directory / "notes.pasc").write_text(NOTES.replace("push(m.note)", "push(m.note); reply Notes { notes }"))
-        return [PASC, "node", "cluster.toml", "--name=n1"]
+        return "cluster.toml"
+
+    def command(self):
+        return [PASC, "node", self.write_cluster_file(), "--name=n1"]
 
     def is_up(self):
         with contextlib.suppress(OSError), self.connect():
@@ -170,6 +173,14 @@ def process_returns_late():
         says(message, "If you need the data of `retired`, restore a backup")
         pasc(node, "restore", "cluster.toml", "before.backup", "--name=n1", "--replace")
         says(node.start().wait().send("retired", "Show {}"), '["early"]')
+
+        # A restore leaves no snapshot of a later process behind, so that process can be added again.
+        for _ in range(2):
+            node.stop()
+            node.processes = ["retired", "kept"]
+            pasc(node, "restore", node.write_cluster_file(), "before.backup", "--name=n1", "--replace")
+            node.processes.append("later")
+            says(node.start().wait().send("later", 'Add { note: "new" }'), '["new"]')
 
 
 @contextlib.contextmanager

@@ -16,10 +16,11 @@ use crate::storage::view::View;
 use crate::storage::volume::Volume;
 use crate::system::System;
 use pasc_host::clock::Anchor;
-use pasc_host::compact::{Origin, load_contents, load_from, reseed};
+use pasc_host::compact::{Origin, load_contents, load_from, reseed, snapshot_name};
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, Verdict, executed};
 use pasc_host::disk::Disk;
+use pasc_host::guard::decide_twice;
 use pasc_host::log::{Log, MARK, Unusable};
 use pasc_host::machine::{End, Machine};
 use pasc_service::addresses::server_of;
@@ -418,6 +419,9 @@ impl Offline {
         }
         let reason = is_taken.then_some(Reason::Replaced);
         let aside = self.write(files, &view, &identity, reason)?;
+        if aside.is_some() {
+            remove_replaced_snapshots(files);
+        }
         if is_blank {
             directory::finish(files).map_err(Error::Commit)?;
         }
@@ -457,5 +461,22 @@ impl Offline {
             .transpose()?;
         change.commit().map_err(Error::Commit)?;
         Ok(aside)
+    }
+}
+
+/// Removes the snapshots of processes that only the replaced state had. They have been set aside with the rest of it.
+///
+/// Errors are ignored, because the restore is complete. If such a snapshot stays, the node refuses it when its process returns.
+fn remove_replaced_snapshots(files: &Files) {
+    let unused = decide_twice("the list of old snapshots", || {
+        let log = Log::outline(&View::open(files).ok()?).ok()?;
+        let addresses = log.segments.last()?.header.processes.iter();
+        let used = Vec::from_iter(addresses.map(|address| snapshot_name(address)));
+        let mut names = directory::own_files(files).ok()?;
+        names.retain(|name| name.starts_with("snapshot-") && !used.contains(name));
+        Some(names)
+    });
+    for name in unused.into_iter().flatten().flatten() {
+        let _ = files.remove(&name);
     }
 }
