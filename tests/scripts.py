@@ -28,7 +28,7 @@ SHORT = {
     "advice": [
         "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
         " directories:process_returns_late handover:lost_state_alone handover:lost_state_of_member handover:two_histories"
-        " versions:new_variable local dumps backups:second_restore backups:other_program"
+        " versions:new_variable local dumps backups:second_restore backups:other_program backups:restore_repeated_by_mistake"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": [

@@ -237,10 +237,17 @@ pub(super) fn restore_into(
     }
     for node in &summary.survivors {
         say(format!(
-            "warning: {node} is still running in the old cluster. Stop it now, and restore it too: the new cluster will lack every write that it acknowledges"
+            "warning: {node} is still running in the old cluster"
         ));
     }
-    if summary.has_other_nodes {
+    if !summary.survivors.is_empty() {
+        say(
+            "to keep the running cluster and its writes, undo this restore: move the restored directory away, and give the old state its name again",
+        );
+        say(
+            "to give up those writes, stop the running nodes now, restore them in the same way, then start all",
+        );
+    } else if summary.has_other_nodes {
         say(match summary.is_dump {
             true => {
                 "this is a new cluster: restore the other nodes with the same dump, program and settings, then start all"

@@ -82,11 +82,36 @@ def loading_while_others_run():
         report = restore(first, dump, "--replace")
         for name in ("n2", "n3"):
             says(report, f"{name} is still running in the old cluster")
+        says(report, "to give up those writes, stop the running nodes now, restore them in the same way")
         stop([second, last])
         for member in (second, last):
             assert "still running" not in restore(member, dump, "--replace")
         start(members)
         check(members, "early")
+
+
+def restore_repeated_by_mistake():
+    """The restored cluster has accepted writes, and then the restore is run again on one member."""
+    with notebook(3) as (members, backup):
+        first, second, last = members
+        restore_all(members, backup)
+        first.send("Add", note="since")
+        for starts in (False, True):
+            last.stop()
+            report = restore(last, backup, "--replace")
+            says(report, "move the restored directory away, and give the old state its name again")
+            assert "restore the other nodes" not in report
+            if starts:
+                logged(last.start(), "was restored again")
+                last.stop()
+            last.files.rename(last.directory / f"mistake-{starts}")
+            (last.directory / named(report, "the old state is now in (.*)")).rename(last.files)
+            last.start()
+            check(members, "early", "since")
+        # This write needs the vote of the member that has its old state back.
+        second.stop()
+        first.send("Add", note="last")
+        check([first, last], "early", "since", "last")
 
 
 def one_member_left_out():

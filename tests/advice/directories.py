@@ -24,12 +24,21 @@ def move_while_running(member):
 def moved_directory():
     with notebook(1) as ((member,), backup):
         aside, message = move_while_running(member)
-        says(message, "Put it back, or restore a backup")
+        says(message, "Put it back if you can")
+        says(message, "a single node needs a backup")
         aside.rename(member.files)
         check([member.start()], "early", "late")
         move_while_running(member)
         restore(member, backup)
         check([member.start()], "early")
+
+
+def lost_directory_of_member():
+    with notebook(3) as (members, _):
+        last = members[-1]
+        says(move_while_running(last)[1], "a member can start with an empty directory if the others are ready")
+        last.start()
+        check(members, "early", "late")
 
 
 def damaged_files():

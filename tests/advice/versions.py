@@ -72,6 +72,17 @@ def new_variable():
     go_back(EUROS, new, "`extra` has data", forced=[2, 14], restored=[1, 7])
 
 
+def corrected_instead():
+    wrong = program("price: int = 0, extra: int = 0", "price += 8; extra += 1", "price, extra")
+    with changed(EUROS) as (member, _):
+        deploy([member], wrong)
+        member.send("Change")
+        says(refused(member, EUROS, "`extra` has data"), "to keep all of it, correct the newer version and deploy that")
+        deploy([member], wrong.replace("+= 8", "+= 7"))
+        member.send("Change")
+        check(member, 3, 22, 2)
+
+
 def new_field():
     old = program("rows: list<Row>", "rows.push(Row { a: 7 })", "sum(it.a for it in rows)", "record Row { a: int }")
     new = old.replace("a: int", "a: int, b: int = 0").replace("a: 7", "a: 7, b: 1")

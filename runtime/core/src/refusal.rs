@@ -12,7 +12,8 @@ pub enum Refusal {
     )]
     OtherCluster { theirs: String, ours: String },
     #[error(
-        "a link to {wanted} has reached {found}. Check `nodes.listen` and `nodes.port` in the cluster files of both nodes"
+        "a link to {wanted} has reached {found}. Check `--id` and the order of `--members` on both nodes, \
+         or `nodes.listen` and `nodes.port` in their cluster files"
     )]
     WrongNode { wanted: String, found: String },
     #[error(
@@ -28,7 +29,7 @@ pub enum Refusal {
     },
     #[error(
         "{restored} belongs to a new cluster that was restored from the backup {backup}, but {node} does not. \
-         To restore the whole cluster, restore {node} from that backup too. \
+         To restore the whole cluster, restore {node} from that backup too, which discards its later writes. \
          To keep the cluster of {node}, restore {restored} with `--rejoin`, or start it with an empty directory"
     )]
     NotRestored {
@@ -38,7 +39,7 @@ pub enum Refusal {
     },
     #[error(
         "{restored} was restored again, which made a new cluster, but {node} is from before that. \
-         To restore the whole cluster, restore {node} once more too. \
+         To restore the whole cluster, restore {node} once more too, which discards its later writes. \
          To keep the cluster of {node}, start {restored} with an empty directory"
     )]
     EarlierRestore { restored: String, node: String },

@@ -35,7 +35,8 @@ impl fmt::Display for Failed {
                 "a file cannot be opened: {error}. Everything that was acknowledged is on disk; raise `ulimit -n`"
             ),
             Failed::Disk(error) if error.kind() == io::ErrorKind::NotFound => f.write_str(
-                "the data directory was deleted or moved while the node was running. Put it back, or restore a backup",
+                "the data directory was deleted or moved while the node was running. Put it back if you can. Otherwise, a member \
+                 can start with an empty directory if the others are ready and have copies of all its data; a single node needs a backup",
             ),
             Failed::Lost(directory, Lost::Files(Unusable::Missing(name))) if name == MARK => write!(
                 f,

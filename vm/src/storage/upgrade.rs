@@ -18,7 +18,8 @@ use std::sync::Arc;
 
 /// Ends a refusal to go back.
 #[doc(hidden)]
-pub const WAYS_BACK: &str = "restore a backup from before the upgrade, or accept that with `--force-rollback` (`force_rollback = true` in a cluster file)";
+pub const WAYS_BACK: &str = "restore a backup from before the upgrade, or accept that with `--force-rollback` (`force_rollback = true` in a cluster file). \
+    Either can lose data; to keep all of it, correct the newer version and deploy that";
 
 /// Among a service's dropped variables, this says that it has no data yet. Only the variables of pasc itself are then kept.
 #[doc(hidden)]
