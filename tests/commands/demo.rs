@@ -50,7 +50,7 @@ fn a_flipped_bit_reaches_a_customer_only_without_protection() {
 fn the_terminal_is_restored_at_the_end() {
     let demo = format!(
         "stty cols 80 rows 24; timeout --foreground 8 {} demo",
-        env!("CARGO_BIN_EXE_pasc")
+        crate::common::executable()
     );
     let output = Command::new("script")
         .args(["--quiet", "--command", &demo, "/dev/null"])

@@ -34,7 +34,7 @@ fn a_new_project_is_in_order_and_does_what_it_says() {
     let printed = said.lines().filter(|line| line.starts_with("  "));
     let script = ["set -e"].into_iter().chain(printed).collect::<Vec<_>>();
     assert_eq!(script.len(), 4, "{said}");
-    let binaries = Path::new(env!("CARGO_BIN_EXE_pasc")).parent().unwrap();
+    let binaries = Path::new(crate::common::executable()).parent().unwrap();
     let paths = std::env::var("PATH").unwrap();
     let output = Command::new("sh")
         .args(["-c", &script.join("\n")])
@@ -78,7 +78,7 @@ fn a_full_disk_leaves_no_half_of_a_project() {
     // A file may not grow, which the system says with a signal that would end the process.
     let output = Command::new("sh")
         .args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" new bank"])
-        .arg(env!("CARGO_BIN_EXE_pasc"))
+        .arg(crate::common::executable())
         .current_dir(&folder)
         .output()
         .unwrap();

@@ -209,7 +209,7 @@ fn a_new_project_passes_wherever_it_is() {
 fn a_terminal_is_asked_about_each_change() {
     let folder = echo("review_terminal", &calls([1]));
     let answers = file(&folder, "answers", "what\nn\ny\n");
-    let command = format!("{} test --accept", env!("CARGO_BIN_EXE_pasc"));
+    let command = format!("{} test --accept", crate::common::executable());
     let mut script = Command::new("script");
     script
         .args(["--quiet", "--command", &command, "/dev/null"])

@@ -135,7 +135,7 @@ fn a_trace_comes_from_the_standard_input_too() {
 fn in_shell(script: &str, args: &[&str]) -> (Option<i32>, String) {
     let run = format!("{script} exec \"$0\" \"$@\"");
     let output = Command::new("sh")
-        .args(["-c", &run, env!("CARGO_BIN_EXE_pasc")])
+        .args(["-c", &run, crate::common::executable()])
         .args(args)
         .current_dir(crate::common::root())
         .output()
@@ -251,7 +251,7 @@ fn every_reader_refuses_large_input_with_little_memory() {
     for (args, said) in cases {
         let mut limited = Command::new("sh");
         limited.args(["-c", r#"ulimit -v 1500000; exec "$@" < /dev/zero"#, "sh"]);
-        limited.arg(env!("CARGO_BIN_EXE_pasc")).args(args);
+        limited.arg(crate::common::executable()).args(args);
         let output = limited.current_dir(crate::common::root()).output();
         let output = output.expect("the command starts");
         let err = String::from_utf8_lossy(&output.stderr);

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 /// Everything that the command writes to a terminal.
 fn on_terminal(before: &str, args: &str, variables: &[(&str, &str)]) -> String {
-    let command = format!("{before}{} {args}", env!("CARGO_BIN_EXE_pasc"));
+    let command = format!("{before}{} {args}", crate::common::executable());
     let output = Command::new("script")
         .args(["--quiet", "--command", &command, "/dev/null"])
         .current_dir(root())

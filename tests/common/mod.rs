@@ -21,6 +21,7 @@ pub(crate) use {cluster::*, running::*, sockets::*};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+use std::sync::LazyLock;
 
 /// The modes of the command line.
 pub(crate) const MODES: [&str; 2] = ["plain", "lockstep"];
@@ -61,9 +62,27 @@ pub(crate) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
+/// The path of the command under test: `PASC`, from the root of the repository, or else the one that Cargo built with this test.
+pub(crate) fn executable() -> &'static str {
+    static PATH: LazyLock<String> = LazyLock::new(|| {
+        let Some(chosen) = std::env::var_os("PASC") else {
+            return env!("CARGO_BIN_EXE_pasc").to_owned();
+        };
+        let path = root().join(chosen);
+        // Some tests put its folder on the `PATH` of a shell.
+        assert!(
+            path.is_file() && path.ends_with("pasc"),
+            "PASC must be a file named `pasc`, not {}",
+            path.display()
+        );
+        text(&path)
+    });
+    &PATH
+}
+
 /// The command, to be run in the root of the repository.
 pub(crate) fn command(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_pasc"));
+    let mut command = Command::new(executable());
     command.args(args).current_dir(root()).stdin(Stdio::null());
     command
 }

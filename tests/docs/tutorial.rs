@@ -19,7 +19,7 @@ struct Shell {
 
 impl Shell {
     fn start(directory: PathBuf) -> Shell {
-        let binaries = Path::new(env!("CARGO_BIN_EXE_pasc")).parent().unwrap();
+        let binaries = Path::new(crate::common::executable()).parent().unwrap();
         let path = format!("{}:{}", text(binaries), std::env::var("PATH").unwrap());
         let mut child = Command::new("sh")
             .env("PATH", path)

@@ -244,7 +244,7 @@ fn a_silent_corruption_is_listed_with_a_command_that_shows_it_again() {
         .expect("a command");
     let line = line.trim().strip_prefix("pasc ").expect("of this program");
     assert!(line.contains("--limit call_depth=9 --self mixed"), "{line}");
-    let shell = format!("\"{}\" {line}", env!("CARGO_BIN_EXE_pasc"));
+    let shell = format!("\"{}\" {line}", crate::common::executable());
     let mut again = std::process::Command::new("sh");
     let again = again
         .args(["-c", &shell])

@@ -67,7 +67,7 @@ impl Server {
     }
 
     fn assert_verdict(&self, name: &str, decision: &str, code: i32, report: &str) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_pasc"));
+        let mut command = Command::new(crate::common::executable());
         command.args(["node", &self.with_decision(name, decision)]);
         let mut node = Process(command.stderr(Stdio::piped()).spawn().unwrap());
         let mut log = BufReader::new(node.0.stderr.take().unwrap()).lines();

@@ -12,7 +12,6 @@ use std::process::Command;
 
 /// Every system call overwrites `r11`, so this fault does nothing.
 const HARMLESS: &str = "4:write:main:epoll_wait:1:before:r11:0:kill";
-const PASC: &str = env!("CARGO_BIN_EXE_pasc");
 
 /// Runs the command; `None` if the system cannot confine nodes.
 fn inject(options: &[&str]) -> Option<Ran> {
@@ -29,7 +28,8 @@ fn inject(options: &[&str]) -> Option<Ran> {
 
 /// Replays the harmless fault in an executable that runs a line of shell before it becomes `pasc`.
 fn replay_after(folder: &Path, line: &str) -> Option<Ran> {
-    let script = format!("#!/bin/sh\n{line}\nexec '{PASC}' \"$@\"\n");
+    let pasc = crate::common::executable();
+    let script = format!("#!/bin/sh\n{line}\nexec '{pasc}' \"$@\"\n");
     let script = file(folder, "pasc", script);
     std::fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).unwrap();
     inject(&["--binary", &script, "--replay", HARMLESS])

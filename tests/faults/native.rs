@@ -166,7 +166,7 @@ fn a_system_that_forbids_what_is_needed_is_named() {
 fn a_binary_without_symbols_is_refused() {
     let trace = text(&trace("native_stripped", 1));
     let stripped = folder("native_binary").join("stripped");
-    let mut bytes = std::fs::read(env!("CARGO_BIN_EXE_pasc")).expect("the command is there");
+    let mut bytes = std::fs::read(crate::common::executable()).expect("the command is there");
     // Where the sections begin, how many there are, and which holds their names.
     bytes[0x28..0x30].fill(0);
     bytes[0x3c..0x40].fill(0);
@@ -191,7 +191,7 @@ fn the_process_under_test_alone_ends_by_itself() {
 }
 
 /// Campaigns take the machine that ships: a debug build has many times the instructions, and no phases.
-#[cfg(not(debug_assertions))]
+/// So run these tests with `--release`, or set `PASC` to a release build.
 mod campaigns {
     use super::*;
 

@@ -206,7 +206,10 @@ fn only_a_node_without_optimisation_warns_of_it() {
     let folder = folder("unoptimised");
     let (node, _) = super::redis(&folder);
     node.stop();
-    let node = Running::start(&["node", &crate::common::text(&folder.join("cluster.toml"))]);
+    // Unlike the command in `PASC`, this one has the test's own profile.
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_pasc"));
+    command.arg("node").arg(folder.join("cluster.toml"));
+    let node = Running::spawn(command);
     let first = node.wait_for("");
     let warns = first.starts_with("warning: ") && first.contains("built without optimisation");
     assert_eq!(warns, cfg!(debug_assertions), "{first}");

@@ -6,8 +6,6 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::process::Command;
 
-const PASC: &str = env!("CARGO_BIN_EXE_pasc");
-
 fn assert_healthy_hardware(node: &Connected) {
     node.await_metric("pasc_corruptions_total{place=\"memory\"} 0");
     node.await_metric("pasc_corruptions_total{place=\"disk\"} 0");
@@ -114,7 +112,7 @@ fn a_request_that_keeps_crashing_the_node_is_called_a_bug() {
 fn a_starting_node_waits_for_its_name_its_address_and_its_port() {
     let cluster = Cluster::of_probes("late_name", 1);
     let metrics = format!("--metrics=own.invalid:{}", free_ports(1));
-    let running = cluster.spawn_with(Command::new(PASC), 1, &[&metrics]);
+    let running = cluster.spawn_with(Command::new(crate::common::executable()), 1, &[&metrics]);
     running.wait_for("cannot resolve `own.invalid");
     let taken = TcpListener::bind(("127.0.0.1", cluster.port)).unwrap();
     cluster.fault("own.invalid", 1);
@@ -126,7 +124,11 @@ fn a_starting_node_waits_for_its_name_its_address_and_its_port() {
     assert_eq!(running.stop(), Some(0));
 
     // This range is reserved for documentation, so no machine has the address.
-    let running = cluster.spawn_with(Command::new(PASC), 1, &["--metrics=192.0.2.1:9141"]);
+    let running = cluster.spawn_with(
+        Command::new(crate::common::executable()),
+        1,
+        &["--metrics=192.0.2.1:9141"],
+    );
     running.wait_for("this machine does not have that address; still trying");
     assert_eq!(running.stop(), Some(0));
 }

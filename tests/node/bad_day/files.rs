@@ -221,7 +221,7 @@ fn connections_cannot_take_the_descriptors_of_the_log() {
     limited.args([
         "-c",
         "ulimit -n 100; exec \"$0\" \"$@\"",
-        env!("CARGO_BIN_EXE_pasc"),
+        crate::common::executable(),
     ]);
     let node = cluster.connect_with(limited, 1, &[]);
     let ports = [

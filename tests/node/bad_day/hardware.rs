@@ -290,7 +290,7 @@ fn a_node_keeps_its_two_cores_through_repairs_and_restarts_or_refuses() {
     let allowed = own.split("Cpus_allowed_list:\t").nth(1).unwrap();
     let mut confined = Command::new("taskset");
     let one = allowed.split(|c: char| !c.is_ascii_digit()).next().unwrap();
-    confined.args(["-c", one, env!("CARGO_BIN_EXE_pasc")]);
+    confined.args(["-c", one, crate::common::executable()]);
     let mut refused = cluster.spawn_with(confined, 1, &["--two-cores"]);
     refused.wait_for("only one physical core");
     assert_eq!(refused.child.wait().unwrap().code(), Some(2));

@@ -10,7 +10,7 @@ fn a_crashed_node_comes_back_with_the_binary_and_program_that_it_was_running() {
     let binary = cluster.folder.join("pasc");
     assert!(
         Command::new("cp")
-            .arg(env!("CARGO_BIN_EXE_pasc"))
+            .arg(crate::common::executable())
             .arg(&binary)
             .status()
             .unwrap()
