@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from .sandbox import ROOT
 
-LAST_RELEASE = "7fa589d"
+LAST_RELEASE = "836a23e"
 PROFILE, PROFILE_FOLDER = "release", "release"
 
 

@@ -227,7 +227,7 @@ def only_one(options, binary=PASC):
 
 
 def released_load(options):
-    """The same if the last release has loaded the member. Its own dumps are refused once a tool has rounded them."""
+    """The same if `7fa589d` has loaded the member. Its own dumps are refused once a tool has rounded them."""
     only_one(options, options.old)
     members = service(TOTAL, 1)
     members[0].binary = options.old
@@ -256,7 +256,7 @@ def main():
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
     parser.add_argument("--entries", type=int, default=10_000, help="for `all_types`; a multiple of 5000 [default: %(default)s]")
     options = parser.parse_args()
-    options.old = release().binary if "released_load" in options.scenarios else None
+    options.old = release("7fa589d").binary if "released_load" in options.scenarios else None
     isolate()
     for name in options.scenarios:
         print(name, flush=True)

@@ -308,8 +308,8 @@ def replacements(hosts):
 
 
 def upgrade(hosts):
-    """The last release has replaced member 1, which is still in `--members`."""
-    members, old = hosts.first(3), release().binary
+    """`7fa589d` has replaced member 1, which is still in `--members`."""
+    members, old = hosts.first(3), release("7fa589d").binary
     fourth = hosts.set(4, range(1, 5))
     current = fourth.binary
     for member in [*members, fourth]:
@@ -345,7 +345,7 @@ def main():
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
     names = parser.parse_args().scenarios
     if "upgrade" in names:
-        release()
+        release("7fa589d")
     isolate(needs_namespaces=bool({"last_holder", "unequal_disks"} & set(names)))
     for name in names:
         print(name, flush=True)

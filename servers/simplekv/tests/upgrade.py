@@ -20,7 +20,7 @@ from harness.simplekv import cluster
 EXPIRY_DATE = int(time.time()) + 86_400
 # Enough for shards.
 MANY = [f"{{tag}}{n}" for n in range(3000)]
-# The last release stores a key with its CRC in front, so each of these looks like another stored key.
+# An earlier release stores a key with its CRC in front, so each of these looks like another stored key.
 LOOKALIKES = {zlib.crc32(key.encode()).to_bytes(4) + key.encode(): "2" for key in MANY[:20]}
 
 
