@@ -17,12 +17,13 @@ ZOOKEEPER, SIMPLEKV = "servers/zookeeper/tests", "servers/simplekv/tests"
 # These limits only end a script that hangs, so they leave room for a slow or busy machine.
 SHORT_TIMEOUT_SECONDS, LONG_TIMEOUT_SECONDS = 1800, 7200
 
-# What every change must pass. The scripts mostly wait, so they run side by side; the longest come first.
+# The second tier; .ci/parts gives each step to a part. The scripts mostly wait, so they run side by side; the longest come first.
 SHORT = {
     # The long patience tells a stuck ensemble from a slow machine.
     "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 1 --patience 120"],
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2", "tests/services/upgrade.py"],
+    "old-data": ["tests/services/slips.py upgrade", "tests/services/deploys.py upgrade", "tests/services/restores.py released_load"],
     "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
     "slips": [f"{ZOOKEEPER}/slips.py", f"{ZOOKEEPER}/crowded.py"],
     "advice": [
@@ -40,24 +41,19 @@ SHORT = {
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
     "migration": [f"{ZOOKEEPER}/migration.py --rounds 1", f"{ZOOKEEPER}/conversions.py --flips 10"],
-    "compare": [
-        f"{SIMPLEKV}/scripts.py",
-        f"{ZOOKEEPER}/compare.py --requests 3000",
-        f"{SIMPLEKV}/compare.py --each 100 --seed 1",
-        f"{SIMPLEKV}/complexity.py",
-        f"{ZOOKEEPER}/identities.py",
-    ],
+    "redis": [f"{SIMPLEKV}/scripts.py", f"{SIMPLEKV}/compare.py --each 100 --seed 1"],
+    "compare": [f"{ZOOKEEPER}/compare.py --requests 3000", f"{SIMPLEKV}/complexity.py", f"{ZOOKEEPER}/identities.py"],
     "moving": [
         f"{SIMPLEKV}/moving.py --keys 2000",
         f"{SIMPLEKV}/order.py --rounds 3 --fields 3000 --set params.max_edit_bytes=500000",
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services/members.py counter growth removal"],
-    "ids": ["tests/services/slips.py wrong_id moving outvoted split_history half_lost replacements upgrade"],
+    "ids": ["tests/services/slips.py wrong_id moving outvoted split_history half_lost replacements"],
     "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
-    "guards": ["tests/services/deploys.py invariants reports waiting upgrade"],
+    "guards": ["tests/services/deploys.py invariants reports waiting"],
     "restores": [
-        "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside released_load",
+        "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside",
         "tests/services/dump_flips.py --flips 30",
         "tests/services/damaged_dumps.py",
     ],
@@ -77,6 +73,7 @@ LONG = {
     "damage": ["tests/node/disks.py --rounds 10 --seed 2", "tests/node/storage.py conversion memory"],
     "replicated": [
         "tests/services/members.py --rounds 3 --entries 500000",
+        "tests/services/upgrade.py --release 7fa589d",
         "tests/services/upgrade.py --release f147907",
         "tests/services/deploys.py stuck",
         "tests/services/restores.py all_types --entries 1000000",
@@ -87,7 +84,9 @@ LONG = {
         "tests/services/flips.py --unprotected --flips 300",
     ],
     "older-releases": [
-        f"{server}/upgrade.py --seconds 2 --release {commit}" for commit in ("f147907", "f4d0b75") for server in (ZOOKEEPER, SIMPLEKV)
+        f"{server}/upgrade.py --seconds 2 --release {commit}"
+        for commit in ("7fa589d", "f147907", "f4d0b75")
+        for server in (ZOOKEEPER, SIMPLEKV)
     ],
     "all-advice": ["tests/advice/follow.py all"],
     "queues": [f"{SIMPLEKV}/queues.py"],
@@ -154,35 +153,14 @@ LONG = {
 }
 STEPS = SHORT | LONG
 
-# Scripts that something else starts, and what does.
-RUN_ELSEWHERE = {
-    "tests/scripts.py": ".ci/servers",
-    "tests/released/api/check.py": ".ci/api",
-    "tests/released/api/test_check.py": ".ci/api",
-    "docs/site/links.py": ".ci/run",
-    "docs/site/stage.py": "docs/site/build",
-    "examples/ledger/payments.py": "tests/services/payouts.py",
-    "examples/ledger/worker.py": "tests/services/payouts.py",
-    "benches/scaling.py": "benches/plots.py",
-    "servers/zookeeper/import.py": f"{ZOOKEEPER}/import.py",
-    "tests/services/std_service/bank/client.py": "the Rust tests of `std.service`",
-    **{f"{SIMPLEKV}/queues/{name}.py": f"{SIMPLEKV}/queues.py" for name in ("locks", "rate_limits", "rq_jobs")},
-}
 
-
-def forgotten_scripts() -> list[str]:
-    """The scripts that no step runs."""
-    listed = {shlex.split(command)[0] for commands in STEPS.values() for command in commands} | set(RUN_ELSEWHERE)
-    found = []
-    for folder, subfolders, names in os.walk(ROOT):
-        subfolders[:] = set(subfolders) - {".git", ".venv", "node_modules", "target"}
-        files = (Path(folder, name) for name in names if name.endswith(".py"))
-        found += [str(file.relative_to(ROOT)) for file in files if not file.is_symlink() and is_script(file.read_text())]
-    return sorted(set(found) - listed)
-
-
-def is_script(source: str) -> bool:
-    return source.startswith("#!") or "__main__" in source
+def needed_release(command: str) -> str | None:
+    """The release to build before a script starts, because its sandbox has no network."""
+    if named := re.search(r"--released? ([0-9a-f]{7})", command):
+        return named[1]
+    if command in SHORT["old-data"] or "dump_flips.py --released" in command:
+        return "7fa589d"
+    return released.LAST_RELEASE if "/upgrade.py" in command or "--release" in command else None
 
 
 def passes(command: str, timeout_seconds: int, interrupted: threading.Event) -> bool:
@@ -190,9 +168,7 @@ def passes(command: str, timeout_seconds: int, interrupted: threading.Event) -> 
     start = time.monotonic()
     if interrupted.is_set():
         return False
-    if "/upgrade.py" in command or "--release" in command:
-        named = re.search(r"--released? ([0-9a-f]{7})", command)
-        commit = named[1] if named else released.LAST_RELEASE
+    if commit := needed_release(command):
         if not released.is_in_history(commit):
             print(f"skipped, because this checkout lacks the commit {commit}: {command}", flush=True)
             return True
@@ -218,15 +194,13 @@ def main() -> None:
     names = list(STEPS) if sys.argv[1:] == ["all"] else sys.argv[1:] or list(SHORT)
     if unknown := [name for name in names if name not in STEPS]:
         sys.exit(f"error: there is no step `{unknown[0]}`; choose `all`, `lint`, or from: {', '.join(STEPS)}")
-    if forgotten := forgotten_scripts():
-        sys.exit(f"error: no step runs {', '.join(forgotten)}; add a short form to tests/scripts.py")
     os.chdir(ROOT)
     interrupted = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: interrupted.set())
     failed = []
     for steps, side_by_side, timeout_seconds in ((SHORT, SIDE_BY_SIDE, SHORT_TIMEOUT_SECONDS), (LONG, 1, LONG_TIMEOUT_SECONDS)):
-        commands = [command for name in names for command in steps.get(name, [])]
+        commands = [command for name in steps if name in names for command in steps[name]]
         failed += failures(commands, side_by_side, timeout_seconds, interrupted)
     if failed:
         sys.exit("\n    ".join(["error: these scripts have not passed:", *failed]))

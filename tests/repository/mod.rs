@@ -1,5 +1,7 @@
 //! Checks of the repository itself: imports, licences, the files of examples, and the runner of the language tests.
 
+mod parts;
+
 use crate::common::expectations::{Expectations, Found};
 use crate::common::root;
 use std::collections::{BTreeMap, BTreeSet};
@@ -239,32 +241,6 @@ fn every_dependency_has_a_licence_that_deny_toml_allows() {
         let is_fine = parts.all(|part| part.split(" OR ").any(is_allowed));
         assert!(is_fine || is_exception(name), "{name:?}: {licence}");
     }
-}
-
-/// A test that neither tier runs would be lost without a sign.
-#[test]
-fn every_ignored_test_is_in_the_second_tier() {
-    // Put together here, so that this file does not hold it.
-    let ignore = format!("#[{}", "ignore");
-    let is_unexplained = |line: &str| line.contains(&ignore) && !line.contains("= \"second tier: ");
-    assert_eq!(offences(is_rust, is_unexplained), [""; 0]);
-    // `.ci/run` builds only these tests with the release profile.
-    let is_built = |name: &str| {
-        let folders = [
-            "tests/",
-            "vm/checks/",
-            "tools/inject/tests/campaigns/",
-            "lang/tests/",
-            "tools/sim/src/",
-            "tools/inject/native/src/",
-        ];
-        folders.iter().any(|it| name.starts_with(it)) && name != "tests/machine/allocation.rs"
-    };
-    let is_left_out = |name: &str| is_rust(name) && !is_built(name);
-    assert_eq!(
-        offences(is_left_out, |line| line.contains(&ignore)),
-        [""; 0]
-    );
 }
 
 /// Cargo does not look for the tests of the root package, so a file that no `mod` names would never run.
