@@ -1,4 +1,4 @@
-//! What a program says about its interface as a service: internal messages, the statuses of replies, and reliable mailboxes.
+//! What a program says about its interface as a service: internal and open messages, the statuses of replies, and reliable mailboxes.
 
 use std::collections::BTreeMap;
 
@@ -58,6 +58,10 @@ impl Checker<'_> {
                 marks.internal.insert(name);
                 return;
             }
+            ("open", None) => {
+                marks.open.insert(name);
+                return;
+            }
             ("status", Some(Ok(status @ (200..300 | 400..600))))
                 if !UNUSABLE_STATUSES.contains(&status) =>
             {
@@ -65,7 +69,7 @@ impl Checker<'_> {
                 return;
             }
             ("status", Some(_)) => "a reply cannot have this status",
-            _ => "expected `{`, `internal` or a status, such as `status 404`",
+            _ => "expected `{`, `internal`, `open` or a status, such as `status 404`",
         };
         self.report(Diagnostic::new(&codes::BAD_MARK, mark.span, problem));
     }

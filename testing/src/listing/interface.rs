@@ -32,7 +32,8 @@ pub(super) fn section(program: &Program) -> String {
         .mailboxes
         .iter()
         .map(|(owner, size)| format!("reliable mailbox {owner:?} for {size}"));
-    match Vec::from_iter(internal.chain(statuses).chain(mailboxes)) {
+    let open = marks.open.iter().map(|name| format!("open {name}"));
+    match Vec::from_iter(internal.chain(open).chain(statuses).chain(mailboxes)) {
         lines if lines.is_empty() => String::new(),
         lines => types::section(TITLE, lines),
     }

@@ -15,7 +15,9 @@ use super::{Program, released};
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
-pub const VERSION: u32 = 7;
+pub const VERSION: u32 = 8;
+/// The latest version for a program without open messages. Earlier releases would mistake that mark for a mailbox.
+const WITHOUT_OPEN: u32 = 7;
 /// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write
 /// their program into their state, so members of different releases must write the same bytes.
 const PREVIOUS: u32 = 6;
@@ -68,7 +70,13 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let is_recent = program.calls(super::natives::Native::FailWith)
         || program.prebuilt().next().is_some()
         || program.migrations_record().is_some();
-    let version = if is_recent { VERSION } else { PREVIOUS };
+    let version = if !super::marks::Marks::of(program).open.is_empty() {
+        VERSION
+    } else if is_recent {
+        WITHOUT_OPEN
+    } else {
+        PREVIOUS
+    };
     bytes.extend(version.to_le_bytes());
     bytes.extend(tables);
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());

@@ -12,6 +12,8 @@ const RECORD: &str = "service marks";
 pub struct Marks {
     /// The messages that only the program itself may send.
     pub internal: BTreeSet<String>,
+    /// The messages whose bodies come from other systems.
+    pub open: BTreeSet<String>,
     /// The HTTP status of each reply that has one.
     pub statuses: BTreeMap<String, u16>,
     /// The owners of reliable mailboxes, and how many letters each may have.
@@ -31,6 +33,7 @@ impl Marks {
             let (name, number) = (name.to_owned(), number.parse().unwrap_or(0));
             match kind {
                 "internal" => _ = marks.internal.insert(name),
+                "open" => _ = marks.open.insert(name),
                 "status" => _ = marks.statuses.insert(name, number as u16),
                 _ => _ = marks.mailboxes.insert(name, number),
             }
@@ -60,6 +63,7 @@ impl Marks {
             internal
                 .chain(statuses)
                 .chain(mailboxes)
+                .chain(self.open.iter().map(|name| format!("open 0 {name}")))
                 .map(|name| Field { name, ty }),
         );
         (!fields.is_empty()).then(|| Type::Record {

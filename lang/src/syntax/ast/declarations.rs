@@ -153,7 +153,7 @@ pub struct Fields {
     pub fields: Vec<Field>,
 }
 
-/// `internal` or `status 404`. The checker refuses other words.
+/// `internal`, `open` or `status 404`. The checker refuses other words.
 #[derive(Clone, Debug)]
 pub struct Mark {
     /// The first word.
