@@ -11,7 +11,7 @@ const MAX_PROGRAMS: usize = 100_000;
 pub(crate) struct Found {
     pub(crate) programs: Vec<PathBuf>,
     pub(crate) listings: Vec<PathBuf>,
-    /// The files in JSON Lines, which may be traces or their expected outputs.
+    /// The files that may be traces or their expected outputs.
     pub(crate) recordings: Vec<PathBuf>,
 }
 
@@ -79,7 +79,7 @@ impl Found {
                 self.programs.push(path);
             } else if name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap") {
                 self.listings.push(path);
-            } else if name.ends_with(b".jsonl") {
+            } else if may_be_trace(&path) {
                 self.recordings.push(path);
             }
             if self.programs.len() > MAX_PROGRAMS {
@@ -89,6 +89,17 @@ impl Found {
         }
         Ok(())
     }
+}
+
+fn may_be_trace(file: &Path) -> bool {
+    const EXTENSIONS: [&str; 9] = [
+        "jsonl", "json", "ndjson", "csv", "tsv", "psv", "txt", "log", "gz",
+    ];
+    file.extension().is_some_and(|own| {
+        EXTENSIONS
+            .iter()
+            .any(|known| own.eq_ignore_ascii_case(known))
+    })
 }
 
 /// A folder of symbolic links can mirror another folder, as `examples/paxos` mirrors `servers/paxos`. If a program here links to another

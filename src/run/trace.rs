@@ -5,12 +5,13 @@ use crate::load;
 use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_run::cli::files::FileArgs;
 use pasc_run::cli::mode::{self, ModeName};
 use pasc_run::cli::process::ProcessArgs;
 use pasc_run::explore::{Explorer, Walk};
 use pasc_run::process::TimersBy;
-use pasc_run::trace::{Generator, Shrinker, compare, convert, verify};
-use pasc_traces::Whose;
+use pasc_run::trace::{Generator, Shrinker, compare, convert_files, verify};
+use pasc_traces::{Files, Whose};
 use std::path::{Path, PathBuf};
 
 #[derive(Subcommand)]
@@ -19,7 +20,7 @@ pub(crate) enum TraceCommand {
     Generate(GenerateArgs),
     /// Check that a trace is intact and matches a program, without running the program
     Verify(VerifyArgs),
-    /// Convert a trace from JSON Lines to the binary format, or back
+    /// Convert a trace from JSON Lines to the binary format or back, or make one from CSV or JSON records
     Convert(ConvertArgs),
     /// Show where two traces differ
     Compare(CompareArgs),
@@ -31,13 +32,13 @@ pub(crate) enum TraceCommand {
 pub(crate) struct ConvertArgs {
     /// Program that declares the messages in the trace
     program: PathBuf,
-    /// Trace to read; `-` reads stdin
+    /// Trace to read, or with `--as` a CSV or JSON file; `-` reads stdin
     #[arg(value_name = "INPUT")]
     input: PathBuf,
     /// Trace to write; `-` writes to stdout
     ///
     /// The extension `.jsonl` selects JSON Lines, and `.frames` selects the binary format. With any other extension,
-    /// JSON Lines is converted to binary, and binary to JSON Lines.
+    /// JSON Lines is converted to binary, and everything else to JSON Lines.
     #[arg(value_name = "OUTPUT")]
     output: PathBuf,
     /// Address of the process [default: the program's file name without its extension]
@@ -46,6 +47,11 @@ pub(crate) struct ConvertArgs {
     /// Skip malformed records with a warning, instead of stopping
     #[arg(long)]
     skip_malformed: bool,
+    /// Read this file after INPUT; can be repeated
+    #[arg(long, value_name = "FILE")]
+    trace: Vec<PathBuf>,
+    #[command(flatten)]
+    files: FileArgs,
 }
 
 #[derive(Args)]
@@ -125,7 +131,9 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
             verify(whose, &args.trace, args.json)
         }),
         TraceCommand::Convert(args) => with_program(&args.program, &args.own, |whose| {
-            convert(whose, &args.input, &args.output, args.skip_malformed)
+            let paths = [&args.input].into_iter().chain(&args.trace).cloned();
+            let files = Files::new(paths, args.files.options_for(&[whose.program])?);
+            convert_files(whose, files, &args.output, args.skip_malformed)
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {
             compare(whose, &args.expected, &args.got)

@@ -6,6 +6,7 @@ mod debugging;
 mod demo;
 mod explain;
 mod explore;
+mod files;
 mod fmt;
 mod folders;
 mod listing;

@@ -118,7 +118,11 @@ fn completions_know_every_subcommand_in_every_shell() {
     let script = pasc(&["completions", "bash"]).out;
     let ask = "COMP_WORDS=(pasc ch); COMP_CWORD=1; _pasc pasc ch pasc; echo \"${COMPREPLY[*]}\"";
     let bash = Command::new("bash")
-        .args(["-c", &(script + ask)])
+        .arg(crate::common::file(
+            &folder("completions"),
+            "ask.bash",
+            script + ask,
+        ))
         .output()
         .unwrap();
     assert_eq!(String::from_utf8_lossy(&bash.stdout).trim(), "check");

@@ -74,7 +74,7 @@ fn a_damaged_record_moves_no_clock_and_starts_nothing() {
         assert_eq!(by_trace.code, 0, "{late}: {}", by_trace.err);
         let counts = by_trace.summary();
         assert!(
-            counts.starts_with("handled 3, sent 3, unhandled 0, refused 2"),
+            counts.starts_with("handled 3, sent 0, unhandled 0, refused 2"),
             "{counts}"
         );
         let auto = run("auto");

@@ -245,7 +245,7 @@ fn malformed_lines_end_the_run_with_5_and_their_place() {
             "no field `promise`; did you mean `promised`?",
         ),
         (
-            line("p", "Nack", "{\"promised\": \"1\"}"),
+            line("p", "Nack", "{\"promised\": \"one\"}"),
             "body.promised: expected int, found the string",
         ),
         (

@@ -347,7 +347,7 @@ fn errors_in_an_indented_array_name_their_line_and_can_be_skipped() {
         .map(|n| line.replace('1', &n.to_string()) + "\n")
         .collect();
     let [_, array, _] = other_layouts(&lines);
-    let array = array.replace(": 2", ": two").replace(": 3", ": \"3\"");
+    let array = array.replace(": 2", ": two").replace(": 3", ": \"three\"");
     let trace = file(
         &folder,
         "t.json",

@@ -44,7 +44,12 @@ fn outputs_are_the_expected_ones_in_every_mode() {
             let ran = pasc(&["run", &program, "--trace", &trace, "--mode", mode]);
             assert_eq!(ran.out, expected, "{name}, {mode}");
             assert_eq!(ran.code, 0, "{name}, {mode}: {}", ran.err);
-            assert_eq!(ran.err.lines().count(), 1, "only the summary: {}", ran.err);
+            // Some traces do not fire every timer.
+            let said = ran
+                .err
+                .lines()
+                .filter(|line| !line.starts_with("note: this run left out"));
+            assert_eq!(said.count(), 1, "only the summary: {}", ran.err);
             assert!(
                 ran.summary().contains("refused 0, failed 0"),
                 "{}",

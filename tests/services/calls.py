@@ -125,6 +125,32 @@ def times_and_keys():
         assert "panic" not in member.log()
 
 
+WEBHOOK = """use std.decimal
+message Paid open { amount_due: Decimal, at: duration }
+message Hidden open {}
+message Strict {}
+message Seen { amount: text, by: address, is_recent: bool }
+on Paid(m) { reply Seen { amount: decimal.to_text(m.amount_due, 2), by: sender, is_recent: now > m.at } }
+on Hidden or Strict {}
+"""
+
+
+def a_webhook():
+    folder = new_directory("webhook")
+    (folder / "tokens").write_text("ann ann-token\n")
+    member = Member(free_ports(), 1, 1, f"--token-file={folder / 'tokens'}", "--expose=Paid,Strict")
+    member.program = folder / "hooks.pasc"
+    member.program.write_text(WEBHOOK)
+    event = {"amountDue": 19.99, "at": "2001-01-01 08:00 +0100", "sender": "bob", "now": 0, "meta": {"x-id": [None]}}
+    with serving([member]):
+        expect(member.call("Paid", event, "ann-token")[1]["body"], {"amount": "19.99", "by": "ann", "is_recent": True})
+        expect(member.call("Paid", event)[0], 401)
+        expect(member.call("Hidden", event, "ann-token")[0], 404)
+        expect(member.call("Strict", event, "ann-token")[0], 400)
+        for header, status in ({"Origin": "https://other.example"}, 403), ({"Content-Type": "text/plain"}, 415):
+            expect(member.answer("POST", "/Paid", json.dumps(event), "ann-token", header)[0], status)
+
+
 def client_certificates():
     directory = new_directory("tls")
     for arguments in (["init", "n1=127.0.0.1"], ["client", "ann"]):
@@ -146,5 +172,6 @@ if __name__ == "__main__":
     anonymous_callers_and_a_renamed_file()
     the_message_of_an_assert()
     times_and_keys()
+    a_webhook()
     client_certificates()
     verdict(True, "a served program answers over HTTP")

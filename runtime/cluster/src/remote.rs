@@ -4,6 +4,8 @@ use pasc_console::exit::Failed;
 use pasc_node::{Channel, Endpoint, check_answer};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::{Program, frame};
+use serde_json::value::{RawValue, to_raw_value};
+use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 
@@ -90,13 +92,18 @@ pub fn from_json(
     let wrong = |error: String| Failed::usage(format!("the message: {error}"));
     let json: serde_json::Value =
         serde_json::from_str(message).map_err(|error| wrong(error.to_string()))?;
-    let serde_json::Value::Object(mut line) = json else {
+    if !json.is_object() {
         return Err(wrong(
             "expected an object with `type` and `body`".to_owned(),
         ));
+    }
+    // The values stay text, because parsing would round a decimal.
+    let with_sender = || {
+        let mut line: BTreeMap<String, Box<RawValue>> = serde_json::from_str(message)?;
+        line.insert("from".to_owned(), to_raw_value(from)?);
+        serde_json::to_string(&line)
     };
-    line.insert("from".to_owned(), from.into());
-    let line = serde_json::Value::Object(line).to_string();
+    let line = with_sender().map_err(|error| wrong(error.to_string()))?;
     let mut codec = jsonl::Codec::new(Whose { program, own: to });
     match codec.read(line.as_bytes()).map_err(wrong)? {
         Some(record) => Ok(record.frame),

@@ -3,6 +3,9 @@
 //! Only results go to stdout. A failed write is an error, and a file is either complete or absent.
 
 pub mod exit;
+#[doc(hidden)]
+#[cfg(any(unix, windows))]
+pub mod interrupt;
 pub mod output;
 pub mod progress;
 pub mod report;

@@ -76,7 +76,7 @@ mod signals {
 }
 
 #[cfg(unix)]
-mod signals {
+pub(crate) mod signals {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
     use signal_hook::iterator::Signals;
     use signal_hook::low_level::emulate_default_handler;
@@ -107,7 +107,7 @@ mod signals {
         unsafe_code,
         reason = "no crate asks for an action without setting one"
     )]
-    fn is_ignored(signal: i32) -> bool {
+    pub(crate) fn is_ignored(signal: i32) -> bool {
         let mut action = std::mem::MaybeUninit::<libc::sigaction>::zeroed();
         // SAFETY: the new action is null, so the call only writes the present one, for which there is room; a
         // `sigaction` may be all zeros, should the call fail.

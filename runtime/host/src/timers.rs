@@ -148,6 +148,12 @@ impl Timers {
         self.fire(retry.map_or(setting, |retry| retry.setting));
     }
 
+    /// How many orders wait.
+    #[doc(hidden)]
+    pub fn count(&self) -> usize {
+        self.orders.len()
+    }
+
     /// The order that is due first, until a time.
     pub fn due(&self, until: u64) -> Option<(u64, &[u8])> {
         let (setting, order) = self.orders.first_key_value()?;

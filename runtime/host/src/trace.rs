@@ -133,9 +133,18 @@ impl<'p, M: Mode> Host<'p, M> {
 
     /// The record under the process's next ordinal; what was damaged stays so.
     pub fn numbered(&mut self, record: &Record) -> Record {
+        self.renumbered(record.clone())
+    }
+
+    /// Like [`Host::numbered`], without a copy.
+    #[doc(hidden)]
+    pub fn renumbered(&mut self, record: Record) -> Record {
         self.ordinal += 1;
+        if record.ordinal == self.ordinal {
+            return record;
+        }
         let damage = record.crc ^ record.matching_crc();
-        let mut numbered = Record::new(self.ordinal, record.time, record.frame.clone());
+        let mut numbered = Record::new(self.ordinal, record.time, record.frame);
         numbered.crc ^= damage;
         numbered
     }

@@ -12,7 +12,7 @@ use pasc_vm::types::TypeId;
 use pasc_vm::versions::converter;
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A message can be much larger than its JSON, because of defaults and short numbers.
 const MAX_MESSAGE_BYTES: usize = 4 << 20;
@@ -34,6 +34,8 @@ pub(crate) struct Catalog {
     /// Stored replies and letters may have their types.
     earlier: Vec<Version>,
     pub(crate) routes: Vec<(String, MessageId)>,
+    /// The routes whose bodies come from other systems.
+    open: BTreeSet<String>,
     /// By fingerprint, as the latest version with that message has it.
     statuses: BTreeMap<u64, StatusCode>,
 }
@@ -49,6 +51,7 @@ impl Catalog {
         let earlier = Vec::from_iter(versions);
         Some(Catalog {
             routes: routes.collect(),
+            open: Marks::of(&active.program).open,
             statuses: earlier
                 .iter()
                 .rev()
@@ -97,7 +100,12 @@ impl Catalog {
             ))
         })?;
         let text = if text.is_empty() { "{}" } else { text };
-        let body = json::encode_request(program, record, text).map_err(Problem::invalid)?;
+        let encode = if self.open.contains(request.route) {
+            json::encode_open_request
+        } else {
+            json::encode_request
+        };
+        let body = encode(program, record, text).map_err(Problem::invalid)?;
         if body.len() > MAX_MESSAGE_BYTES {
             let detail = format!("body: as a message, it has more than {MAX_MESSAGE_BYTES} bytes");
             return Err(Problem::too_large(detail));
@@ -111,7 +119,11 @@ impl Catalog {
             body,
             checksum: match request.key {
                 [] => 0,
-                _ => checksum(request.route, json::parse(text).map_err(Problem::invalid)?),
+                // A field that an open message skips may hold what `parse` refuses, such as a repeated key.
+                _ => checksum(
+                    request.route,
+                    json::parse(text).unwrap_or_else(|_| text.into()),
+                ),
             },
         })
     }

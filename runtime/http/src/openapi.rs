@@ -21,7 +21,13 @@ pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: boo
     let marks = Marks::of(program);
     let mut paths = json!({});
     for (name, message) in &catalog.routes {
-        let body = program.message_record(*message).map(|ty| schemas.of(ty));
+        let body = program.message_record(*message).map(|ty| {
+            if marks.open.contains(name) {
+                schemas.of_open(ty)
+            } else {
+                schemas.of(ty)
+            }
+        });
         paths[format!("/{name}")]["post"] = call(name, &body.unwrap_or_default());
     }
     paths["/mailbox"]["get"] = mailbox();

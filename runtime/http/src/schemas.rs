@@ -11,7 +11,9 @@ use std::collections::HashMap;
 pub(crate) struct Schemas<'p> {
     program: &'p Program,
     quotes_integers: bool,
-    names: HashMap<TypeId, String>,
+    /// Whether the schema that is being built is part of an open message. A type has a component for each case.
+    is_open: bool,
+    names: HashMap<(TypeId, bool), String>,
     pub(crate) components: Map<String, Json>,
 }
 
@@ -34,9 +36,18 @@ impl<'p> Schemas<'p> {
         Schemas {
             program,
             quotes_integers,
+            is_open: false,
             names: HashMap::new(),
             components: Map::new(),
         }
+    }
+
+    /// The schema of an open message. It has the usual spelling of each value, although the server accepts more.
+    pub(crate) fn of_open(&mut self, ty: TypeId) -> Json {
+        self.is_open = true;
+        let schema = self.of(ty);
+        self.is_open = false;
+        schema
     }
 
     pub(crate) fn of(&mut self, ty: TypeId) -> Json {
@@ -45,6 +56,12 @@ impl<'p> Schemas<'p> {
             return false.into();
         };
         match found {
+            Type::Duration if self.is_open => {
+                json!({ "type": "string", "description": "a time with its zone, or a duration such as `90s`" })
+            }
+            _ if self.is_open && json::is_decimal(types, found) => {
+                json!({ "type": ["number", "string"], "format": "decimal" })
+            }
             Type::Int | Type::Duration if self.quotes_integers => {
                 json!({ "type": "string", "format": "int64", "pattern": "^(0|-?[1-9][0-9]{0,18})$" })
             }
@@ -92,12 +109,13 @@ impl<'p> Schemas<'p> {
     }
 
     fn named(&mut self, ty: TypeId, name: &str, build: impl FnOnce(&mut Self) -> Json) -> Json {
-        if !self.names.contains_key(&ty) {
+        let key = (ty, self.is_open);
+        if !self.names.contains_key(&key) {
             let schema = build(self);
             let name = self.add(name, schema);
-            self.names.insert(ty, name);
+            self.names.insert(key, name);
         }
-        reference(&self.names[&ty])
+        reference(&self.names[&key])
     }
 
     fn record(&mut self, ty: TypeId, fields: &[Field]) -> Json {
@@ -109,7 +127,11 @@ impl<'p> Schemas<'p> {
                 Some(default) => {
                     let mut text = String::new();
                     json::write_as(
-                        json::Style::quoting(self.quotes_integers),
+                        if self.is_open {
+                            json::Style::Readable(Default::default())
+                        } else {
+                            json::Style::quoting(self.quotes_integers)
+                        },
                         &self.program.types,
                         field.ty,
                         &default.value,
@@ -117,11 +139,14 @@ impl<'p> Schemas<'p> {
                     );
                     schema["default"] = json::parse(&text).unwrap_or_default();
                 }
+                None if self.is_open
+                    && matches!(self.program.types.get(field.ty), Some(Type::Option { .. })) => {}
                 None => required.push(field.name.as_str()),
             }
             properties.insert(field.name.clone(), schema);
         }
-        with(object(properties.into()), "required", required)
+        let schema = with(object(properties.into()), "required", required);
+        with(schema, "additionalProperties", self.is_open)
     }
 
     fn variants(&mut self, variants: &[Variant]) -> Json {

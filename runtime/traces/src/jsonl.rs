@@ -9,16 +9,19 @@
 //!
 //! A [`Codec`] writes a line only if it reads it back as the same record; so nothing is lost.
 
+use crate::json::rules::{FieldOptions, Rules};
 use crate::json::typed::{Context, Origin};
 use crate::json::{self, Style};
 use crate::line::{Object, find_message, record_name};
 use crate::near::did_you_mean;
 use crate::record::{Record, Whose};
+use crate::spelling::times::Durations;
 use crate::text::Encoding;
 use crate::unusable::brief;
 use crate::window::MAX_JSON_BYTES;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
+use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerKind, TimerId};
 use pasc_vm::timer::{self, Order, Setting};
 use pasc_vm::types::TypeId;
@@ -74,6 +77,10 @@ pub struct Codec<'p> {
     time: u64,
     /// The last number of each sender.
     numbers: HashMap<String, u64>,
+    /// The messages that are marked as `open`.
+    open: Vec<TypeId>,
+    /// Whether the last record's time was written as a date; `None` if it was a number.
+    pub(crate) has_date: Option<bool>,
 }
 
 /// The sender of a message, and the message's number among those of the sender.
@@ -94,7 +101,20 @@ impl<'p> Codec<'p> {
             ordinal: first_ordinal(whose.program) - 1,
             time: 0,
             numbers: HashMap::new(),
+            open: Marks::of(whose.program)
+                .open
+                .iter()
+                .filter_map(|name| find_message(whose.program, name))
+                .collect(),
+            has_date: None,
         }
+    }
+
+    /// Whether the program has values that must be read from their text.
+    pub(crate) fn needs_text(&self) -> bool {
+        let types = &self.whose.program.types;
+        let mut all = (0..).map_while(|id| types.get(TypeId(id)));
+        !self.open.is_empty() || all.any(|ty| json::is_decimal(types, ty))
     }
 
     /// The record of a line, nothing for an empty one. The error is a sentence; the line then has
@@ -103,26 +123,33 @@ impl<'p> Codec<'p> {
         if line.trim_ascii().is_empty() {
             return Ok(None);
         }
-        if let Some(record) = self.read_message(line) {
+        if let Some(record) = self.read_message(line, None) {
             return Ok(Some(record));
         }
         let json = json::parse::bytes(line, Encoding::Utf8).map_err(|error| error.in_line())?;
-        self.read_json(json).map(Some)
+        self.take(&object_of(json, Some(line))?, None).map(Some)
     }
 
     /// Like [`Codec::read`], for a line that is already parsed.
     pub fn read_json(&mut self, json: Json) -> Result<Record, String> {
-        self.take(&object_of(json)?)
+        self.take(&object_of(json, None)?, None)
     }
 
     /// Like [`Codec::read`], but only for the lines that [`Object::of_message`] takes.
-    pub(crate) fn read_message(&mut self, line: &[u8]) -> Option<Record> {
-        let object = Object::of_message(self.whose.program, str::from_utf8(line).ok()?)?;
-        self.take(&object).ok()
+    pub(crate) fn read_message(&mut self, line: &[u8], rules: Option<&Rules>) -> Option<Record> {
+        let object =
+            Object::of_message(self.whose.program, &self.open, str::from_utf8(line).ok()?)?;
+        self.take(&object, rules).ok()
     }
 
-    fn take(&mut self, object: &Object) -> Result<Record, String> {
-        let line = self.parse(object)?;
+    /// `rules` has the options for open messages.
+    pub(crate) fn take(
+        &mut self,
+        object: &Object,
+        rules: Option<&Rules>,
+    ) -> Result<Record, String> {
+        let line = self.parse(object, rules)?;
+        self.has_date = object.has_date(self.has_date);
         self.note(&line);
         Ok(line.record)
     }
@@ -131,12 +158,13 @@ impl<'p> Codec<'p> {
     pub fn write(&mut self, record: &Record) -> String {
         let named = self.message_line(record);
         if let Some(text) = named.or_else(|| self.event_line(record))
-            && let Ok(object) = json::parse(&text).and_then(object_of)
-            && let Ok(line) = self.parse(&object)
+            && let Ok(object) =
+                json::parse(&text).and_then(|json| object_of(json, Some(text.as_bytes())))
+            && let Ok(line) = self.parse(&object, None)
             && line.record == *record
         {
             self.note(&line);
-            return text;
+            return text.clone();
         }
         let mut text = self.line_start(record);
         let _ = write!(text, "\"frame\": \"{}\"", json::hex(&record.frame));
@@ -172,7 +200,7 @@ impl<'p> Codec<'p> {
             .wrapping_add(1)
     }
 
-    fn parse<'o>(&self, object: &'o Object) -> Result<Line<'o>, String> {
+    fn parse<'o>(&self, object: &'o Object, rules: Option<&Rules>) -> Result<Line<'o>, String> {
         let kinds: [(&str, &[&str]); 3] = [
             ("frame", &FRAME_KEYS),
             ("timer", &TIMER_KEYS),
@@ -202,7 +230,7 @@ impl<'p> Codec<'p> {
                     json::unhex(digits).ok_or("`frame` needs an even number of digits 0-9, a-f")?;
                 (bytes, None)
             }
-            None if kind.is_none() => self.parse_message(object)?,
+            None if kind.is_none() => self.parse_message(object, rules)?,
             None if object.has("timer") => (self.parse_timer(object)?, None),
             None => match object.json("start").as_deref() {
                 Some(Json::Bool(true)) => (timer::start_input().to_vec(), None),
@@ -230,7 +258,7 @@ impl<'p> Codec<'p> {
         let key = match (has_key(program, key_type), object.json("key")) {
             (true, None) => return Err("the key `key` is missing".to_owned()),
             (false, Some(_)) => return Err(format!("the timer `{name}` has no key")),
-            (true, Some(json)) => encode(program, key_type, &json, "key")?,
+            (true, Some(_)) => encode(program, key_type, object, "key")?,
             (false, None) => Vec::new(),
         };
         let order = Order {
@@ -261,7 +289,11 @@ impl<'p> Codec<'p> {
         Some(out)
     }
 
-    fn parse_message<'o>(&self, object: &'o Object) -> Result<(Vec<u8>, Sent<'o>), String> {
+    fn parse_message<'o>(
+        &self,
+        object: &'o Object,
+        rules: Option<&Rules>,
+    ) -> Result<(Vec<u8>, Sent<'o>), String> {
         let program = self.whose.program;
         let missing = |key: &str| format!("the key `{key}` is missing");
         let sender = object.text("from")?.ok_or_else(|| missing("from"))?;
@@ -279,7 +311,8 @@ impl<'p> Codec<'p> {
         })?;
         let body = match &object.body {
             Some(body) => body,
-            None => &encode_body(program, message, object.json("body").as_deref())?,
+            None if self.open.contains(&message) => &encode_open(program, rules, message, object)?,
+            None => &encode(program, message, object, "body")?,
         };
         let number = object
             .number("number")?
@@ -311,7 +344,17 @@ impl<'p> Codec<'p> {
             let _ = write!(out, ", \"number\": {}", frame.number);
         }
         out.push_str(", ");
-        write_message(self.whose, &frame, &mut out)?;
+        // In an open message, a duration needs its unit.
+        let is_open = self
+            .open
+            .iter()
+            .any(|open| self.whose.program.types.fingerprint(*open) == frame.fingerprint);
+        let style = if is_open {
+            Style::Readable(Durations::Auto)
+        } else {
+            Style::Plain
+        };
+        write_message(self.whose, &frame, style, &mut out)?;
         self.end_line(record, &mut out);
         Some(out)
     }
@@ -335,31 +378,96 @@ impl<'p> Codec<'p> {
     }
 }
 
-fn object_of(json: Json) -> Result<Object<'static>, String> {
-    match json {
-        Json::Object(object) => Ok(object.into()),
-        _ => Err("expected a JSON object, {…}".to_owned()),
+pub(crate) fn object_of(json: Json, text: Option<&[u8]>) -> Result<Object<'_>, String> {
+    let Json::Object(keys) = json else {
+        return Err("expected a JSON object, {…}".to_owned());
+    };
+    let mut object = Object::from(keys);
+    object.written = text.and_then(|text| str::from_utf8(text).ok());
+    Ok(object)
+}
+
+/// The value of a key. A record may be left out if none of its fields is required.
+fn encode(program: &Program, ty: TypeId, object: &Object, key: &str) -> Result<Vec<u8>, String> {
+    let context = Context::of(program, Origin::Trace);
+    let read = |text| {
+        json::read::encode(
+            &context,
+            ty,
+            &mut serde_json::Deserializer::from_str(text),
+            key,
+        )
+    };
+    match (object.written(key), object.json(key)) {
+        (Some(text), _) => read(text),
+        (None, Some(json)) => json::read::encode(&context, ty, &*json, key),
+        (None, None) => read("{}").map_err(|_| format!("the key `{key}` is missing")),
     }
 }
 
-fn encode(program: &Program, ty: TypeId, json: &Json, place: &str) -> Result<Vec<u8>, String> {
-    json::read::encode(&Context::of(program, Origin::Trace), ty, json, place)
+fn encode_open(
+    program: &Program,
+    rules: Option<&Rules>,
+    message: TypeId,
+    object: &Object,
+) -> Result<Vec<u8>, String> {
+    let rules = match rules {
+        Some(rules) => rules,
+        None => &Rules::of_file(program, &FieldOptions::default()),
+    };
+    let text = match (object.written("body"), object.json("body")) {
+        (Some(text), _) => text,
+        (None, Some(json)) => &json.to_string(),
+        (None, None) => "{}",
+    };
+    json::read::encode_open(program, rules, message, text)
 }
 
-/// A message's `body` may be left out if all of its fields have defaults.
-fn encode_body(program: &Program, message: TypeId, body: Option<&Json>) -> Result<Vec<u8>, String> {
-    let read = |json| encode(program, message, json, "body");
-    match body {
-        Some(body) => read(body),
-        None => read(&Json::Object(Map::new())).map_err(|_| "the key `body` is missing".to_owned()),
-    }
+/// The name of a line's message, if its body can be read only as that of an open message.
+pub(crate) fn fits_if_open<'o>(program: &Program, object: &'o Object) -> Option<&'o str> {
+    let name = object.text("type").ok()??;
+    let message =
+        find_message(program, name).filter(|_| !Marks::of(program).open.contains(name))?;
+    let fits = encode(program, message, object, "body").is_err()
+        && encode_open(program, None, message, object).is_ok();
+    fits.then_some(name)
+}
+
+/// Whether a file starts with a line of a trace, and not with another system's record.
+#[doc(hidden)]
+pub fn is_trace(path: &std::path::Path) -> bool {
+    let first = std::fs::File::open(path).ok().and_then(|file| {
+        crate::Objects::new("")
+            .read(&mut io::BufReader::new(file))
+            .ok()?
+    });
+    first
+        .and_then(|json| object_of(json, None).ok())
+        .is_some_and(|object| resembles_line(&object))
+}
+
+/// Whether an object has the keys of a line of a trace, even if one of them is missing or misspelt.
+pub(crate) fn resembles_line(object: &Object) -> bool {
+    let kinds = [&KEYS[..], &TIMER_KEYS, &START_KEYS, &FRAME_KEYS];
+    let is_known = |key: &&str| kinds.iter().any(|keys| keys.contains(key));
+    let known = object.keys().filter(is_known).count();
+    let unknown = object.keys().count() - known;
+    unknown == 0 || unknown == 1 && (object.has("body") || object.has("timer"))
 }
 
 /// The `body` of an expected output as [`output_line`] writes it, with its defaults. `None` if the object is not a
 /// message of the program.
 pub fn complete_body(program: &Program, output: &Json) -> Option<String> {
     let message = find_message(program, output.get("type")?.as_str()?)?;
-    let bytes = encode_body(program, message, output.get("body")).ok()?;
+    let empty = Json::Object(Map::new());
+    let written = output.get("body").unwrap_or(&empty);
+    let bytes = json::read::encode(
+        &Context::of(program, Origin::Expected),
+        message,
+        written,
+        "body",
+    )
+    .ok()?;
     let mut body = String::new();
     json::write_body(Style::Plain, &program.types, message, &bytes, &mut body)?;
     Some(body)
@@ -371,13 +479,13 @@ fn has_key(program: &Program, key: TypeId) -> bool {
 }
 
 /// Appends type and body of a message of the program.
-fn write_message(whose: Whose, frame: &Frame, out: &mut String) -> Option<()> {
+fn write_message(whose: Whose, frame: &Frame, style: Style, out: &mut String) -> Option<()> {
     let program = whose.program;
     let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
     out.push_str("\"type\": ");
     json::quote(record_name(program, record)?, out);
     out.push_str(", \"body\": ");
-    json::write_body(Style::Plain, &program.types, record, frame.body, out)
+    json::write_body(style, &program.types, record, frame.body, out)
 }
 
 /// The number of the process that a line is for. One process alone takes every line, and refuses
@@ -430,7 +538,7 @@ pub fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool,
     out.push_str("\"to\": ");
     json::quote(frame.destination, out);
     out.push_str(", ");
-    if write_message(whose, frame, out).is_none() {
+    if write_message(whose, frame, Style::Plain, out).is_none() {
         out.truncate(start);
         return push_raw_line(bytes, out);
     }

@@ -5,6 +5,8 @@
 
 mod ahead;
 pub mod bounded;
+#[doc(hidden)]
+pub mod foreign;
 pub mod frames;
 #[doc(hidden)]
 pub mod inputs;
@@ -16,6 +18,9 @@ mod objects;
 pub mod random;
 mod reader;
 mod record;
+#[doc(hidden)]
+pub mod spelling;
+mod stream;
 mod summed;
 pub mod text;
 mod time;
@@ -23,6 +28,8 @@ mod unusable;
 mod window;
 
 pub use objects::Objects;
+#[doc(hidden)]
+pub use reader::{Files, Remarks};
 pub use reader::{Form, Reader};
 pub use record::{MAX_TIME, Record, Whose};
 pub use summed::Output;

@@ -1,12 +1,13 @@
 //! The keys of one line of a trace, before they are interpreted.
 
 use crate::json;
-use crate::json::parse::MAX_PARTS;
-use crate::json::typed::{Context, Key, Origin, Typed};
+use crate::json::members::{Members, Raw};
+use crate::json::parse::{Key, MAX_PARTS};
+use crate::json::typed::{Context, Origin, Typed};
 use crate::time::{self, Zone};
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId};
-use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, Visitor};
 use serde_json::{Map, Value as Json};
 use smallvec::SmallVec;
 use std::borrow::Cow;
@@ -24,6 +25,8 @@ pub(crate) struct Object<'t> {
     fields: SmallVec<[(Cow<'t, str>, Field<'t>); 3]>,
     /// The bytes of the `body`, if it was encoded while the text was parsed. It is then not among the fields.
     pub(crate) body: Option<Vec<u8>>,
+    /// The whole line, if the program needs the exact text of values.
+    pub(crate) written: Option<&'t str>,
 }
 
 impl From<Map<String, Json>> for Object<'_> {
@@ -33,7 +36,7 @@ impl From<Map<String, Json>> for Object<'_> {
             .map(|(key, value)| (key.into(), Field::Json(value)));
         Object {
             fields: fields.collect(),
-            body: None,
+            ..Object::default()
         }
     }
 }
@@ -41,10 +44,15 @@ impl From<Map<String, Json>> for Object<'_> {
 impl<'t> Object<'t> {
     /// Parses a line whose `type` comes before its `body`, without building a tree. It gives `None` for any other line, and for a
     /// wrong one: the caller then parses the whole line, which gives the precise error.
-    pub(crate) fn of_message(program: &Program, text: &'t str) -> Option<Object<'t>> {
+    pub(crate) fn of_message(
+        program: &Program,
+        open: &[TypeId],
+        text: &'t str,
+    ) -> Option<Object<'t>> {
         let mut parser =
             serde_json::Deserializer::from_str(Some(text).filter(|it| it.len() <= MAX_PARTS)?);
-        let object = parser.deserialize_map(MessageLine(program)).ok()?;
+        let mut object = parser.deserialize_map(MessageLine { program, open }).ok()?;
+        object.written = Some(text);
         parser.end().ok().map(|()| object)
     }
 
@@ -68,6 +76,22 @@ impl<'t> Object<'t> {
             Field::Text(text) => Cow::Owned(Json::from(&**text)),
             Field::Json(json) => Cow::Borrowed(json),
         })
+    }
+
+    /// The JSON of a value as it is written, if the line's text was kept.
+    pub(crate) fn written(&self, key: &str) -> Option<&'t str> {
+        let Members(members) = Members::parse(self.written?).ok()?;
+        match members.iter().find(|member| member.name == key)?.value {
+            Raw::Json(text) | Raw::Cell { text, .. } => Some(text),
+        }
+    }
+
+    /// Whether the line's time is written as a date, or as a duration. `None` for a number, which can be either.
+    pub(crate) fn has_date(&self, previous: Option<bool>) -> Option<bool> {
+        match self.text("at").ok()? {
+            Some(text) if !text.starts_with('+') => Some(text.as_bytes().get(4) == Some(&b'-')),
+            _ => previous,
+        }
     }
 
     pub(crate) fn number(&self, key: &str) -> Result<Option<u64>, String> {
@@ -122,7 +146,11 @@ pub(crate) fn record_name(program: &Program, record: TypeId) -> Option<&str> {
     }
 }
 
-struct MessageLine<'p>(&'p Program);
+struct MessageLine<'p> {
+    program: &'p Program,
+    /// The body of these messages is read later, from its text.
+    open: &'p [TypeId],
+}
 
 impl<'de> Visitor<'de> for MessageLine<'_> {
     type Value = Object<'de>;
@@ -143,10 +171,15 @@ impl<'de> Visitor<'de> for MessageLine<'_> {
                 "body" => {
                     let name = object.text("type").ok().flatten();
                     let record = name
-                        .and_then(|it| find_message(self.0, it))
+                        .and_then(|it| find_message(self.program, it))
                         .ok_or_else(unusual)?;
+                    if self.open.contains(&record) {
+                        entries.next_value::<IgnoredAny>()?;
+                        object.fields.push((key, Field::Json(Json::Null)));
+                        continue;
+                    }
                     let (context, body) = (
-                        Context::of(self.0, Origin::Trace),
+                        Context::of(self.program, Origin::Trace),
                         object.body.insert(Vec::with_capacity(256)),
                     );
                     entries

@@ -27,8 +27,16 @@ enum State {
     AfterError,
 }
 
+/// What follows the punctuation.
+pub(crate) enum Next {
+    Value,
+    /// An array has ended.
+    Closed,
+    End,
+}
+
 /// Why there is no next object.
-enum Fault {
+pub(crate) enum Fault {
     /// The line, and what is wrong in it.
     Malformed(u64, String),
     Read(io::Error),
@@ -43,20 +51,27 @@ impl From<io::Error> for Fault {
 /// Splits a stream into JSON values, in any encoding that [`crate::text`] knows.
 pub struct Objects {
     name: String,
-    window: Window,
+    pub(crate) window: Window,
     state: State,
     /// The line on which the last value starts.
     line: u64,
     /// The last line that had more than white space, and its indentation.
     indented: (u64, usize),
+    /// The text of the last value, if that is wanted. Parsing rounds its numbers to floats.
+    pub(crate) text: Option<Vec<u8>>,
 }
 
 impl Objects {
     /// A reader before its first byte. `name` is that of the file in messages.
     pub fn new(name: &str) -> Objects {
+        Objects::with_window(name, Window::default())
+    }
+
+    pub(crate) fn with_window(name: &str, window: Window) -> Objects {
         Objects {
             name: name.to_owned(),
-            window: Window::default(),
+            window,
+            text: None,
             state: State::Start,
             line: 0,
             indented: (0, 0),
@@ -100,7 +115,7 @@ impl Objects {
         Ok(read(&self.window.bytes()[..length]).inspect(|_| self.window.skip_line(length)))
     }
 
-    fn problem(&self, fault: Fault) -> Problem {
+    pub(crate) fn problem(&self, fault: Fault) -> Problem {
         let name = &self.name;
         match fault {
             Fault::Malformed(line, text) => Problem::Malformed(format!("{name}:{line}: {text}")),
@@ -112,36 +127,72 @@ impl Objects {
     }
 
     fn next(&mut self, input: &mut impl BufRead) -> Result<Option<Json>, Fault> {
+        loop {
+            match self.seek(input)? {
+                Next::Value if self.state == State::Bare => return self.bare(input).map(Some),
+                Next::Value => return self.element(input).map(Some),
+                Next::Closed => {}
+                Next::End => return Ok(None),
+            }
+        }
+    }
+
+    /// Continues inside an array whose `[` the caller has skipped.
+    pub(crate) fn open_array(&mut self) {
+        self.state = State::Opened;
+    }
+
+    /// Skips a valid value that the caller has parsed.
+    pub(crate) fn skip_value(&mut self, length: usize) {
+        self.window.skip(length);
+        if self.state == State::AfterError {
+            self.state = State::AfterElement;
+        }
+    }
+
+    /// Skips punctuation. An element of an array counts as malformed until it has been parsed.
+    pub(crate) fn seek(&mut self, input: &mut impl BufRead) -> Result<Next, Fault> {
         use State::{AfterComma, AfterElement, AfterError, Bare, Opened, Start};
         loop {
             let byte = self.skip_space(input)?;
             self.line = self.window.line();
             self.state = match (self.state, byte) {
-                (Start | Bare, None) => return Ok(None),
+                (Start | Bare, None) => return Ok(Next::End),
                 (Start, Some(b'[')) if self.opens_array(input)? => Opened,
-                (Start | Bare, _) => return self.bare(input).map(Some),
+                (Start | Bare, _) => Bare,
                 (_, None) => return Err(self.misplaced(Bare, "the array has no closing `]`")),
                 (AfterElement | AfterError, Some(b',')) => AfterComma,
                 (Opened | AfterElement | AfterError, Some(b']')) => Start,
                 (AfterElement, _) => return Err(self.misplaced(AfterError, "expected `,` or `]`")),
                 (_, Some(b',' | b']')) => return Err(self.misplaced(AfterError, "extra comma")),
-                _ => return self.element(input).map(Some),
+                _ => AfterError,
             };
+            if matches!(self.state, Bare | AfterError) {
+                return Ok(Next::Value);
+            }
             self.window.skip(1);
+            if self.state == Start {
+                return Ok(Next::Closed);
+            }
         }
     }
 
     /// Skips white space, and byte order marks, which files keep when they are joined. Returns the next byte.
-    fn skip_space(&mut self, input: &mut impl BufRead) -> io::Result<Option<u8>> {
+    pub(crate) fn skip_space(&mut self, input: &mut impl BufRead) -> io::Result<Option<u8>> {
+        let mut skipped = 0;
         while let Some(byte) = self.window.at(input, 0)? {
+            self.window.check_gap(skipped)?;
             if is_space(byte) {
                 let space = self.window.bytes().iter().take_while(|b| is_space(**b));
-                self.window.skip(space.count());
+                let count = space.count();
+                self.window.skip(count);
+                skipped += count;
             } else if byte == BYTE_ORDER_MARK[0]
                 && self.window.at(input, BYTE_ORDER_MARK.len() - 1)?.is_some()
                 && self.window.bytes().starts_with(BYTE_ORDER_MARK)
             {
                 self.window.advance(BYTE_ORDER_MARK.len());
+                skipped += BYTE_ORDER_MARK.len();
             } else {
                 if self.indented.0 != self.window.line() {
                     self.indented = (self.window.line(), self.window.column());
@@ -176,7 +227,6 @@ impl Objects {
 
     /// A value outside of an array. Most fill exactly one line, which is the fastest to parse.
     fn bare(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
-        self.state = State::Bare;
         let length = self.window.line_length(input)?;
         match self.parse(length) {
             Ok(json) => {
@@ -189,7 +239,6 @@ impl Objects {
     }
 
     fn element(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
-        self.state = State::AfterError;
         let json = self.spread(input)?;
         self.state = State::AfterElement;
         Ok(json)
@@ -208,6 +257,7 @@ impl Objects {
         let (parsed, length) = (parse::first_object(&mut peek)?, peek.count);
         match parsed {
             Some(json) => {
+                self.keep_text(length);
                 self.window.skip(length);
                 Ok(json)
             }
@@ -228,12 +278,19 @@ impl Objects {
         })
     }
 
-    fn parse(&self, length: usize) -> Result<Json, SyntaxError> {
+    fn keep_text(&mut self, length: usize) {
+        if let Some(text) = &mut self.text {
+            self.window.bytes()[..length].clone_into(text);
+        }
+    }
+
+    fn parse(&mut self, length: usize) -> Result<Json, SyntaxError> {
+        self.keep_text(length);
         parse::bytes(&self.window.bytes()[..length], self.window.encoding())
     }
 
     /// Where the malformed value at the start of the window most likely ends. It takes at least one byte.
-    fn malformed_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
+    pub(crate) fn malformed_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
         let (in_array, indent) = (self.state != State::Bare, self.indented.1);
         let is_object = self.window.bytes().first() == Some(&b'{');
         let mut nesting = Nesting::default();
@@ -272,8 +329,8 @@ impl Objects {
 
 /// Follows brackets and strings in text that may not be valid JSON.
 #[derive(Default)]
-struct Nesting {
-    depth: i64,
+pub(crate) struct Nesting {
+    pub(crate) depth: i64,
     in_string: bool,
     is_escaped: bool,
     /// The last byte outside of strings that is not white space.
@@ -282,7 +339,7 @@ struct Nesting {
 
 impl Nesting {
     /// Takes the next byte. Returns whether it stands outside of strings.
-    fn take(&mut self, byte: u8) -> bool {
+    pub(crate) fn take(&mut self, byte: u8) -> bool {
         if self.in_string {
             self.in_string = self.is_escaped || byte != b'"';
             self.is_escaped = !self.is_escaped && byte == b'\\';

@@ -9,7 +9,7 @@ use std::fmt;
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Stands for invalid UTF-16 in decoded bytes. No UTF-8 text contains it.
-const INVALID: u8 = 0xff;
+pub(crate) const INVALID: u8 = 0xff;
 
 /// How characters are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -88,6 +88,9 @@ impl Decoder {
 
     /// Appends all the bytes.
     pub(crate) fn all(&mut self, mut bytes: &[u8], out: &mut Vec<u8>) {
+        if self.encoding == Encoding::Utf8 {
+            return out.extend_from_slice(bytes);
+        }
         while !bytes.is_empty() {
             bytes = &bytes[self.line(bytes, out)..];
         }

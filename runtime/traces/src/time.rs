@@ -29,7 +29,7 @@ pub(crate) fn micros(text: &str, zone: Zone) -> Result<i64, String> {
     }
 }
 
-fn duration(text: &str) -> Option<i64> {
+pub(crate) fn duration(text: &str) -> Option<i64> {
     let (sign, size) = text.strip_prefix('-').map_or((1, text), |size| (-1, size));
     // Months and years have no fixed length, and `5M` is more likely a mistake for `5m`.
     let mut units = size.split(|it: char| !it.is_alphabetic());
@@ -52,10 +52,8 @@ fn duration(text: &str) -> Option<i64> {
             break;
         }
     }
-    let micros = i64::try_from(sum.as_micros()).ok()?;
-    sum.subsec_nanos()
-        .is_multiple_of(1000)
-        .then_some(sign * micros)
+    let micros = i64::try_from(sign * sum.as_micros().cast_signed()).ok()?;
+    sum.subsec_nanos().is_multiple_of(1000).then_some(micros)
 }
 
 fn time(text: &str, zone: Zone) -> Option<i64> {
@@ -65,7 +63,9 @@ fn time(text: &str, zone: Zone) -> Option<i64> {
     }
     let (local, suffix) = clock.split_at(clock.find(['Z', '+', '-']).unwrap_or(clock.len()));
     let offset = |text: &str| {
-        utc("1970-01-01", &format!("T{text}:00")).filter(|_| text.len() == "02:00".len())
+        let (hours, minutes) = text.split_at_checked(2)?;
+        let minutes = minutes.strip_prefix(':').unwrap_or(minutes);
+        utc("1970-01-01", &format!("T{hours}:{minutes}:00")).filter(|_| minutes.len() == 2)
     };
     let offset = match suffix.split_at_checked(1) {
         None if zone == Zone::Optional => 0,
@@ -101,6 +101,7 @@ mod tests {
             ("2030-01-31", 1_896_048_000),
             ("2030-01-31T08:00:00+02:00", 1_896_069_600),
             ("2030-01-31 08:00:00.000-00:30", 1_896_078_600),
+            ("2030-01-31T08:00:00+0200", 1_896_069_600),
             ("1969-12-31T23:59:59Z", -1),
             ("1970-01-01T00:00:00+01:00", -3600),
             ("1900-03-01", -2_203_891_200),

@@ -1,6 +1,6 @@
 //! The part of a text stream that is being parsed, decoded to UTF-8 with `\n` as the only line ending.
 //!
-//! The window takes at most a line at a time from its input. So it does not wait for more than the parser needs, and the
+//! The window never waits for more than the parser needs. From a trace, it takes at most a line at a time, so that the
 //! remaining bytes stay in the input's buffer, which detects corruption.
 
 use crate::bounded::{reserve, too_large};
@@ -28,9 +28,27 @@ pub(crate) struct Window {
     /// The last byte was `\r`, so a `\n` after it ends no further line.
     after_return: bool,
     has_ended: bool,
+    /// The most bytes of a record, in another system's file.
+    record_limit: Option<usize>,
 }
 
 impl Window {
+    /// A window for another system's file. It takes whatever its input has ready, so that a record of many lines is parsed once.
+    pub(crate) fn for_records(limit_bytes: usize) -> Window {
+        Window {
+            record_limit: Some(limit_bytes),
+            ..Window::default()
+        }
+    }
+
+    /// Refuses endless white space in another system's file.
+    pub(crate) fn check_gap(&self, bytes: usize) -> io::Result<()> {
+        match self.record_limit {
+            Some(limit) if bytes > limit => Err(too_large("a gap between two records", limit)),
+            _ => Ok(()),
+        }
+    }
+
     /// What was read and not yet skipped.
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes[self.start..]
@@ -62,7 +80,15 @@ impl Window {
 
     /// The length of the first line, without its `\n`.
     pub(crate) fn line_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
-        let mut searched = 0;
+        self.line_end(input, 0)
+    }
+
+    /// The offset of the first `\n` from an offset on, or else of the end of the input.
+    pub(crate) fn line_end(
+        &mut self,
+        input: &mut impl BufRead,
+        mut searched: usize,
+    ) -> io::Result<usize> {
         loop {
             if let Some(at) = memchr(b'\n', &self.bytes()[searched..]) {
                 return Ok(searched + at);
@@ -111,11 +137,16 @@ impl Window {
             return Ok(false);
         }
         let held = self.bytes.len();
-        if held - self.start > MAX_JSON_BYTES {
-            return Err(too_large("a JSON object", MAX_JSON_BYTES));
+        let (what, limit) = self
+            .record_limit
+            .map_or(("a JSON object", MAX_JSON_BYTES), |limit| {
+                ("a record", limit)
+            });
+        if held - self.start > limit {
+            return Err(too_large(what, limit));
         }
         if self.bytes.capacity() - held < ROOM_BYTES {
-            let more = held.min(MAX_JSON_BYTES.saturating_sub(held));
+            let more = held.min(limit.saturating_sub(held));
             reserve(&mut self.bytes, more + 2 * ROOM_BYTES)?;
         }
         match (&mut self.decoder, input.fill_buf()) {
@@ -127,7 +158,12 @@ impl Window {
             }
             (Some(decoder), Ok(piece)) => {
                 let piece = &piece[..piece.len().min(PIECE_BYTES)];
-                let used = decoder.line(piece, &mut self.bytes);
+                let used = if self.record_limit.is_some() {
+                    decoder.all(piece, &mut self.bytes);
+                    piece.len()
+                } else {
+                    decoder.line(piece, &mut self.bytes)
+                };
                 input.consume(used);
             }
             (None, Ok(_)) => self.detect_encoding(input)?,
@@ -149,21 +185,21 @@ impl Window {
 
     /// Replaces `\r\n` and `\r` by `\n` from an index on. JSON allows neither in a string.
     fn unify_line_endings(&mut self, from: usize) {
-        let first = match self.after_return {
-            true => Some(0),
-            false => memchr(b'\r', &self.bytes[from..]),
-        };
-        let Some(first) = first else {
-            return;
-        };
-        let mut end = from + first;
-        for at in from + first..self.bytes.len() {
-            let byte = self.bytes[at];
-            if !(self.after_return && byte == b'\n') {
-                self.bytes[end] = if byte == b'\r' { b'\n' } else { byte };
-                end += 1;
+        let mut at = from;
+        let mut end = from;
+        while at < self.bytes.len() {
+            at += usize::from(self.after_return && self.bytes[at] == b'\n');
+            let found = memchr(b'\r', &self.bytes[at..]);
+            let next = found.map_or(self.bytes.len(), |found| at + found + 1);
+            if end < at {
+                self.bytes.copy_within(at..next, end);
             }
-            self.after_return = byte == b'\r';
+            end += next - at;
+            at = next;
+            self.after_return = found.is_some();
+            if self.after_return {
+                self.bytes[end - 1] = b'\n';
+            }
         }
         self.bytes.truncate(end);
     }

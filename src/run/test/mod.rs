@@ -5,6 +5,7 @@ mod report;
 mod rerun;
 mod shared;
 mod snapshots;
+mod traces;
 mod watch;
 
 use crate::load::{self, Loaded, folders};

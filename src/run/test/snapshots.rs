@@ -1,8 +1,7 @@
 //! What `pasc test --all` checks after the tests: the traces of a project against their expected outputs, and its listings.
-//!
-//! `X.jsonl` is a trace if `X.expected.jsonl` lies beside it, or if its folder is named `traces`. A name that ends with `trace.jsonl` is
-//! one too, and has `expected.jsonl` in place of that ending. The trace belongs to the nearest program.
+//! A trace belongs to the nearest program.
 
+use super::traces::{self, EXPECTED, name};
 use crate::load::folders::Found;
 use crate::run::replay::Node;
 use crate::source::listing;
@@ -14,8 +13,6 @@ use pasc_run::folder::canonical;
 use pasc_testing::listing::Extension;
 use std::path::{Path, PathBuf};
 
-const TRACE: &str = "trace.jsonl";
-const EXPECTED: &str = "expected.jsonl";
 const GREEN: u8 = 32;
 const RED: u8 = 31;
 
@@ -31,7 +28,7 @@ pub(super) fn check(path: &Path, review: &Review) -> Result<Vec<(PathBuf, Code)>
     let found = Found::below(folder)?;
     let programs = Vec::from_iter(listing::programs_of(&found));
     let is_wanted = |program: &Path| path.is_dir() || canonical(program) == canonical(path);
-    let (traces, mut results) = (traces(&found.recordings), Vec::new());
+    let (traces, mut results) = (traces::find(&found.recordings), Vec::new());
     for (trace, expected) in &traces {
         let ran = match program_of(trace, &programs) {
             Ok(program) if is_wanted(program) => {
@@ -85,32 +82,6 @@ fn with_advice(mut failed: Failed, program: &Path, trace: &Path, expected: &Path
         );
     }
     failed
-}
-
-fn name(file: &Path) -> String {
-    file.file_name()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .into_owned()
-}
-
-/// The traces among these files, each with the file of its expected outputs.
-fn traces(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
-    let expected_of = |file: &PathBuf| {
-        let (name, beside) = (name(file), file.with_extension(EXPECTED));
-        let is_in_traces = file.parent().is_some_and(|it| it.ends_with("traces"));
-        match name.strip_suffix(TRACE) {
-            _ if name.ends_with(EXPECTED) => None,
-            Some(start) if !beside.exists() => {
-                Some(file.with_file_name(format!("{start}{EXPECTED}")))
-            }
-            _ => (is_in_traces || beside.exists()).then_some(beside),
-        }
-    };
-    files
-        .iter()
-        .filter_map(|it| Some((it.clone(), expected_of(it)?)))
-        .collect()
 }
 
 /// The program in the nearest folder that has any. Among several, it is the one that the trace is named after.

@@ -5,10 +5,15 @@
 
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{quoted, say};
+use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::unfinished::Unfinished;
 use pasc_lang::SourceFile;
+use pasc_run::cli::files::FileArgs;
+use pasc_run::process::Subject;
+use pasc_run::sample::Sample;
 use pasc_testing::listing;
+use pasc_vm::Program;
+use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};
 
 #[derive(Args)]
@@ -19,6 +24,24 @@ pub(crate) struct NewArgs {
     /// Create a service that runs on three nodes, with a cluster file
     #[arg(long)]
     replicated: bool,
+    /// Declare a message that fits every record of this CSV, TSV or JSON file, and copy its first records as a trace
+    #[arg(long, value_name = "FILE", conflicts_with = "replicated")]
+    sample: Option<PathBuf>,
+    /// With `--sample`: skip malformed records with a warning, instead of stopping
+    #[arg(long, requires = "sample")]
+    skip_malformed: bool,
+    #[command(flatten)]
+    files: FileArgs,
+}
+
+/// A project before it is written.
+struct Project {
+    /// The name and text of each file.
+    files: Vec<(String, String)>,
+    /// What to say about it, if anything.
+    remark: String,
+    /// The command to try first.
+    command: String,
 }
 
 /// The longest name of a project, in characters.
@@ -81,14 +104,17 @@ pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
             "`{shown}` exists already; choose another name"
         )));
     }
-    let (files, command) = match args.replicated {
-        true => (&REPLICATED_FILES[..], "sim cluster.toml".to_owned()),
-        false => (&FILES[..], format!("run {name}.pasc --trace trace.jsonl")),
+    let Project {
+        files,
+        remark,
+        command,
+    } = match (&args.sample, args.files.words().first()) {
+        (Some(file), _) => from_sample(name, file, args)?,
+        (None, Some(option)) => {
+            return Err(Failed::usage(format!("`{option}` needs `--sample FILE`")));
+        }
+        (None, None) => from_template(name, folder, args.replicated)?,
     };
-    let port = format!("port = {}", first_port(folder));
-    let fill = |text: &str| text.replace("NAME", name).replace("port = PORT", &port);
-    let mut files = Vec::from_iter(files.iter().map(|(file, text)| (fill(file), fill(text))));
-    files.push(listing_of(&files[0])?);
     let created = Unfinished::create(folder, |folder| {
         std::fs::create_dir_all(folder)?;
         files
@@ -99,23 +125,100 @@ pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
         .and_then(|((), project)| project.finish())
         .map_err(|error| Failed::write(&shown, &error))?;
     say(format!(
-        "Created the project `{name}`. Try:\n\n  cd {}\n  pasc test --all\n  pasc {command}",
+        "Created the project `{name}`. {remark}Try:\n\n  cd {}\n  pasc test --all\n  {command}",
         quoted(&shown)
     ));
     Ok(Code::Done)
 }
 
-/// The name and text of a program's listing.
-fn listing_of((file, text): &(String, String)) -> Result<(String, String), Failed> {
-    let source = SourceFile::new(file.as_str(), text.as_str());
-    let (program, _) = pasc_run::load::compiled(
+fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Project, Failed> {
+    let (files, command) = if is_replicated {
+        (&REPLICATED_FILES[..], "pasc sim cluster.toml".to_owned())
+    } else {
+        (
+            &FILES[..],
+            format!("pasc run {name}.pasc --trace trace.jsonl --as-service"),
+        )
+    };
+    let port = format!("port = {}", first_port(folder));
+    let fill = |text: &str| text.replace("NAME", name).replace("port = PORT", &port);
+    let mut files = Vec::from_iter(files.iter().map(|(file, text)| (fill(file), fill(text))));
+    let (file, source) = &files[0];
+    files.push(listing_of(file, &compile(file, source)?));
+    Ok(Project {
+        files,
+        remark: String::new(),
+        command,
+    })
+}
+
+fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Failed> {
+    let mut sample = Sample::of(path, &args.files, args.skip_malformed)?;
+    let file = format!("{name}.pasc");
+    let subject = Subject {
+        name: file.clone(),
+        program: compile(&file, &sample.source)?,
+        options: Options::reproducible(name).sealed(),
+    };
+    let expected = sample.check(&subject)?;
+    sample.notes.iter().for_each(say);
+    let options = Vec::from_iter(
+        sample
+            .words()
+            .iter()
+            .map(|word| match word.split_once('=') {
+                Some((option, value)) if !value.starts_with('-') => {
+                    format!("{option} {}", quoted(value))
+                }
+                _ => quoted(word),
+            }),
+    );
+    let command = |trace: &str| {
+        format!(
+            "pasc run {file} --trace {} {} --output bodies",
+            quoted(trace),
+            options.join(" ")
+        )
+    };
+    let (trace, _) = &sample.trace;
+    let readme = include_str!("sample.md")
+        .replace("NAME", name)
+        .replace("TRACE", trace)
+        .replace("COMMAND", &command(trace));
+    let whole = std::path::absolute(path).map_err(|error| Failed::read(path.display(), &error))?;
+    Ok(Project {
+        remark: format!(
+            "Its declarations fit the {} of {}.\nCopied {} into {trace} and expected.jsonl; check both for private data before you commit them. ",
+            count_grouped(sample.records, "record"),
+            path.display(),
+            count(sample.copied, "record")
+        ),
+        command: command(&whole.to_string_lossy()),
+        files: vec![
+            listing_of(&file, &subject.program),
+            (file, sample.source),
+            sample.trace,
+            ("expected.jsonl".to_owned(), expected),
+            ("README.md".to_owned(), readme),
+            (".gitignore".to_owned(), "*.pascb\n".to_owned()),
+        ],
+    })
+}
+
+fn compile(file: &str, text: &str) -> Result<Program, Failed> {
+    let compiled = pasc_run::load::compiled(
         Path::new(file),
-        source,
+        SourceFile::new(file, text),
         pasc_run::load::Build::Optimised,
         false,
-    )?;
-    Ok((
+    );
+    compiled.map(|(program, _)| program)
+}
+
+/// The name and text of a program's listing.
+fn listing_of(file: &str, program: &Program) -> (String, String) {
+    (
         format!("{file}.listing"),
-        listing::file(file, &listing::text(&program)),
-    ))
+        listing::file(file, &listing::text(program)),
+    )
 }

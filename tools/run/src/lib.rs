@@ -19,5 +19,7 @@ mod message;
 pub mod process;
 pub mod project;
 pub mod run;
+#[doc(hidden)]
+pub mod sample;
 pub mod test;
 pub mod trace;

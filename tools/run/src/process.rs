@@ -113,6 +113,7 @@ pub(crate) fn resume<'p>(
 
 /// What a process has done so far.
 pub(crate) struct Counts<'a> {
+    /// `sent` counts only messages, and not the orders that set or cancel timers.
     pub(crate) inputs: Statistics,
     /// How often each handler ran.
     pub(crate) ran: &'a [u64],
@@ -128,7 +129,7 @@ pub(crate) trait Process<'p> {
     fn whose(&self) -> Whose<'p>;
     fn timers(&mut self) -> &mut Timers;
     fn fired(&self, record: Record) -> Record;
-    fn numbered(&mut self, record: &Record) -> Record;
+    fn numbered(&mut self, record: Record) -> Record;
     fn handle(&mut self, record: &Record) -> Result<Outcome, Failure>;
     /// Runs a handler that changes nothing, and returns its result and its outputs.
     fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure>;
@@ -157,8 +158,8 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
         Host::fired(self, record)
     }
 
-    fn numbered(&mut self, record: &Record) -> Record {
-        Host::numbered(self, record)
+    fn numbered(&mut self, record: Record) -> Record {
+        Host::renumbered(self, record)
     }
 
     fn handle(&mut self, record: &Record) -> Result<Outcome, Failure> {
@@ -211,8 +212,10 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
     }
 
     fn counts(&mut self) -> Counts<'_> {
+        let mut inputs = self.process.statistics();
+        inputs.sent = inputs.sent.saturating_sub(self.orders);
         Counts {
-            inputs: self.process.statistics(),
+            inputs,
             ran: &self.ran,
             outputs: self.process.sent(),
             timer_orders: self.orders,

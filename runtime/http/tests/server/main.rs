@@ -87,6 +87,37 @@ fn a_mistake_is_named_and_never_reaches_the_service() {
 }
 
 #[test]
+fn only_an_open_message_takes_another_systems_event() {
+    let source = "record User { user_id: int }
+        message Hook open { user: User, at: option<duration> }
+        message Strict { user: User }
+        on Hook or Strict(m) { reply m }";
+    let hooks = Service::start(source, settings());
+    let event = r#"{"x": 1e999, "x": [], "user": {"userId": "7", "login": null}}"#;
+    let answer = hooks
+        .request("POST /Hook", &["Idempotency-Key: a"], event)
+        .json();
+    assert_eq!(answer["body"], json!({"user": {"user_id": 7}, "at": null}));
+    hooks
+        .request("POST /Strict", &[], r#"{"user": {"userId": 7}}"#)
+        .assert_problem(400, "no field `userId`");
+    for (at, problem) in [
+        (json!("2030-01-31 08:00"), "has no zone"),
+        (json!(1_900_000_000), "has no unit"),
+    ] {
+        let event = json!({"user": {"user_id": 7}, "at": at});
+        hooks
+            .request("POST /Hook", &[], &event.to_string())
+            .assert_problem(400, problem);
+    }
+    let document = hooks.request("GET /openapi.json", &[], "").json();
+    let schemas = &document["components"]["schemas"];
+    assert_eq!(schemas["Hook"]["additionalProperties"], true);
+    assert_eq!(schemas["Hook"]["required"], json!(["user"]));
+    assert_eq!(schemas["Strict"]["additionalProperties"], false);
+}
+
+#[test]
 fn defaults_cannot_make_a_message_huge() {
     let text = "x".repeat(1000);
     let source = format!(

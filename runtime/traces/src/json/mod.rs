@@ -20,16 +20,21 @@
 //! other readers take the last.
 
 mod body;
+#[doc(hidden)]
+pub(crate) mod members;
 pub(crate) mod parse;
 pub(crate) mod read;
+pub(crate) mod rules;
 pub(crate) mod typed;
 mod write;
 
 pub use parse::parse;
 pub use read::{
-    describe, encode_request, read, read_request, read_stored, read_with_defaults, unhex,
+    describe, encode_open_request, encode_request, read, read_request, read_stored,
+    read_with_defaults, unhex,
 };
-pub use write::{Style, hex, quote, write, write_as, write_body};
+pub(crate) use write::write_first;
+pub use write::{Style, hex, is_decimal, quote, write, write_as, write_body};
 
 #[cfg(test)]
 mod tests {

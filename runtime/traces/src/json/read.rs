@@ -2,6 +2,7 @@
 
 use super::body::Cursor;
 use super::parse::{MAX_PARTS, parse};
+use super::rules::Rules;
 use super::typed::{Context, Origin, Typed};
 use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{TypeId, TypeTable};
@@ -69,10 +70,30 @@ pub fn encode_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u
     encode(&Context::of(program, Origin::Request), ty, &json, "body")
 }
 
-pub(crate) fn encode(
+/// Like [`encode_request`], for a message that is marked as `open`.
+#[doc(hidden)]
+pub fn encode_open_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u8>, String> {
+    encode_open(program, &Rules::of_request(program), ty, text)
+}
+
+pub(crate) fn encode_open(
+    program: &Program,
+    rules: &Rules,
+    ty: TypeId,
+    text: &str,
+) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let outcome =
+        Typed::new(&Context::of(program, Origin::Trace), ty, &mut bytes).open_object(rules, text);
+    outcome
+        .map(|()| bytes)
+        .map_err(|mismatch| format!("body{mismatch}"))
+}
+
+pub(crate) fn encode<'de>(
     context: &Context,
     ty: TypeId,
-    json: &Json,
+    json: impl serde::Deserializer<'de>,
     place: &str,
 ) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();

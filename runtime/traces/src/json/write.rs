@@ -1,8 +1,10 @@
 //! Writes JSON by type, straight from the bytes of a value.
 
 use super::body::{Cursor, compare, push_value};
+use crate::spelling::numbers::write_decimal;
+use crate::spelling::times::{self, Durations};
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
-use pasc_vm::types::{Type, TypeId, TypeTable};
+use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 use pasc_vm::{Float, Value};
 use serde_json::Value as Json;
 use std::fmt::Write;
@@ -25,6 +27,8 @@ pub enum Style {
     /// Only what JavaScript or jq would change has another form. Large integers and `-0.0` are in quotes. A map with a numeric key is an
     /// array of pairs, because JavaScript sorts such keys.
     Portable,
+    /// For other programs: a `Decimal` is a number, and a duration has this form.
+    Readable(Durations),
 }
 
 impl Style {
@@ -37,7 +41,7 @@ impl Style {
 
     fn quotes(self, int: i64) -> bool {
         match self {
-            Style::Plain => false,
+            Style::Plain | Style::Readable(_) => false,
             Style::QuotedIntegers => true,
             Style::Portable => int.unsigned_abs() > MAX_EXACT_INTEGER,
         }
@@ -76,6 +80,19 @@ pub fn write_body(
     body: &[u8],
     out: &mut String,
 ) -> Option<()> {
+    write_first(style, types, ty, body, out)?
+        .is_empty()
+        .then_some(())
+}
+
+/// Like [`write_body`], for the value that the bytes start with. Returns the bytes after it.
+pub(crate) fn write_first<'b>(
+    style: Style,
+    types: &TypeTable,
+    ty: TypeId,
+    body: &'b [u8],
+    out: &mut String,
+) -> Option<&'b [u8]> {
     let mut writer = Writer {
         style,
         types,
@@ -84,7 +101,7 @@ pub fn write_body(
         out,
     };
     writer.value(ty)?;
-    writer.input.0.is_empty().then_some(())
+    Some(&body[body.len() - writer.input.0.len()..])
 }
 
 struct Writer<'a> {
@@ -102,6 +119,11 @@ impl<'a> Writer<'a> {
     }
 
     fn value_of(&mut self, ty: &'a Type) -> Option<()> {
+        if let Style::Readable(durations) = self.style
+            && self.readable(ty, durations).is_some()
+        {
+            return Some(());
+        }
         match ty {
             Type::Int | Type::Duration => {
                 let int = self.input.int()?;
@@ -157,6 +179,23 @@ impl<'a> Writer<'a> {
                 }
             }
         }
+        Some(())
+    }
+
+    /// Writes a duration or a valid `Decimal`. Returns `None`, and does nothing, for any other value.
+    fn readable(&mut self, ty: &Type, durations: Durations) -> Option<()> {
+        let mut input = self.input;
+        match ty {
+            Type::Duration if durations != Durations::Micros => {
+                let micros = input.int()?;
+                self.out.push('"');
+                times::write(micros, durations, self.out);
+                self.out.push('"');
+            }
+            _ if is_decimal(self.types, ty) => write_decimal(input.int()?, input.int()?, self.out)?,
+            _ => return None,
+        }
+        self.input = input;
         Some(())
     }
 
@@ -257,6 +296,16 @@ impl<'a> Writer<'a> {
 
 fn separate(index: usize, out: &mut String) {
     out.push_str(if index == 0 { "" } else { ", " });
+}
+
+/// Whether this is the record of `std.decimal`.
+#[doc(hidden)]
+pub fn is_decimal(types: &TypeTable, ty: &Type) -> bool {
+    let is_int = |field: &Field, name: &str| {
+        field.name == name && matches!(types.get(field.ty), Some(Type::Int))
+    };
+    matches!(ty, Type::Record { name, fields } if name == "Decimal"
+        && matches!(&fields[..], [whole, fraction] if is_int(whole, "whole") && is_int(fraction, "fraction")))
 }
 
 /// Whether an option that holds values of the type names them, so that `null` stays clear.

@@ -1,6 +1,7 @@
 //! The command line of `pasc run`, and the options that it shares with other commands.
 
 pub mod coverage;
+pub mod files;
 pub mod mode;
 pub mod optimise;
 pub mod process;

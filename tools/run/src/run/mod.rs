@@ -5,13 +5,18 @@
 //! or the time, fires their timer.
 
 mod flip;
+mod printer;
+mod prompt;
 mod settings;
 mod sink;
 mod snapshot;
 mod stats;
+mod timeline;
 mod world;
 
 pub use flip::find_process;
+pub(crate) use printer::{Format, Printing};
+pub(crate) use settings::Job;
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
 #[doc(hidden)]
 pub use snapshot::Snapshots;
@@ -19,8 +24,10 @@ pub use snapshot::Snapshots;
 use crate::process::{Subject, resume};
 use pasc_compare::{Builds, Comparison, Verdict};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::interrupt::Deferred;
+use pasc_console::output::Standard;
 use pasc_console::review::Review;
-use pasc_traces::{Reader, Whose};
+use pasc_traces::{Files, Reader, Whose};
 use pasc_vm::record::contents::Contents;
 use std::path::Path;
 
@@ -39,29 +46,40 @@ pub fn run_compared(
     settings: &Settings,
 ) -> Result<Code, Failed> {
     let (review, options) = (&Review::new(false, false), Vec::new());
+    let mut job = Job {
+        files: vec![trace.to_owned()],
+        ..Job::default()
+    };
+    if settings.output == OutputForm::Frames {
+        job.printing.format = Format::Frames;
+    }
     run_from(
         None,
         subjects,
         builds,
-        trace,
+        &job,
         settings,
         &Snapshots { review, options },
     )
 }
 
 /// Like [`run_compared`], but the first process can continue from a saved state.
-#[doc(hidden)]
-pub fn run_from(
+pub(crate) fn run_from(
     mut state: Option<Contents>,
     subjects: &[Subject],
     builds: &[Builds],
-    trace: &Path,
+    job: &Job,
     settings: &Settings,
     snapshots: &Snapshots,
 ) -> Result<Code, Failed> {
     let resumed_at = state.as_ref().map(Contents::time);
     let all: Vec<Whose> = subjects.iter().map(Subject::whose).collect();
-    let mut trace = Reader::open_for(trace, all.clone())?;
+    let printer = printer::Printer::new(&job.printing, &all)?;
+    let out = printer::Shared::new(Standard::new().into());
+    let flushed = out.clone();
+    let mut files = Files::new(job.files.clone(), job.reading.clone());
+    files.open = Box::new(move |path| prompt::open(path, &flushed));
+    let mut trace = Reader::open_files(files, all.clone())?;
     let flips = flip::Flips::read(settings.flips, &all, settings.mode)?;
     let mut comparisons = Vec::new();
     for (subject, builds) in subjects.iter().zip(builds) {
@@ -86,10 +104,11 @@ pub fn run_from(
     if settings.repairs {
         processes.iter_mut().for_each(|it| it.enable_repair());
     }
-    let sink = sink::Sink::open(settings, all, snapshots)?;
-    let mut world = world::World::new(settings, processes, comparisons, flips, sink);
-    world.resumed_at = resumed_at;
+    let sink = sink::Sink::open(out, printer, settings.expect, all, snapshots)?;
+    let mut world = world::World::new(settings, job, processes, comparisons, flips, sink);
+    world.timeline = timeline::Timeline::new(resumed_at);
+    let _deferred = job.defers_interrupt.then(Deferred::begin);
     let ended = world.feed(&mut trace);
     let ended = ended.and_then(|()| world.check_counts(&trace));
-    Ok(world.finish(ended, snapshots.review.project_command.is_none()))
+    Ok(world.finish(ended, &trace, snapshots.review.project_command.is_none()))
 }

@@ -1,9 +1,10 @@
 //! How to run a trace, and what to show.
 
+use super::printer::Printing;
 use crate::process::TimersBy;
 use clap::ValueEnum;
 use pasc_host::config::ModeName;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The options of `pasc run` that apply to all processes.
 pub struct Settings<'a> {
@@ -29,6 +30,20 @@ pub struct Settings<'a> {
     pub state: Option<StateForm>,
     /// How to print the counts.
     pub stats: Option<StatsForm>,
+}
+
+/// What a run reads and prints, and the options for which the released [`Settings`] have no field.
+#[derive(Default)]
+pub(crate) struct Job {
+    pub(crate) files: Vec<PathBuf>,
+    pub(crate) reading: pasc_traces::foreign::Options,
+    /// Whether messages to `self` and late inputs are handled.
+    pub(crate) is_service: bool,
+    /// The time that passes after the last input.
+    pub(crate) advance_us: u64,
+    pub(crate) printing: Printing,
+    /// Whether Ctrl-C lets the run print what it has.
+    pub(crate) defers_interrupt: bool,
 }
 
 /// The form of the outputs.

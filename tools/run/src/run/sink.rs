@@ -1,60 +1,55 @@
 //! Where the outputs of a run go: to the standard output, or into a comparison with a file.
 
-use super::settings::{OutputForm, Settings};
+use super::printer::{Printer, Shared};
 use super::snapshot::{Snapshot, Snapshots};
-use pasc_console::exit::{Code, Failed};
-use pasc_console::output::Standard;
+use pasc_console::exit::Failed;
 use pasc_testing::expected::Failure;
-use pasc_traces::{Whose, jsonl};
+use pasc_traces::Whose;
 use pasc_vm::frame::Frame;
+use std::path::Path;
 
 /// Takes outputs.
 pub(super) struct Sink<'p> {
-    out: Standard,
-    form: OutputForm,
-    /// Whether lines say who sent them.
-    several: bool,
+    out: Shared,
+    pub(super) printer: Printer,
     /// The messages taken so far.
     pub(super) taken: u64,
-    /// The line of the last message.
-    line: String,
     snapshot: Option<Snapshot<'p>>,
 }
 
 impl<'p> Sink<'p> {
     pub(super) fn open(
-        settings: &Settings,
+        out: Shared,
+        printer: Printer,
+        expect: Option<&Path>,
         processes: Vec<Whose<'p>>,
         snapshots: &Snapshots<'p>,
     ) -> Result<Sink<'p>, Failed> {
+        let snapshot = expect
+            .map(|path| Snapshot::open(path, processes, snapshots))
+            .transpose()?;
+        out.borrow_mut().write(printer.text.as_bytes())?;
         Ok(Sink {
-            out: Standard::new(),
-            form: settings.output,
-            several: processes.len() > 1,
+            out,
+            printer,
             taken: 0,
-            line: String::new(),
-            snapshot: settings
-                .expect
-                .map(|it| Snapshot::open(it, processes, snapshots))
-                .transpose()?,
+            snapshot,
         })
     }
 
-    /// Takes a message, unless a fault has damaged it.
-    pub(super) fn output(&mut self, whose: Whose, bytes: &[u8]) -> Result<(), Failed> {
-        let frame = Frame::parse(bytes).map_err(|refusal| {
-            let text = format!("a message was damaged before it was written: {refusal}");
-            Failed::new(Code::Trap, text)
-        })?;
+    /// Takes a frame with these bytes.
+    pub(super) fn output(
+        &mut self,
+        whose: Whose,
+        frame: &Frame,
+        bytes: &[u8],
+    ) -> Result<(), Failed> {
         self.taken += 1;
-        if self.form == OutputForm::Frames {
-            return self.out.write(bytes);
-        }
-        self.line.clear();
-        jsonl::push_output_line(whose, &frame, bytes, self.several, &mut self.line);
+        let printed = self.printer.print(whose, frame, bytes)?;
         match &mut self.snapshot {
-            Some(snapshot) => snapshot.output(self.line.trim_end()),
-            None => self.out.write(self.line.as_bytes()),
+            _ if printed.is_empty() => Ok(()),
+            Some(snapshot) => snapshot.output(self.printer.text.trim_end()),
+            None => self.out.borrow_mut().write(printed),
         }
     }
 
@@ -71,21 +66,21 @@ impl<'p> Sink<'p> {
 
     /// Writes a line that is no message.
     pub(super) fn note(&mut self, line: &str) -> Result<(), Failed> {
-        self.out.write(line.as_bytes())
+        self.out.borrow_mut().write(line.as_bytes())
     }
 
     pub(super) fn flush(&mut self) -> Result<(), Failed> {
-        self.out.flush()
+        self.out.borrow_mut().flush()
     }
 
     /// Whether nobody reads any more.
     pub(super) fn is_closed(&self) -> bool {
-        self.out.is_closed()
+        self.out.borrow().is_closed()
     }
 
     /// Ends the outputs, and returns whether they were saved as the expected ones. A difference that is not accepted is a failure.
     pub(super) fn finish(&mut self, cut_off: bool) -> Result<bool, Failed> {
-        self.out.flush()?;
+        self.out.borrow_mut().flush()?;
         self.snapshot
             .take()
             .map_or(Ok(false), |it| it.finish(cut_off))

@@ -9,11 +9,17 @@ use serde_json::{Map, json};
 use std::fmt::Write;
 
 /// The line with the whole state of a process; `several` says whether it names the process.
-pub(super) fn state(whose: Whose, state: &Value, several: bool) -> String {
+pub(super) fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> String {
     let program = whose.program;
     let mut line = start(whose, several);
     line.push_str("\"state\": ");
-    json::write(&program.types, program.state_record, state, &mut line);
+    json::write_as(
+        style,
+        &program.types,
+        program.state_record,
+        state,
+        &mut line,
+    );
     line + "}\n"
 }
 
@@ -24,6 +30,7 @@ pub(super) fn changes(
     before: Option<&Value>,
     state: &Value,
     several: bool,
+    style: json::Style,
 ) -> String {
     let types = &whose.program.types;
     let mut line = start(whose, several);
@@ -42,7 +49,7 @@ pub(super) fn changes(
             line.push_str(if first { "" } else { ", " });
             json::quote(&field.name, &mut line);
             line.push_str(": ");
-            json::write(types, field.ty, value, &mut line);
+            json::write_as(style, types, field.ty, value, &mut line);
             first = false;
         }
     }

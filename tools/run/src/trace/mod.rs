@@ -10,7 +10,9 @@ pub(crate) mod writer;
 
 pub use compare::compare;
 pub use convert::convert;
-pub(crate) use convert::skippable;
+#[doc(hidden)]
+pub use convert::convert_files;
+pub(crate) use convert::{next_record, skippable};
 pub use generate::Generator;
 pub use shrink::Shrinker;
 pub use verify::verify;

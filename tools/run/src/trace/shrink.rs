@@ -130,7 +130,7 @@ impl Shrinker<'_> {
         if self.timers == TimersBy::Auto {
             // A timer whose handler fails does not fire again.
             process.timers().fired(&record.frame);
-            record = process.numbered(&record);
+            record = process.numbered(record);
         }
         let violated = process.handle(&record).and_then(|outcome| match outcome {
             Outcome::Failed(error) => Err(Failure::Error(error)),

@@ -6,24 +6,28 @@
 
 mod arrays;
 mod objects;
+mod open;
 
 use super::body::{Cursor, compare, push_bytes, push_value};
+use super::members::Raw;
 use super::read::describe;
-use super::write::is_named;
+use super::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
+use crate::spelling::{self, cited, names};
 use crate::time::{self, Zone};
 use crate::unusable::brief;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use pasc_vm::{Float, Program, Value, wire};
-use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
 use serde_json::{Number, Value as Json};
 use std::cell::Cell;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
-pub(crate) use objects::Key;
+pub(crate) use open::missing;
 
 /// The most memory that defaults add to one value. Without a limit, a short list of `{}` could fill the memory.
 const MAX_DEFAULT_BYTES: usize = 1 << 27;
@@ -33,8 +37,10 @@ const MAX_DEFAULT_BYTES: usize = 1 << 27;
 pub(crate) enum Origin {
     /// A parameter, or a call of the library.
     Setting,
-    /// A message of a trace.
+    /// A message of a trace. Integers may be in quotes, decimals may be numbers, and options may be left out.
     Trace,
+    /// A message that a run is expected to send.
+    Expected,
     /// A message over HTTP. Integers may be in quotes, and a time of day needs its zone.
     Request,
     /// A value of a state. Integers may be in quotes, maps and sets keep their order, and any map may be an array of pairs.
@@ -69,15 +75,34 @@ impl<'p> Context<'p> {
     }
 
     fn is_message(&self) -> bool {
-        matches!(self.origin, Origin::Trace | Origin::Request)
+        matches!(
+            self.origin,
+            Origin::Trace | Origin::Expected | Origin::Request
+        )
+    }
+
+    fn default(&self, record: TypeId, index: usize) -> Option<&FieldDefault> {
+        self.defaults
+            .iter()
+            .find(|default| (default.record, default.field as usize) == (record, index))
+    }
+
+    /// Whether a field cannot be left out.
+    pub(crate) fn is_required(&self, record: TypeId, index: usize) -> bool {
+        let ty = self.types.get(self.types.fields(record)[index].ty);
+        let may_be_none = self.origin == Origin::Trace && matches!(ty, Some(Type::Option { .. }));
+        !may_be_none && self.default(record, index).is_none()
     }
 
     /// Appends the value of a field that is left out.
     fn push_default(&self, record: TypeId, index: usize, out: &mut Vec<u8>) -> Outcome {
         let field = &self.types.fields(record)[index];
-        let is_it = |it: &&FieldDefault| (it.record, it.field as usize) == (record, index);
-        let Some(default) = self.defaults.iter().find(is_it) else {
-            return refuse(format_args!("the field `{}` is missing", field.name));
+        let Some(default) = self.default(record, index) else {
+            if self.is_required(record, index) {
+                return refuse(format_args!("the field `{}` is missing", field.name));
+            }
+            out.push(0);
+            return Ok(());
         };
         self.default_bytes
             .update(|sum| sum + memory(&default.value));
@@ -148,15 +173,25 @@ pub(crate) struct Typed<'a> {
     context: &'a Context<'a>,
     ty: TypeId,
     out: &'a mut Vec<u8>,
+    /// Set inside a field of another system's record.
+    open: Option<open::Open<'a>>,
 }
 
 impl<'a> Typed<'a> {
     pub(crate) fn new(context: &'a Context<'a>, ty: TypeId, out: &'a mut Vec<u8>) -> Typed<'a> {
-        Typed { context, ty, out }
+        Typed {
+            context,
+            ty,
+            out,
+            open: None,
+        }
     }
 
     fn part(&mut self, ty: TypeId) -> Typed<'_> {
-        Typed::new(self.context, ty, self.out)
+        Typed {
+            open: self.open,
+            ..Typed::new(self.context, ty, self.out)
+        }
     }
 
     /// The type of a value that is not `null`. An option that does not name its content stands for that content.
@@ -205,7 +240,7 @@ impl<'a> Typed<'a> {
 
     fn string(mut self, text: &str) -> Outcome {
         let origin = self.context.origin;
-        let takes_quoted = matches!(origin, Origin::Request | Origin::Dump);
+        let takes_quoted = matches!(origin, Origin::Trace | Origin::Request | Origin::Dump);
         match self.present() {
             Some(Type::Address)
                 if self.context.is_message() && !(1..=MAX_ADDRESS_BYTES).contains(&text.len()) =>
@@ -242,16 +277,50 @@ impl<'a> Typed<'a> {
         }
     }
 
+    /// Whether the value is a `Decimal` of a trace, or an option of one.
+    fn takes_decimal(&self) -> bool {
+        let types = self.context.types;
+        let ty = match types.get(self.ty) {
+            Some(Type::Option { value }) => types.get(*value),
+            ty => ty,
+        };
+        self.context.origin == Origin::Trace && ty.is_some_and(|ty| is_decimal(types, ty))
+    }
+
+    /// Reads a `Decimal` from its digits, which serde would round to a float, or else as a record.
+    fn decimal(mut self, json: &str) -> Outcome {
+        if json.starts_with(['{', 'n']) {
+            return self.nested(json);
+        }
+        let text = Raw::Json(json).text().or_else(refuse)?;
+        let parts = spelling::numbers::Number::plain(&text).and_then(|number| number.decimal());
+        let parts =
+            parts.or_else(|why| refuse(format_args!("{} {}", cited(&text), why.problem())))?;
+        self.present();
+        parts.into_iter().try_for_each(|part| self.push_word(part))
+    }
+
     /// Appends the tag of a variant, and returns the types that it carries.
     fn variant(&mut self, name: &str) -> Outcome<&'a [TypeId]> {
         let types = self.context.types;
         let variants = types.variants(self.ty);
-        let Some(tag) = variants.iter().position(|it| it.name == name) else {
+        let known = variants.iter().map(|variant| variant.name.as_str());
+        let found = names::find(name, known, |known, name| {
+            self.open.is_some() && names::alike(known, name)
+        })
+        .or_else(|pair| {
+            let [first, second] = pair.map(|tag| &variants[tag].name);
+            refuse(format_args!(
+                "{} matches both `{first}` and `{second}`",
+                cited(name)
+            ))
+        });
+        let Some(tag) = found? else {
             let hint = did_you_mean(name, variants.iter().map(|it| it.name.as_str()));
             return refuse(format_args!(
-                "{} has no variant `{}`{hint}",
+                "{} has no variant {}{hint}",
                 types.name(self.ty),
-                brief(name)
+                cited(name)
             ));
         };
         self.out.push(tag as u8);
@@ -324,7 +393,14 @@ impl<'de> DeserializeSeed<'de> for Typed<'_> {
     type Value = Outcome;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Outcome, D::Error> {
-        deserializer.deserialize_any(self)
+        if let Some(open) = self.open {
+            let json = <&RawValue>::deserialize(deserializer)?;
+            Ok(self.open_element(open, Raw::Json(json.get())))
+        } else if self.takes_decimal() {
+            Ok(self.decimal(Box::<RawValue>::deserialize(deserializer)?.get()))
+        } else {
+            deserializer.deserialize_any(self)
+        }
     }
 }
 

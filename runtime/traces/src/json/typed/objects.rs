@@ -3,16 +3,15 @@
 use super::arrays::Fixed;
 use super::{Mismatch, Outcome, Typed, check_carries, plain_integer, refuse};
 use crate::json::body::push_bytes;
+use crate::json::parse::Key;
 use crate::json::read::unhex;
 use crate::json::write::has_text_keys;
 use crate::near::did_you_mean;
 use crate::unusable::brief;
 use pasc_vm::types::{Field, Type, TypeId};
-use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, Visitor};
+use serde::de::{IgnoredAny, MapAccess};
 use serde_json::{Map, Value as Json};
 use smallvec::{SmallVec, smallvec};
-use std::borrow::Cow;
-use std::fmt;
 use std::ops::Range;
 
 impl Typed<'_> {
@@ -202,31 +201,4 @@ fn skip_rest<'de, A: MapAccess<'de>>(mut entries: A) -> Result<bool, A::Error> {
         has_more = true;
     }
     Ok(has_more)
-}
-
-/// Reads a string, without copying it unless it has escapes.
-pub(crate) struct Key;
-
-impl<'de> DeserializeSeed<'de> for Key {
-    type Value = Cow<'de, str>;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
-        deserializer.deserialize_str(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Key {
-    type Value = Cow<'de, str>;
-
-    fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        f.write_str("a string")
-    }
-
-    fn visit_borrowed_str<E>(self, text: &'de str) -> Result<Self::Value, E> {
-        Ok(Cow::Borrowed(text))
-    }
-
-    fn visit_str<E>(self, text: &str) -> Result<Self::Value, E> {
-        Ok(Cow::Owned(text.to_owned()))
-    }
 }

@@ -1,8 +1,12 @@
 //! `pasc run`: gives a trace to one process or several, and prints what they send.
 
+mod job;
 mod recorded;
 
+pub use recorded::{options_for, reads_foreign};
+
 use super::coverage::CoverageArgs;
+use super::files::FileArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
 use crate::cli::process::{limits, params};
@@ -10,7 +14,7 @@ use crate::cli::{PROGRAM, assignment, placement};
 use crate::coverage::Coverage;
 use crate::load;
 use crate::process::{Subject, TimersBy};
-use crate::run::{OutputForm, Settings, Snapshots, StateForm, StatsForm, find_process};
+use crate::run::{Format, OutputForm, Settings, Snapshots, StateForm, StatsForm, find_process};
 use clap::Args;
 use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
@@ -32,6 +36,9 @@ Examples:
   Print what the program sends:
     pasc run bank.pasc --trace trace.jsonl
 
+  Read each row of another system's file as a `Payment`, and print the replies as CSV:
+    pasc run bank.pasc --trace statement.csv --as Payment --output csv
+
   Save the output, then check that a later run prints the same:
     pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl --accept
     pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl
@@ -45,9 +52,12 @@ pub struct RunArgs {
     /// Program to run: a source file, or a file that `pasc build` wrote
     #[arg(required_unless_present = "process", value_name = "PROGRAM")]
     file: Option<PathBuf>,
-    /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
-    #[arg(long, value_name = "FILE")]
-    trace: PathBuf,
+    /// Further files to read after the trace, as in `--trace logs/*.csv`
+    #[arg(value_name = "FILE")]
+    more: Vec<PathBuf>,
+    /// File with the inputs: a trace, or with `--as` CSV or JSON; it can be gzipped, and `-` reads stdin; can be repeated
+    #[arg(long, value_name = "FILE", required = true)]
+    trace: Vec<PathBuf>,
     /// Start from the state in a backup or in the directory of a stopped node, which stays as it is
     #[arg(long, value_name = "STATE", conflicts_with = "compare")]
     from: Option<PathBuf>,
@@ -86,8 +96,17 @@ pub struct RunArgs {
     #[arg(long, value_enum, value_name = "FORMAT", num_args = 0..=1, require_equals = true, default_missing_value = "text")]
     stats: Option<StatsForm>,
     /// Format for printing the messages that the program sends
-    #[arg(long, value_enum, default_value_t = OutputForm::Jsonl, value_name = "FORMAT")]
-    output: OutputForm,
+    #[arg(long, value_enum, default_value_t = Format::Jsonl, value_name = "FORMAT")]
+    output: Format,
+    /// Print only the messages of this type; can be repeated
+    #[arg(long, value_name = "MESSAGE")]
+    only: Vec<String>,
+    /// With `--output bodies` or `csv`: how to print a `duration` [default: auto]
+    #[arg(long, value_enum, value_name = "FORM", hide_short_help = true)]
+    durations: Option<job::DurationForm>,
+    /// With `--output csv`: do not put `'` in front of text that a spreadsheet would run as a formula
+    #[arg(long, hide_short_help = true)]
+    no_escape: bool,
     /// Set a parameter of the program
     ///
     /// Write a duration as `3d`, `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
@@ -111,9 +130,15 @@ pub struct RunArgs {
     /// Run an additional process, which can exchange messages with the others; can be repeated
     #[arg(long, value_name = "ADDRESS=PROGRAM", value_parser = placement, help_heading = PROGRAM)]
     process: Vec<(String, String)>,
-    /// When to fire timers
-    #[arg(long, value_enum, default_value_t = TimersBy::Trace, value_name = "WHEN", help_heading = TRACE)]
-    timers: TimersBy,
+    /// Run as a service would: fire timers, handle messages to `self`, and run a late input at the latest time so far [default with `--as`]
+    #[arg(long, help_heading = TRACE)]
+    as_service: bool,
+    /// Let this much time pass after the last input, such as `1h`; implies `--as-service`
+    #[arg(long, value_name = "DURATION", conflicts_with = "timers", help_heading = TRACE)]
+    advance: Option<String>,
+    /// When to fire timers [default: trace, or auto with `--as-service`]
+    #[arg(long, value_enum, value_name = "WHEN", help_heading = TRACE)]
+    timers: Option<TimersBy>,
     /// Stop after this many inputs; an input is a message, a timer that fires, or the start of a process
     #[arg(long, value_name = "COUNT", help_heading = TRACE)]
     until: Option<u64>,
@@ -123,6 +148,8 @@ pub struct RunArgs {
     /// `--malformed skip` is the earlier spelling of `--skip-malformed`
     #[arg(long, hide = true, value_parser = ["stop", "skip"])]
     malformed: Option<String>,
+    #[command(flatten)]
+    files: FileArgs,
     /// Flip a bit just before the program handles an input
     ///
     /// INPUT is the number of the input, starting at 1. BIT is the number of the bit, starting at 0. PLACE can be:
@@ -198,7 +225,9 @@ fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Resu
     if let [mode] = args.mode[..] {
         return run_in(mode, args, node, review);
     }
-    if args.trace.as_os_str() == "-" || args.trace.metadata().is_ok_and(|it| !it.is_file()) {
+    if args.traces().any(|trace| {
+        trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
+    }) {
         return Err(Failed::usage(
             "each `--mode` reads the trace again, so it must be a regular file",
         ));
@@ -226,18 +255,20 @@ fn run_in(
     };
     let settings = Settings {
         mode,
-        timers: args.timers,
+        timers: args.timers.unwrap_or(args.usual_timers()),
         until: args.until,
         skips_malformed: args.skip_malformed || args.malformed.as_deref() == Some("skip"),
         checks_invariants: args.check,
         repairs: args.repair && mode != ModeName::Plain,
         flips: &args.flip,
-        output: args.output,
+        // The job has the format.
+        output: OutputForm::Jsonl,
         expect: args.expect.as_deref(),
         state: args.state,
         stats: args.stats,
     };
     let (paths, mut subjects) = subjects(args)?;
+    let job = args.job(&subjects, review)?;
     let saved = args.from.as_deref().map(|path| SavedState {
         path,
         process: args.of.as_deref(),
@@ -266,14 +297,7 @@ fn run_in(
         ));
     }
     let (code, observed) = observer::collect(|| {
-        crate::run::run_from(
-            state,
-            &subjects,
-            &builds,
-            &args.trace,
-            &settings,
-            &snapshots,
-        )
+        crate::run::run_from(state, &subjects, &builds, &job, &settings, &snapshots)
     });
     if let Some(program) = covered.filter(|_| code.is_ok()) {
         let mut coverage = Coverage::default();
@@ -291,7 +315,7 @@ fn run_in(
         subjects
             .iter_mut()
             .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return crate::run::run_from(None, &subjects, &[], &args.trace, &settings, &snapshots);
+        return crate::run::run_from(None, &subjects, &[], &job, &settings, &snapshots);
     }
     code
 }
@@ -302,7 +326,7 @@ fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject]) -> bool {
         |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
     let checks_more = args.compare || args.check || args.from.is_some() || !args.flip.is_empty();
     args.expect.as_deref().is_some_and(Path::is_file)
-        && args.trace.is_file()
+        && args.traces().all(|trace| trace.is_file())
         && !checks_more
         && subjects.iter().any(measures)
 }

@@ -1,16 +1,17 @@
 //! The options that a file of expected outputs records in its first line, so that `pasc test --all` can run its trace again.
 
 use super::RunArgs;
+use crate::cli::files::FileArgs;
 use crate::folder::canonical;
 use crate::process::TimersBy;
-use clap::Parser;
+use clap::{Args, Command, Parser};
 use pasc_console::exit::Failed;
 use pasc_testing::expected::read_options;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-/// The options that change the outputs. No other one is taken from a file.
-const RECORDED: [&str; 10] = [
+/// The options that change the outputs, besides those of [`FileArgs`]. No other one is taken from a file.
+const RECORDED: [&str; 14] = [
     "--self",
     "--param",
     "--limit",
@@ -21,9 +22,15 @@ const RECORDED: [&str; 10] = [
     "--until",
     "--skip-malformed",
     "--check",
+    SERVICE,
+    "--advance",
+    "--only",
+    "--trace",
 ];
 
-/// Programs are named relative to the file of expected outputs.
+const SERVICE: &str = "--as-service";
+
+/// Programs, and the files after the first trace, are named relative to the file of expected outputs.
 pub(super) fn options(args: &RunArgs) -> Vec<String> {
     let mut options = Vec::from_iter(args.own.iter().map(|it| format!("--self={it}")));
     options.extend(
@@ -46,15 +53,70 @@ pub(super) fn options(args: &RunArgs) -> Vec<String> {
     let others = [
         (args.seed != 0).then(|| format!("--seed={}", args.seed)),
         (args.incarnation != 0).then(|| format!("--incarnation={}", args.incarnation)),
-        (args.timers == TimersBy::Auto).then(|| "--timers=auto".to_owned()),
+        args.as_service.then(|| SERVICE.to_owned()),
+        args.advance
+            .as_ref()
+            .map(|time| format!("--advance={time}")),
+        args.timers
+            .filter(|timers| *timers != args.usual_timers())
+            .map(|timers| match timers {
+                TimersBy::Auto => "--timers=auto".to_owned(),
+                TimersBy::Trace => "--timers=trace".to_owned(),
+            }),
         args.until.map(|it| format!("--until={it}")),
         (args.skip_malformed || args.malformed.as_deref() == Some("skip"))
             .then(|| "--skip-malformed".to_owned()),
         args.check.then(|| "--check".to_owned()),
-        args.file.is_none().then(|| NO_PROGRAM.to_owned()),
     ];
     options.extend(others.into_iter().flatten());
+    options.extend(args.files.words());
+    options.extend(args.only.iter().map(|name| format!("--only={name}")));
+    options.extend(
+        args.traces()
+            .skip(1)
+            .map(|trace| format!("--trace={}", relative(trace, &folder).display())),
+    );
+    options.extend(args.file.is_none().then(|| NO_PROGRAM.to_owned()));
     options
+}
+
+fn name_of(option: &str) -> &str {
+    option.split('=').next().unwrap_or(option)
+}
+
+fn is_for_files(option: &str) -> bool {
+    let command = FileArgs::augment_args(Command::new("files"));
+    let mut names = command
+        .get_arguments()
+        .filter_map(|argument| argument.get_long());
+    names.any(|name| name_of(option).strip_prefix("--") == Some(name))
+}
+
+/// Whether these options read another system's records.
+pub fn reads_foreign(options: &[String]) -> bool {
+    options
+        .iter()
+        .any(|option| ["--as", "--type-field"].contains(&name_of(option)))
+}
+
+/// The options of a trace. A new trace is read and run like the project's first one, whose outputs are in `expected.jsonl`.
+pub fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, Failed> {
+    if expected.exists() {
+        return Ok(read_options(expected)?);
+    }
+    let folder = canonical(folder_of(trace));
+    let project = folder
+        .parent()
+        .filter(|_| folder.ends_with("traces"))
+        .unwrap_or(&folder);
+    let mut options = read_options(&project.join("expected.jsonl")).unwrap_or_default();
+    options.retain(|option| {
+        option == SERVICE || name_of(option) == "--advance" || is_for_files(option)
+    });
+    if reads_foreign(&options) && pasc_traces::jsonl::is_trace(trace) {
+        return Ok(vec![SERVICE.to_owned()]);
+    }
+    Ok(options)
 }
 
 /// Stands among the options if all processes come from `--process`.
@@ -86,19 +148,16 @@ struct Recorded {
 }
 
 pub(super) fn arguments(program: &Path, trace: &Path, expected: &Path) -> Result<RunArgs, Failed> {
-    let mut options = match expected.exists() {
-        true => read_options(expected)?,
-        false => Vec::new(),
-    };
+    let mut options = options_for(trace, expected)?;
     let has_program = options.pop_if(|it| it == NO_PROGRAM).is_none();
     let wrong =
         |why: &str| Failed::file(expected.display(), format!("its options are wrong: {why}"));
     if let Some(other) = options
         .iter()
-        .find(|it| !RECORDED.contains(&it.split('=').next().unwrap_or(it)))
+        .find(|option| !RECORDED.contains(&name_of(option)) && !is_for_files(option))
     {
         return Err(wrong(&format!(
-            "`{other}` is not one of {}",
+            "`{other}` is not one of {}, or an option for other systems' files",
             RECORDED.join(", ")
         )));
     }
@@ -132,6 +191,9 @@ pub(super) fn arguments(program: &Path, trace: &Path, expected: &Path) -> Result
         if beside.exists() {
             *program = beside.display().to_string();
         }
+    }
+    for further in &mut args.trace[1..] {
+        *further = folder_of(expected).join(&further);
     }
     Ok(args)
 }

@@ -1,0 +1,196 @@
+//! Splits the lines of a table into cells.
+//!
+//! csv-core finds where each cell ends. It accepts any input, so this file adds the check that a stray quote swallows no rows.
+
+use super::{MAX_RECORD_BYTES, TableOptions};
+use crate::json::members::MAX_MEMBERS;
+use csv_core::{ReadFieldResult, ReaderBuilder, Terminator};
+use std::ops::Range;
+
+/// Stands for the delimiter of a table with one column. UTF-8 never contains it.
+const NO_DELIMITER: u8 = 0xff;
+
+/// One row at a time.
+pub(super) struct Cells {
+    parser: csv_core::Reader,
+    delimiter: u8,
+    has_quotes: bool,
+    keeps_spaces: bool,
+    /// The lines of the row, followed by the cells that had doubled quotes.
+    text: String,
+    /// Where the lines end.
+    row_bytes: usize,
+    cells: Vec<Range<usize>>,
+    /// The start of a quoted cell that continues on the next line.
+    open_cell: Option<usize>,
+    /// The cells that lost spaces, in all rows.
+    pub(super) trimmed: u64,
+}
+
+/// Why a row cannot be split.
+#[derive(Clone, Copy)]
+pub(super) enum Flaw {
+    StrayQuote,
+    TooLong,
+    TooWide,
+}
+
+impl Flaw {
+    pub(super) fn text(self) -> String {
+        const ADVICE: &str = "if quotes are ordinary characters in this file, add `--no-quotes`";
+        match self {
+            Flaw::StrayQuote => {
+                format!("a quote opens a cell here, but no quote closes that cell; {ADVICE}")
+            }
+            Flaw::TooLong => format!(
+                "too large; a record has at most {} MiB, and a quote in this one is still open; {ADVICE}",
+                MAX_RECORD_BYTES >> 20
+            ),
+            Flaw::TooWide => format!("too large; a row has at most {MAX_MEMBERS} cells"),
+        }
+    }
+}
+
+impl Cells {
+    pub(super) fn new(delimiter: Option<u8>, options: &TableOptions) -> Cells {
+        let delimiter = delimiter.unwrap_or(NO_DELIMITER);
+        Cells {
+            parser: ReaderBuilder::new()
+                .delimiter(delimiter)
+                .terminator(Terminator::Any(b'\n'))
+                .build(),
+            delimiter,
+            has_quotes: !options.has_no_quotes,
+            keeps_spaces: options.keeps_spaces,
+            text: String::new(),
+            row_bytes: 0,
+            cells: Vec::new(),
+            open_cell: None,
+            trimmed: 0,
+        }
+    }
+
+    /// Takes a line without its `\n`. The row is complete unless [`Cells::continues`].
+    pub(super) fn push_line(&mut self, mut line: &str) -> Result<(), Flaw> {
+        if !self.continues() {
+            self.text.clear();
+            self.cells.clear();
+            line = line.trim_start_matches('\u{feff}');
+        }
+        let start = self.text.len();
+        if start > 0 && start + line.len() > MAX_RECORD_BYTES {
+            return Err(Flaw::TooLong);
+        }
+        self.text.extend([line, "\n"]);
+        if self.continues() || self.has_quotes && line.contains('"') {
+            self.split_quoted(start)?;
+        } else {
+            self.split_plain()?;
+        }
+        if !self.continues() {
+            self.row_bytes = self.text.len() - 1;
+            for index in 0..self.cells.len() {
+                self.cells[index] = self.content(self.cells[index].clone())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn split_plain(&mut self) -> Result<(), Flaw> {
+        let mut start = 0;
+        for (at, byte) in self.text.bytes().enumerate() {
+            if byte == self.delimiter || byte == b'\n' {
+                if self.cells.len() == MAX_MEMBERS {
+                    return Err(Flaw::TooWide);
+                }
+                self.cells.push(start..at);
+                start = at + 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn split_quoted(&mut self, mut at: usize) -> Result<(), Flaw> {
+        let bytes = self.text.as_bytes();
+        let mut unused = [0; 256];
+        while at < bytes.len() {
+            let start = *self.open_cell.get_or_insert_with(|| {
+                // A quote also opens a cell after the space that people type behind a comma.
+                let spaces = bytes[at..].iter().take_while(|byte| **byte == b' ').count();
+                if bytes[at + spaces] == b'"' && self.delimiter != b' ' {
+                    at += spaces;
+                }
+                at
+            });
+            let (result, read, _) = self.parser.read_field(&bytes[at..], &mut unused);
+            at += read;
+            if let ReadFieldResult::Field { .. } = result {
+                if self.cells.len() == MAX_MEMBERS {
+                    return Err(Flaw::TooWide);
+                }
+                self.cells.push(start..at - 1);
+                self.open_cell = None;
+            }
+        }
+        Ok(())
+    }
+
+    /// A cell without its quotes, or without the spaces around it.
+    fn content(&mut self, cell: Range<usize>) -> Result<Range<usize>, Flaw> {
+        let bytes = &self.text.as_bytes()[cell.clone()];
+        if !matches!(bytes, [b'"' | b' ', ..] | [.., b' ']) {
+            return Ok(cell);
+        }
+        let written = self.text[cell.clone()].trim_end_matches(' ');
+        let Some(opened) = written.strip_prefix('"').filter(|_| self.has_quotes) else {
+            if self.keeps_spaces || !matches!(bytes, [b' ', ..] | [.., b' ']) {
+                return Ok(cell);
+            }
+            self.trimmed += 1;
+            let end = cell.start + written.len();
+            return Ok(end - written.trim_start_matches(' ').len()..end);
+        };
+        let inner = opened.strip_suffix('"');
+        match inner {
+            Some(inner) if !inner.contains('"') => Ok(cell.start + 1..cell.start + 1 + inner.len()),
+            Some(inner) if inner.split("\"\"").all(|part| !part.contains('"')) => {
+                let content = inner.replace("\"\"", "\"");
+                self.text += &content;
+                Ok(self.text.len() - content.len()..self.text.len())
+            }
+            _ if written.contains('\n') => Err(Flaw::StrayQuote),
+            // These quotes belong to the text, as in `"Best" coffee`.
+            _ => Ok(cell),
+        }
+    }
+
+    pub(super) fn continues(&self) -> bool {
+        self.open_cell.is_some()
+    }
+
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = &str> + DoubleEndedIterator + Clone {
+        self.cells.iter().map(|cell| &self.text[cell.clone()])
+    }
+
+    /// The row as it is written.
+    pub(super) fn row(&self) -> &str {
+        &self.text[..self.row_bytes]
+    }
+
+    /// A row such as `""` or `"",,` is not blank: that is how a record with only empty fields is written.
+    pub(super) fn is_blank(&self) -> bool {
+        let is_record = || {
+            self.row()
+                .strip_prefix('"')
+                .is_some_and(|rest| rest.matches('"').count() == 1)
+        };
+        self.iter().all(|cell| cell.trim().is_empty()) && !is_record()
+    }
+
+    /// The number of cells up to the last one that is not empty.
+    pub(super) fn used(&self) -> usize {
+        self.iter()
+            .rposition(|cell| !cell.is_empty())
+            .map_or(0, |last| last + 1)
+    }
+}

@@ -1,0 +1,168 @@
+//! Names, numbers and times as other systems spell them.
+//!
+//! A text with one meaning is read. A text with two is refused, and the error names the option that decides.
+
+pub mod names;
+pub mod numbers;
+pub mod times;
+
+use numbers::Mark;
+use times::DateOrder;
+
+/// What the options say about the values of one field.
+#[derive(Clone, Default, Debug)]
+pub struct Spelling {
+    pub decimal_mark: Option<Mark>,
+    /// A currency or unit that may stand beside a number.
+    pub symbol: Option<String>,
+    pub date_order: Option<DateOrder>,
+    /// A format of `strftime`.
+    pub date_format: Option<String>,
+    /// The unit of a bare number that stands for a time.
+    pub unit_nanos: Option<i64>,
+    /// The zone of a time that names none. Without it, such a time of day is refused.
+    pub utc_offset_seconds: Option<i32>,
+    /// Texts that stand for a missing value.
+    pub nulls: Vec<String>,
+}
+
+/// One option for a [`Spelling`].
+#[derive(Clone, Debug)]
+pub enum Setting {
+    DecimalMark(Mark),
+    Symbol(String),
+    DateOrder(DateOrder),
+    DateFormat(String),
+    UnitNanos(i64),
+    UtcOffsetSeconds(i32),
+    Null(String),
+}
+
+impl Spelling {
+    /// The spelling of a field in a file. A setting for that field wins over one for all fields.
+    pub fn of_field(
+        settings: &[(Option<String>, Setting)],
+        is_field: impl Fn(&str) -> bool,
+    ) -> Spelling {
+        let mut spelling = Spelling {
+            utc_offset_seconds: Some(0),
+            ..Spelling::default()
+        };
+        let general = settings.iter().filter(|(field, _)| field.is_none());
+        let own = settings
+            .iter()
+            .filter(|(field, _)| field.as_deref().is_some_and(&is_field));
+        for (_, setting) in general.chain(own).cloned() {
+            match setting {
+                Setting::DecimalMark(mark) => spelling.decimal_mark = Some(mark),
+                Setting::Symbol(symbol) => spelling.symbol = Some(symbol),
+                Setting::DateOrder(order) => spelling.date_order = Some(order),
+                Setting::DateFormat(format) => spelling.date_format = Some(format),
+                Setting::UnitNanos(unit) => spelling.unit_nanos = Some(unit),
+                Setting::UtcOffsetSeconds(offset) => spelling.utc_offset_seconds = Some(offset),
+                Setting::Null(text) => spelling.nulls.push(text),
+            }
+        }
+        spelling
+    }
+}
+
+/// Why a text is not read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unreadable {
+    NotNumber,
+    AmbiguousNumber,
+    /// The number contradicts `--decimal-mark`.
+    OtherMark,
+    /// The number contradicts an earlier one of its field.
+    MixedMarks,
+    NotWhole,
+    TooLarge,
+    TooPrecise,
+    NotBool,
+    NotTime,
+    AmbiguousDate,
+    MixedOrders,
+    NoUnit,
+    NoZone,
+}
+
+impl Unreadable {
+    /// What to say after the value.
+    pub(crate) fn problem(self) -> &'static str {
+        match self {
+            Unreadable::NotNumber => "is not a number",
+            Unreadable::AmbiguousNumber => {
+                "is ambiguous: its separator could mark decimals or thousands"
+            }
+            Unreadable::OtherMark => "does not fit the given decimal mark",
+            Unreadable::MixedMarks => {
+                "has a different decimal mark from earlier values of this field"
+            }
+            Unreadable::NotWhole => "is not a whole number",
+            Unreadable::TooLarge => "is too large for the field's type",
+            Unreadable::TooPrecise => "has more digits than the field's type can hold",
+            Unreadable::NotBool => "is not `true`, `false`, `yes`, `no`, `1` or `0`",
+            Unreadable::NotTime => "is not a valid time or duration",
+            Unreadable::AmbiguousDate => {
+                "is ambiguous: the order of day, month and year is unclear"
+            }
+            Unreadable::MixedOrders => {
+                "has day and month in a different order from earlier values of this field"
+            }
+            Unreadable::NoUnit => "has no unit, so it cannot be read as a time or duration",
+            Unreadable::NoZone => "has no zone; add `Z` for UTC, or an offset such as `+02:00`",
+        }
+    }
+
+    /// What the person who runs the file can do.
+    pub(crate) fn advice(self) -> Option<&'static str> {
+        Some(match self {
+            Unreadable::NotNumber => {
+                "`--null TEXT` reads a text as a missing value, and `--symbol TEXT` allows a currency or unit"
+            }
+            Unreadable::AmbiguousNumber | Unreadable::MixedMarks => {
+                "choose with `--decimal-mark point` or `--decimal-mark comma`"
+            }
+            Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` gives one field its own",
+            Unreadable::NotWhole => "declare the field as `Decimal` or `float`",
+            Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit",
+            Unreadable::NotBool => "`--null TEXT` reads a text as a missing value",
+            Unreadable::NotTime => {
+                "check `--date-order`, or describe the spelling, as in `--date-format '%Y%m%d %H%M'`"
+            }
+            Unreadable::AmbiguousDate | Unreadable::MixedOrders => {
+                "choose with `--date-order dmy`, `mdy` or `ymd`"
+            }
+            Unreadable::NoUnit => {
+                "choose with `--time-unit s`, `ms`, `us` or `ns`, or describe a date, as in `--date-format %Y%m%d`"
+            }
+            Unreadable::NoZone => return None,
+        })
+    }
+}
+
+pub(crate) fn boolean(text: &str) -> Result<bool, Unreadable> {
+    let is_among = |words: [&str; 5]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is_among(["true", "1", "yes", "t", "y"]) {
+        Ok(true)
+    } else if is_among(["false", "0", "no", "f", "n"]) {
+        Ok(false)
+    } else {
+        Err(Unreadable::NotBool)
+    }
+}
+
+/// The start of a text from a file, in backticks, and without characters that a terminal would act on.
+pub fn cited(text: &str) -> String {
+    const MAX_CHARS: usize = 60;
+    let mut shown = String::from("`");
+    for char in text.chars().take(MAX_CHARS) {
+        match char {
+            '"' | '\'' | '\\' => shown.push(char),
+            _ => shown.extend(char.escape_debug()),
+        }
+    }
+    shown.extend(text.chars().nth(MAX_CHARS).map(|_| '…'));
+    shown + "`"
+}

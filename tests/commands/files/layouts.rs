@@ -1,0 +1,211 @@
+//! However a file is saved, it gives the same records, or an error that names the cause.
+
+use super::{Desk, gzip};
+use crate::common::{as_powershell_saves, assert_has, content, pasc};
+
+const FIELDS: &str = "payee_name: text, amount: Decimal";
+const BODIES: &str = "{\"payee_name\": \"Café, Nord\", \"amount\": 1234.35}\n{\"payee_name\": \"007\", \"amount\": -0.29}";
+const CSV: &str = "Id,Payee Name,Amount\n7,\"Café, Nord\",1234.35\n8,007,-0.29\n";
+const FIRST: &str =
+    r#"{"meta": {"x": [null, "}"]}, "payeeName": "Caf\u00e9, Nord", "amount": 1234.35}"#;
+const SECOND: &str = r#"{"AMOUNT": "-0.29", "_payee-name": "007"}"#;
+
+#[test]
+fn a_table_is_read_as_spreadsheets_save_it() {
+    let desk = Desk::echo("tables", FIELDS);
+    let german = "Statement\r\nAmount;in euros\r\n\r\nAMOUNT;PAYEE_NAME\r\n1.234,35;Café, Nord\r\n;\r\n-0,29;007";
+    for text in [
+        CSV.to_owned(),
+        format!("\u{feff}{CSV}\n  \n,,\n"),
+        format!("sep=,\n{CSV}"),
+        CSV.replace('\n', "\r"),
+        CSV.replace('\n', ",\n"),
+        CSV.replace("7,", "7, "),
+        CSV.replace(
+            "\n8",
+            "\n\u{feff}Id,Payee Name,Amount\n\"two\n\n\"\"lines\"\"\"",
+        ),
+        german.replace(';', "|"),
+    ] {
+        desk.reads(text, "", BODIES);
+    }
+    desk.reads([gzip(&CSV[..9]), gzip(&CSV[9..])].concat(), "", BODIES);
+    desk.reads(
+        as_powershell_saves(&german.replace(';', "\t").replace('\r', "")),
+        "",
+        BODIES,
+    );
+    let ran = desk.reads(
+        Vec::from_iter(german.chars().map(|char| char as u8)),
+        "",
+        BODIES,
+    );
+    for said in [
+        "semicolons",
+        "Windows-1252",
+        "skipped 3 lines above",
+        "skipped 1 empty row",
+    ] {
+        assert_has(&ran.err, said);
+    }
+    desk.reads(
+        CSV.split_once('\n').unwrap().1,
+        "--no-header --column payee_name=2 --column amount=3",
+        BODIES,
+    );
+    desk.reads(format!("{CSV}Total,1234.06\n"), "--footer Total", BODIES);
+    assert_has(
+        &desk.read(format!("{CSV}Total,,1234.06\n"), "").err,
+        "line of totals",
+    );
+    desk.reads(CSV.replace("Amount", "Amount,Note"), "--short-rows", BODIES);
+    let russian = b"payee_name,amount\n\xca\xe0\xf4\xe5,1\n";
+    desk.refuses(russian, &["input:2", "--encoding"]);
+    desk.reads(
+        russian,
+        "--encoding windows-1251",
+        r#"{"payee_name": "Кафе", "amount": 1}"#,
+    );
+}
+
+#[test]
+fn json_is_read_in_every_layout() {
+    let desk = Desk::echo("json", FIELDS);
+    let array = format!(
+        "[\n  {},\n  {SECOND}\n]",
+        FIRST.replace(", \"", ",\n    \"")
+    );
+    for text in [
+        format!("{FIRST}\r\n\r\n{SECOND}"),
+        format!("{FIRST}{SECOND}"),
+        format!("[{FIRST}][][{SECOND}]"),
+        array.clone(),
+    ] {
+        desk.reads(gzip(text), "", BODIES);
+    }
+    let pages = format!(
+        r#"{{"n": 1, "data": {{"items": [{FIRST}], "more": true}}}} {{"data": {{"items": [{SECOND}]}}, "n": 2}}"#
+    );
+    desk.reads(pages, "--records data.items", BODIES);
+    desk.reads(
+        format!("{{\"after\": {FIRST}}}{{\"after\": {SECOND}}}"),
+        "--body-field after",
+        BODIES,
+    );
+    desk.refuses(format!("{{\"items\": {array}}}"), &["`items`", "--records"]);
+    let ran = desk.reads(
+        format!("{FIRST}\n{{\"amount\":\n{SECOND}\n"),
+        "--skip-malformed",
+        BODIES,
+    );
+    assert_has(&ran.err, "input:2: malformed JSON");
+}
+
+#[test]
+fn a_broken_file_never_ends_silently() {
+    let desk = Desk::echo("broken", FIELDS);
+    desk.refuses(
+        format!("{CSV}9,short\n"),
+        &["input:4", "expected 3 cells, found 2", "--footer"],
+    );
+    desk.refuses(format!("{CSV}9,long,1,\n"), &["input:4", "found 4"]);
+    desk.refuses(format!("{CSV}9,\"open,1\n10,b,2\n"), &["input:4", "quote"]);
+    desk.refuses(
+        format!("{CSV}9,\"open,1\n10,\"b\",2\n"),
+        &["input:4", "quote"],
+    );
+    desk.refuses(
+        [CSV.as_bytes(), b"9,Caf\xe9,1\n"].concat(),
+        &["input:4", "--encoding"],
+    );
+    desk.refuses(
+        CSV.replace("Amount", "Betrag"),
+        &["input:1", "`Betrag`", "--column amount="],
+    );
+    desk.refuses(format!("[{FIRST},{SECOND}"), &["no closing `]`"]);
+    desk.refuses(b"PK\x03\x04\x14", &["save the sheet as CSV"]);
+    let mut packed = gzip(CSV);
+    desk.refuses(&packed[..packed.len() - 3], &["cut off"]);
+    let checksum = packed.len() - 8;
+    packed[checksum] ^= 1;
+    desk.refuses(packed, &["damaged"]);
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn endless_input_is_refused_at_a_limit() {
+    let desk = Desk::echo("endless", FIELDS);
+    for start in [
+        "",
+        CSV,
+        "payee_name,amount\n\"",
+        "{\"a\": \"",
+        "{\"a\": ",
+        FIRST,
+    ] {
+        for byte in *b"a\n,[" {
+            let ran = desk.read(
+                [gzip(start), gzip(vec![byte; 1 << 20]).repeat(100)].concat(),
+                "",
+            );
+            assert!(
+                ran.code == 5 && ran.err.len() < 1000,
+                "{start} {byte}: {}",
+                ran.err
+            );
+        }
+    }
+}
+
+#[test]
+fn several_files_run_in_a_row_and_convert_to_one_trace() {
+    let desk = Desk::echo("several", FIELDS);
+    desk.write("a.csv", CSV);
+    desk.write("b.csv", "amount;payee name\n1,5;b\n");
+    desk.write("c.json", SECOND);
+    let direct = desk.must("run main.pascb --as Row --trace a.csv b.csv c.json");
+    assert_has(direct.summary(), "handled 4,");
+    for trace in ["all.jsonl", "all.frames"] {
+        desk.must(&format!(
+            "trace convert main.pascb a.csv {trace} --trace b.csv --trace c.json --as Row"
+        ));
+        assert_eq!(
+            desk.must(&format!("run main.pascb --trace {trace}")).out,
+            direct.out
+        );
+    }
+    desk.write("all.jsonl.gz", gzip(desk.text("all.jsonl")));
+    assert_has(
+        desk.must("run main.pascb --trace all.frames --trace all.jsonl.gz")
+            .summary(),
+        "handled 8,",
+    );
+    let mistyped = desk.pasc("run main.pascb --as Row --trace a.csv none.csv");
+    assert_eq!((mistyped.code, &*mistyped.out), (5, ""));
+    for output in ["a.csv", "b.csv"] {
+        assert_eq!(
+            desk.pasc(&format!("trace convert main.pascb a.csv {output} --as Row"))
+                .code,
+            2
+        );
+    }
+    for input in ["a.csv", "c.json"] {
+        assert_has(
+            &desk.pasc(&format!("run main.pascb --trace {input}")).err,
+            "`--as MESSAGE`",
+        );
+    }
+}
+
+#[test]
+fn the_example_prints_the_totals_that_it_shows() {
+    let readme = content("examples/spending/README.md");
+    let arguments = readme
+        .lines()
+        .find_map(|line| line.strip_prefix("cargo run -p pasc-run -- "))
+        .unwrap();
+    let ran = pasc(&Vec::from_iter(
+        ["run"].into_iter().chain(arguments.split(' ')),
+    ));
+    assert_has(&readme, &format!("```csv\n{}```", ran.out));
+}

@@ -1,0 +1,341 @@
+//! The options for reading other systems' files, which `pasc run`, `pasc trace convert` and `pasc new --sample` share.
+
+use clap::Args;
+use pasc_console::exit::Failed;
+use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, find_message};
+use pasc_traces::near::did_you_mean;
+use pasc_traces::spelling::numbers::Mark;
+use pasc_traces::spelling::times::{self, DateOrder};
+use pasc_traces::spelling::{Setting, names};
+use pasc_vm::Program;
+use pasc_vm::program::marks::Marks;
+use pasc_vm::types::{Type, TypeId};
+
+const FILES: &str = "Options for other systems' files";
+
+pub(crate) const MARKS: [(&str, Mark); 4] = [
+    ("point", Mark::Point),
+    ("comma", Mark::Comma),
+    (".", Mark::Point),
+    (",", Mark::Comma),
+];
+pub(crate) const ORDERS: [(&str, DateOrder); 3] = [
+    ("dmy", DateOrder::Dmy),
+    ("mdy", DateOrder::Mdy),
+    ("ymd", DateOrder::Ymd),
+];
+pub(crate) const DELIMITERS: [(&str, u8); 6] = [
+    ("comma", b','),
+    ("semicolon", b';'),
+    ("tab", b'\t'),
+    ("bar", b'|'),
+    ("space", b' '),
+    ("\\t", b'\t'),
+];
+const SECOND_NANOS: i64 = 1_000_000_000;
+const UNITS: [(&str, i64); 7] = [
+    ("d", 86_400 * SECOND_NANOS),
+    ("h", 3600 * SECOND_NANOS),
+    ("m", 60 * SECOND_NANOS),
+    ("s", SECOND_NANOS),
+    ("ms", 1_000_000),
+    ("us", 1000),
+    ("ns", 1),
+];
+
+// The values stay text, so that a snapshot can record them as they were given.
+#[derive(Args, Clone, Default, PartialEq)]
+pub struct FileArgs {
+    /// Read each record of a CSV, TSV or JSON file as this message; `--help` lists further options for such files
+    #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
+    pub(crate) message: Option<String>,
+    /// Instead of `--as`: take each record's message from this field
+    #[arg(long, value_name = "COLUMN", conflicts_with = "message", help_heading = FILES)]
+    pub(crate) type_field: Option<String>,
+    /// Take `now` from this field; repeat the option for a date and a time of day in two columns
+    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
+    pub(crate) time_field: Vec<String>,
+    /// Take `sender` from this field [default: the sender is `file`]
+    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
+    sender_field: Option<String>,
+    /// Take the message's fields from this object inside each record
+    #[arg(long, value_name = "COLUMN", help_heading = FILES, hide_short_help = true)]
+    body_field: Option<String>,
+    /// Fill a field from this column: a name, a number from 1, or a path such as `data.object.id`
+    #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES, hide_short_help = true)]
+    pub(crate) column: Vec<String>,
+    /// Read the records from this array inside a JSON object, such as `data.items`
+    #[arg(long, value_name = "PATH", help_heading = FILES, hide_short_help = true)]
+    pub(crate) records: Option<String>,
+    /// Decimal mark of numbers such as `1,250`: `point` or `comma`
+    #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES, hide_short_help = true)]
+    pub(crate) decimal_mark: Vec<String>,
+    /// Allow this currency or unit before or after a number
+    #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES, hide_short_help = true)]
+    pub(crate) symbol: Vec<String>,
+    /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
+    #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES, hide_short_help = true)]
+    pub(crate) date_order: Vec<String>,
+    /// Also read times in this `strftime` format, such as `%Y%m%d`
+    #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES, hide_short_help = true)]
+    date_format: Vec<String>,
+    /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
+    #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES, hide_short_help = true)]
+    time_unit: Vec<String>,
+    /// Zone of times that name none, such as `+01:00` [default: UTC]
+    #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES, hide_short_help = true)]
+    utc_offset: Vec<String>,
+    /// Read this text as a missing value, such as `NA`
+    #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES, hide_short_help = true)]
+    pub(crate) null: Vec<String>,
+    /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
+    #[arg(long, value_name = "NAME", help_heading = FILES, hide_short_help = true)]
+    encoding: Option<String>,
+    /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
+    #[arg(long, value_name = "CHARACTER", help_heading = FILES, hide_short_help = true)]
+    pub(crate) delimiter: Option<String>,
+    /// Skip exactly this many lines at the top [default: find the header]
+    #[arg(long, value_name = "COUNT", help_heading = FILES, hide_short_help = true)]
+    pub(crate) skip_lines: Option<u64>,
+    /// End the table before the first line that starts with this text
+    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new(), help_heading = FILES, hide_short_help = true)]
+    pub(crate) footer: Option<String>,
+    /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
+    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    pub(crate) no_header: bool,
+    /// Read quotes in a table as ordinary characters
+    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    no_quotes: bool,
+    /// Keep the spaces around cells that are not in quotes
+    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    keep_spaces: bool,
+    /// Read the cells that a short row lacks as empty
+    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    short_rows: bool,
+}
+
+/// An option about values: its name, what was given, and how to read that.
+type ValueOption<'a> = (
+    &'static str,
+    &'a [String],
+    fn(&str) -> Result<Setting, String>,
+);
+
+impl FileArgs {
+    pub(crate) fn is_foreign(&self) -> bool {
+        self.message.is_some() || self.type_field.is_some()
+    }
+
+    fn value_options(&self) -> [ValueOption<'_>; 7] {
+        [
+            ("--decimal-mark", &self.decimal_mark, |text| {
+                one_of(&MARKS, text).map(Setting::DecimalMark)
+            }),
+            ("--symbol", &self.symbol, |text| {
+                Ok(Setting::Symbol(text.to_owned()))
+            }),
+            ("--date-order", &self.date_order, |text| {
+                one_of(&ORDERS, text).map(Setting::DateOrder)
+            }),
+            ("--date-format", &self.date_format, |text| {
+                let format = times::is_format(text).then(|| Setting::DateFormat(text.to_owned()));
+                format.ok_or_else(|| "a format such as `%Y-%m-%d %H:%M:%S`".to_owned())
+            }),
+            ("--time-unit", &self.time_unit, |text| {
+                one_of(&UNITS, text).map(Setting::UnitNanos)
+            }),
+            ("--utc-offset", &self.utc_offset, |text| {
+                times::offset(text)
+                    .map(Setting::UtcOffsetSeconds)
+                    .ok_or_else(|| "an offset such as `+01:00`".to_owned())
+            }),
+            ("--null", &self.null, |text| {
+                Ok(Setting::Null(text.to_owned()))
+            }),
+        ]
+    }
+
+    /// The given options about the layout of a file, which a trace has no use for.
+    fn layout_words(&self) -> Vec<String> {
+        let skipped = self.skip_lines.map(|count| count.to_string());
+        let valued = [
+            ("--as", self.message.as_slice()),
+            ("--type-field", self.type_field.as_slice()),
+            ("--time-field", &self.time_field),
+            ("--sender-field", self.sender_field.as_slice()),
+            ("--body-field", self.body_field.as_slice()),
+            ("--records", self.records.as_slice()),
+            ("--delimiter", self.delimiter.as_slice()),
+            ("--skip-lines", skipped.as_slice()),
+            ("--footer", self.footer.as_slice()),
+        ];
+        let switches = [
+            ("--no-header", self.no_header),
+            ("--no-quotes", self.no_quotes),
+            ("--keep-spaces", self.keep_spaces),
+            ("--short-rows", self.short_rows),
+        ];
+        let switches = switches
+            .into_iter()
+            .filter(|(_, is_on)| *is_on)
+            .map(|(name, _)| name.to_owned());
+        valued
+            .into_iter()
+            .flat_map(words_of)
+            .chain(switches)
+            .collect()
+    }
+
+    fn field_words(&self) -> Vec<String> {
+        let values = self.value_options().map(|(name, given, _)| (name, given));
+        values
+            .into_iter()
+            .chain([("--column", &self.column[..])])
+            .flat_map(words_of)
+            .collect()
+    }
+
+    /// The given options, each as one argument.
+    pub fn words(&self) -> Vec<String> {
+        [
+            self.layout_words(),
+            words_of(("--encoding", self.encoding.as_slice())),
+            self.field_words(),
+        ]
+        .concat()
+    }
+
+    /// The options, checked against the programs of a run. An option that could have no effect is refused.
+    pub fn options_for(&self, programs: &[&Program]) -> Result<Options, Failed> {
+        let mut unusable = self.layout_words();
+        if programs
+            .iter()
+            .all(|program| Marks::of(program).open.is_empty())
+        {
+            unusable.extend(self.field_words());
+        }
+        if let Some(word) = unusable.first().filter(|_| !self.is_foreign()) {
+            return Err(Failed::usage(format!(
+                "`{word}` is for other systems' files, so it needs `--as MESSAGE` or `--type-field COLUMN`"
+            )));
+        }
+        if let Some((name, program)) = self.message.as_ref().zip(programs.first()) {
+            find_message(program, name).map_err(|why| Failed::usage(format!("`--as`: {why}")))?;
+        }
+        let options = self.options()?;
+        let is_time =
+            |field: &&String| self.time_field.iter().any(|time| names::alike(time, field));
+        let settings = options
+            .fields
+            .settings
+            .iter()
+            .filter_map(|(field, _)| field.as_ref());
+        let columns = options.fields.columns.iter().map(|(field, _)| field);
+        let named = Vec::from_iter(settings.filter(|field| !is_time(field)).chain(columns));
+        let known = Vec::from_iter(
+            programs
+                .iter()
+                .filter(|_| !named.is_empty())
+                .flat_map(|program| field_names(program)),
+        );
+        if let Some(unknown) = named.into_iter().find(|field| !known.contains(field)) {
+            let hint = did_you_mean(unknown, known.iter().map(String::as_str));
+            return Err(Failed::usage(format!(
+                "the program has no field `{unknown}`; in an option, the name before `=` is that of the program's field{hint}"
+            )));
+        }
+        Ok(options)
+    }
+
+    pub(crate) fn options(&self) -> Result<Options, Failed> {
+        let wrong = |option: &str, text: &str, expected: &str| {
+            Failed::usage(format!("`{option}`: expected {expected}, found `{text}`"))
+        };
+        let mut fields = FieldOptions::default();
+        for (option, given, read) in self.value_options() {
+            for text in given {
+                let (field, value) = super::assignment(text)
+                    .map_or((None, text.clone()), |(field, value)| (Some(field), value));
+                fields.settings.push((
+                    field,
+                    read(&value).map_err(|expected| wrong(option, &value, &expected))?,
+                ));
+            }
+        }
+        for text in &self.column {
+            fields.columns.push(
+                super::assignment(text).map_err(|_| wrong("--column", text, "FIELD=COLUMN"))?,
+            );
+        }
+        let encoding = self.encoding.as_deref().map(|name| {
+            let labels = [name.to_owned(), name.replace('-', "")];
+            let known = labels
+                .iter()
+                .find_map(|label| Encoding::for_label_no_replacement(label.as_bytes()));
+            known.ok_or_else(|| {
+                wrong(
+                    "--encoding",
+                    name,
+                    "a name such as `windows-1250`, `macintosh` or `shift_jis`",
+                )
+            })
+        });
+        let delimiter = self.delimiter.as_deref().map(|text| match text.as_bytes() {
+            [byte] if !b"\"\r\n".contains(byte) => Ok(*byte),
+            _ => one_of(&DELIMITERS, text)
+                .map_err(|_| wrong("--delimiter", text, "one ASCII character, or `tab`")),
+        });
+        Ok(Options {
+            message: self.message.clone(),
+            type_field: self.type_field.clone(),
+            time_fields: self.time_field.clone(),
+            sender_field: self.sender_field.clone(),
+            body_field: self.body_field.clone(),
+            records: self.records.clone(),
+            encoding: encoding.transpose()?,
+            table: TableOptions {
+                delimiter: delimiter.transpose()?,
+                skipped_lines: self.skip_lines,
+                has_no_header: self.no_header,
+                has_no_quotes: self.no_quotes,
+                keeps_spaces: self.keep_spaces,
+                has_short_rows: self.short_rows,
+                footer: self.footer.clone(),
+            },
+            fields,
+        })
+    }
+}
+
+fn words_of((option, values): (&str, &[String])) -> Vec<String> {
+    values
+        .iter()
+        .map(|value| format!("{option}={value}"))
+        .collect()
+}
+
+/// The error lists the choices.
+fn one_of<T: Copy>(choices: &[(&str, T)], text: &str) -> Result<T, String> {
+    let found = choices.iter().find(|(name, _)| *name == text);
+    found.map(|(_, value)| *value).ok_or_else(|| {
+        format!(
+            "one of `{}`",
+            Vec::from_iter(choices.iter().map(|(name, _)| *name)).join("`, `")
+        )
+    })
+}
+
+/// Each field, as `amount` and as `Payment.amount`.
+fn field_names(program: &Program) -> Vec<String> {
+    let mut known = Vec::new();
+    for ty in (0..).map_while(|id| program.types.get(TypeId(id))) {
+        if let Type::Record { name, fields } = ty {
+            known.extend(
+                fields
+                    .iter()
+                    .flat_map(|field| [field.name.clone(), format!("{name}.{}", field.name)]),
+            );
+        }
+    }
+    known
+}

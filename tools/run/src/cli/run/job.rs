@@ -1,0 +1,101 @@
+//! Checks the options that say what a run reads and prints.
+
+use super::RunArgs;
+use crate::process::{Subject, TimersBy};
+use crate::run::{Format, Job, Printing, StatsForm};
+use clap::ValueEnum;
+use pasc_console::exit::Failed;
+use pasc_console::review::Review;
+use pasc_traces::spelling::times::{self, Durations};
+use std::path::PathBuf;
+
+#[derive(Clone, Copy, ValueEnum)]
+pub(super) enum DurationForm {
+    /// A time if it is longer than a year, and otherwise seconds
+    Auto,
+    /// `2030-01-31T08:00:00Z`
+    Time,
+    /// `1.5s`
+    Seconds,
+    /// A number of microseconds
+    Micros,
+}
+
+impl RunArgs {
+    pub(super) fn traces(&self) -> impl Iterator<Item = &PathBuf> {
+        self.trace.iter().chain(&self.more)
+    }
+
+    fn is_service(&self) -> bool {
+        self.as_service || self.advance.is_some() || self.files.is_foreign()
+    }
+
+    pub(super) fn usual_timers(&self) -> TimersBy {
+        if self.is_service() {
+            TimersBy::Auto
+        } else {
+            TimersBy::Trace
+        }
+    }
+
+    pub(super) fn job(&self, subjects: &[Subject], review: &Review) -> Result<Job, Failed> {
+        if let Some(conflict) = self.conflict() {
+            return Err(Failed::usage(conflict));
+        }
+        let advance = self.advance.as_deref().unwrap_or("0");
+        let advance_us = times::span(advance).and_then(|micros| micros.try_into().ok());
+        Ok(Job {
+            files: self.traces().cloned().collect(),
+            reading: self.files.options_for(&Vec::from_iter(
+                subjects.iter().map(|subject| &subject.program),
+            ))?,
+            is_service: self.is_service(),
+            advance_us: advance_us.ok_or_else(|| {
+                Failed::usage(format!(
+                    "`--advance`: expected a duration such as `90s` or `1d`, found `{advance}`"
+                ))
+            })?,
+            printing: Printing {
+                format: self.output,
+                only: self.only.clone(),
+                durations: match self.durations {
+                    None | Some(DurationForm::Auto) => Durations::Auto,
+                    Some(DurationForm::Time) => Durations::Time,
+                    Some(DurationForm::Seconds) => Durations::Seconds,
+                    Some(DurationForm::Micros) => Durations::Micros,
+                },
+                keeps_formulas: self.no_escape,
+            },
+            // A command that writes files has its own handler, which removes the unfinished ones.
+            defers_interrupt: !review.may_accept()
+                && review.project_command.is_none()
+                && !self.coverage.is_wanted(),
+        })
+    }
+
+    fn conflict(&self) -> Option<&'static str> {
+        let is_csv = self.output == Format::Csv;
+        if self.trace.len() > 1 && !self.more.is_empty() {
+            Some(
+                "the order of the files is unclear; put them all after one `--trace`, or give each its own",
+            )
+        } else if self
+            .traces()
+            .filter(|trace| trace.as_os_str() == "-")
+            .count()
+            > 1
+        {
+            Some("stdin can be read only once")
+        } else if is_csv && (self.state.is_some() || self.stats == Some(StatsForm::Json)) {
+            Some(
+                "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`",
+            )
+        } else if self.no_escape && !is_csv {
+            Some("`--no-escape` needs `--output csv`")
+        } else if self.durations.is_some() && !is_csv && self.output != Format::Bodies {
+            Some("`--durations` needs `--output bodies` or `--output csv`")
+        } else {
+            None
+        }
+    }
+}
