@@ -179,7 +179,7 @@ impl<'p> Reader<'p> {
         Ok(true)
     }
 
-    fn open_source(&self, path: &Path, name: &str) -> Result<Source, Unusable> {
+    fn open_source(&mut self, path: &Path, name: &str) -> Result<Source, Unusable> {
         let options = &self.files.options;
         let opened = (self.files.open)(path).and_then(|source| {
             let metadata = path.metadata().ok().filter(|_| path.as_os_str() != "-");
@@ -199,8 +199,15 @@ impl<'p> Reader<'p> {
             )?;
             let header = records.table().map_or(&[][..], |(_, names)| names);
             let started = self.messages.start_file(&self.rules[0], header);
-            started
+            let absent = started
                 .map_err(|why| Unusable::file(format_args!("{name}:{}", records.line()), why))?;
+            // With one file, the warning about fields that no record had says the same.
+            if !absent.is_empty() && (self.source.is_some() || !self.files.paths.is_empty()) {
+                self.notes.push(format!(
+                    "warning: {name} has no column for `{}`",
+                    absent.join("`, `")
+                ));
+            }
             return Ok(Source::Foreign(records));
         }
         let is_binary = match Form::of_name(path) {
@@ -361,6 +368,10 @@ impl<'p> Reader<'p> {
                 let Some(input) =
                     records.read(|found| self.messages.input(&self.rules[0], found.members))?
                 else {
+                    if self.number == 0 {
+                        self.notes
+                            .push(format!("warning: {} has no records", self.name));
+                    }
                     return Ok(None);
                 };
                 self.number = records.line();

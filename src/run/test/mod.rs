@@ -92,7 +92,10 @@ pub(crate) fn test(args: &TestArgs) -> Result<Code, Failed> {
 
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
 fn run_all(args: &TestArgs) -> Result<Code, Failed> {
-    let is_trace = |it: &&PathBuf| it.extension().is_some_and(|it| it == "jsonl");
+    let is_trace = |file: &&PathBuf| {
+        file.extension()
+            .is_some_and(|extension| extension == "jsonl" || extension == "csv")
+    };
     if let Some(trace) = args.files.iter().find(is_trace) {
         return Err(Failed::usage(format!(
             "{} is no program; name the program or its folder, and add `--all` to check its traces",

@@ -4,6 +4,7 @@
 
 use pasc_console::report::say;
 use pasc_run::cli::run::{options_for, reads_foreign};
+use pasc_traces::jsonl;
 use std::path::{Path, PathBuf};
 
 pub(super) const EXPECTED: &str = "expected.jsonl";
@@ -24,6 +25,21 @@ pub(super) fn find(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
         own.into_iter()
             .filter_map(|file| Some((file.clone(), expected_of(file)?))),
     );
+    // A table keeps its expected outputs when somebody converts it to a trace of the same name.
+    for (trace, expected) in &mut traces {
+        let has_rival = expected.exists()
+            && others.iter().any(|other| {
+                other.file_stem() == trace.file_stem() && other.parent() == trace.parent()
+            });
+        let long = trace.with_added_extension(EXPECTED);
+        if long.exists()
+            || has_rival
+                && jsonl::is_trace(trace)
+                && options_for(trace, expected).is_ok_and(|options| reads_foreign(&options))
+        {
+            *expected = long;
+        }
+    }
     for file in others {
         let long = file.with_added_extension(EXPECTED);
         let expected = match expected_of(file) {
@@ -39,7 +55,10 @@ pub(super) fn find(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
             || options_for(file, &expected).map_or(true, |options| reads_foreign(&options))
         {
             traces.push((file.clone(), expected));
-        } else if is_in_traces(file) && !name(file).ends_with(".txt") {
+        } else if ![".txt", ".log"]
+            .iter()
+            .any(|ending| name(file).ends_with(ending))
+        {
             say(format!(
                 "note: {0} is not tested; to add it, run `pasc run PROGRAM --trace {0} --as MESSAGE --expect {1} --accept`",
                 file.display(),

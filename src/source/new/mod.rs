@@ -188,7 +188,7 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
     let whole = std::path::absolute(path).map_err(|error| Failed::read(path.display(), &error))?;
     Ok(Project {
         remark: format!(
-            "Its declarations fit the {} of {}.\nCopied {} into {trace} and expected.jsonl; check both for private data before you commit them. ",
+            "Its declarations fit {} of {}.\nCopied {} into {trace} and expected.jsonl; check both for private data before you commit them. ",
             count_grouped(sample.records, "record"),
             path.display(),
             count(sample.copied, "record")

@@ -132,6 +132,63 @@ fn a_broken_file_never_ends_silently() {
 }
 
 #[test]
+fn no_row_is_left_out_or_misread_without_a_word() {
+    let desk = Desk::echo("doubts", "name: text, amount: option<int>");
+    let body = r#"{"name": "a", "amount": 1}"#;
+    desk.reads("Name,Savings\n\nname,amount\na,1\nNAME,AMOUNT\n", "", body);
+    desk.reads(
+        "2,1\na,1\n",
+        "--skip-lines 0 --column name=1 --column amount=2",
+        body,
+    );
+    desk.refuses(
+        "name,amount\na,1\namount,name\n2,3\n",
+        &["input:3", "different order"],
+    );
+    desk.write("other.csv", "name,amt\nb,2\n");
+    for (table, options, code, said) in [
+        (
+            "a,5\nb,6\n",
+            "--column name=1 --column amount=2",
+            5,
+            "--no-header",
+        ),
+        (
+            "name,amount\nTotal Fuel,1\nb,2\nTotal,3\n",
+            "--footer Total",
+            0,
+            "2 further lines that could be data",
+        ),
+        (
+            "name,amount\na,1\n",
+            "--trace other.csv",
+            0,
+            "other.csv has no column for `amount`",
+        ),
+        (
+            "name,amount\na,1\n",
+            "--time-field typo --skip-malformed",
+            5,
+            "no record could be read",
+        ),
+        (
+            &format!("name\n{}\n", "a".repeat(9000)),
+            "--limit message_bytes=8192",
+            5,
+            "refused F10",
+        ),
+        ("", "", 0, "has no records"),
+    ] {
+        let ran = desk.read(table, options);
+        assert!(
+            ran.code == code && ran.err.contains(said),
+            "{options}: {}",
+            ran.err
+        );
+    }
+}
+
+#[test]
 #[ignore = "second tier: slow"]
 fn endless_input_is_refused_at_a_limit() {
     let desk = Desk::echo("endless", FIELDS);

@@ -60,6 +60,12 @@ fn the_declarations_fit_the_whole_table() {
         project.text("trace.csv").replace("1.250", "1.251"),
     );
     assert_has(&project.pasc("test --all").err, "1 trace passed, 1 failed");
+    assert_has(
+        &project
+            .pasc("run totals.pasc --trace trace.csv --as Payment")
+            .err,
+        "--decimal-mark=comma",
+    );
 }
 
 #[test]
@@ -80,10 +86,34 @@ fn what_the_whole_file_leaves_unclear_stays_text() {
 }
 
 #[test]
+fn the_header_is_found_without_a_program() {
+    for table in [
+        "name,note,\na,b,c\nd,e,f\n",
+        "name,amount,\na,1,c\nd,2,f\n",
+        "Account,123,\nOwner,Shop,Private\n\nday,name,amount\n2030-01-01,a,5\n2030-01-02,b,6\n",
+    ] {
+        assert_eq!(
+            project("sample_header", table, "", &["name: text"])
+                .text("trace.csv")
+                .lines()
+                .count(),
+            3
+        );
+    }
+}
+
+#[test]
+fn a_converted_table_gets_expected_outputs_of_its_own() {
+    let project = project("sample_converted", "a,b\n1,2\n", "", &[]);
+    project.must("trace convert totals.pasc trace.csv trace.jsonl --as Row");
+    assert_has(&project.must("test --accept").err, "2 traces passed");
+}
+
+#[test]
 fn the_declarations_fit_nested_events() {
     let events = r#"{"Records": [
         {"kind": "push", "id": "12", "price": "19.99", "user": {"+1": 1, "-1": 2}, "tags": [], "any": 1, "tiny": 1e-30},
-        {"kind": "fork", "id": "13", "price": 5, "user": null, "tags": [1, null], "any": {}, "at": "2030-01-31T08:00:00Z"}]}"#;
+        {"kind": "decimal", "id": "13", "price": 5, "user": null, "tags": [1, null], "any": {}, "at": "2030-01-31T08:00:00Z"}]}"#;
     let fields = [
         "id: text",
         "price: Decimal",
@@ -99,7 +129,7 @@ fn the_declarations_fit_nested_events() {
         "sample_types",
         events,
         "--type-field kind",
-        &["message Push", "message Fork", "at: duration"],
+        &["message Push", "message Decimal_", "at: duration"],
     );
 }
 
@@ -109,6 +139,7 @@ fn a_broken_sample_leaves_no_project() {
     for sample in [
         "",
         "a,b\n",
+        "a,b\nc,d\ne,f,g\nh,i,j\nk,l,m\n",
         "a,b,c\n1,2,3\n4,5\n6,7\n8,9\n1,2\n3,4\n",
         "a,b\n1,2\n3,4\n5\n",
     ] {

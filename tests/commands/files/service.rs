@@ -39,6 +39,7 @@ fn a_trace_runs_as_a_service_or_says_what_it_left_out() {
     );
     let served = desk.must("run main.pasc --trace trace.jsonl --as-service --output csv");
     assert_eq!(served.out, SEEN);
+    assert_has(&served.err, "1 timer still set");
     assert_has(
         &served.err,
         "1 input came late and ran at the latest time so far; the longest delay was 2s, at trace.jsonl:2",

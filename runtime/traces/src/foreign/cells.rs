@@ -81,8 +81,10 @@ impl Cells {
         if start > 0 && start + line.len() > MAX_RECORD_BYTES {
             return Err(Flaw::TooLong);
         }
-        self.text.extend([line, "\n"]);
-        if self.continues() || self.has_quotes && line.contains('"') {
+        self.text.reserve(line.len() + 1);
+        self.text.push_str(line);
+        self.text.push('\n');
+        if self.continues() || self.has_quotes && memchr::memchr(b'"', line.as_bytes()).is_some() {
             self.split_quoted(start)?;
         } else {
             self.split_plain()?;
@@ -98,15 +100,19 @@ impl Cells {
 
     fn split_plain(&mut self) -> Result<(), Flaw> {
         let mut start = 0;
-        for (at, byte) in self.text.bytes().enumerate() {
-            if byte == self.delimiter || byte == b'\n' {
-                if self.cells.len() == MAX_MEMBERS {
-                    return Err(Flaw::TooWide);
-                }
+        for (block, bytes) in self.text.as_bytes().chunks(8).enumerate() {
+            let mut found = positions(bytes, self.delimiter);
+            while found != 0 {
+                let at = 8 * block + found.trailing_zeros() as usize / 8;
                 self.cells.push(start..at);
                 start = at + 1;
+                found &= found - 1;
+            }
+            if self.cells.len() >= MAX_MEMBERS {
+                return Err(Flaw::TooWide);
             }
         }
+        self.cells.push(start..self.text.len() - 1);
         Ok(())
     }
 
@@ -193,4 +199,13 @@ impl Cells {
             .rposition(|cell| !cell.is_empty())
             .map_or(0, |last| last + 1)
     }
+}
+
+/// A word that has the top bit set in each of up to eight bytes that equals `wanted`. Cells are too short for a call to `memchr` to pay.
+fn positions(bytes: &[u8], wanted: u8) -> u64 {
+    const LOW_BITS: u64 = u64::from_le_bytes([0x7f; 8]);
+    let padded = || std::array::from_fn(|index| bytes.get(index).copied().unwrap_or(!wanted));
+    let word = u64::from_le_bytes(bytes.try_into().unwrap_or_else(|_| padded()));
+    let differences = word ^ u64::from_le_bytes([wanted; 8]);
+    !(((differences & LOW_BITS) + LOW_BITS) | differences | LOW_BITS)
 }

@@ -15,6 +15,7 @@ use std::io::{self, BufRead};
 /// How far the search goes.
 const MAX_LINES: u64 = 1000;
 const MAX_BYTES: usize = 1 << 20;
+const MAX_WIDE_TITLE_ROWS: usize = 30;
 /// If several fit equally well, the last wins, because it is the least likely to be part of a value.
 const DELIMITERS: [u8; 4] = *b",|;\t";
 
@@ -33,6 +34,8 @@ pub struct Layout {
     pub skipped_lines: u64,
     /// Whether the first row looks like data rather than names.
     pub starts_with_data: bool,
+    /// Whether that row names a column that the program reads.
+    pub(super) is_named: bool,
 }
 
 /// What a row looks like with one delimiter.
@@ -93,7 +96,7 @@ pub(super) fn find(
             break;
         }
         let end = window.line_end(input, offset)?;
-        let bytes = &window.bytes()[offset..end];
+        let bytes = &window.bytes()[offset..end.min(offset + MAX_BYTES)];
         offset = end + 1;
         let line = str::from_utf8(bytes).map_or_else(
             |_| {
@@ -140,6 +143,7 @@ fn by_names(trials: &[Trial], wanted: usize, is_fixed: bool) -> Option<Layout> {
     } else {
         // One name alone could also be a label in the title, or a value in the table.
         let is_plausible = is_first
+            && row.named == wanted
             && splits <= 1
             && row.count(Kind::Text) == row.width()
             && row.width() + row.named > 1;
@@ -233,30 +237,12 @@ impl Trial {
         let is_full = |row: &Shape| {
             3 * (row.filled() + usize::from(row.kinds[0] == Kind::Empty)) > 2 * fullest
         };
-        let mut start = self
-            .rows
-            .iter()
-            .position(|row| is_fixed || fits(row) && is_full(row))?;
-        // A row of data is never taken for the header just because the real header has another width, or has gaps.
-        let above = self.rows[..start]
-            .iter()
-            .enumerate()
-            .filter(|(_, row)| row.named > self.rows[start].named);
-        if let Some((index, _)) = above
-            .filter(|(_, row)| row.count(Kind::Value) == 0)
-            .max_by_key(|(_, row)| row.named)
-        {
-            start = index;
-        }
-        if self.layout(start).starts_with_data {
-            let is_wide_header = |row: &Shape| {
-                row.count(Kind::Text) >= width && row.count(Kind::Value) == 0 && !row.is_comment
-            };
-            start = self.rows[..start]
-                .iter()
-                .rposition(is_wide_header)
-                .unwrap_or(start);
-        }
+        let start = if is_fixed {
+            0
+        } else {
+            let first = self.rows.iter().position(|row| fits(row) && is_full(row))?;
+            self.start_near(first, &fits)
+        };
         let count = self.rows[start..].iter().filter(|row| fits(row)).count();
         // Remarks below a short table can outnumber its rows.
         let is_table = count * width >= self.rows.len() - start
@@ -264,19 +250,75 @@ impl Trial {
         is_table.then_some((start, count))
     }
 
+    /// Corrects the choice of the first full row. If in doubt, it goes up: a title that is taken for the header leads to an error,
+    /// but data that is taken for a title would be lost.
+    fn start_near(&self, first: usize, fits: &dyn Fn(&Shape) -> bool) -> usize {
+        let rows = &self.rows;
+        let has_no_values = |index: &usize| rows[*index].count(Kind::Value) == 0;
+        let follows_gap = |index: &usize| rows[*index - 1].line + 1 < rows[*index].line;
+        let named = (0..first)
+            .filter(has_no_values)
+            .chain([first])
+            .max_by_key(|index| rows[*index].named);
+        if let Some(named) = named.filter(|index| rows[*index].named > 0) {
+            return named;
+        }
+        // A title can be as wide as the table, but then an empty line follows it.
+        let after_gap = (first + 1..rows.len().min(MAX_WIDE_TITLE_ROWS))
+            .filter(follows_gap)
+            .filter(has_no_values);
+        let is_header = |index: &usize| {
+            fits(&rows[*index])
+                && rows[*index].filled() >= rows[first].filled()
+                && self.names_values(*index, first)
+        };
+        if let Some(header) = after_gap.chain([first]).find(is_header) {
+            return header;
+        }
+        let mut start = first;
+        while start > 0 && !follows_gap(&start) && !self.names_values(start, start) {
+            let above = &rows[start - 1];
+            let is_title = has_no_values(&(start - 1))
+                && !has_no_values(&start)
+                && above.width() < rows[start].width()
+                && !fits(above);
+            if above.filled() < 2 || above.is_comment || is_title {
+                break;
+            }
+            start -= 1;
+        }
+        start
+    }
+
+    /// Whether a column has text in this row, and numbers or times in nearly all rows below it, but in none from `top` down to it.
+    fn names_values(&self, index: usize, top: usize) -> bool {
+        let row = &self.rows[index];
+        let below = || {
+            self.rows[index + 1..]
+                .iter()
+                .filter(|other| 2 * other.width() > row.width())
+        };
+        let is_value = |row: &Shape, column: usize| {
+            matches!(row.kinds.get(column), Some(Kind::Value | Kind::Year))
+        };
+        let count = below().count();
+        (0..row.width())
+            .filter(|column| row.kinds[*column] == Kind::Text)
+            .any(|column| {
+                10 * below().filter(|other| is_value(other, column)).count() > 9 * count
+                    && !self.rows[top..index]
+                        .iter()
+                        .any(|above| is_value(above, column))
+            })
+    }
+
     fn layout(&self, index: usize) -> Layout {
         let row = &self.rows[index];
-        let below = &self.rows[index + 1..];
-        let names_values = |column: usize| {
-            let values = below
-                .iter()
-                .filter(|row| matches!(row.kinds.get(column), Some(Kind::Value | Kind::Year)));
-            row.kinds[column] == Kind::Text && 10 * values.count() > 9 * below.len()
-        };
         Layout {
             delimiter: (row.width() > 1).then_some(self.delimiter),
             skipped_lines: row.line,
-            starts_with_data: row.count(Kind::Value) > 0 && !(0..row.width()).any(names_values),
+            starts_with_data: row.count(Kind::Value) > 0 && !self.names_values(index, index),
+            is_named: row.named > 0,
         }
     }
 }

@@ -142,7 +142,7 @@ impl<'p> Messages<'p> {
         let mut wanted: Vec<Wanted> = Vec::new();
         for (name, is_required) in envelope.chain(fields) {
             let is_position = name
-                .trim_start_matches("column_")
+                .trim_start_matches(super::table::NUMBERED)
                 .bytes()
                 .all(|byte| byte.is_ascii_digit());
             if !is_position && !wanted.iter().any(|other| names::alike(&other.name, name)) {
@@ -155,8 +155,13 @@ impl<'p> Messages<'p> {
         wanted
     }
 
-    /// Starts a file. A column that its `header` lacks is reported once, and not for each row.
-    pub(crate) fn start_file(&self, rules: &Rules, header: &[String]) -> Result<(), String> {
+    /// Starts a file. Fails if its `header` lacks a required field, and returns the other fields that it lacks.
+    pub(crate) fn start_file(
+        &self,
+        rules: &Rules,
+        header: &[String],
+    ) -> Result<Vec<&'p str>, String> {
+        let mut absent = Vec::new();
         self.clock.start_file();
         let value = Raw::Cell {
             text: "",
@@ -174,11 +179,14 @@ impl<'p> Messages<'p> {
             let is_absent = paths
                 .iter()
                 .all(|path| matches!(follow(&members, path, names::alike), Ok(None)));
-            if is_required && is_absent && !header.is_empty() {
-                return Err(missing(rules, field, column, &members));
+            if is_absent && !header.is_empty() {
+                if is_required {
+                    return Err(missing(rules, field, column, &members));
+                }
+                absent.push(field);
             }
         }
-        Ok(())
+        Ok(absent)
     }
 
     /// The input for a record; `None` if the program has no message for its type.

@@ -7,6 +7,7 @@ use crate::spelling::{cited, names};
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
 use crate::window::Window;
+use smallvec::SmallVec;
 use std::borrow::Cow;
 use std::io::BufRead;
 
@@ -21,6 +22,11 @@ const TOTALS: [&str; 8] = [
     "totaal",
     "totale",
 ];
+
+/// The start of the name of a column that has none.
+pub(super) const NUMBERED: &str = "column_";
+/// Looking for a header in another order takes quadratic time.
+const MAX_COMPARED_NAMES: usize = 200;
 
 pub(super) struct Table {
     name: String,
@@ -44,6 +50,12 @@ pub(super) struct Table {
     empty_rows: u64,
     repeated_headers: u64,
     footer_lines: u64,
+    /// The lines after the start of the footer that are as wide as a row.
+    rows_in_footer: u64,
+    /// The rows with a line break inside quotes.
+    joined_rows: u64,
+    /// Whether neither the program nor an option confirms the header.
+    is_header_assumed: bool,
 }
 
 /// The first line that is not ASCII decides between UTF-8 and Windows-1252, and later lines must agree.
@@ -57,6 +69,7 @@ enum Charset {
 impl Charset {
     fn decode<'l>(&mut self, line: &'l [u8]) -> Result<Cow<'l, str>, &'static str> {
         match (*self, str::from_utf8(line)) {
+            (Charset::Unicode, Ok(text)) => Ok(text.into()),
             (_, Ok(text)) if text.is_ascii() => Ok(text.into()),
             (Charset::Windows, Ok(_)) => Err("this line is UTF-8, but earlier lines are not"),
             (_, Ok(text)) => {
@@ -109,6 +122,17 @@ impl Table {
                 "this is neither CSV nor JSON, because it contains zero bytes",
             ));
         }
+        let is_header_assumed = wanted.is_some()
+            && !layout.is_named
+            && options.table.skipped_lines.is_none()
+            && !options.table.has_no_header;
+        if is_header_assumed && layout.starts_with_data {
+            let skipped = layout.skipped_lines;
+            let text = format!(
+                "this row looks like data; if the table has no header, add `--no-header`, and if this is its header, add `--skip-lines {skipped}`"
+            );
+            return Err(Unusable::file(format_args!("{name}:{}", skipped + 1), text));
+        }
         let mut table = Table {
             name: name.to_owned(),
             window,
@@ -130,6 +154,9 @@ impl Table {
             empty_rows: 0,
             repeated_headers: 0,
             footer_lines: 0,
+            rows_in_footer: 0,
+            joined_rows: 0,
+            is_header_assumed,
         };
         if !options.table.has_no_header && table.next_row(input)? {
             let names = table
@@ -173,7 +200,7 @@ impl Table {
                 },
             });
         Ok(Some(take(Found {
-            members: &Vec::from_iter(members),
+            members: &SmallVec::<[Member; 16]>::from_iter(members),
             text: self.cells.row().as_bytes(),
         })))
     }
@@ -197,7 +224,7 @@ impl Table {
         let mut advice = String::from(if found > expected {
             "a cell that contains the delimiter needs quotes"
         } else {
-            "if the table ends here, give the start of this line to `--footer`; if the missing cells are empty, add `--short-rows`"
+            "if the table ends here, add `--footer TEXT` with the start of this line; if the missing cells are empty, add `--short-rows`"
         });
         if self.width.is_none() {
             advice += &format!(
@@ -244,6 +271,10 @@ impl Table {
                 !self.cells.continues() && is_footer(&line, footer, self.layout.delimiter)
             };
             if self.footer_lines > 0 || self.footer.as_deref().is_some_and(starts_footer) {
+                let cells = line.split(self.layout.delimiter.map_or('\n', char::from));
+                let is_row = cells.clone().count() >= self.names.len()
+                    && 2 * cells.filter(|cell| !cell.is_empty()).count() > self.names.len();
+                self.rows_in_footer += u64::from(is_row && self.footer_lines > 0);
                 self.footer_lines += 1;
                 self.window.skip_line(length);
                 continue;
@@ -256,14 +287,44 @@ impl Table {
                 continue;
             } else if self.cells.is_blank() {
                 self.empty_rows += 1;
-            } else if self.names.len() > 1 && self.header.as_deref() == Some(self.cells.row()) {
+            } else if self.has_only_names() {
+                if !self
+                    .cells
+                    .iter()
+                    .zip(&self.names)
+                    .all(|(cell, name)| cell.is_empty() || name.eq_ignore_ascii_case(cell.trim()))
+                {
+                    return Err(Unusable::file(
+                        place,
+                        "another table starts here, with its columns in a different order; give each table its own `--trace`",
+                    ));
+                }
                 self.repeated_headers += 1;
             } else {
                 self.line = start;
+                self.joined_rows += u64::from(self.window.line() > start + 1);
                 return Ok(true);
             }
             skipped_bytes += length + 1;
         }
+    }
+
+    /// Whether the row is a header again, in any case and order.
+    fn has_only_names(&self) -> bool {
+        let mut named = self.names[..self.named_width]
+            .iter()
+            .filter(|name| !name.starts_with(NUMBERED));
+        let is_in_row = |name: &String| {
+            self.cells
+                .iter()
+                .any(|cell| name.eq_ignore_ascii_case(cell))
+        };
+        let is_same = self.header.as_deref() == Some(self.cells.row());
+        self.named_width > 1
+            && (is_same
+                || self.named_width <= MAX_COMPARED_NAMES
+                    && named.clone().all(is_in_row)
+                    && named.nth(1).is_some())
     }
 
     pub(super) fn notes(&self) -> Vec<String> {
@@ -279,7 +340,19 @@ impl Table {
         } else if self.window.encoding() != Encoding::Utf8 {
             parts.push("read as UTF-16".to_owned());
         }
+        if self.is_header_assumed {
+            parts.push(format!(
+                "took line {} for the header (`--no-header` reads it as data)",
+                self.layout.skipped_lines + 1
+            ));
+        }
         let counts = [
+            (
+                "read",
+                self.joined_rows,
+                "row",
+                " with a line break inside quotes",
+            ),
             (
                 "skipped",
                 self.layout.skipped_lines,
@@ -302,9 +375,13 @@ impl Table {
         let mut notes = Vec::from_iter(
             (!parts.is_empty()).then(|| format!("note: {}: {}", self.name, parts.join("; "))),
         );
+        if self.rows_in_footer > 0 {
+            let lines = counted(self.rows_in_footer, "further line");
+            notes.push(format!("warning: {}: `--footer` ended the table after line {}, and skipped {lines} that could be data; if so, give it a longer text", self.name, self.line));
+        }
         if TOTALS.contains(&&*names::folded(&self.last_label)) {
             let label = cited(&self.last_label);
-            notes.push(format!("warning: {}:{}: this row looks like a line of totals; to leave it out, give {label} to `--footer`", self.name, self.line));
+            notes.push(format!("warning: {}:{}: this row looks like a line of totals; to leave it out, add `--footer` with the text {label}", self.name, self.line));
         }
         notes
     }
@@ -318,7 +395,7 @@ fn is_footer(line: &str, footer: &str, delimiter: Option<u8>) -> bool {
 
 /// The name of a column that has none.
 fn numbered(index: usize) -> String {
-    format!("column_{}", index + 1)
+    format!("{NUMBERED}{}", index + 1)
 }
 
 fn counted(count: u64, noun: &str) -> String {

@@ -112,16 +112,11 @@ pub(crate) fn follow<'t>(
         let found = found.map_err(|pair| both_match(members, pair, wanted))?;
         Ok::<_, String>(found.map(|index| members[index].value))
     };
+    if let Some(index) = position(members, path) {
+        return Ok(Some(members[index].value));
+    }
     if let Some(value) = named(path, |_, _| false)? {
         return Ok(Some(value));
-    }
-    let numbered = path
-        .parse::<usize>()
-        .ok()
-        .filter(|_| !path.starts_with('+'));
-    let numbered = numbered.and_then(|number| members.get(number.checked_sub(1)?));
-    if let Some(cell @ Raw::Cell { .. }) = numbered.map(|member| member.value) {
-        return Ok(Some(cell));
     }
     if let Some((first, rest)) = path.split_once('.')
         && let Some(Raw::Json(text) | Raw::Cell { text, .. }) = named(first, is_close)?
@@ -130,6 +125,13 @@ pub(crate) fn follow<'t>(
         return follow(&Members::parse(text)?.0, rest, is_close);
     }
     named(path, is_close)
+}
+
+/// The index of the column that a number from 1 stands for. In a table, this wins over a column that has the number as its name.
+pub(super) fn position(members: &[Member], number: &str) -> Option<usize> {
+    let index = number.parse::<usize>().ok()?.checked_sub(1)?;
+    (matches!(members.get(index)?.value, Raw::Cell { .. }) && !number.starts_with('+'))
+        .then_some(index)
 }
 
 #[cold]

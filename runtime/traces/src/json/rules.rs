@@ -2,7 +2,7 @@
 //!
 //! [`Rules`] also remember what each field has shown so far. That can lead to an error or a warning, but never changes a value.
 
-use super::members::{Member, Raw, both_match, follow};
+use super::members::{Member, Raw, both_match, follow, position};
 use crate::spelling::numbers::{Mark, Number};
 use crate::spelling::times::{self, DateOrder};
 use crate::spelling::{Setting, Spelling, Unreadable, cited, names};
@@ -33,10 +33,13 @@ pub(crate) struct Table {
     pub(crate) columns: Vec<Column>,
     /// Records mostly have the same names as the one before.
     last: RefCell<Option<Binding>>,
+    was_used: Cell<bool>,
 }
 
 struct Binding {
     names: Vec<String>,
+    /// Whether these are the columns of the present file, which all its rows share.
+    is_header: bool,
     /// For each field, the index of its member.
     indexes: Vec<Option<usize>>,
 }
@@ -101,6 +104,7 @@ impl Rules {
             Box::new(Table {
                 columns: columns.collect(),
                 last: RefCell::default(),
+                was_used: Cell::new(false),
             })
         })
     }
@@ -137,13 +141,16 @@ impl Rules {
         let tables = (0..)
             .zip(&self.tables)
             .filter_map(|(id, table)| Some((TypeId(id), table.get()?)));
-        let tables = tables.filter(|(_, table)| table.last.borrow().is_some());
+        let tables = tables.filter(|(_, table)| table.was_used.get());
         tables.flat_map(|(id, table)| table.columns.iter().map(move |column| (id, column)))
     }
 
-    /// Another file may have other spellings.
+    /// Another file may have other columns and spellings.
     pub(crate) fn start_file(&self) {
-        self.used().for_each(|(_, column)| column.start_file());
+        for table in self.tables.iter().filter_map(OnceCell::get) {
+            table.last.take();
+            table.columns.iter().for_each(Column::start_file);
+        }
     }
 
     /// The fields that no record had, each as `Payment.amount`.
@@ -160,6 +167,25 @@ impl Rules {
     }
 }
 
+fn is_row(members: &[Member]) -> bool {
+    members
+        .first()
+        .is_some_and(|member| matches!(member.value, Raw::Cell { .. }))
+}
+
+impl Binding {
+    fn fits(&self, members: &[Member]) -> bool {
+        if is_row(members) {
+            return self.is_header && self.names.len() == members.len();
+        }
+        !self.is_header
+            && self
+                .names
+                .iter()
+                .eq(members.iter().map(|member| &member.name))
+    }
+}
+
 impl Table {
     /// The value of each field, if the record has one.
     pub(crate) fn values<'t>(
@@ -168,14 +194,7 @@ impl Table {
     ) -> Result<SmallVec<[Option<Raw<'t>>; 8]>, String> {
         let mut last = self.last.borrow_mut();
         let binding = match &mut *last {
-            Some(last)
-                if last
-                    .names
-                    .iter()
-                    .eq(members.iter().map(|member| &member.name)) =>
-            {
-                last
-            }
+            Some(last) if last.fits(members) => last,
             last => last.insert(self.bind(members)?),
         };
         let mut values = SmallVec::with_capacity(self.columns.len());
@@ -192,6 +211,7 @@ impl Table {
     }
 
     fn bind(&self, members: &[Member]) -> Result<Binding, String> {
+        self.was_used.set(true);
         let names = members.iter().map(|member| &*member.name);
         let is_taken = |name: &str, by_source: bool| {
             self.columns
@@ -205,7 +225,10 @@ impl Table {
                 Some(_) => name.eq_ignore_ascii_case(wanted) && !is_taken(name, true),
                 None => names::alike(name, wanted) && !is_taken(name, false),
             };
-            let index = names::find(column.wanted(), names.clone(), is_close);
+            let index = match position(members, column.wanted()) {
+                None => names::find(column.wanted(), names.clone(), is_close),
+                numbered => Ok(numbered),
+            };
             let index = index.map_err(|pair| both_match(members, pair, &column.name))?;
             let mut earlier = self.columns.iter().zip(&indexes);
             if let Some(shared) = index.filter(|_| column.source.is_none())
@@ -221,7 +244,11 @@ impl Table {
             indexes.push(index);
         }
         let names = names.map(str::to_owned).collect();
-        Ok(Binding { names, indexes })
+        Ok(Binding {
+            names,
+            indexes,
+            is_header: is_row(members),
+        })
     }
 }
 

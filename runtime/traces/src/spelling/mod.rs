@@ -85,6 +85,7 @@ pub enum Unreadable {
     MixedOrders,
     NoUnit,
     NoZone,
+    NamedZone,
 }
 
 impl Unreadable {
@@ -110,6 +111,9 @@ impl Unreadable {
             Unreadable::MixedOrders => {
                 "has day and month in a different order from earlier values of this field"
             }
+            Unreadable::NamedZone => {
+                "has the name of a zone instead of an offset, and such names are ambiguous"
+            }
             Unreadable::NoUnit => "has no unit, so it cannot be read as a time or duration",
             Unreadable::NoZone => "has no zone; add `Z` for UTC, or an offset such as `+02:00`",
         }
@@ -124,18 +128,21 @@ impl Unreadable {
             Unreadable::AmbiguousNumber | Unreadable::MixedMarks => {
                 "choose with `--decimal-mark point` or `--decimal-mark comma`"
             }
-            Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` gives one field its own",
+            Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` sets the mark for one field",
             Unreadable::NotWhole => "declare the field as `Decimal` or `float`",
             Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit",
             Unreadable::NotBool => "`--null TEXT` reads a text as a missing value",
             Unreadable::NotTime => {
-                "check `--date-order`, or describe the spelling, as in `--date-format '%Y%m%d %H%M'`"
+                "check `--date-order`, or give the format, as in `--date-format '%Y%m%d %H%M'`"
             }
             Unreadable::AmbiguousDate | Unreadable::MixedOrders => {
                 "choose with `--date-order dmy`, `mdy` or `ymd`"
             }
             Unreadable::NoUnit => {
-                "choose with `--time-unit s`, `ms`, `us` or `ns`, or describe a date, as in `--date-format %Y%m%d`"
+                "choose with `--time-unit s`, `ms`, `us` or `ns`, or give a date's format, as in `--date-format %Y%m%d`"
+            }
+            Unreadable::NamedZone => {
+                "give the format with that name, and its offset, as in `--date-format '%F %T EST' --utc-offset -05:00`"
             }
             Unreadable::NoZone => return None,
         })

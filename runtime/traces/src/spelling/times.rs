@@ -45,7 +45,14 @@ pub fn time(text: &str, spelling: &Spelling) -> Result<Time, Unreadable> {
             order: None,
         });
     }
-    let written = Scanner(text).written().ok_or(Unreadable::NotTime)?;
+    let written = Scanner(text).written().ok_or_else(|| {
+        let without_name = text.rsplit_once(' ').filter(|(_, last)| {
+            last.len() > 2 && last.bytes().all(|byte| byte.is_ascii_uppercase())
+        });
+        without_name
+            .and_then(|(rest, _)| Scanner(rest).written()?.clock)
+            .map_or(Unreadable::NotTime, |_| Unreadable::NamedZone)
+    })?;
     let (date, order) = written.day(spelling.date_order)?;
     let offset = match written.offset_seconds.or(spelling.utc_offset_seconds) {
         None if written.clock.is_some() => return Err(Unreadable::NoZone),
@@ -71,9 +78,9 @@ pub fn offset(text: &str) -> Option<i32> {
     scanner.zone().filter(|_| scanner.0.is_empty())
 }
 
-/// Whether `strftime` knows all parts of a format.
+/// Whether `strftime` knows all parts of a format. `%Z` is refused, because chrono would skip the zone.
 pub fn is_format(format: &str) -> bool {
-    format.contains('%') && StrftimeItems::new(format).parse().is_ok()
+    format.contains('%') && !format.contains("%Z") && StrftimeItems::new(format).parse().is_ok()
 }
 
 fn instant(date: NaiveDate, clock: NaiveTime, offset_seconds: i32) -> i64 {
@@ -83,6 +90,13 @@ fn instant(date: NaiveDate, clock: NaiveTime, offset_seconds: i32) -> i64 {
 fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
     let mut parsed = Parsed::new();
     format::parse(&mut parsed, text, StrftimeItems::new(format)).ok()?;
+    // `%Y` also takes two digits, but nobody means the year 30.
+    if parsed
+        .year()
+        .is_some_and(|year| year < 100 && !text.contains(&format!("{year:04}")))
+    {
+        return None;
+    }
     // Each setter leaves a part alone if the text had it.
     let _ = parsed.set_minute(0);
     let clock = match parsed.hour_mod_12() {
@@ -344,7 +358,13 @@ pub(crate) fn write(micros: i64, form: Durations, out: &mut String) {
 
 /// A length of time for a message, such as `1h 30m`.
 pub fn length(micros: u64) -> String {
-    humantime::format_duration(std::time::Duration::from_micros(micros)).to_string()
+    const DAY: u64 = 86_400 * SECOND as u64;
+    let rest = humantime::format_duration(std::time::Duration::from_micros(micros % DAY));
+    match (micros / DAY, micros % DAY) {
+        (0, _) => rest.to_string(),
+        (days, 0) => format!("{days}d"),
+        (days, _) => format!("{days}d {rest}"),
+    }
 }
 
 #[cfg(test)]
@@ -421,11 +441,16 @@ mod tests {
 
     #[test]
     fn other_texts_are_not_times() {
+        assert_eq!(
+            read("2030-01-31 08:00 CST", None),
+            Err(Unreadable::NamedZone)
+        );
+        assert!(!is_format("%F %T %Z"));
+        assert!(read("01/02/30", Some(Setting::DateFormat("%d/%m/%Y".to_owned()))).is_err());
         for text in [
             "",
             "30.02.2030",
             "2030-01-31 25:00",
-            "2030-01-31 08:00 CST",
             "2030-01-31x",
             "1.2.3",
             "10 11 2030",

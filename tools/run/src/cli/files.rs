@@ -46,7 +46,7 @@ const UNITS: [(&str, i64); 7] = [
 // The values stay text, so that a snapshot can record them as they were given.
 #[derive(Args, Clone, Default, PartialEq)]
 pub struct FileArgs {
-    /// Read each record of a CSV, TSV or JSON file as this message; `--help` lists further options for such files
+    /// Read each record of a CSV, TSV or JSON file as this message
     #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
     pub(crate) message: Option<String>,
     /// Instead of `--as`: take each record's message from this field
@@ -139,7 +139,9 @@ impl FileArgs {
             }),
             ("--date-format", &self.date_format, |text| {
                 let format = times::is_format(text).then(|| Setting::DateFormat(text.to_owned()));
-                format.ok_or_else(|| "a format such as `%Y-%m-%d %H:%M:%S`".to_owned())
+                format.ok_or_else(|| {
+                    "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".to_owned()
+                })
             }),
             ("--time-unit", &self.time_unit, |text| {
                 one_of(&UNITS, text).map(Setting::UnitNanos)

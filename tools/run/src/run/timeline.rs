@@ -18,6 +18,8 @@ pub(super) struct Timeline {
     /// The longest of those delays, and its place.
     latest: (u64, String),
     pub(super) left_out: LeftOut,
+    /// The timers that a service would have fired after the last input.
+    pub(super) pending_timers: u64,
 }
 
 /// What only `--as-service` would have handled.
@@ -86,6 +88,7 @@ impl Timeline {
             ""
         };
         let left_out = (!parts.is_empty()).then(|| format!("note: this run left out {parts}; add `--as-service` to run as a service would{alternative}"));
-        late.into_iter().chain(left_out)
+        let pending = (self.pending_timers > 0).then(|| format!("note: the run ended with {} still set; `--advance DURATION` lets time pass after the last input", count_grouped(self.pending_timers, "timer")));
+        late.into_iter().chain(left_out).chain(pending)
     }
 }

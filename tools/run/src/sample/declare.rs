@@ -14,6 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_RECORDS: usize = 600;
 const MAX_MESSAGE_FIELDS: usize = 1200;
 
+/// The types of `std.decimal`.
+pub(super) const IMPORTED: [&str; 2] = ["Decimal", "Rounding"];
+
 /// A field that has no parts.
 struct Leaf<'s> {
     record: String,
@@ -61,7 +64,7 @@ impl<'s> Declarations<'s> {
             type_names: messages
                 .keys()
                 .cloned()
-                .chain(["Decimal", "Rounding"].map(str::to_owned))
+                .chain(IMPORTED.map(str::to_owned))
                 .collect(),
             messages: Vec::new(),
             records: IndexMap::new(),
@@ -144,7 +147,7 @@ impl<'s> Declarations<'s> {
                 };
                 if let Some((value, option)) = &verdict.doubt {
                     self.warnings.push(format!(
-                        "warning: `{record}.{field}` is `text`, because {} can be read in two ways; to convert it, create the project with `{option}`",
+                        "warning: `{record}.{field}` is `text`, because {} can be read in two ways; to convert it, delete the project and create it again with {option}",
                         cited(value)
                     ));
                 }

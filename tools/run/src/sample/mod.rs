@@ -109,11 +109,9 @@ impl Sample {
             if layout.starts_with_data && !args.no_header && args.skip_lines.is_none() {
                 args.no_header = true;
                 args.skip_lines = Some(layout.skipped_lines).filter(|count| *count > 0);
-                self.notes.push(format!(
-                    "note: the table seems to have no header, so its fields are numbered; if line {} is the header, create the project with `--skip-lines {}`",
-                    layout.skipped_lines + 1,
-                    layout.skipped_lines
-                ));
+                self.notes.push(
+                    "note: the table seems to have no header, so its fields are numbered; if it has one, delete the project and create it again with `--skip-lines COUNT`, the number of lines above that header".to_owned()
+                );
             }
             let delimiter = DELIMITERS
                 .iter()
@@ -196,6 +194,7 @@ impl Sample {
                 "it is unclear where the table starts; give `--skip-lines COUNT` and `--delimiter`",
             ));
         }
+        self.records = whole.records();
         self.notes.splice(..0, remarks.lines);
 
         let text = self.trace.1.clone();
@@ -252,6 +251,11 @@ fn add(
             {
                 return Ok(());
             }
+            let name = if declare::IMPORTED.contains(&&*name) {
+                name + "_"
+            } else {
+                name
+            };
             messages.insert_full(name, Object::default()).0
         }
     };
@@ -262,16 +266,24 @@ fn add(
     survey.add_record(&mut messages[index], &Members::parse(&body)?.0, 0)
 }
 
-/// The path to an array of objects that makes up nearly all of an object.
+/// The path to an array of objects that makes up nearly all of an object, or half of it under a usual name.
 fn main_array(members: &[Member], depth: usize) -> Option<String> {
     const MAX_DEPTH: usize = 3;
+    const USUAL_NAMES: [&str; 6] = ["data", "results", "records", "rows", "events", "features"];
     let texts = members.iter().map(|member| match member.value {
         Raw::Json(text) | Raw::Cell { text, .. } => (&*member.name, text),
     });
+    let tenths = |name: &str, text: &str| {
+        if USUAL_NAMES.contains(&name) && text.starts_with('[') {
+            5
+        } else {
+            9
+        }
+    };
     let total: usize = texts.clone().map(|(_, text)| text.len()).sum();
-    let (name, text) = texts
-        .into_iter()
-        .find(|(name, text)| 10 * text.len() >= 9 * total && !name.contains('.'))?;
+    let (name, text) = texts.into_iter().find(|(name, text)| {
+        10 * text.len() >= tenths(name, text) * total && !name.contains('.')
+    })?;
     match text.strip_prefix('[') {
         Some(elements) => elements
             .trim_start()

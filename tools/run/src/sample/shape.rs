@@ -27,7 +27,7 @@ pub(super) struct Shape {
 #[derive(Default)]
 pub(super) struct Object {
     pub(super) count: u64,
-    /// By name and, for a column whose name is repeated, by its position from 1.
+    /// By name and, for a column whose name is repeated or could be taken for a position, by its position from 1.
     pub(super) fields: IndexMap<(String, usize), Shape>,
     /// Whether it had more names than a record can have fields.
     pub(super) has_more: bool,
@@ -78,10 +78,16 @@ impl<'o> Survey<'o> {
     ) -> Option<usize> {
         let Member { name, value } = &members[position];
         let has_room = object.fields.len() < pasc_lang::MAX_FIELDS && self.shapes < MAX_SHAPES;
-        let is_repeated = has_room
-            && matches!(value, Raw::Cell { .. })
-            && members.iter().filter(|other| other.name == *name).count() > 1;
-        let key = (name.to_string(), if is_repeated { position + 1 } else { 0 });
+        let is_unclear = || {
+            name.parse()
+                .is_ok_and(|number: usize| number <= members.len())
+                || members.iter().filter(|other| other.name == *name).count() > 1
+        };
+        let needs_position = has_room && matches!(value, Raw::Cell { .. }) && is_unclear();
+        let key = (
+            name.to_string(),
+            if needs_position { position + 1 } else { 0 },
+        );
         let known = object.fields.get_index_of(&key);
         known.or_else(|| has_room.then(|| object.fields.insert_full(key, self.shape(name)).0))
     }

@@ -12,19 +12,9 @@ const NULLS: [&str; 12] = [
     "NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", "NaN", "nan", "-", "--", "\\N",
 ];
 const SYMBOLS: [&str; 5] = ["$", "€", "£", "¥", "₹"];
-/// A field whose name has one of these words holds labels, even if they look like numbers.
-const LABELS: [&str; 11] = [
-    "id",
-    "code",
-    "zip",
-    "postcode",
-    "phone",
-    "version",
-    "ip",
-    "account",
-    "iban",
-    "sku",
-    "reference",
+/// A field whose name ends in one of these words holds labels, even if they look like numbers.
+const LABELS: [&str; 10] = [
+    "id", "code", "zip", "postcode", "phone", "version", "ip", "account", "iban", "sku",
 ];
 
 /// The numeric types, from the narrowest.
@@ -242,7 +232,9 @@ impl Values {
                     verdict.ty = "duration";
                     verdict.date_order = Some(reading.name);
                 }
-                (Some(date), None) => verdict.doubt = Some((date.clone(), "--date-order")),
+                (Some(date), None) => {
+                    verdict.doubt = Some((date.clone(), "`--date-order dmy`, `mdy` or `ymd`"))
+                }
             }
         } else if !self.numbers.is_empty() {
             self.judge_numbers(name, evidence, &mut verdict);
@@ -256,14 +248,14 @@ impl Values {
             (None, _) => &self.numbers[0],
             (Some(_), Some(reading)) => reading,
             (Some(number), None) => {
-                return verdict.doubt = Some((number.clone(), "--decimal-mark"));
+                return verdict.doubt = Some((number.clone(), "`--decimal-mark point` or `comma`"));
             }
         };
         let is_label = name
             .trim_end_matches('_')
             .rsplit('_')
             .next()
-            .is_some_and(|word| LABELS.contains(&word));
+            .is_some_and(|word| LABELS.contains(&word) || word.contains("referen"));
         verdict.ty = match reading.found {
             _ if self.has_own_unit => "duration",
             _ if is_label && (self.has_cells || self.has_strings) => return,

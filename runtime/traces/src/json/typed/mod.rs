@@ -97,24 +97,21 @@ impl<'p> Context<'p> {
     /// Appends the value of a field that is left out.
     fn push_default(&self, record: TypeId, index: usize, out: &mut Vec<u8>) -> Outcome {
         let field = &self.types.fields(record)[index];
-        let Some(default) = self.default(record, index) else {
-            if self.is_required(record, index) {
-                return refuse(format_args!("the field `{}` is missing", field.name));
-            }
-            out.push(0);
-            return Ok(());
+        let value = match self.default(record, index) {
+            Some(default) => &default.value,
+            None if !self.is_required(record, index) => &Value::Option(None),
+            None => return refuse(format_args!("the field `{}` is missing", field.name)),
         };
-        self.default_bytes
-            .update(|sum| sum + memory(&default.value));
+        self.default_bytes.update(|sum| sum + memory(value));
         if self.default_bytes.get() > MAX_DEFAULT_BYTES {
             return refuse(format_args!(
                 "too large; defaults add at most {MAX_DEFAULT_BYTES} bytes to a value"
             ));
         }
         if self.is_message() {
-            return wire::encode_value(self.types, field.ty, &default.value, out).or_else(refuse);
+            return wire::encode_value(self.types, field.ty, value, out).or_else(refuse);
         }
-        push_value(&default.value, out);
+        push_value(value, out);
         Ok(())
     }
 

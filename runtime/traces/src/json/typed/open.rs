@@ -116,6 +116,7 @@ impl Typed<'_> {
                 self.out.push(u8::from(value));
                 return Ok(());
             }
+            Type::Int if let Ok(int) = text.parse() => Ok(int),
             Type::Int => number().and_then(|number| number.int()),
             Type::Duration => column.micros(raw, text),
             Type::Float => match number() {
@@ -180,7 +181,7 @@ pub(crate) fn missing(rules: &Rules, field: &str, column: &Column, members: &[Me
         None => format!("the field `{field}` is missing"),
     };
     let mut advice =
-        format!("name its column with `--column {field}=COLUMN`, or declare it as an option");
+        format!("name its column with `--column {field}=COLUMN`, or give the field a default");
     if let [
         Member {
             value: Raw::Cell { .. },
@@ -190,6 +191,13 @@ pub(crate) fn missing(rules: &Rules, field: &str, column: &Column, members: &[Me
     ] = members
     {
         advice += "; if these are not the names of the columns, use `--skip-lines COUNT` or `--no-header`";
+    }
+    if ["body", "crc"]
+        .iter()
+        .all(|key| members.iter().any(|member| member.name == *key))
+    {
+        advice =
+            "if this is the output of another run, add `--output bodies` to that run".to_owned();
     }
     let holds_records = |member: &&Member| matches!(member.value, Raw::Json(json) if json.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with('{')));
     if let Some(array) = members.iter().find(holds_records) {

@@ -39,9 +39,6 @@ impl RunArgs {
     }
 
     pub(super) fn job(&self, subjects: &[Subject], review: &Review) -> Result<Job, Failed> {
-        if let Some(conflict) = self.conflict() {
-            return Err(Failed::usage(conflict));
-        }
         let advance = self.advance.as_deref().unwrap_or("0");
         let advance_us = times::span(advance).and_then(|micros| micros.try_into().ok());
         Ok(Job {
@@ -73,9 +70,17 @@ impl RunArgs {
         })
     }
 
-    fn conflict(&self) -> Option<&'static str> {
+    pub(super) fn conflict(&self) -> Option<&'static str> {
         let is_csv = self.output == Format::Csv;
-        if self.trace.len() > 1 && !self.more.is_empty() {
+        let is_program = |file: &PathBuf| {
+            file.extension()
+                .is_some_and(|extension| extension == "pasc" || extension == "pascb")
+        };
+        if self.more.iter().any(is_program) {
+            Some(
+                "name one program, in front of the files to read; `--process ADDRESS=PROGRAM` adds another",
+            )
+        } else if self.trace.len() > 1 && !self.more.is_empty() {
             Some(
                 "the order of the files is unclear; put them all after one `--trace`, or give each its own",
             )

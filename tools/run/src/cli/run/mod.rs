@@ -195,7 +195,17 @@ pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
         // If the file is also the program or the trace, reading that protects it again.
         pasc_traces::inputs::release(expected);
     }
-    run_reviewed(args, node, &Review::new(args.accept, args.full))
+    let ended = run_reviewed(args, node, &Review::new(args.accept, args.full));
+    match (ended, recorded::forgotten(args)) {
+        (Err(failed), Some(advice)) if failed.code == Code::Io => {
+            Err(Failed::io(format!("{}\n   = {advice}", failed.text)))
+        }
+        (Ok(Code::Io), Some(advice)) => {
+            say(format!("note: {advice}"));
+            Ok(Code::Io)
+        }
+        (ended, _) => ended,
+    }
 }
 
 /// Runs a trace of a project, with the options that its file of expected outputs has recorded.
@@ -217,6 +227,9 @@ fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Resu
     if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
         let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
         return Err(Failed::usage(text));
+    }
+    if let Some(conflict) = args.conflict() {
+        return Err(Failed::usage(conflict));
     }
     if args.two_cores {
         node.use_two_cores()?;

@@ -6,6 +6,7 @@ use crate::folder::canonical;
 use crate::process::TimersBy;
 use clap::{Args, Command, Parser};
 use pasc_console::exit::Failed;
+use pasc_console::report::quoted;
 use pasc_testing::expected::read_options;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -117,6 +118,17 @@ pub fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, Failed>
         return Ok(vec![SERVICE.to_owned()]);
     }
     Ok(options)
+}
+
+/// Names the options for other systems' files that the program's project has recorded, but that this run lacks.
+pub(super) fn forgotten(args: &RunArgs) -> Option<String> {
+    let expected = folder_of(args.file.as_ref()?).join("expected.jsonl");
+    let mut options =
+        (args.files.is_foreign() && expected.is_file()).then(|| read_options(&expected).ok())??;
+    let given = args.files.words();
+    options.retain(|option| is_for_files(option) && !given.contains(option));
+    let options = Vec::from_iter(options.iter().map(|option| quoted(option))).join(" ");
+    (!options.is_empty()).then(|| format!("the project reads its own trace with further options, which this file may need too: {options}"))
 }
 
 /// Stands among the options if all processes come from `--process`.

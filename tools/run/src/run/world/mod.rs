@@ -147,6 +147,11 @@ impl<'a> World<'a> {
                 self.start(next.as_ref(), &place)?;
             }
             let Some((index, mut record)) = next else {
+                if self.job.reading.is_foreign() && self.from_trace == 0 && self.malformed > 0 {
+                    return Err(Failed::io(
+                        "no record could be read; the first warning above says why",
+                    ));
+                }
                 return self.pass_last_time(&place);
             };
             if intact {
@@ -327,7 +332,13 @@ impl<'a> World<'a> {
                     u64::from(refusal == Refusal::Stale && record.time < self.timeline.now);
                 if !self.sink.failure(|| Failure::of_refusal(refusal))? {
                     let code = refusal.code();
-                    self.tell(format!("warning: {place}: refused {code}: {refusal}"))?;
+                    // In another system's file, a refusal cannot be intended: it means that a record is lost.
+                    let mut severity = "warning";
+                    if self.job.reading.is_foreign() {
+                        severity = "error";
+                        self.code = self.code.max(Code::Io);
+                    }
+                    self.tell(format!("{severity}: {place}: refused {code}: {refusal}"))?;
                 }
             }
             Outcome::Failed(error) => {

@@ -23,6 +23,9 @@ impl World<'_> {
         if !self.job.is_service {
             return Ok(());
         }
+        if self.job.advance_us == 0 {
+            self.timeline.pending_timers = self.waiting_timers() as u64;
+        }
         self.fire_until(
             self.timeline
                 .now
@@ -61,12 +64,7 @@ impl World<'_> {
                 self.timeline.now = deadline;
                 older = None;
             }
-            let older: &mut usize = older.get_or_insert_with(|| {
-                self.members
-                    .iter_mut()
-                    .map(|member| member.timers().count())
-                    .sum()
-            });
+            let older = older.get_or_insert_with(|| self.waiting_timers());
             if self.job.is_service && *older > 0 {
                 *older -= 1;
                 self.consequences = 0;
@@ -88,6 +86,13 @@ impl World<'_> {
             self.deliver()?;
         }
         Ok(())
+    }
+
+    fn waiting_timers(&mut self) -> usize {
+        self.members
+            .iter_mut()
+            .map(|member| member.timers().count())
+            .sum()
     }
 
     /// The deadline, process and order of the first timer that is due by a time.
