@@ -144,6 +144,7 @@ LONG = {
         "benches/figures.py cost",
         "benches/storage.py 20",
         "benches/traces.py --messages 1000 --rounds 1",
+        "benches/files.py --megabytes 1",
         "benches/deploys.py --entries 100000",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",
