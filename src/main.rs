@@ -66,7 +66,7 @@ enum Command {
     /// Check programs for errors
     Check(source::check::CheckArgs),
     /// Run a program on recorded messages, and print the messages that it sends
-    Run(pasc_run::cli::run::RunArgs),
+    Run(Box<pasc_run::cli::run::RunArgs>),
     /// Explain an error or warning code, such as E0102
     Explain(source::explain::ExplainArgs),
     /// Format source files

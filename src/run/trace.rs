@@ -51,7 +51,7 @@ pub(crate) struct ConvertArgs {
     #[arg(long, value_name = "FILE")]
     trace: Vec<PathBuf>,
     #[command(flatten)]
-    files: FileArgs,
+    files: Box<FileArgs>,
 }
 
 #[derive(Args)]

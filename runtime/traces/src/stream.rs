@@ -90,7 +90,7 @@ impl Stream {
         let magics = UNSUPPORTED
             .iter()
             .map(|(magic, _)| *magic)
-            .chain([GZIP, &frames::FAMILY[..]]);
+            .chain([GZIP, frames::FAMILY]);
         while magics
             .clone()
             .any(|magic| magic.len() > first.len() && magic.starts_with(&first))

@@ -31,7 +31,7 @@ pub(crate) struct NewArgs {
     #[arg(long, requires = "sample")]
     skip_malformed: bool,
     #[command(flatten)]
-    files: FileArgs,
+    files: Box<FileArgs>,
 }
 
 /// A project before it is written.

@@ -9,7 +9,11 @@
 //!
 //! A [`Codec`] writes a line only if it reads it back as the same record; so nothing is lost.
 
-use crate::json::rules::{FieldOptions, Rules};
+mod values;
+
+pub(crate) use values::fits_if_open;
+
+use crate::json::rules::Rules;
 use crate::json::typed::{Context, Origin};
 use crate::json::{self, Style};
 use crate::line::{Object, find_message, record_name};
@@ -29,6 +33,7 @@ use serde_json::{Map, Value as Json};
 use std::collections::HashMap;
 use std::fmt::Write;
 use std::io::{self, BufRead, ErrorKind, Read};
+use values::{encode, encode_open};
 
 /// The longest line in bytes.
 const MAX_LINE_BYTES: u64 = MAX_JSON_BYTES as u64;
@@ -385,52 +390,6 @@ pub(crate) fn object_of(json: Json, text: Option<&[u8]>) -> Result<Object<'_>, S
     let mut object = Object::from(keys);
     object.written = text.and_then(|text| str::from_utf8(text).ok());
     Ok(object)
-}
-
-/// The value of a key. A record may be left out if none of its fields is required.
-fn encode(program: &Program, ty: TypeId, object: &Object, key: &str) -> Result<Vec<u8>, String> {
-    let context = Context::of(program, Origin::Trace);
-    let read = |text| {
-        json::read::encode(
-            &context,
-            ty,
-            &mut serde_json::Deserializer::from_str(text),
-            key,
-        )
-    };
-    match (object.written(key), object.json(key)) {
-        (Some(text), _) => read(text),
-        (None, Some(json)) => json::read::encode(&context, ty, &*json, key),
-        (None, None) => read("{}").map_err(|_| format!("the key `{key}` is missing")),
-    }
-}
-
-fn encode_open(
-    program: &Program,
-    rules: Option<&Rules>,
-    message: TypeId,
-    object: &Object,
-) -> Result<Vec<u8>, String> {
-    let rules = match rules {
-        Some(rules) => rules,
-        None => &Rules::of_file(program, &FieldOptions::default()),
-    };
-    let text = match (object.written("body"), object.json("body")) {
-        (Some(text), _) => text,
-        (None, Some(json)) => &json.to_string(),
-        (None, None) => "{}",
-    };
-    json::read::encode_open(program, rules, message, text)
-}
-
-/// The name of a line's message, if its body can be read only as that of an open message.
-pub(crate) fn fits_if_open<'o>(program: &Program, object: &'o Object) -> Option<&'o str> {
-    let name = object.text("type").ok()??;
-    let message =
-        find_message(program, name).filter(|_| !Marks::of(program).open.contains(name))?;
-    let fits = encode(program, message, object, "body").is_err()
-        && encode_open(program, None, message, object).is_ok();
-    fits.then_some(name)
 }
 
 /// Whether a file starts with a line of a trace, and not with another system's record.
