@@ -145,6 +145,7 @@ LONG = {
         "benches/storage.py 20",
         "benches/traces.py --messages 1000 --rounds 1",
         "benches/files.py --megabytes 1",
+        "benches/whole_run.py --samples 40",
         "benches/deploys.py --entries 100000",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",

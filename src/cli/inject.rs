@@ -4,6 +4,7 @@ use clap::{Args, ValueEnum};
 use pasc_inject::ModeName;
 use pasc_load::Load;
 use pasc_run::cli::{PROGRAM, assignment, mode};
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 /// Headings in the help.
@@ -23,6 +24,8 @@ pub(crate) enum Level {
     Native,
     /// Registers and memory of real nodes, around the virtual machine; needs no program or trace (only Linux on x86-64)
     Host,
+    /// Registers and memory of a whole `pasc run`, judged by its stdout and exit code (only Linux on x86-64)
+    Run,
 }
 
 /// How a fault happens.
@@ -58,6 +61,9 @@ Examples:
   Inject 1,000 faults into real nodes, restart them, and check that they lost no write:
     pasc inject --level host
 
+  Inject 1,000 faults anywhere in `pasc run`, while it reads a CSV file:
+    pasc inject bank.pasc --trace statement.csv --level run -- --as Payment
+
   Inject every possible fault, which can take minutes:
     pasc inject bank.pasc --trace trace.jsonl";
 
@@ -71,13 +77,16 @@ pub(crate) struct InjectArgs {
     /// Program to run: a source file, or a file that `pasc build` wrote
     #[arg(value_name = "PROGRAM", required_unless_present_any = ["load", "level"])]
     pub(crate) file: Option<PathBuf>,
+    /// With `--level run`: further options of `pasc run`, after `--`
+    #[arg(value_name = "RUN_OPTION")]
+    pub(crate) run_options: Vec<OsString>,
     /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
     #[arg(long, value_name = "FILE", required_unless_present_any = ["load", "level"])]
     pub(crate) trace: Option<PathBuf>,
     /// Whether to detect corruption; repeat the option to compare modes
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     pub(crate) mode: Vec<ModeName>,
-    /// Inject this many random faults [default: every possible fault; with --level native, --level host or --load: 1000]
+    /// Inject this many random faults [default: every possible fault; with --load, or --level native, host or run: 1000]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MAX_SAMPLES))]
     pub(crate) samples: Option<u64>,
     /// Write the report as a web page
@@ -112,6 +121,8 @@ pub(crate) struct InjectArgs {
     /// constants and functions.
     ///
     /// With `--level host`, it must be one of registers, hot-stack, hot-heap, stack, heap and statics.
+    ///
+    /// With `--level run`, it must be one of registers, stack, heap, operands, code and constants.
     #[arg(long, verbatim_doc_comment, value_name = "PLACE", help_heading = CHOICE)]
     pub(crate) only: Option<String>,
     /// Inject only faults that are hard to detect, from a predefined set such as `outputs`
@@ -140,7 +151,7 @@ pub(crate) struct InjectArgs {
     /// Inject only this fault, copied from an earlier report, such as `1:2:a.register[3]:flip:4`
     #[arg(long, value_name = "FAULT", help_heading = CHOICE)]
     pub(crate) replay: Option<String>,
-    /// Executable to inject faults into, with `--level native` or `--level host` [default: `pasc` itself]
+    /// Executable to inject faults into, with `--level native`, `host` or `run` [default: `pasc` itself]
     #[arg(long, value_name = "FILE", help_heading = CHOICE)]
     pub(crate) binary: Option<PathBuf>,
     /// Inject faults only during this phase or function, such as `apply_a`, `interpreter` or `map::insert`

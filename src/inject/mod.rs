@@ -11,6 +11,8 @@ mod mutation;
 mod native;
 mod print;
 mod refuse;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod run;
 
 use crate::cli::inject::{InjectArgs, Level};
 use crate::load;
@@ -21,6 +23,19 @@ use pasc_vm::process::Options;
 
 /// Runs the campaign that the arguments ask for, in each mode.
 pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
+    if args.level == Level::Run {
+        refuse::refuse_for_run(args)?;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return run::inject(args);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        return Err(Failed::usage("`--level run` needs Linux on x86-64"));
+    }
+    if let Some(extra) = args.run_options.first() {
+        return Err(Failed::usage(format!(
+            "unexpected argument `{}`; only `--level run` takes options of `pasc run`",
+            extra.display()
+        )));
+    }
     if args.level == Level::Host {
         refuse::refuse_for_host(args)?;
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

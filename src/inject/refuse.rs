@@ -181,6 +181,39 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
     Ok(())
 }
 
+/// Refuses the options that the campaign over a whole run has no use for.
+pub(crate) fn refuse_for_run(args: &InjectArgs) -> Result<(), Failed> {
+    let unused = [
+        "--campaign",
+        "--happening",
+        "--html",
+        "--load",
+        "--mutate",
+        "--repair",
+        "--replay",
+        "--resume",
+        "--two-cores",
+        "--upgrade",
+        "--within",
+        "--without",
+    ];
+    if let Some(option) = unused.iter().find(|option| is_given(args, option)) {
+        return Err(Failed::usage(format!(
+            "`{option}` does not work with `--level run`"
+        )));
+    }
+    if args
+        .run_options
+        .iter()
+        .any(|word| word.as_encoded_bytes().starts_with(b"--mode"))
+    {
+        return Err(Failed::usage(
+            "put `--mode` before the `--`, so that each mode gets its own campaign",
+        ));
+    }
+    Ok(())
+}
+
 /// Refuses options without effect.
 pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
     let first = |options: &[&'static str]| {
@@ -195,7 +228,7 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
     }
     if !is_native && let Some(option) = first(&["--binary", "--within", "--code", "--two-cores"]) {
         let or_host = if option == "--binary" {
-            " or `--level host`"
+            ", `host` or `run`"
         } else {
             ""
         };

@@ -19,6 +19,7 @@
 //! | `campaign` | draws faults, injects them and judges the outcomes |
 //! | `attach` | flips bits in a real server while a client checks its answers |
 //! | `host` | flips bits in real nodes outside the lanes, restarts them, and checks what they acknowledged |
+//! | `command` | flips bits anywhere in a real `pasc run`, and judges its stdout and exit code |
 //! | `simulated` | flips bits in the host's code of simulated nodes, and lets the simulator judge the cluster |
 
 mod error;
@@ -31,6 +32,9 @@ pub mod attach;
 mod campaign;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod child;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[doc(hidden)]
+pub mod command;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[doc(hidden)]
 pub mod host;

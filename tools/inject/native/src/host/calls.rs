@@ -29,7 +29,7 @@ pub(super) const CALLS: &[Call] = calls! {
         SYS_write SYS_writev;
     4: SYS_accept4 SYS_clock_nanosleep SYS_epoll_ctl SYS_epoll_wait SYS_fadvise64 SYS_fallocate SYS_futex SYS_mremap
         SYS_newfstatat SYS_openat SYS_pread64 SYS_preadv SYS_prlimit64 SYS_pwrite64 SYS_pwritev SYS_recvfrom SYS_rseq
-        SYS_rt_sigaction SYS_rt_sigprocmask SYS_sendfile SYS_sendmmsg SYS_sendto SYS_socketpair;
+        SYS_rt_sigaction SYS_rt_sigprocmask SYS_sendfile SYS_sendmmsg SYS_sendto SYS_socketpair SYS_tee;
     5: SYS_clone SYS_getsockopt SYS_linkat SYS_recvmmsg SYS_renameat2 SYS_setsockopt SYS_statx;
     6: SYS_copy_file_range SYS_mmap SYS_preadv2 SYS_pwritev2;
 };

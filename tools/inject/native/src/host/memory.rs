@@ -30,7 +30,7 @@ pub(super) struct Layout {
     stack: Range<u64>,
 }
 
-fn start_of_stack(process: Pid) -> Option<u64> {
+pub(crate) fn start_of_stack(process: Pid) -> Option<u64> {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
     // This is field 28, and the name in parentheses is field 2.
     stat.rsplit(") ").next()?.split(' ').nth(25)?.parse().ok()

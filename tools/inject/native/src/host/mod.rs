@@ -12,13 +12,14 @@ mod draw;
 mod fault;
 mod memory;
 mod report;
-mod sandbox;
+pub(crate) mod sandbox;
 mod service;
 mod slots;
 mod threads;
 mod trial;
 
 pub use fault::Fault;
+pub(crate) use memory::start_of_stack;
 pub use report::{Outcome, Report, Run, Target};
 
 use crate::error::NativeError;
@@ -198,11 +199,11 @@ fn in_sandboxes<T: Send>(
     Ok(results.into_iter().flatten().collect())
 }
 
-fn unconfined(error: std::io::Error) -> NativeError {
+pub(crate) fn unconfined(error: std::io::Error) -> NativeError {
     let advice = "this needs Linux 5.12 and either root or user namespaces; in a container, add `--privileged`";
-    system("confine the nodes")(format!("{error}; {advice}"))
+    system("confine the processes under test")(format!("{error}; {advice}"))
 }
 
-fn system<E: Display>(what: &'static str) -> impl Fn(E) -> NativeError {
+pub(crate) fn system<E: Display>(what: &'static str) -> impl Fn(E) -> NativeError {
     move |error| NativeError::System(what, error.to_string())
 }

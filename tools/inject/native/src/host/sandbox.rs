@@ -19,6 +19,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, io};
 
 /// Where each worker mounts its own file system.
@@ -37,20 +38,23 @@ pub(super) fn directory() -> &'static Path {
 }
 
 /// Lets an ordinary user create namespaces. The process must have only one thread.
-pub(super) fn become_owner() -> io::Result<()> {
+pub(crate) fn become_owner() -> io::Result<()> {
     // SAFETY: these calls take no arguments and cannot fail.
     let (user, group) = unsafe { (libc::geteuid(), libc::getegid()) };
-    if user == 0 {
+    static IS_OWNER: AtomicBool = AtomicBool::new(false);
+    if user == 0 || IS_OWNER.load(Ordering::Relaxed) {
         return Ok(());
     }
     unshare(CloneFlags::CLONE_NEWUSER)?;
     fs::write("/proc/self/setgroups", "deny")?;
     fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
-    fs::write("/proc/self/gid_map", format!("{group} {group} 1"))
+    fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
+    IS_OWNER.store(true, Ordering::Relaxed);
+    Ok(())
 }
 
 /// Moves the calling thread into its own network and view of the files, for good.
-pub(super) fn enter() -> io::Result<()> {
+pub(crate) fn enter_read_only() -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWNET)?;
     let attributes = libc::mount_attr {
         attr_set: libc::MOUNT_ATTR_RDONLY | libc::MOUNT_ATTR_NODEV,
@@ -69,6 +73,12 @@ pub(super) fn enter() -> io::Result<()> {
             size_of_val(&attributes),
         )
     })?;
+    Ok(())
+}
+
+/// Like [`enter_read_only`], with a writable [`directory`] and a loopback interface.
+pub(super) fn enter() -> io::Result<()> {
+    enter_read_only()?;
     let (kind, options) = (c"tmpfs".as_ptr(), DIRECTORY_OPTIONS.as_ptr().cast());
     // SAFETY: all four strings end with a zero.
     Errno::result(unsafe { libc::mount(kind, DIRECTORY.as_ptr(), kind, 0, options) })?;
@@ -90,7 +100,7 @@ fn start_loopback() -> io::Result<()> {
 }
 
 /// Confines the process that a command starts. It ends with the calling thread, and its addresses are not randomised.
-pub(super) fn confine(command: &mut Command, filter: &BpfProgram) {
+pub(crate) fn confine(command: &mut Command, filter: &BpfProgram) {
     let mut filter = filter.clone();
     let restrict = move || {
         setrlimit(Resource::RLIMIT_AS, MAX_ADDRESS_SPACE, MAX_ADDRESS_SPACE)?;
@@ -119,7 +129,7 @@ pub(super) fn confine(command: &mut Command, filter: &BpfProgram) {
 }
 
 /// Other calls fail with `ENOSYS`. That also makes the C library start threads with `clone`, whose flags a filter can see.
-pub(super) fn filter() -> Result<BpfProgram, BackendError> {
+pub(crate) fn filter() -> Result<BpfProgram, BackendError> {
     let rules = CALLS
         .iter()
         .map(|call| Ok((call.number, rules(call.number)?)));

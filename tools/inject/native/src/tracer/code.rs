@@ -66,18 +66,9 @@ impl Piece {
 
 impl Code {
     pub(crate) fn of(server: &Server) -> Result<Code, NativeError> {
-        let mappings = server.mappings()?;
-        let pieces = mappings.iter().filter(|piece| piece.executes);
-        let piece = |mapping: &Mapping| Piece {
-            bytes: server.bytes(mapping.start, mapping.end),
-            symbols: OnceCell::new(),
-            base: first_of(&mappings, &mapping.name),
-            mapping: mapping.clone(),
-        };
-        let code = Code {
-            pieces: pieces.map(piece).collect(),
-            decoded: HashMap::new(),
-        };
+        let code = Code::mapped(&server.mappings()?, |mapping| {
+            server.bytes(mapping.start, mapping.end)
+        });
         let gate = server.places.gate;
         let known = code.piece(gate).and_then(|piece| {
             let place = gate.checked_sub(piece.base)?;
@@ -86,6 +77,20 @@ impl Code {
         match known {
             Some(()) => Ok(code),
             None => Err(NativeError::Stripped(server.executable.clone())),
+        }
+    }
+
+    fn mapped(mappings: &[Mapping], read: impl Fn(&Mapping) -> Vec<u8>) -> Code {
+        let pieces = mappings.iter().filter(|piece| piece.executes);
+        let piece = |mapping: &Mapping| Piece {
+            bytes: read(mapping),
+            symbols: OnceCell::new(),
+            base: first_of(mappings, &mapping.name),
+            mapping: mapping.clone(),
+        };
+        Code {
+            pieces: pieces.map(piece).collect(),
+            decoded: HashMap::new(),
         }
     }
 
@@ -108,17 +113,10 @@ impl Code {
     /// The instruction at an address.
     pub(crate) fn at(&mut self, address: u64) -> Option<&Decoded> {
         if !self.decoded.contains_key(&address) {
-            let instruction = decode(self.piece(address)?, address)?;
-            let mut factory = InstructionInfoFactory::new();
-            let memory = factory.info(&instruction).used_memory().to_vec();
-            let clears = instruction.code() == iced_x86::Code::Cld;
-            let decoded = Decoded {
-                instruction,
-                memory,
-                flags: flags(instruction.rflags_read()),
-                // Each phase clears the direction flag first.
-                begins_phase: clears && self.function(address).ends_with(PHASES),
-            };
+            let mut decoded = Decoded::of(decode(self.piece(address)?, address)?);
+            // Each phase clears the direction flag first.
+            decoded.begins_phase = decoded.instruction.code() == iced_x86::Code::Cld
+                && self.function(address).ends_with(PHASES);
             self.decoded.insert(address, decoded);
         }
         self.decoded.get(&address)
@@ -201,6 +199,11 @@ impl Code {
     }
 }
 
+/// The function and offset of an address, in a process that had these mappings.
+pub(crate) fn symbol_at(mappings: &[Mapping], address: u64) -> String {
+    Code::mapped(mappings, |_| Vec::new()).name(address).symbol
+}
+
 /// The address at which the first byte of a file lies.
 fn first_of(mappings: &[Mapping], name: &str) -> u64 {
     let of_file = mappings.iter().find(|mapping| mapping.name == name);
@@ -209,7 +212,10 @@ fn first_of(mappings: &[Mapping], name: &str) -> u64 {
 
 fn decode(piece: &Piece, address: u64) -> Option<Instruction> {
     let from = usize::try_from(address.checked_sub(piece.mapping.start)?).ok()?;
-    let bytes = piece.bytes.get(from..)?;
+    decode_first(piece.bytes.get(from..)?, address)
+}
+
+fn decode_first(bytes: &[u8], address: u64) -> Option<Instruction> {
     let mut decoder = Decoder::with_ip(64, bytes, address, DecoderOptions::NONE);
     let instruction = decoder.decode();
     (!instruction.is_invalid()).then_some(instruction)
@@ -232,6 +238,27 @@ pub(crate) fn flags(read: u32) -> Vec<u16> {
 }
 
 impl Decoded {
+    /// The instruction that these bytes start with.
+    pub(crate) fn new(bytes: &[u8], address: u64) -> Option<Decoded> {
+        decode_first(bytes, address).map(Decoded::of)
+    }
+
+    fn of(instruction: Instruction) -> Decoded {
+        Decoded {
+            instruction,
+            memory: InstructionInfoFactory::new()
+                .info(&instruction)
+                .used_memory()
+                .to_vec(),
+            flags: flags(instruction.rflags_read()),
+            begins_phase: false,
+        }
+    }
+
+    pub(crate) fn length(&self) -> u64 {
+        self.instruction.len() as u64
+    }
+
     /// Whether it repeats itself, and so is stepped through turn by turn.
     pub(crate) fn repeats(&self) -> bool {
         self.instruction.has_rep_prefix() || self.instruction.has_repne_prefix()

@@ -1,0 +1,195 @@
+//! `pasc inject --level run`: flips bits anywhere in a real `pasc run`. Exits 1 if a run printed a wrong line, or left one out unnoticed.
+
+use super::native::{executable, failed};
+use super::print::{LISTED, aligned, exit_code, write_reports};
+use crate::cli::inject::InjectArgs;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::progress::Shared;
+use pasc_console::report::{count_grouped, say};
+use pasc_inject::ModeName;
+use pasc_inject_native::NativeError;
+use pasc_inject_native::command::{self, Outcome, Settings, Target, Trial};
+use serde_json::{Map, Value, json};
+use std::ffi::OsString;
+use std::io::Read;
+use std::path::Path;
+use std::time::Instant;
+
+/// The default of `--samples`, and its limit.
+const SAMPLES: u64 = 1_000;
+const MAX_SAMPLES: u64 = 1_000_000;
+const MAX_PIPED_BYTES: u64 = 256 << 20;
+
+pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
+    let (Some(program), Some(trace)) = (&args.file, &args.trace) else {
+        return Err(Failed::usage("name a program and a trace"));
+    };
+    let samples = args.samples.unwrap_or(SAMPLES);
+    if samples > MAX_SAMPLES {
+        return Err(Failed::usage(format!(
+            "`--level run` takes at most {MAX_SAMPLES} samples"
+        )));
+    }
+    let processors = std::thread::available_parallelism().map_or(1, usize::from);
+    let mut settings = Settings {
+        executable: executable(args)?,
+        arguments: Vec::new(),
+        only: only(args)?,
+        piped_input: (trace.as_os_str() == "-").then(read_stdin).transpose()?,
+        seed: args.seed.unwrap_or(0),
+        threads: args.threads.map_or(processors, usize::from),
+    };
+    let mut reports = Vec::new();
+    let mut has_failed = false;
+    for &mode in &args.mode {
+        settings.arguments = arguments(args, [program, trace], mode);
+        let trials = campaign(&settings, samples, mode.label())?;
+        say(table(&trials));
+        has_failed |= say_failures(&trials);
+        reports.push(to_json(&trials, mode, settings.seed));
+    }
+    write_reports(args, &reports)?;
+    Ok(exit_code(has_failed))
+}
+
+fn only(args: &InjectArgs) -> Result<Option<Target>, Failed> {
+    let Some(name) = &args.only else {
+        return Ok(args.code.then_some(Target::Code));
+    };
+    let found = Target::ALL.iter().find(|(_, known)| known == name);
+    found.map(|(target, _)| Some(*target)).ok_or_else(|| {
+        let names = Target::ALL.map(|(_, name)| name).join(", ");
+        Failed::usage(format!("with `--level run`, `--only` is one of {names}"))
+    })
+}
+
+fn read_stdin() -> Result<Vec<u8>, Failed> {
+    let mut bytes = Vec::new();
+    let read = std::io::stdin()
+        .take(MAX_PIPED_BYTES + 1)
+        .read_to_end(&mut bytes);
+    if read.map_err(|error| Failed::read("stdin", &error))? as u64 > MAX_PIPED_BYTES {
+        return Err(Failed::file(
+            "stdin",
+            format!("too large; a campaign takes at most {MAX_PIPED_BYTES} bytes"),
+        ));
+    }
+    Ok(bytes)
+}
+
+fn arguments(args: &InjectArgs, [program, trace]: [&Path; 2], mode: ModeName) -> Vec<OsString> {
+    let mut words: Vec<OsString> =
+        vec!["run".into(), program.into(), "--trace".into(), trace.into()];
+    words.push(format!("--mode={}", mode.label()).into());
+    for (option, pairs) in [("param", &args.param), ("limit", &args.limit)] {
+        words.extend(
+            pairs
+                .iter()
+                .map(|(name, value)| format!("--{option}={name}={value}").into()),
+        );
+    }
+    words.extend(args.own.iter().map(|own| format!("--self={own}").into()));
+    words.extend(args.run_options.iter().cloned());
+    words
+}
+
+fn campaign(settings: &Settings, samples: u64, mode: &str) -> Result<Vec<Trial>, Failed> {
+    let line = Shared::new();
+    let started = Instant::now();
+    let progress = |done| line.show(|_| format!("{mode}: {done} of {samples} faults"));
+    let trials =
+        command::run(settings, samples as usize, &progress).map_err(|error| match error {
+            NativeError::NotRight(_) | NativeError::NotTheSame(_) => {
+                Failed::usage(error.to_string())
+            }
+            error => failed(error),
+        })?;
+    let seconds = started.elapsed().as_secs_f64();
+    say(format!(
+        "{mode}: injected {} in {seconds:.1} s",
+        count_grouped(samples, "fault")
+    ));
+    Ok(trials)
+}
+
+/// The name of each target that was hit, with its count of each outcome.
+fn counts(trials: &[Trial]) -> Vec<(&'static str, [usize; Outcome::ALL.len()])> {
+    let mut counts = Target::ALL
+        .map(|(_, name)| (name, Outcome::ALL.map(|_| 0)))
+        .to_vec();
+    for trial in trials {
+        counts[trial.target as usize].1[trial.outcome as usize] += 1;
+    }
+    counts.retain(|(_, outcomes)| outcomes.iter().any(|count| *count > 0));
+    counts
+}
+
+/// A row for each outcome, and a column for each target.
+fn table(trials: &[Trial]) -> String {
+    let targets = counts(trials);
+    let names = targets.iter().map(|(name, _)| *name);
+    let mut rows = vec![Vec::from_iter(
+        [""].into_iter()
+            .chain(names)
+            .chain(["all", ""])
+            .map(str::to_owned),
+    )];
+    for (outcome, name, meaning) in Outcome::ALL {
+        let cells = targets
+            .iter()
+            .map(|(_, outcomes)| outcomes[outcome as usize]);
+        let mut row = vec![name.to_owned()];
+        row.extend(
+            cells
+                .clone()
+                .chain([cells.sum()])
+                .map(|count| count.to_string()),
+        );
+        row.push(meaning.to_owned());
+        rows.push(row);
+    }
+    aligned(&rows, 1..=targets.len() + 1)
+}
+
+/// Returns whether there were any.
+fn say_failures(trials: &[Trial]) -> bool {
+    let mut failures = Vec::from_iter(trials.iter().filter(|trial| trial.outcome.is_failure()));
+    failures.sort_by_key(|trial| std::cmp::Reverse(trial.outcome));
+    for trial in failures.iter().take(LISTED) {
+        let details = trial.details.as_deref().unwrap_or_default();
+        say(format!(
+            "{}: {}",
+            trial.outcome.name(),
+            details.replace('\n', "\n    ")
+        ));
+    }
+    match failures.len() as u64 {
+        0 => say("no line was wrong, and none was missing without an error"),
+        count => say(format!(
+            "{} led to wrong or missing output; `--json FILE` describes each",
+            count_grouped(count, "fault")
+        )),
+    }
+    !failures.is_empty()
+}
+
+fn to_json(trials: &[Trial], mode: ModeName, seed: u64) -> Value {
+    let names = Outcome::ALL.map(|(_, name, _)| name);
+    let targets = counts(trials).into_iter().map(|(target, outcomes)| {
+        (
+            target.to_owned(),
+            Value::from_iter(names.into_iter().zip(outcomes)),
+        )
+    });
+    let described = trials.iter().filter_map(|trial| {
+        Some(json!({"outcome": trial.outcome.name(), "details": trial.details.as_ref()?}))
+    });
+    json!({
+        "mode": mode.label(),
+        "seed": seed,
+        "injected": trials.len(),
+        "failures": trials.iter().filter(|trial| trial.outcome.is_failure()).count(),
+        "targets": Map::from_iter(targets),
+        "described": Value::from_iter(described),
+    })
+}

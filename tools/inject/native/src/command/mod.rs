@@ -1,0 +1,145 @@
+//! Flips one bit anywhere in a whole command, such as `pasc run`, and judges only its stdout and its exit code.
+//!
+//! Each fault gets a new process in a sandbox, which is stopped after a random time. A seed therefore chooses the same kinds of faults
+//! each time, but not the same instructions, and a single fault cannot be repeated. The report describes each failure instead.
+
+mod flip;
+mod judge;
+mod process;
+
+pub use flip::Target;
+pub use judge::Outcome;
+
+use crate::error::NativeError;
+use crate::host::{sandbox, system, unconfined};
+use pasc_inject::framework::workers::Workers;
+use pasc_traces::random::Random;
+use pasc_vm::seeded::mix;
+use process::{Ended, Launcher};
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+/// How many runs in a row may end before their fault.
+const MAX_MISSED: u32 = 200;
+const WORKER_STACK_BYTES: usize = 2 << 20;
+
+/// The command to test.
+pub struct Settings {
+    /// An absolute path.
+    pub executable: PathBuf,
+    pub arguments: Vec<OsString>,
+    /// What the command reads from stdin. If this is set, stdin and stdout are pipes; otherwise stdout is a file.
+    pub piped_input: Option<Vec<u8>>,
+    /// The only target to hit.
+    pub only: Option<Target>,
+    pub seed: u64,
+    pub threads: usize,
+}
+
+/// One run with a fault.
+pub struct Trial {
+    pub target: Target,
+    pub outcome: Outcome,
+    /// The fault and its effect, if the outcome deserves a look.
+    pub details: Option<String>,
+}
+
+/// Injects `samples` faults, and tells `progress` how many are done.
+///
+/// Unless the user is root, this moves the process into a new user namespace, for which it must have only one thread.
+pub fn run(
+    settings: &Settings,
+    samples: usize,
+    progress: &(dyn Fn(u64) + Sync),
+) -> Result<Vec<Trial>, NativeError> {
+    sandbox::become_owner().map_err(unconfined)?;
+    let workers = Workers {
+        threads: settings.threads.min(samples),
+        stack_bytes: WORKER_STACK_BYTES,
+    };
+    let done = &AtomicU64::new(0);
+    let mut trials = Vec::from_iter((0..samples).map(|_| None));
+    let start = |_| {
+        let mut worker = Worker::new(settings)?;
+        Ok::<_, NativeError>(move |index| {
+            let mut random = Random(mix(settings.seed) ^ mix(!(index as u64)));
+            let target = settings.only.unwrap_or_else(|| Target::draw(&mut random));
+            let trial = worker.inject(target, &mut random);
+            progress(done.fetch_add(1, Ordering::Relaxed) + 1);
+            trial
+        })
+    };
+    workers.run_blocks(&mut trials, |_| false, start)?;
+    Ok(trials.into_iter().flatten().collect())
+}
+
+struct Worker<'s> {
+    launcher: Launcher<'s>,
+    reference: Ended,
+    /// The latest time for a fault. It follows the length of a run, which changes with the computer's load.
+    horizon: Duration,
+}
+
+impl<'s> Worker<'s> {
+    fn new(settings: &'s Settings) -> Result<Worker<'s>, NativeError> {
+        sandbox::enter_read_only().map_err(unconfined)?;
+        let mut launcher = Launcher::new(settings)?;
+        let first = launcher.run(|_| ())?.0;
+        // A run also reaches its end if a handler fails, and then exits 3.
+        if !matches!(first.code(), Some(0 | 3)) {
+            return Err(NativeError::NotRight(format!(
+                "{}\n{}",
+                first.ending(),
+                first.stderr.trim_end()
+            )));
+        }
+        if first.stdout.is_empty() {
+            let why = "the run prints nothing, so there is nothing to judge; add `-- --state` to print its state";
+            return Err(NativeError::NoFault(why.to_owned()));
+        }
+        let reference = launcher.run(|_| ())?.0;
+        if judge::outcome(&first, &reference) != Outcome::Masked {
+            return Err(NativeError::NotTheSame(judge::difference(
+                &first, &reference,
+            )));
+        }
+        launcher.limit_by(&reference);
+        Ok(Worker {
+            launcher,
+            horizon: reference.took,
+            reference,
+        })
+    }
+
+    fn inject(&mut self, target: Target, random: &mut Random) -> Result<Trial, NativeError> {
+        let mut last_miss = String::new();
+        for _ in 0..MAX_MISSED {
+            let delay = Duration::from_nanos(random.below(self.horizon.as_nanos() as u64 + 1));
+            let (ended, flipped) = self.launcher.run(|process| {
+                std::thread::sleep(delay);
+                flip::inject(process, target, random)
+            })?;
+            // These factors balance when one fault in eleven comes too late, so the end of a run is covered too.
+            self.horizon = self
+                .horizon
+                .mul_f64(if flipped.is_ok() { 1.005 } else { 0.95 });
+            match flipped {
+                Ok(fault) => {
+                    let outcome = judge::outcome(&self.reference, &ended);
+                    let describe =
+                        || format!("{fault}\n{}", judge::difference(&self.reference, &ended));
+                    let details = (outcome >= Outcome::OtherError).then(describe);
+                    return Ok(Trial {
+                        target,
+                        outcome,
+                        details,
+                    });
+                }
+                Err(error) => last_miss = error.to_string(),
+            }
+        }
+        Err(system("stop the run with ptrace")(last_miss))
+    }
+}

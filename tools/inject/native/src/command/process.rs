@@ -1,0 +1,167 @@
+//! Starts the command in the sandbox, and collects what it prints.
+
+#![allow(unsafe_code, reason = "limits are set between `fork` and `exec`")]
+
+use super::Settings;
+use crate::error::NativeError;
+use crate::host::{sandbox, system};
+use nix::sys::memfd::{MFdFlags, memfd_create};
+use nix::sys::resource::{Resource, setrlimit};
+use nix::sys::wait::{WaitStatus, waitpid};
+use nix::unistd::Pid;
+use seccompiler::BpfProgram;
+use std::fs::File;
+use std::io::{self, Read, Seek, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+/// The limits of a run without a fault.
+const MAX_OUTPUT_BYTES: u64 = 256 << 20;
+const MAX_PROCESSOR_SECONDS: u64 = 60;
+/// A run with a fault hangs if it takes this many times as long as one without.
+const SLOWDOWN: u32 = 10;
+
+pub(super) struct Launcher<'s> {
+    settings: &'s Settings,
+    filter: BpfProgram,
+    output_bytes: u64,
+    processor_seconds: u64,
+}
+
+pub(super) struct Process {
+    pub(super) id: Pid,
+    end: Option<WaitStatus>,
+}
+
+impl Process {
+    /// Waits for its next stop, or for its end.
+    pub(super) fn wait(&mut self) -> nix::Result<WaitStatus> {
+        let status = self.end.map_or_else(|| waitpid(self.id, None), Ok)?;
+        if let WaitStatus::Exited(..) | WaitStatus::Signaled(..) = status {
+            self.end = Some(status);
+        }
+        Ok(status)
+    }
+}
+
+pub(super) struct Ended {
+    pub(super) status: WaitStatus,
+    pub(super) stdout: Vec<u8>,
+    /// Only for reports.
+    pub(super) stderr: String,
+    pub(super) took: Duration,
+}
+
+impl Ended {
+    pub(super) fn code(&self) -> Option<i32> {
+        match self.status {
+            WaitStatus::Exited(_, code) => Some(code),
+            _ => None,
+        }
+    }
+
+    pub(super) fn ending(&self) -> String {
+        match self.status {
+            WaitStatus::Exited(_, code) => format!("exit code {code}"),
+            WaitStatus::Signaled(_, signal, _) => format!("signal {signal}"),
+            other => format!("{other:?}"),
+        }
+    }
+}
+
+impl<'s> Launcher<'s> {
+    pub(super) fn new(settings: &'s Settings) -> Result<Launcher<'s>, NativeError> {
+        Ok(Launcher {
+            settings,
+            filter: sandbox::filter().map_err(system("confine the run"))?,
+            output_bytes: MAX_OUTPUT_BYTES,
+            processor_seconds: MAX_PROCESSOR_SECONDS,
+        })
+    }
+
+    pub(super) fn limit_by(&mut self, reference: &Ended) {
+        self.output_bytes =
+            2 * (reference.stdout.len() + reference.stderr.len()) as u64 + (1 << 20);
+        self.processor_seconds = (reference.took * SLOWDOWN).as_secs() + 1;
+    }
+
+    /// Runs the command to its end, and calls `meanwhile` once it has started.
+    pub(super) fn run<T>(
+        &self,
+        meanwhile: impl FnOnce(&mut Process) -> T,
+    ) -> Result<(Ended, T), NativeError> {
+        let file = || {
+            memfd_create("pasc", MFdFlags::MFD_CLOEXEC)
+                .map(File::from)
+                .map_err(system("create a file"))
+        };
+        let files = [file()?, file()?];
+        let child = self.spawn(&files).map_err(|error| {
+            NativeError::Executable(self.settings.executable.display().to_string(), error.kind())
+        })?;
+        self.follow(child, files, meanwhile)
+            .map_err(system("follow the run"))
+    }
+
+    fn spawn(&self, [stdout, stderr]: &[File; 2]) -> io::Result<Child> {
+        let mut command = Command::new(&self.settings.executable);
+        command
+            .args(&self.settings.arguments)
+            .stdin(Stdio::piped())
+            .stderr(stderr.try_clone()?);
+        command.stdout(match self.settings.piped_input {
+            Some(_) => Stdio::piped(),
+            None => stdout.try_clone()?.into(),
+        });
+        let bytes = self.output_bytes;
+        let seconds = self.processor_seconds;
+        let limit = move || {
+            setrlimit(Resource::RLIMIT_FSIZE, bytes, bytes)?;
+            setrlimit(Resource::RLIMIT_CPU, seconds, seconds + 1)?;
+            nix::unistd::alarm::set(seconds as u32 * SLOWDOWN);
+            Ok(())
+        };
+        // SAFETY: the closure only makes system calls; it neither allocates nor locks.
+        unsafe { command.pre_exec(limit) };
+        sandbox::confine(&mut command, &self.filter);
+        command.spawn()
+    }
+
+    fn follow<T>(
+        &self,
+        child: Child,
+        [stdout, stderr]: [File; 2],
+        meanwhile: impl FnOnce(&mut Process) -> T,
+    ) -> io::Result<(Ended, T)> {
+        let started = Instant::now();
+        let mut process = Process {
+            id: Pid::from_raw(child.id().cast_signed()),
+            end: None,
+        };
+        let (result, status) = std::thread::scope(|scope| {
+            if let (Some(input), Some(mut to), Some(from)) =
+                (&self.settings.piped_input, child.stdin, child.stdout)
+            {
+                // This fails if the run stops early, which the judge sees anyway.
+                scope.spawn(move || to.write_all(input));
+                scope.spawn(|| io::copy(&mut from.take(self.output_bytes), &mut &stdout));
+            }
+            (meanwhile(&mut process), process.wait())
+        });
+        let ended = Ended {
+            took: started.elapsed(),
+            status: status?,
+            stdout: contents(stdout)?,
+            stderr: String::from_utf8_lossy(&contents(stderr)?).into_owned(),
+        };
+        Ok((ended, result))
+    }
+}
+
+fn contents(mut file: File) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    file.rewind()?;
+    file.read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
