@@ -5,11 +5,11 @@
 
 use super::cache::Entry;
 use super::released;
+use pasc_host::guard::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::builtin::{Builtins, PREFIX};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
-use std::hint::black_box;
 use std::path::{Path, PathBuf};
 
 include!(concat!(env!("OUT_DIR"), "/sources.rs"));
@@ -71,7 +71,8 @@ pub(crate) fn program(path: &Path) -> Result<SourceFile, String> {
 
 /// Copies the text twice, so that the compiler notices a bit that flips in one copy.
 fn source(name: &str, text: &str) -> SourceFile {
-    SourceFile::new(name, text).read_again(&SourceFile::new(name, black_box(text)))
+    let [first, second] = both(|_| SourceFile::new(name, text));
+    first.read_again(&second)
 }
 
 fn find(key: &str) -> Option<&'static str> {

@@ -2,6 +2,7 @@
 
 use super::builtin;
 use pasc_console::exit::{Code, Failed};
+use pasc_host::guard::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::{self, Build, Loaded};
 use pasc_service::module;
@@ -37,8 +38,8 @@ pub(crate) fn build_both(
     if !refusals.is_empty() {
         return Err(Failed::new(Code::Found, refusals.join("\n")));
     }
-    let joined = || with_service(path, std::hint::black_box(source));
-    let joined = joined()?.read_again(&joined()?);
+    let [first, second] = both(|_| with_service(path, source));
+    let joined = first?.read_again(&second?);
     Ok((ordinary, load::compiled(path, joined, build, false)?.0))
 }
 

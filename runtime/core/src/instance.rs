@@ -58,8 +58,7 @@ impl Instance {
                 replica,
                 last,
             } => {
-                match last
-                    .update_twice(|(number, time)| (*number, *time) = (*number + 1, now.max(*time)))
+                match last.change(|(number, time)| (*number, *time) = (*number + 1, now.max(*time)))
                 {
                     Ok(_) => replica.handle(machine, input, results),
                     Err(damaged) => End::Stopped(damaged.to_string()),

@@ -87,8 +87,7 @@ impl Clock {
         {
             return Ok(None);
         }
-        self.setting
-            .update_twice(|setting| setting.offset = measured)?;
+        self.setting.change(|setting| setting.offset = measured)?;
         Ok(Some(measured - known))
     }
 
@@ -102,7 +101,7 @@ impl Clock {
     /// Nudges elapsed time towards wall time, if a program may be using it as the date. Called once a second.
     pub fn slew(&mut self) -> Result<(), Damaged> {
         let correction = self.measure().clamp(-SLEW, SLEW);
-        self.setting.update_twice(|setting| {
+        self.setting.change(|setting| {
             if setting.follows_wall {
                 setting.origin = setting.origin.wrapping_add_signed(correction);
             }
@@ -120,7 +119,7 @@ impl Clock {
         let reading = reading(&*self.system);
         let now = setting.origin.wrapping_add(reading.uptime);
         self.setting
-            .update_twice(|setting| setting.anchored = Some(setting.offset))?;
+            .change(|setting| setting.anchored = Some(setting.offset))?;
         Ok(Some(Anchor { now, reading }))
     }
 }

@@ -8,10 +8,10 @@ use crate::error::Error;
 use crate::events::Event;
 use crate::lock;
 use crate::program::{ADDRESS, Program};
+use pasc_host::guard::{Damaged, twice};
 use pasc_vm::frame::{self, Frame, Header};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::hint::black_box;
 use std::marker::PhantomData;
 use std::sync::{Arc, Mutex};
 
@@ -64,8 +64,8 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         if sender == ADDRESS || sender.starts_with('#') {
             return Err(mismatch(format!("the address `{sender}` is reserved")));
         }
-        self.twice(|schema| {
-            let encoded = schema.requests.encode(&schema.program, black_box(request));
+        self.convert(|schema| {
+            let encoded = schema.requests.encode(&schema.program, request);
             let (fingerprint, body) = encoded.map_err(mismatch)?;
             let header = Header {
                 fingerprint,
@@ -79,8 +79,8 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     }
 
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<Event<Reply>, Error> {
-        self.twice(|schema| {
-            let frame = Frame::parse(black_box(bytes)).map_err(|_| Error::damaged())?;
+        self.convert(|schema| {
+            let frame = Frame::parse(bytes).map_err(|_| Error::damaged())?;
             let message = schema.replies.decode(&schema.program, &frame);
             Ok(Event {
                 to: frame.destination.to_owned(),
@@ -89,14 +89,18 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         })
     }
 
-    fn twice<T: PartialEq>(
+    /// Converts with each copy of the schema. If the results differ, it loads the schemas again and tries once more.
+    fn convert<T: PartialEq>(
         &self,
         convert: impl Fn(&Schema) -> Result<T, Error>,
     ) -> Result<T, Error> {
         let attempt = || {
             let schemas = lock(&self.schemas).clone();
-            let [first, second] = schemas.each_ref().map(&convert);
-            (black_box(&first) == black_box(&second)).then_some(first)
+            let [converted, _] = twice("a message", |side| {
+                Ok::<_, Damaged>(convert(&schemas[side]))
+            })
+            .ok()?;
+            Some(converted)
         };
         attempt().unwrap_or_else(|| {
             log::warn!("two conversions of a message differ; converting it again");

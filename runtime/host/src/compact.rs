@@ -5,7 +5,7 @@
 use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::guard::{Damaged, decide_twice};
+use crate::guard::{Damaged, twice};
 use crate::log::{Log, SPARE, Unusable, header, name, present, unreadable};
 use crate::machine::{Machine, Restoring, Saved, verified};
 use crate::merge::{self, Merge};
@@ -311,16 +311,17 @@ pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusabl
 fn retire<D: Disk>(disk: &D, before: u64) -> Result<(), Lost> {
     check_snapshots_reach(disk, before)?;
     let files = present(disk)?;
-    let old = decide_twice("the list of old files", || {
-        Vec::from_iter(
+    let old = twice("the list of old files", |_| {
+        Ok(Vec::from_iter(
             files
                 .iter()
                 .copied()
                 .filter(|file| *file < before)
                 .map(name),
-        )
+        ))
     });
-    for name in old.map_err(|damaged| Unusable::Io(name(before), damaged.into()))? {
+    let [old, _] = old.map_err(|damaged| Unusable::Io(name(before), damaged))?;
+    for name in old {
         disk.rename(&name, SPARE)
             .map_err(|error| Unusable::Io(name, error))?;
     }

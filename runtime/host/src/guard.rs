@@ -1,4 +1,4 @@
-//! Checksums for the host's own variables.
+//! Protects the host's own work: [`twice`] for a computation, and [`Guarded`] for a variable.
 //!
 //! Both lanes believe what the host tells them, so the machine cannot notice a flipped bit in a clock or a counter.
 
@@ -42,12 +42,12 @@ impl<T: Hash> Guarded<T> {
         }
     }
 
-    /// Guards what `make` returns. The checksum comes from a second call, so a fault while the value is made shows too.
+    /// Guards the first of two results under the checksum of the second, so a fault while they were made shows too.
     #[doc(hidden)]
-    pub fn made_twice(name: &'static str, make: impl Fn() -> T) -> Guarded<T> {
+    pub fn of_both(name: &'static str, [value, again]: [T; 2]) -> Guarded<T> {
         Guarded {
-            value: black_box(&make)(),
-            checksum: checksum(&black_box(&make)()),
+            value,
+            checksum: checksum(&again),
             name,
         }
     }
@@ -71,7 +71,7 @@ impl<T: Hash> Guarded<T> {
     /// Like [`Guarded::update`], but also applies the change to a copy, and takes the new checksum from that copy. So a fault during
     /// the change is detected too. The change must be repeatable. Returns the new value.
     #[doc(hidden)]
-    pub fn update_twice(&mut self, mut change: impl FnMut(&mut T)) -> Result<&T, Damaged>
+    pub fn change(&mut self, mut change: impl FnMut(&mut T)) -> Result<&T, Damaged>
     where
         T: Clone,
     {
@@ -88,17 +88,37 @@ impl<T: Hash> Guarded<T> {
     }
 }
 
-/// Returns a decision only if a second call comes to the same one. For steps that cannot be undone, such as deleting files.
+/// Computes something for side 0 and for side 1, and returns both results if they are equal. `name` appears in the error if they are not.
+///
+/// An error counts only if both sides have one, because a flipped bit can also make up an error.
 #[doc(hidden)]
-pub fn decide_twice<T: PartialEq>(
+#[inline]
+pub fn twice<T: PartialEq, E: From<Damaged>>(
     name: &'static str,
-    decide: impl Fn() -> T,
-) -> Result<T, Damaged> {
-    let first = black_box(black_box(&decide)());
-    match first == black_box(&decide)() {
-        true => Ok(first),
-        false => Err(Damaged(name)),
+    compute: impl FnMut(usize) -> Result<T, E>,
+) -> Result<[T; 2], E> {
+    let results = match both(compute) {
+        [Ok(first), Ok(second)] => [first, second],
+        [Err(error), Err(_)] => return Err(error),
+        _ => return Err(Damaged(name).into()),
+    };
+    // Without the barrier, the optimiser could go on with one copy for both.
+    let [first, second] = black_box(&results);
+    if first == second {
+        Ok(results)
+    } else {
+        Err(Damaged(name).into())
     }
+}
+
+/// The first half of [`twice`], for results that are compared later or only in part. The optimiser cannot merge the two computations.
+#[doc(hidden)]
+#[inline]
+pub fn both<T>(mut compute: impl FnMut(usize) -> T) -> [T; 2] {
+    [
+        black_box(&mut compute)(black_box(0)),
+        black_box(&mut compute)(black_box(1)),
+    ]
 }
 
 /// A checksum that changes whenever exactly one word of the value does. It is for memory only, not for files.
@@ -150,8 +170,22 @@ mod tests {
             let comparisons = std::cell::Cell::new(1);
             let is_old =
                 |file: &u64| (*file < 5) ^ (comparisons.replace(comparisons.get() + 1) == faulty);
-            let old = decide_twice("the old files", || Vec::from_iter((4..7).filter(is_old)));
-            assert_eq!(old.ok(), (faulty == 0).then_some(vec![4]));
+            let old = twice("the old files", |_| {
+                Ok::<_, Damaged>(Vec::from_iter((4..7).filter(is_old)))
+            });
+            assert_eq!(old.ok(), (faulty == 0).then_some([vec![4], vec![4]]));
+        }
+    }
+
+    #[test]
+    fn an_error_of_only_one_side_is_damage() {
+        let error = Err(Damaged("a real error"));
+        assert_eq!(twice("a step", |_| error).err(), error.err());
+        for results in [[error, Ok(1)], [Ok(1), error]] {
+            assert_eq!(
+                twice("a step", |side| results[side]),
+                Err(Damaged("a step"))
+            );
         }
     }
 
@@ -159,7 +193,7 @@ mod tests {
     fn a_fault_in_either_run_of_a_repeated_change_is_noticed() {
         for faulty_run in 0..3 {
             let (mut guarded, mut run) = (Guarded::new("the pair", [7u64, 0]), 0);
-            let updated = guarded.update_twice(|pair| {
+            let updated = guarded.change(|pair| {
                 run += 1;
                 *pair = [pair[0] + 1, pair[1] ^ u64::from(run == faulty_run)];
             });

@@ -58,7 +58,7 @@ impl Hosted {
     ) -> End {
         let advance =
             |(ordinal, time): &mut (u64, u64)| (*ordinal, *time) = (*ordinal + 1, now.max(*time));
-        let input = match self.last.update_twice(advance) {
+        let input = match self.last.change(advance) {
             Ok(&(ordinal, time)) => Input::new(ordinal, time, bytes),
             Err(damaged) => return End::Stopped(damaged.to_string()),
         };

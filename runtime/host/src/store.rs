@@ -266,7 +266,7 @@ impl<D: Disk> Store<D> {
             return Err(io::Error::new(ErrorKind::InvalidData, text));
         };
         self.epochs
-            .update_twice(|epochs| sealed.track(epochs, &mut self.connections))?;
+            .change(|epochs| sealed.track(epochs, &mut self.connections))?;
         self.length += bytes.len() as u64;
         self.last += 1;
         self.before = !self.last;
@@ -314,7 +314,7 @@ impl<D: Disk> Store<D> {
     }
 
     fn start_file(&mut self, connections: Vec<(usize, u64)>, reuses: bool) -> io::Result<u64> {
-        let header = self.header.update_twice(|header| {
+        let header = self.header.change(|header| {
             header.file += 1;
             (header.after, header.connections) = (self.last, connections.clone());
         })?;

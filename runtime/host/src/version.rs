@@ -2,6 +2,7 @@
 //!
 //! The rest of a service is in `pasc-service`. This format is here because loading any snapshot has to find the program that it belongs to.
 
+use crate::guard::both;
 use crate::revision::Revision;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Failure;
@@ -9,7 +10,6 @@ use pasc_vm::process::Options;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::trap::Trap;
 use pasc_vm::{Program, Value, file};
-use std::hint::black_box;
 
 /// The variable that holds the active [`Version`].
 pub const VERSION: &str = "pasc_version";
@@ -161,13 +161,14 @@ pub fn max_state_words(program: &Program, options: &Options) -> u64 {
 /// Decodes the program and the options of a version's machine from each of two copies, which may be the same bytes. A fault before
 /// they have their digests would reach both lanes, so the two results must agree.
 pub fn decode_for_machine(copies: [&[u8]; 2]) -> Result<(Program, Options), RecoverError> {
-    let once = |bytes| {
-        let version = Version::from_bytes(black_box(bytes));
+    let once = |side: usize| {
+        let version = Version::from_bytes(copies[side]);
         let version = version.ok_or(RecoverError::Data(RecoveryError::Version))?;
         let options = version.options();
         Ok::<_, RecoverError>((version.into_executable(), options))
     };
-    let (first, second) = (once(copies[0])?, once(copies[1])?);
+    let [first, second] = both(once);
+    let (first, second) = (first?, second?);
     match (first.0.digest, first.1.digest) == (second.0.digest, second.1.digest) {
         true => Ok(first),
         false => Err(RecoverError::Failure(Failure::Trap(Trap::Constant))),

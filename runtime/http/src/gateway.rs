@@ -5,7 +5,7 @@ use crate::access::random;
 use crate::catalog::Catalog;
 use crate::health::Health;
 use crate::problem::Problem;
-use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::guard::{Damaged, Guarded, both};
 use pasc_service::calls::{Answer, Call, DESCRIBE, MAILBOX, Outcome};
 use pasc_vm::process::Outputs;
 use std::cell::{Cell, RefCell};
@@ -231,11 +231,7 @@ impl Gateway {
         &self,
         build: impl Fn(usize) -> Result<Call, Problem>,
     ) -> Result<(u64, Vec<u8>), Problem> {
-        let id = self
-            .last_id
-            .borrow_mut()
-            .update_twice(|id| *id += 1)
-            .copied();
+        let id = self.last_id.borrow_mut().change(|id| *id += 1).copied();
         let id = id.map_err(|damaged| self.corrupted(damaged))?;
         let attempt = |copy: usize| {
             let Names {
@@ -248,9 +244,9 @@ impl Gateway {
             let frame = Call { id, ..call }.to_frame(address, gateway);
             frame.map_err(|why| Problem::too_large(format!("body: {why}")))
         };
-        match (attempt(0), attempt(1)) {
-            (Ok(first), Ok(second)) if first == second => Ok((id, first)),
-            (Err(problem), Err(_)) => Err(problem),
+        match both(attempt) {
+            [Ok(first), Ok(second)] if first == second => Ok((id, first)),
+            [Err(problem), Err(_)] => Err(problem),
             _ => Err(self.corrupted(Damaged("an HTTP request"))),
         }
     }

@@ -1,10 +1,9 @@
 //! Packs the calls that a front has ready into a few `PascCalls`, so that the gateway runs one handler for many calls.
 
 use crate::protocol::{self, Encode, PascCall, PascCalls, PascEntry};
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, twice};
 use pasc_vm::frame::{Frame, MAX_ADDRESS_BYTES};
 use pasc_vm::process::Outputs;
-use std::hint::black_box;
 
 /// The gateway takes or refuses a bundle as a whole, so a bundle must be much smaller than the gateway's queue.
 const MAX_CALLS: u64 = 256;
@@ -27,9 +26,9 @@ struct Bundle<'f> {
 
 /// Bundles the calls among these frames, and leaves the others as they are. It does so twice, and checks their CRCs each time.
 pub fn bundle(frames: &[u8]) -> Result<Vec<u8>, Damaged> {
-    let once = || bundle_once(black_box(frames));
-    let bundled = once().filter(|first| Some(first) == once().as_ref());
-    bundled.ok_or(Damaged("a call of a replicated service"))
+    const NAME: &str = "a call of a replicated service";
+    let [bundled, _] = twice(NAME, |_| bundle_once(frames).ok_or(Damaged(NAME)))?;
+    Ok(bundled)
 }
 
 fn bundle_once(frames: &[u8]) -> Option<Vec<u8>> {

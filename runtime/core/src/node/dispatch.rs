@@ -9,7 +9,7 @@ use crate::routes::Route;
 use crate::system::Level;
 use pasc_host::config::Durability;
 use pasc_host::control::Event;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, twice};
 use pasc_host::timers::Timers;
 use pasc_service::switch::Order;
 use pasc_vm::frame::Frame;
@@ -264,11 +264,9 @@ impl Core {
             return self.handle_switch_order(driver, order, frame);
         }
         // A notice must not pass for an event that stops the node for good.
-        let read = || self.processes[process].control().event(black_box(frame));
-        let reported = black_box(read());
-        if reported != read() {
-            return Err(Damaged("a report to the node").into());
-        }
+        let [reported, _] = twice("a report to the node", |_| {
+            Ok::<_, Damaged>(self.processes[process].control().event(frame))
+        })?;
         let Some((event, line)) = reported else {
             return Ok(());
         };

@@ -9,12 +9,11 @@ use crate::error::Halt;
 use crate::settings::{Resident, Settings};
 use crate::system::{Level, System};
 use pasc_host::config::ModeName;
-use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::guard::{Damaged, Guarded, both, twice};
 use pasc_service::{Allowance, is_replicated};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
 use std::hash::{Hash, Hasher};
-use std::hint::black_box;
 
 /// What a node needs besides its states.
 const OVERHEAD_BYTES: u64 = 150_000_000;
@@ -104,7 +103,7 @@ impl Memory {
             .filter(|it| is_replicated(&it.origin.program));
         Memory {
             replica_words: replicas.filter_map(|it| share(it).max_words).min(),
-            shares: Guarded::made_twice("a limit", || residents.iter().map(share).collect()),
+            shares: Guarded::of_both("a limit", both(|_| residents.iter().map(share).collect())),
             min_reclaimed_words: settings.log_bytes / 512,
             state_bytes: 0,
             due: 0,
@@ -140,10 +139,7 @@ impl Core {
         if self.processes[process].hosted().is_replica() {
             return self.renew_allowance(process);
         }
-        let limits = self.lowered_limits(process)?;
-        if limits != self.lowered_limits(black_box(process))? {
-            return Err(Damaged("a limit").into());
-        }
+        let [limits, _] = twice("a limit", |_| self.lowered_limits(process))?;
         limits.inspect(|it| self.processes.machine(process).set_limits(it));
         Ok(())
     }
@@ -161,11 +157,8 @@ impl Core {
     }
 
     fn renew_allowance(&mut self, process: usize) -> Result<(), Halt> {
-        let estimates = [
-            self.estimate_room(process)?,
-            self.estimate_room(black_box(process))?,
-        ];
-        self.processes.hosted(process).allow(estimates);
+        let [first, second] = both(|_| self.estimate_room(process));
+        self.processes.hosted(process).allow([first?, second?]);
         Ok(())
     }
 

@@ -9,7 +9,7 @@ use crate::copy::{Rebuilder, Rebuilding, Source, SwitchProblem};
 use crate::error::Halt;
 use crate::routes::Route;
 use crate::system::Level;
-use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::guard::{Damaged, Guarded, twice};
 use pasc_service::switch::{self, Action, InPlace, Order, PendingSwitch, Prepared};
 use std::hint::black_box;
 
@@ -237,18 +237,12 @@ impl Core {
         let Some(switch) = self.switches.get(&process) else {
             return Ok(());
         };
-        let frame = switch
-            .which
-            .unchecked()
-            .report(self.processes[process].address(), &result);
-        if frame
-            != switch
+        let [frame, _] = twice("a report about a switch", |_| {
+            switch
                 .which
-                .get()?
-                .report(self.processes[process].address(), black_box(&result))
-        {
-            return Err(Damaged("a report about a switch").into());
-        }
+                .get()
+                .map(|which| which.report(self.processes[process].address(), &result))
+        })?;
         if let Some(Route::Process(gateway)) = self.route(driver, &frame) {
             self.processes.enqueue(gateway, frame, None);
         }

@@ -20,7 +20,7 @@ use pasc_host::compact::{Origin, load_contents, load_from, reseed, snapshot_name
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, Verdict, executed};
 use pasc_host::disk::Disk;
-use pasc_host::guard::decide_twice;
+use pasc_host::guard::{Damaged, twice};
 use pasc_host::log::{Log, MARK, Unusable};
 use pasc_host::machine::{End, Machine};
 use pasc_service::addresses::server_of;
@@ -468,15 +468,20 @@ impl Offline {
 ///
 /// Errors are ignored, because the restore is complete. If such a snapshot stays, the node refuses it when its process returns.
 fn remove_replaced_snapshots(files: &Files) {
-    let unused = decide_twice("the list of old snapshots", || {
+    let list_unused = || {
         let log = Log::outline(&View::open(files).ok()?).ok()?;
         let addresses = log.segments.last()?.header.processes.iter();
         let used = Vec::from_iter(addresses.map(|address| snapshot_name(address)));
         let mut names = directory::own_files(files).ok()?;
         names.retain(|name| name.starts_with("snapshot-") && !used.contains(name));
         Some(names)
-    });
-    for name in unused.into_iter().flatten().flatten() {
+    };
+    let Ok([Some(unused), _]) = twice("the list of old snapshots", |_| {
+        Ok::<_, Damaged>(list_unused())
+    }) else {
+        return;
+    };
+    for name in unused {
         let _ = files.remove(&name);
     }
 }

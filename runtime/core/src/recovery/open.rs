@@ -24,7 +24,7 @@ use crate::time::Clock;
 use pasc_host::clock::{Anchor, follows_wall};
 use pasc_host::compact::{Lost, Origin, check_snapshot, load, snapshot_name};
 use pasc_host::config::Durability;
-use pasc_host::guard::{Damaged, Guarded, checksum};
+use pasc_host::guard::{Damaged, Guarded, both, checksum};
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
 use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
@@ -254,7 +254,8 @@ impl Opener<'_> {
             let anchor = notes::read(&loaded.view, CLOCK).ok().flatten();
             self.clock(anchor, &mut loaded.processes)
         };
-        let (mut clock, again) = (resume(&mut loaded)?, resume(black_box(&mut loaded))?);
+        let [clock, again] = both(|_| resume(&mut loaded));
+        let (mut clock, again) = (clock?, again?);
         // Time never goes back, so a flipped bit here would stay in every state.
         if clock.now().abs_diff(again.now()) > MAX_CLOCK_DIFFERENCE {
             return Err(Failed::Disk(Damaged("the clock").into()));

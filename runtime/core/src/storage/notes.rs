@@ -8,11 +8,10 @@ use crate::logbook::Logbook;
 use crate::system::Level;
 use crate::system::{Bell, LOST_JOB, Next, System, Task};
 use pasc_host::disk::Disk;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, twice};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::hint::black_box;
 use std::io::{self, ErrorKind};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Weak};
@@ -121,14 +120,13 @@ pub(super) fn is_intact(file: &mut dyn io::Read) -> io::Result<bool> {
 /// Runs twice, because a bit may flip before the text has its CRC.
 pub(super) fn encode(content: &impl Serialize) -> io::Result<String> {
     let version = VERSION;
-    let once = || {
-        let content = black_box(content);
-        serde_json::to_string(&Note { version, content }).map(|json| with_crc(&json))
-    };
-    match (once()?, once()?) {
-        (first, second) if first == second => Ok(first),
-        _ => Err(Damaged("a note").into()),
-    }
+    let [text, _] = twice("a note", |_| {
+        io::Result::Ok(with_crc(&serde_json::to_string(&Note {
+            version,
+            content,
+        })?))
+    })?;
+    Ok(text)
 }
 
 fn with_crc(json: &str) -> String {

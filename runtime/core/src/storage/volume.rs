@@ -8,7 +8,7 @@ use super::room::Room;
 use super::view::View;
 use crate::system::{Access, File, lock_patiently};
 use pasc_host::disk::Disk;
-use pasc_host::guard::{Damaged, Guarded, decide_twice};
+use pasc_host::guard::{Damaged, Guarded, twice};
 use pasc_host::log::{Foreign, SPARE, number_of};
 use std::hint::black_box;
 use std::io;
@@ -54,15 +54,15 @@ impl Volume {
         files.sync()?;
         volume.follow(&guarded, false)?;
         let names = own_files(files)?;
-        let leftovers = decide_twice("the list of unfinished files", || {
+        let [leftovers, _] = twice("the list of unfinished files", |_| {
             let is_leftover =
                 |name: &&String| name.ends_with(UNFINISHED) || name.starts_with(STAGED);
-            Vec::from_iter(
+            io::Result::Ok(Vec::from_iter(
                 names
                     .iter()
                     .filter(is_leftover)
                     .map(|name| files.path().join(name)),
-            )
+            ))
         })?;
         leftovers
             .iter()
@@ -118,8 +118,8 @@ impl Volume {
     fn follow(&self, guarded: &Guarded<Manifest>, keeps_spare: bool) -> io::Result<Dropped> {
         let (files, mut dropped) = (&self.files, Vec::new());
         let (system, names) = (files.system(), files.list()?);
-        let moves = decide_twice("the list of old files", || {
-            plan(guarded.unchecked(), files.path(), &names, keeps_spare)
+        let [moves, _] = twice("the list of old files", |_| {
+            io::Result::Ok(plan(guarded.unchecked(), files.path(), &names, keeps_spare))
         })?;
         // Both plans come from the same copy, so it must still be intact after them.
         let manifest = guarded.get()?;

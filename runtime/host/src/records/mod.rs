@@ -6,10 +6,9 @@ pub mod released;
 
 use crate::batch::{Batch, Entry, Sealed, word};
 use crate::compact::EPOCH;
-use crate::guard::Damaged;
+use crate::guard::{Damaged, both};
 use pasc_vm::record::{each_run, epoch_after, needs_sync, pages_start};
 use std::collections::BTreeMap;
-use std::hint::black_box;
 
 pub const RECORD_HEADER: usize = 40;
 const PAGE_HEADER: usize = 16;
@@ -112,9 +111,8 @@ fn combine(records: &[&[u8]]) -> Option<Vec<u8>> {
 /// Combines the consecutive records of each process that need no sync. A batch is saved whole or not at all, so recovery cannot tell.
 pub fn squash(mut batch: Batch) -> Result<Batch, Damaged> {
     let bytes = batch.seal(0);
-    let once = || squash_once(Sealed::parse(black_box(bytes))?);
-    match (once(), once()) {
-        (Some(first), Some(second)) if first.has_entries_of(&second) => Ok(first),
+    match both(|_| squash_once(Sealed::parse(bytes)?)) {
+        [Some(first), Some(second)] if first.has_entries_of(&second) => Ok(first),
         _ => Err(DAMAGED),
     }
 }

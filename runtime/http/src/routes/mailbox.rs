@@ -9,7 +9,6 @@ use crate::render;
 use hyper::http::request::Parts;
 use pasc_service::calls::{ACKNOWLEDGE, Answer, MAILBOX};
 use pasc_traces::brief;
-use std::hint::black_box;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -61,7 +60,7 @@ impl Front {
         let received = self
             .call_mailbox(ACKNOWLEDGE, caller.as_ref(), cursor)
             .await?;
-        self.twice(head, |_| Ok(render::acknowledgement(&received.answer()?)))
+        self.respond_with(head, |_| Ok(render::acknowledgement(&received.answer()?)))
     }
 
     async fn call_mailbox(
@@ -101,7 +100,10 @@ fn numbers<const N: usize>(
     known: [(&str, u64); N],
 ) -> Result<[Option<u64>; N], Problem> {
     let mut values = [None; N];
-    for pair in black_box(head.uri.query().unwrap_or_default())
+    for pair in head
+        .uri
+        .query()
+        .unwrap_or_default()
         .split('&')
         .filter(|pair| !pair.is_empty())
     {

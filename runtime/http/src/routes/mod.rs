@@ -17,9 +17,8 @@ use hyper::body::{Body, Bytes, Incoming};
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, both};
 use pasc_service::calls::{Answer, Outcome};
-use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -111,7 +110,7 @@ impl Front {
             head.method == Method::POST && head.headers.contains_key("idempotency-key");
         let is_get = matches!(head.method, Method::GET | Method::HEAD);
         match (route, catalogs[0].route(route)) {
-            ("openapi.json", _) if is_get => self.twice(head, |copy| {
+            ("openapi.json", _) if is_get => self.respond_with(head, |copy| {
                 Ok(self.describe(&catalogs[copy], quotes_integers))
             }),
             ("mailbox", _) if is_get => Box::pin(self.read_mailbox(head, caller, is_waiting)).await,
@@ -212,9 +211,7 @@ impl Front {
         let deadline = Instant::now() + CALL_TIME;
         let mut may_have_run = false;
         loop {
-            let framed = self
-                .gateway
-                .frame(|copy| catalogs[copy].parse(black_box(request)));
+            let framed = self.gateway.frame(|copy| catalogs[copy].parse(request));
             // These checks come after the frame has its CRC, so that no flip fits in between.
             digest::check(&head.headers, request.body)?;
             digest::check_trailers(&head.headers, trailers, request.body)?;
@@ -270,11 +267,10 @@ impl Front {
         catalogs: &Catalogs,
         deadline: Instant,
     ) -> Result<Option<Sealed>, Problem> {
-        let Ok((id, frame)) = self.gateway.frame(|copy| {
-            catalogs[copy]
-                .repetition(black_box(request))
-                .ok_or_else(Problem::busy)
-        }) else {
+        let Ok((id, frame)) = self
+            .gateway
+            .frame(|copy| catalogs[copy].repetition(request).ok_or_else(Problem::busy))
+        else {
             return Ok(None);
         };
         self.intact(caller.get())?;
@@ -302,25 +298,29 @@ impl Front {
         let catalogs = self.gateway.catalogs(CALL_TIME, fits).await;
         let catalogs = catalogs.ok_or_else(Problem::unanswered)?;
         let quotes_integers = quotes_integers(&head.headers)?;
-        self.twice(head, |copy| {
+        self.respond_with(head, |copy| {
             Ok(page(&catalogs[copy], &received.answer()?, quotes_integers))
         })
     }
 
     /// The digest is that of the second page, so the client notices whatever happens to the first after the comparison.
-    fn twice(
+    fn respond_with(
         &self,
         head: &Parts,
         page: impl Fn(usize) -> Result<Page, Damaged>,
     ) -> Result<Sealed, Problem> {
-        let first = self.intact(page(0))?;
-        pasc_node::watchdog::beat();
-        let (second, digest) = seal(self.intact(page(1))?, digest::wanted(&head.headers));
-        pasc_node::watchdog::beat();
-        match first == second {
-            true => Ok((first, digest)),
-            false => Err(self.gateway.corrupted(Damaged("an HTTP response"))),
-        }
+        let [first, second] = both(|side| {
+            let page = page(side);
+            pasc_node::watchdog::beat();
+            page
+        });
+        let first = self.intact(first)?;
+        let (second, digest) = seal(self.intact(second)?, digest::wanted(&head.headers));
+        self.intact(
+            (first == second)
+                .then_some((first, digest))
+                .ok_or(Damaged("an HTTP response")),
+        )
     }
 
     fn intact<T>(&self, checked: Result<T, Damaged>) -> Result<T, Problem> {

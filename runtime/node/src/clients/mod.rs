@@ -158,9 +158,7 @@ impl Clients {
         if socket.wire().session().is_some() {
             socket.queue_read(&mut network.poller);
         }
-        let number = *self
-            .last_number
-            .update_twice(|number| *number += NUMBER_STEP)?;
+        let number = *self.last_number.change(|number| *number += NUMBER_STEP)?;
         let address = connection_address(node, number);
         network
             .routes
@@ -285,15 +283,18 @@ impl Clients {
         let (process, chunk) = (client.process(), connection.share.chunk);
         let (buffer, witness) = buffer.split_at_mut(BUFFER_BYTES - READ_BYTES);
         let space = &mut buffer[PREFIX_BYTES..PREFIX_BYTES + chunk];
-        let [count, witnessed] =
-            match try_io(|| socket.wire_mut().read_twice(space, &mut witness[..chunk])) {
-                None => return Ok(Received::Nothing),
-                Some(Err(error)) if is_damaged(&error) => {
-                    return Ok(Received::Damaged);
-                }
-                Some(Ok([0, _]) | Err(_)) => return Ok(Received::End),
-                Some(Ok(counts)) => counts,
-            };
+        let [count, witnessed] = match try_io(|| {
+            socket
+                .wire_mut()
+                .read_with_witness(space, &mut witness[..chunk])
+        }) {
+            None => return Ok(Received::Nothing),
+            Some(Err(error)) if is_damaged(&error) => {
+                return Ok(Received::Damaged);
+            }
+            Some(Ok([0, _]) | Err(_)) => return Ok(Received::End),
+            Some(Ok(counts)) => counts,
+        };
         connection.has_sent_ahead = is_spared;
         let frame = client.frame_request(buffer, count, processes[process].address())?;
         // The frame has its CRC by now, so the lanes notice any later flip.

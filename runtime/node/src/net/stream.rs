@@ -24,11 +24,6 @@ pub(crate) fn try_io<T>(mut call: impl FnMut() -> io::Result<T>) -> Option<io::R
     }
 }
 
-/// Two copies of a number that has only one source.
-pub(super) fn twice(count: usize) -> [usize; 2] {
-    [count, std::hint::black_box(count)]
-}
-
 /// Has the system probe a connection that is idle for this long, and close it after three probes without an answer.
 pub(crate) fn keep_alive(socket: &TcpStream, idle: Duration) -> io::Result<()> {
     let probes = socket2::TcpKeepalive::new()
@@ -108,7 +103,9 @@ mod plain {
     }
 
     pub(crate) fn send(socket: &mut TcpStream, pieces: &[IoSlice]) -> io::Result<[usize; 2]> {
-        socket.write_vectored(pieces).map(super::twice)
+        socket
+            .write_vectored(pieces)
+            .map(|count| pasc_host::guard::both(|_| count))
     }
 
     pub(crate) fn receive(socket: &mut TcpStream, into: &mut [u8]) -> io::Result<usize> {

@@ -3,11 +3,11 @@
 //! Both kinds behave alike: a read that does not fill its buffer has taken all that had arrived. The one difference is that
 //! TLS holds the last bytes back until a flush succeeds.
 
-use super::stream::{peek, receive, send, twice};
+use super::stream::{peek, receive, send};
 use crate::claims::Claim;
 use crate::tls::{Certificate, Session};
 use mio::net::TcpStream;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, both};
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
 use std::net::{IpAddr, Shutdown};
 
@@ -81,7 +81,7 @@ impl Wire {
 
     /// Reads the same bytes into two buffers of equal size, and returns both counts. Each copy comes from the kernel, or
     /// with TLS from the checked plaintext.
-    pub(crate) fn read_twice(
+    pub(crate) fn read_with_witness(
         &mut self,
         into: &mut [u8],
         witness: &mut [u8],
@@ -103,7 +103,9 @@ impl Wire {
     /// Returns two copies of the number of bytes that were written, so that one fault cannot repeat or skip any.
     pub(crate) fn write_counted(&mut self, pieces: &[IoSlice]) -> io::Result<[usize; 2]> {
         match &mut self.session {
-            Some(session) => session.write(&mut self.tcp, pieces).map(twice),
+            Some(session) => session
+                .write(&mut self.tcp, pieces)
+                .map(|count| both(|_| count)),
             None => send(&mut self.tcp, pieces),
         }
     }

@@ -6,7 +6,7 @@
 use super::Node;
 use pasc_core::error::Halt;
 use pasc_host::control::HOST;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, twice};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::Outputs;
 
@@ -80,7 +80,7 @@ impl Node {
         let problem = rejection.and_then(|end| end.problem());
         // The receipt is built twice, because a wrong number would give a caller somebody else's reply.
         let receipt = || {
-            let call = Frame::parse(std::hint::black_box(call)).ok()?;
+            let call = Frame::parse(call).ok()?;
             let outputs = if is_handled {
                 &self.core.results.frames[..]
             } else {
@@ -97,12 +97,12 @@ impl Node {
             };
             receipt.to_frame()
         };
-        match (receipt(), receipt()) {
-            (Some(first), Some(second)) if first == second && is_handled == problem.is_none() => {
-                self.core.journal.hold(&first);
-                Ok(())
-            }
-            _ => Err(Damaged("a call").into()),
-        }
+        let [receipt, _] = twice("a call", |_| {
+            receipt()
+                .filter(|_| is_handled == problem.is_none())
+                .ok_or(Damaged("a call"))
+        })?;
+        self.core.journal.hold(&receipt);
+        Ok(())
     }
 }

@@ -24,7 +24,7 @@ use crate::rules::Rules;
 use crate::{Error, active_version, addresses, offered_version};
 use pasc_host::compact::Origin;
 use pasc_host::control::{self, Control};
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, twice};
 use pasc_host::machine::{End, Machine, verified};
 use pasc_host::revision::Revision;
 use pasc_host::version::{Version, unlimited};
@@ -105,9 +105,9 @@ pub(crate) fn notify_module(
     service: &str,
     notices: [&[Notice]; 2],
 ) -> Result<Vec<u8>, Error> {
-    let settings = twice(|side| {
+    let settings = twice("the program", |side| {
         let program = machine.program_of(side);
-        Ok(Settings::new(
+        Ok::<_, Error>(Settings::new(
             program,
             [service; 2],
             unlimited(),
@@ -124,17 +124,6 @@ pub(crate) fn notify_module(
             })
     })?;
     Ok(results.records)
-}
-
-/// Computes a value for each pass. They must be equal.
-pub(crate) fn twice<T: PartialEq>(
-    mut make: impl FnMut(usize) -> Result<T, Error>,
-) -> Result<[T; 2], Error> {
-    let both = [make(black_box(0))?, make(black_box(1))?];
-    match black_box(&both) {
-        [first, second] if first == second => Ok(both),
-        _ => Err(Damaged("the program").into()),
-    }
 }
 
 impl Settings {
@@ -215,9 +204,10 @@ impl Replica {
     /// For a machine that has just started or recovered.
     pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, Error> {
         let options = &origin.options;
-        let settings =
-            twice(|side| Settings::of_active(machine, side, &options.own_address, options.limits))?;
-        let offers = twice(|_| offer(black_box(origin)))?;
+        let settings = twice("the program", |side| {
+            Settings::of_active(machine, side, &options.own_address, options.limits)
+        })?;
+        let offers = twice("the program", |_| offer(origin))?;
         Version::from_bytes(&offers[0].1)
             .filter(|it| it.program.is_intact() && verified(&it.program).is_ok())
             .ok_or(Damaged("the program"))?;
@@ -246,7 +236,7 @@ impl Replica {
 
     /// Call this after the machine has switched from the program `old` in place.
     pub fn follow_switch(&mut self, machine: &mut Machine, old: &Program) -> Result<(), Error> {
-        let settings = twice(|side| {
+        let settings = twice("the program", |side| {
             let before = &self.hosts[side].settings;
             Settings::of_active(machine, side, &before.address, before.limits)
         })?;

@@ -16,14 +16,14 @@ pub(crate) use orders::ACTIONS;
 pub use orders::{Action, Order, PendingSwitch};
 
 use crate::protocol::PascActivate;
-use crate::replica::{Notice, notice, notify_module, twice};
+use crate::replica::{Notice, notice, notify_module};
 use crate::rules::Rules;
 use crate::versions::earlier_versions;
 use crate::{Error, active_version, module, offered_version, released};
 use invariants::AtRisk;
 use pasc_host::compact::{EPOCH_GAP, Origin, RESIDUE};
 use pasc_host::config::ModeName;
-use pasc_host::guard::{Damaged, checksum};
+use pasc_host::guard::{Damaged, checksum, twice};
 use pasc_host::machine::{Machine, Restoring, Saved, verified};
 use pasc_host::records::{CRC_BYTES, RECORD_HEADER};
 use pasc_host::version::{Version, decode_for_machine};
@@ -139,12 +139,14 @@ fn outcome(
 
 /// Lets the old version go on. `orders` are two readings of the order to abort. Returns the redo records.
 pub fn abort(machine: &mut Machine, orders: [Option<Order>; 2]) -> Result<Vec<u8>, Error> {
-    let notices = twice(|side| match orders[side].map(|it| it.action) {
-        Some(Action::Abort(problem)) => {
-            let position = module::number(machine, module::POSITION)?;
-            Ok([outcome(machine, position, 0, &[], problem)?])
+    let notices = twice("the program", |side| {
+        match orders[side].map(|it| it.action) {
+            Some(Action::Abort(problem)) => {
+                let position = module::number(machine, module::POSITION)?;
+                Ok([outcome(machine, position, 0, &[], problem)?])
+            }
+            _ => Err(Error::from(DAMAGED)),
         }
-        _ => Err(DAMAGED.into()),
     })?;
     let replica = orders[0].ok_or(DAMAGED)?.replica;
     let service = active_version(machine)?.map_or(replica.to_owned(), |it| it.name);
@@ -167,7 +169,7 @@ fn prepare_for(
 ) -> Result<Prepared, Error> {
     let (next, activation, epoch) = (
         decode(version)?,
-        twice(|_| Activation::new(machine, version))?,
+        twice("the program", |_| Activation::new(machine, version))?,
         machine.epoch(),
     );
     let Some(active) = active_version(machine)? else {
@@ -353,6 +355,6 @@ pub fn activate_first(origin: &Origin, state: Image) -> Result<Machine, Error> {
     }
     let mut machine =
         Restoring::of_version(origin.mode, &version, Saved::Image(state))?.finish()?;
-    let activation = twice(|_| Activation::at(&mut machine, &version, 1))?;
+    let activation = twice("the program", |_| Activation::at(&mut machine, &version, 1))?;
     activate(&mut machine, &activation).map(|_| machine)
 }
