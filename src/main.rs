@@ -18,9 +18,11 @@ mod tests;
 
 use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::{output, report};
+use pasc_host::guard::Damaged;
+use pasc_run::cli::run::RunArgs;
 use pasc_testing::listing::Extension;
 use std::process::ExitCode;
 
@@ -34,6 +36,8 @@ const OPTIONAL: [(&str, &str); 6] = [
     ("sim", "sim"),
 ];
 
+const DAMAGED: Damaged = Damaged("an argument");
+
 /// Write servers that stop instead of silently corrupting data
 #[derive(Parser)]
 #[command(name = "pasc", version = env!("PASC_VERSION"), styles = Styles::plain(), after_help = cli::EXIT_CODES)]
@@ -41,6 +45,12 @@ const OPTIONAL: [(&str, &str); 6] = [
 struct Cli {
     #[command(subcommand)]
     command: Command,
+    #[command(flatten)]
+    global: Global,
+}
+
+#[derive(Args)]
+struct Global {
     /// When to use colours in errors, warnings and summaries
     #[arg(long, value_enum, default_value_t = Colour::Auto, global = true, value_name = "WHEN")]
     #[arg(display_order = 1000)]
@@ -66,7 +76,9 @@ enum Command {
     /// Check programs for errors
     Check(source::check::CheckArgs),
     /// Run a program on recorded messages, and print the messages that it sends
-    Run(Box<pasc_run::cli::run::RunArgs>),
+    Run(Box<RunArgs>),
+    /// Check that the output of `pasc run --checksums` is complete and unchanged
+    Verify(run::verify::VerifyArgs),
     /// Explain an error or warning code, such as E0102
     Explain(source::explain::ExplainArgs),
     /// Format source files
@@ -143,6 +155,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    pasc_traces::numbers::on_damage(pasc_console::exit::trap);
     extensions::register();
     pasc_run::load::builtin::register(&load::builtin::Embedded);
     // The process under test of `pasc inject --level native` is this same executable.
@@ -150,16 +163,42 @@ fn main() -> ExitCode {
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject_native::PROCESS.as_ref()) {
         return pasc_inject_native::serve();
     }
-    let matches = cli::help::with_groups(Cli::command()).try_get_matches();
-    let ended = match matches.and_then(|it| Ok((Cli::from_arg_matches(&it)?, it))) {
-        Ok((Cli { command, color }, matches)) => {
+    let ended = match parse() {
+        Ok((
+            Cli {
+                command,
+                global: Global { color },
+            },
+            matches,
+        )) => {
             report::choose_colours((color != Colour::Auto).then_some(color == Colour::Always));
             cli::files::protect(&matches).and_then(|()| dispatch(&command))
         }
+        Err(_) if parse().is_ok() => Err(DAMAGED.into()),
         Err(error) if error.use_stderr() => refuse(&error),
         Err(help) => output::print(help.to_string()).map(|()| Code::Done),
     };
     ended.unwrap_or_else(|failed| failed.report()).into()
+}
+
+/// Parses the command line. A run does so once for each of its sides, so it first tries without building the other commands.
+fn parse() -> Result<(Cli, ArgMatches), clap::Error> {
+    let only_run = || {
+        let run = RunArgs::augment_args(clap::Command::new("run"));
+        Global::augment_args(clap::Command::new("pasc"))
+            .subcommand(run)
+            .try_get_matches()
+    };
+    let matches = match std::env::args_os().nth(1) {
+        Some(command)
+            if command == "run"
+                && let Ok(matches) = only_run() =>
+        {
+            matches
+        }
+        _ => cli::help::with_groups(Cli::command()).try_get_matches()?,
+    };
+    Ok((Cli::from_arg_matches(&matches)?, matches))
 }
 
 /// Reports wrong arguments.
@@ -183,7 +222,17 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Check(args) => source::check::check(args),
         Command::Test(args) => run::test::test(args),
         Command::Explore(args) => run::explore::explore(args),
-        Command::Run(args) => run::replay::run(args),
+        Command::Run(args) => match parse() {
+            Ok((
+                Cli {
+                    command: Command::Run(again),
+                    ..
+                },
+                _,
+            )) => run::replay::run([args, &again]),
+            _ => Err(DAMAGED.into()),
+        },
+        Command::Verify(args) => run::verify::verify(args),
         Command::Explain(args) => source::explain::explain(args),
         Command::Fmt(args) => source::fmt::fmt(args),
         #[cfg(feature = "lsp")]

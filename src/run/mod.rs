@@ -6,3 +6,4 @@ pub(crate) mod profile;
 pub(crate) mod replay;
 pub(crate) mod test;
 pub(crate) mod trace;
+pub(crate) mod verify;

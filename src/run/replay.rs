@@ -6,7 +6,7 @@ use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState};
 use pasc_run::process::Subject;
 use pasc_vm::record::contents::Contents;
 
-pub(crate) fn run(args: &RunArgs) -> Result<Code, Failed> {
+pub(crate) fn run(args: [&RunArgs; 2]) -> Result<Code, Failed> {
     pasc_run::cli::run::run(args, &Node)
 }
 

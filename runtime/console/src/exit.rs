@@ -1,6 +1,7 @@
 //! How a command ends: the exit codes, and the failure that carries one.
 
 use crate::report::say;
+use pasc_host::guard::Damaged;
 use pasc_traces::{Problem, Unusable, reason};
 use std::fmt::Display;
 use std::io;
@@ -103,4 +104,21 @@ impl From<Problem> for Failed {
             Problem::Corrupted(text) => Failed::new(Code::Trap, text),
         }
     }
+}
+
+impl From<Damaged> for Failed {
+    #[cold]
+    fn from(damaged: Damaged) -> Failed {
+        Failed::new(
+            Code::Trap,
+            format!("corruption detected: {damaged}; run the command again"),
+        )
+    }
+}
+
+/// Ends the process at once, from any thread, because its code or constants are damaged. Buffered results are not written.
+#[doc(hidden)]
+pub fn trap(text: &str) -> ! {
+    let _unfinished = crate::unfinished::remove_all();
+    std::process::exit(Failed::new(Code::Trap, text).report() as i32)
 }

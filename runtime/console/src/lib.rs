@@ -6,6 +6,7 @@ pub mod exit;
 #[doc(hidden)]
 #[cfg(any(unix, windows))]
 pub mod interrupt;
+mod outlet;
 pub mod output;
 pub mod progress;
 pub mod report;

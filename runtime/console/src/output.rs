@@ -3,53 +3,75 @@
 //! A reader that closes the standard output early (`| head`) ends the command quietly; any other
 //! failed write ends it with code 5. Nothing counts as written before `finish` has returned.
 
-use crate::exit::{Code, Failed};
+use crate::exit::Failed;
+use crate::outlet::{BUFFER_BYTES, Outlet};
 use crate::streams::stdout_is_closed;
 use crate::unfinished::Unfinished;
 use pasc_traces::{Output, inputs};
 use std::fs::{File, Metadata};
-use std::io::{self, ErrorKind, StdoutLock, Write};
+use std::io::{self, ErrorKind, Write};
 #[cfg(unix)]
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// The standard output.
 pub struct Standard {
-    out: Output<StdoutLock<'static>>,
-    closed: bool,
+    out: Outlet,
+    /// Two copies, because a closed stdout ends a command without an error.
+    closed: [bool; 2],
 }
 
 impl Standard {
     /// Locks stdout.
     #[allow(clippy::new_without_default, reason = "it takes a lock")]
     pub fn new() -> Standard {
-        let out = Output::new(io::stdout().lock());
-        Standard { out, closed: false }
+        Standard {
+            out: Outlet::new(),
+            closed: [false; 2],
+        }
     }
 
     /// Whether the reader has gone, so that further results are of no use.
     pub fn is_closed(&self) -> bool {
-        self.closed
+        self.closed == [true; 2]
     }
 
     /// Writes through a buffer.
     pub fn write(&mut self, bytes: &[u8]) -> Result<(), Failed> {
-        if self.closed || bytes.is_empty() {
-            return Ok(());
+        for piece in bytes.chunks(BUFFER_BYTES) {
+            (0..2).for_each(|side| self.out.buffer(side).extend_from_slice(piece));
+            self.flush_if_full()?;
         }
-        if stdout_is_closed() {
-            let text = "stdout is closed; send it to a file, or to /dev/null if you do not need it";
-            return Err(Failed::new(Code::Io, text));
+        Ok(())
+    }
+
+    /// Empties two copies of a result that were made independently. They are written only if they are the same.
+    #[doc(hidden)]
+    pub fn take_both(&mut self, copies: [&mut Vec<u8>; 2]) -> Result<(), Failed> {
+        for (side, copy) in copies.into_iter().enumerate() {
+            self.out.buffer(side).append(copy);
         }
-        let written = self.out.write_all(bytes);
-        self.check(written)
+        self.flush_if_full()
+    }
+
+    /// Drops the results that have not left yet.
+    #[doc(hidden)]
+    pub fn discard(&mut self) {
+        self.out.discard();
+    }
+
+    fn flush_if_full(&mut self) -> Result<(), Failed> {
+        match self.out.buffer(0).len() {
+            1.. if stdout_is_closed() => Err(Failed::io(
+                "stdout is closed; send it to a file, or to /dev/null if you do not need it",
+            )),
+            BUFFER_BYTES.. => self.flush(),
+            _ => Ok(()),
+        }
     }
 
     /// Hands everything over to the reader.
     pub fn flush(&mut self) -> Result<(), Failed> {
-        if self.closed {
-            return Ok(());
-        }
         let flushed = self.out.flush();
         self.check(flushed)
     }
@@ -57,7 +79,8 @@ impl Standard {
     fn check(&mut self, result: io::Result<()>) -> Result<(), Failed> {
         match result {
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {
-                self.closed = true;
+                self.closed = [true; 2];
+                self.out.discard();
                 Ok(())
             }
             result => result.map_err(|error| Failed::write("stdout", &error)),

@@ -61,6 +61,13 @@ impl Drop for Unfinished {
     }
 }
 
+/// Call this before the process ends abruptly. Nothing new can be created while the result is held.
+pub(crate) fn remove_all() -> MutexGuard<'static, Vec<PathBuf>> {
+    let unfinished = all();
+    unfinished.iter().for_each(|path| remove(path));
+    unfinished
+}
+
 /// Removes what is there; nothing is, if it was finished.
 fn remove(path: &Path) {
     // The command has failed already, and says so.
@@ -94,8 +101,7 @@ pub(crate) mod signals {
             };
             std::thread::spawn(move || {
                 for signal in signals.forever() {
-                    let unfinished = super::all();
-                    unfinished.iter().for_each(|path| super::remove(path));
+                    let _unfinished = super::remove_all();
                     let _ = emulate_default_handler(signal);
                 }
             });

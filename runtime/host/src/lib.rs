@@ -19,13 +19,16 @@
 //! | `extract.rs` | the records of one process can be read from a log that is still being written |
 //! | `version.rs`, `revision.rs` | the saved state of a service is loaded with the program that it holds |
 //! | `guard.rs` | damage to the host's own variables is noticed |
+//! | `code/` | so is damage to its machine code and constants |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
-//! No sockets, no files, no clock: a host brings them. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
+//! No sockets, no files, no clock: a host brings them, except that `code/` reads `/proc`. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
 
 pub mod batch;
 pub mod clock;
 pub mod cluster_file;
+#[doc(hidden)]
+pub mod code;
 pub mod commit;
 pub mod compact;
 pub mod config;

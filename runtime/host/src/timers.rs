@@ -3,6 +3,7 @@
 //! In: outputs of a process, of which the orders stay here. Out: the orders, to be handed back as inputs.
 
 use crate::guard::{Damaged, checksum};
+use pasc_traces::Record;
 use pasc_vm::process::Outputs;
 use pasc_vm::timer::{self, Order, Setting};
 use std::collections::BTreeMap;
@@ -176,6 +177,20 @@ impl Timers {
                 .is_ok_and(|(other, known)| (other.timer, known) == (order.timer, key))
         };
         self.orders.values().map(|order| &**order).find(is_same)
+    }
+
+    /// A line of a trace only names a timer. This puts in the order that waits for that timer, and leaves other records alone.
+    #[doc(hidden)]
+    #[inline]
+    pub fn firing(&self, record: Record) -> Record {
+        if Timers::is_order(&record.frame)
+            && Order::parse(&record.frame).is_ok_and(|(order, _)| order.cancels())
+            && record.is_intact()
+            && let Some(order) = self.same_timer(&record.frame)
+        {
+            return Record::new(record.ordinal, record.time, order.to_vec());
+        }
+        record
     }
 
     /// Forgets all.

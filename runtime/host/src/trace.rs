@@ -10,7 +10,7 @@ use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::process::{Failure, Handled, Location, Mode, Options, Process, StartError};
 use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
-use pasc_vm::timer::{self, Order};
+use pasc_vm::timer;
 
 /// What a process is made from.
 #[derive(Clone, Copy)]
@@ -140,25 +140,13 @@ impl<'p, M: Mode> Host<'p, M> {
     #[doc(hidden)]
     pub fn renumbered(&mut self, record: Record) -> Record {
         self.ordinal += 1;
-        if record.ordinal == self.ordinal {
-            return record;
-        }
-        let damage = record.crc ^ record.matching_crc();
-        let mut numbered = Record::new(self.ordinal, record.time, record.frame);
-        numbered.crc ^= damage;
-        numbered
+        record.renumbered(self.ordinal)
     }
 
     /// A trace says which timer fires; what fires is the order that waits for it. The machine refuses
     /// what is not set.
     pub fn fired(&self, record: Record) -> Record {
-        let unnamed = Order::parse(&record.frame).is_ok_and(|(order, _)| order.cancels());
-        match self.timers.same_timer(&record.frame) {
-            Some(order) if unnamed && record.is_intact() => {
-                Record::new(record.ordinal, record.time, order.to_vec())
-            }
-            _ => record,
-        }
+        self.timers.firing(record)
     }
 }
 

@@ -10,11 +10,16 @@ pub mod foreign;
 pub mod frames;
 #[doc(hidden)]
 pub mod inputs;
+#[doc(hidden)]
+pub mod intake;
 pub mod json;
 pub mod jsonl;
 mod line;
 pub mod near;
+#[doc(hidden)]
+pub mod numbers;
 mod objects;
+mod parser;
 pub mod random;
 mod reader;
 mod record;
@@ -28,9 +33,10 @@ mod unusable;
 mod window;
 
 pub use objects::Objects;
+pub use parser::Form;
 #[doc(hidden)]
-pub use reader::{Files, Remarks};
-pub use reader::{Form, Reader};
+pub use parser::{Files, Parser, Remarks, Step};
+pub use reader::Reader;
 pub use record::{MAX_TIME, Record, Whose};
 pub use summed::Output;
 pub use text::BYTE_ORDER_MARK;

@@ -256,7 +256,8 @@ impl Objects {
         };
         let (parsed, length) = (parse::first_object(&mut peek)?, peek.count);
         match parsed {
-            Some(json) => {
+            Some(mut json) => {
+                crate::numbers::check_json(&mut json, self.window.bytes());
                 self.keep_text(length);
                 self.window.skip(length);
                 Ok(json)

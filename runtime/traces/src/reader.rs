@@ -1,112 +1,24 @@
-//! Reads the inputs of a run from one file or several.
-//!
-//! A file is a trace, as JSON ([`jsonl`], in any layout of [`Objects`]) or binary ([`frames`]); the first bytes tell which. If the
-//! options say so, it instead holds [another system's records](crate::foreign). The [`Record`]s come in the order of the files.
+//! Reads a trace with two [`Parser`]s, and gives only what both have found.
 
 use crate::bounded::too_large;
-use crate::foreign::messages::Messages;
-use crate::foreign::{Options, Records};
-use crate::frames::{self, Frames};
-use crate::json::rules::Rules;
-use crate::jsonl;
-use crate::objects::Objects;
+use crate::foreign::Options;
+use crate::intake;
+use crate::parser::{Files, Parser, Step};
 use crate::record::{Record, Whose};
-use crate::stream::{self, Stream};
-use crate::unusable::{Problem, Unusable, shown};
-use pasc_vm::frame::Frame;
-use std::collections::VecDeque;
-use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use crate::unusable::{Problem, Unusable};
+use std::path::Path;
 
 /// The most bytes of a trace that is kept in memory.
 const MAX_KEPT_BYTES: usize = 1 << 28;
 /// What a record in memory takes besides its frame.
 const RECORD_BYTES: usize = 64;
 
-/// The two forms of a trace.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Form {
-    /// A JSON object a line.
-    Jsonl,
-    /// Binary records.
-    Frames,
-}
-
-impl Form {
-    /// The form that the name of a file tells.
-    pub fn of_name(path: &Path) -> Option<Form> {
-        match path.extension()?.to_str()? {
-            "jsonl" => Some(Form::Jsonl),
-            "frames" => Some(Form::Frames),
-            _ => None,
-        }
-    }
-}
-
-type Opener = Box<dyn Fn(&Path) -> io::Result<Box<dyn Read>>>;
-
-/// The files to read, at least one, and how to read them.
-#[doc(hidden)]
-pub struct Files {
-    pub paths: VecDeque<PathBuf>,
-    pub options: Options,
-    /// Each file is opened when its turn comes.
-    pub open: Opener,
-}
-
-impl Files {
-    pub fn new(paths: impl IntoIterator<Item = PathBuf>, options: Options) -> Files {
-        Files {
-            paths: paths.into_iter().collect(),
-            options,
-            open: Box::new(stream::open),
-        }
-    }
-}
-
-/// What a reader has detected, skipped or filled in.
-#[doc(hidden)]
-#[derive(Default)]
-pub struct Remarks {
-    /// Notes and warnings for people.
-    pub lines: Vec<String>,
-    /// The records whose type has no message.
-    pub unhandled: u64,
-    /// The empty values that got their field's default.
-    pub defaults: u64,
-}
-
 /// Reads a trace of one process or of several.
 pub struct Reader<'p> {
-    /// The files after the present one.
-    files: Files,
-    /// `None` only while the first file is opened.
-    source: Option<Source>,
-    name: String,
-    /// The line, or the record of a binary trace, that was read last; from 1.
-    number: u64,
-    /// The records read so far.
-    records: u64,
-    /// The memory that those records take, if the caller keeps them all.
+    parsers: [Parser<'p>; 2],
+    /// The memory that the records so far take, if the caller keeps them all.
     kept_bytes: Option<usize>,
-    /// Whose trace it is; the first is meant where a record names none.
-    processes: Vec<Whose<'p>>,
-    /// One for each process.
-    codecs: Vec<jsonl::Codec<'p>>,
-    rules: Vec<Rules>,
-    messages: Messages<'p>,
-    /// About the files that are finished.
-    notes: Vec<String>,
-    /// Whether this file has had a line that resembles one of a trace.
-    resembles_trace: bool,
-    /// The message whose last malformed line could be read if it were open.
-    fits_if_open: Option<String>,
-}
-
-enum Source {
-    Jsonl(Stream, Objects),
-    Frames(Stream, Frames),
-    Foreign(Records),
+    has_ended: bool,
 }
 
 impl<'p> Reader<'p> {
@@ -122,113 +34,16 @@ impl<'p> Reader<'p> {
 
     /// Another system's records go to the first process.
     #[doc(hidden)]
-    pub fn open_files(files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
-        // A mistyped name should not come to light only after the files before it have run.
-        for path in files
-            .paths
-            .iter()
-            .skip(1)
-            .filter(|path| path.as_os_str() != "-")
-        {
-            path.metadata()
-                .map_err(|error| Unusable::read(path.display(), &error))?;
-            crate::inputs::note(path);
-        }
-        let rules = Vec::from_iter(
-            processes
-                .iter()
-                .map(|whose| Rules::of_file(whose.program, &files.options.fields)),
-        );
-        let first = processes
-            .first()
-            .ok_or_else(|| Unusable::file("a trace", "it needs a process"))?;
-        let mut reader = Reader {
-            messages: Messages::new(*first, &files.options, &rules[0])
-                .map_err(|why| Unusable::file("`--as`", why))?,
-            files,
-            source: None,
-            name: String::new(),
-            number: 0,
-            records: 0,
+    pub fn open_files(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
+        files.open = intake::shared(files.open);
+        Ok(Reader {
+            parsers: [
+                Parser::open(files.clone(), processes.clone())?,
+                Parser::open(files, processes)?,
+            ],
             kept_bytes: None,
-            codecs: processes.iter().copied().map(jsonl::Codec::new).collect(),
-            processes,
-            rules,
-            notes: Vec::new(),
-            resembles_trace: false,
-            fits_if_open: None,
-        };
-        reader.open_next()?;
-        Ok(reader)
-    }
-
-    /// Returns false if no file is left.
-    fn open_next(&mut self) -> Result<bool, Unusable> {
-        let Some(path) = self.files.paths.pop_front() else {
-            return Ok(false);
-        };
-        let name = shown(&path, "stdin");
-        let source = self.open_source(&path, &name)?;
-        if let Some(Source::Foreign(finished)) = self.source.replace(source) {
-            self.notes.extend(finished.notes());
-        }
-        self.rules.iter().for_each(Rules::start_file);
-        self.name = name;
-        self.number = 0;
-        self.resembles_trace = false;
-        Ok(true)
-    }
-
-    fn open_source(&mut self, path: &Path, name: &str) -> Result<Source, Unusable> {
-        let options = &self.files.options;
-        let opened = (self.files.open)(path).and_then(|source| {
-            let metadata = path.metadata().ok().filter(|_| path.as_os_str() != "-");
-            Stream::new(
-                source,
-                metadata.map_or(0, |found| found.len()),
-                options.encoding,
-            )
-        });
-        let mut stream = opened.map_err(|error| Unusable::read(name, &error))?;
-        if options.is_foreign() {
-            let records = Records::open(
-                name,
-                stream,
-                options,
-                Some(&self.messages.wanted(&self.rules[0])),
-            )?;
-            let header = records.table().map_or(&[][..], |(_, names)| names);
-            let started = self.messages.start_file(&self.rules[0], header);
-            let absent = started
-                .map_err(|why| Unusable::file(format_args!("{name}:{}", records.line()), why))?;
-            // With one file, the warning about fields that no record had says the same.
-            if !absent.is_empty() && (self.source.is_some() || !self.files.paths.is_empty()) {
-                self.notes.push(format!(
-                    "warning: {name} has no column for `{}`",
-                    absent.join("`, `")
-                ));
-            }
-            return Ok(Source::Foreign(records));
-        }
-        let is_binary = match Form::of_name(path) {
-            Some(Form::Frames) => stream.first.first() != Some(&b'{'),
-            _ => stream.first == frames::FAMILY,
-        };
-        if is_binary {
-            let frames = Frames::open(
-                &mut stream.input,
-                name,
-                jsonl::first_ordinal(self.processes[0].program),
-            )?;
-            return Ok(Source::Frames(stream, frames));
-        }
-        let mut objects = Objects::new(name);
-        objects.text = self
-            .codecs
-            .iter()
-            .any(jsonl::Codec::needs_text)
-            .then(Vec::new);
-        Ok(Source::Jsonl(stream, objects))
+            has_ended: false,
+        })
     }
 
     /// The same reader, for a caller that keeps all records in memory. It refuses a trace that is too large for that.
@@ -238,99 +53,39 @@ impl<'p> Reader<'p> {
         self
     }
 
+    /// For its advice and remarks.
+    #[doc(hidden)]
+    pub fn parser(&self) -> &Parser<'p> {
+        &self.parsers[0]
+    }
+
     /// The form of the trace.
-    pub fn form(&self) -> Form {
-        match self.source {
-            Some(Source::Frames(..)) => Form::Frames,
-            _ => Form::Jsonl,
-        }
+    pub fn form(&self) -> crate::Form {
+        self.parser().form()
     }
 
     /// Where the last record stands.
     pub fn place(&self) -> String {
-        match self.form() {
-            Form::Jsonl => format!("{}:{}", self.name, self.number),
-            Form::Frames => format!("{}: record {}", self.name, self.number),
-        }
+        self.parser().place()
     }
 
     /// Whether the next record may have to be waited for.
     pub fn may_wait(&self) -> bool {
-        match &self.source {
-            Some(Source::Jsonl(stream, objects)) => objects.is_drained() && stream.input.is_empty(),
-            Some(Source::Frames(stream, frames)) => frames.is_drained() && stream.input.is_empty(),
-            _ => true,
-        }
-    }
-
-    /// Whether the last record's time is a date, rather than the time since some start. `None` if the trace does not say.
-    #[doc(hidden)]
-    pub fn has_date(&self, process: usize) -> Option<bool> {
-        match self.source.as_ref()? {
-            Source::Jsonl(..) => self.codecs[process].has_date,
-            Source::Frames(..) => None,
-            Source::Foreign(_) => Some(!self.files.options.time_fields.is_empty()),
-        }
-    }
-
-    /// After a malformed line that seems to come from another system: how to read such lines.
-    #[doc(hidden)]
-    pub fn advice(&self) -> Option<String> {
-        if matches!(self.source, Some(Source::Jsonl(..))) && !self.resembles_trace {
-            return Some("if this is another system's file, such as CSV or JSON events, add `--as MESSAGE` to read each record as that message".to_owned());
-        }
-        let name = self.fits_if_open.as_ref()?;
-        Some(format!(
-            "if the body comes from another system, declare `message {name} open`, which skips unknown fields and accepts more spellings"
-        ))
-    }
-
-    #[doc(hidden)]
-    pub fn remarks(&self) -> Remarks {
-        let mut lines = self.notes.clone();
-        if let Some(Source::Foreign(records)) = &self.source {
-            lines.extend(records.notes());
-        }
-        for (whose, rules) in self
-            .processes
-            .iter()
-            .zip(&self.rules)
-            .filter(|_| self.records > 0)
-        {
-            let fields = rules.never_present(&whose.program.types);
-            if !fields.is_empty() {
-                let fields = crate::brief(&fields.join("`, `"));
-                lines.push(format!("warning: no record had `{fields}`; check the spelling, or name the column with `--column FIELD=COLUMN`"));
-            }
-        }
-        lines.extend(self.messages.note());
-        Remarks {
-            lines,
-            unhandled: self.messages.unknown,
-            defaults: self.rules.iter().map(Rules::defaults).sum(),
-        }
+        self.parser().may_wait()
     }
 
     /// The records read so far.
     pub fn records(&self) -> u64 {
-        self.records
+        self.parser().records()
     }
 
     /// Checks at the end that all bytes of the trace were taken, as they are in the file.
     pub fn check_complete(&self) -> Result<(), Problem> {
-        let is_complete = self.source.as_ref().is_some_and(|source| match source {
-            Source::Jsonl(stream, _)
-            | Source::Frames(stream, _)
-            | Source::Foreign(Records { stream, .. }) => stream.input.is_complete(),
-        });
-        if is_complete && self.may_wait() {
-            return Ok(());
+        if self.has_ended {
+            Ok(())
+        } else {
+            Err(self.corrupted())
         }
-        Err(Problem::Corrupted(format!(
-            "{}: the trace was not read as it is in the file: a bit flipped in memory, or the file changed \
-             meanwhile; run it again",
-            self.name
-        )))
     }
 
     /// The next record of a trace of one process; `None` at the end.
@@ -340,102 +95,44 @@ impl<'p> Reader<'p> {
 
     /// The next record and the number of its process; `None` at the end.
     pub fn read_for(&mut self) -> Result<Option<(usize, Record)>, Problem> {
-        let next = loop {
-            if let Some(next) = self.next()? {
-                self.records += 1;
-                break Some(next);
-            }
-            self.check_complete()?;
-            if !self.open_next().map_err(Problem::Broken)? {
-                break None;
-            }
-        };
-        if let (Some(kept), Some((_, record))) = (&mut self.kept_bytes, &next) {
-            *kept += RECORD_BYTES + record.frame.len();
-            if *kept > MAX_KEPT_BYTES {
-                let error = too_large("a trace that is kept in memory", MAX_KEPT_BYTES);
-                return Err(Problem::Broken(Unusable::read(self.place(), &error)));
-            }
-        }
-        Ok(next.map(|(index, record)| (index, record.converted(self.processes[index].program))))
-    }
-
-    fn next(&mut self) -> Result<Option<(usize, Record)>, Problem> {
-        let (input, objects) = match &mut self.source {
-            None => return Ok(None),
-            Some(Source::Jsonl(stream, objects)) => (&mut stream.input, objects),
-            Some(Source::Foreign(records)) => loop {
-                let Some(input) =
-                    records.read(|found| self.messages.input(&self.rules[0], found.members))?
-                else {
-                    if self.number == 0 {
-                        self.notes
-                            .push(format!("warning: {} has no records", self.name));
-                    }
-                    return Ok(None);
-                };
-                self.number = records.line();
-                match input {
-                    Ok(Some(record)) => return Ok(Some((0, record))),
-                    Ok(None) => {}
-                    Err(text) => {
-                        return Err(Problem::Malformed(format!("{}: {text}", self.place())));
-                    }
+        loop {
+            let step = match self.parsers.each_mut().map(Parser::step) {
+                [first, second] if first == second => first,
+                [Err(Problem::Broken(why)), _] | [_, Err(Problem::Broken(why))]
+                    if why.is_out_of_memory() =>
+                {
+                    Err(Problem::Broken(why))
                 }
-            },
-            Some(Source::Frames(stream, frames)) => {
-                self.number += 1;
-                let next = frames.read(&mut stream.input);
-                let next = next.map(|record| record.map(|record| (self.receiver(&record), record)));
-                return next.map_err(|problem| match problem {
-                    frames::Problem::Malformed(text) => {
-                        Problem::Malformed(format!("{}: {text}", self.place()))
-                    }
-                    frames::Problem::Read(error) => {
-                        Problem::Broken(Unusable::read(self.place(), &error))
-                    }
-                });
+                _ => Err(self.corrupted()),
+            };
+            match step? {
+                Step::Record(process, record) => {
+                    return self.keep(&record).map(|()| Some((process, record)));
+                }
+                Step::Skipped => {}
+                Step::End => {
+                    self.has_ended = true;
+                    return Ok(None);
+                }
             }
-        };
-        if let [codec] = &mut self.codecs[..]
-            && let Some(record) =
-                objects.read_line(input, |line| codec.read_message(line, self.rules.first()))?
-        {
-            self.resembles_trace = true;
-            self.number = objects.line();
-            return Ok(Some((0, record)));
         }
-        self.fits_if_open = None;
-        let json = objects.read(input);
-        if !matches!(json, Err(Problem::Broken(_))) {
-            self.number = objects.line();
-        }
-        let Some(json) = json? else {
-            return Ok(None);
-        };
-        let malformed = |text| Problem::Malformed(format!("{}:{}: {text}", self.name, self.number));
-        let index = jsonl::receiver_of(&json, &self.processes).map_err(malformed)?;
-        let object = jsonl::object_of(json, objects.text.as_deref()).map_err(malformed)?;
-        self.resembles_trace |= jsonl::resembles_line(&object);
-        let record = self.codecs[index]
-            .take(&object, self.rules.get(index))
-            .map_err(|text| {
-                self.fits_if_open =
-                    jsonl::fits_if_open(self.processes[index].program, &object).map(str::to_owned);
-                malformed(text)
-            })?;
-        let has_date = self.codecs[index].has_date;
-        for codec in &mut self.codecs {
-            codec.has_date = has_date;
-            codec.go_on_at(record.time);
-        }
-        Ok(Some((index, record)))
     }
 
-    /// The number of the process that a binary record is for.
-    fn receiver(&self, record: &Record) -> usize {
-        let frame = Frame::parse(&record.frame).ok();
-        let is_for = |whose: &Whose| frame.is_some_and(|frame| frame.destination == whose.own);
-        self.processes.iter().position(is_for).unwrap_or(0)
+    fn keep(&mut self, record: &Record) -> Result<(), Problem> {
+        self.kept_bytes = self
+            .kept_bytes
+            .map(|kept| kept + RECORD_BYTES + record.frame.len());
+        if self.kept_bytes > Some(MAX_KEPT_BYTES) {
+            let error = too_large("a trace that is kept in memory", MAX_KEPT_BYTES);
+            return Err(Problem::Broken(Unusable::read(self.place(), &error)));
+        }
+        Ok(())
+    }
+
+    fn corrupted(&self) -> Problem {
+        Problem::Corrupted(format!(
+            "{}: the trace was not read as it is in the file: a bit flipped in memory, or the file changed meanwhile; run it again",
+            self.place()
+        ))
     }
 }

@@ -55,7 +55,19 @@ impl Record {
         Ok(self)
     }
 
+    /// The record under another ordinal. A damaged record stays damaged.
+    #[doc(hidden)]
+    pub fn renumbered(mut self, ordinal: u64) -> Record {
+        if self.ordinal != ordinal {
+            self.crc ^= self.matching_crc();
+            self.ordinal = ordinal;
+            self.crc ^= self.matching_crc();
+        }
+        self
+    }
+
     /// The record in today's format: the first release wrote timers differently.
+    #[inline]
     pub(crate) fn converted(self, program: &Program) -> Record {
         match pasc_vm::legacy::firing(program, &self.frame) {
             Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),

@@ -1,12 +1,9 @@
-//! The first stage of reading: opens a file, unpacks gzip, and converts an encoding that an option names.
+//! The first stage of reading: unpacks gzip, and converts an encoding that an option names.
 
-use crate::summed::{Input, Summed};
-use crate::{frames, inputs};
+use crate::frames;
 use encoding_rs::{Decoder, DecoderResult, Encoding};
 use flate2::read::MultiGzDecoder;
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
-use std::path::Path;
 
 const BUFFER_BYTES: usize = 1 << 16;
 const GZIP: &[u8] = b"\x1f\x8b";
@@ -36,35 +33,24 @@ const UNSUPPORTED: [(&[u8], &str); 7] = [
     ),
 ];
 
-/// Opens a file, or stdin for `-`.
-pub fn open(path: &Path) -> io::Result<Box<dyn Read>> {
-    if path.as_os_str() == "-" {
-        return Ok(Box::new(io::stdin()));
-    }
-    inputs::note(path);
-    Ok(Box::new(File::open(path)?))
-}
-
 /// The unpacked bytes of one file.
 pub struct Stream {
-    pub(crate) input: Input<Box<dyn Read>>,
+    /// All of them, from the first on.
+    pub input: BufReader<Box<dyn Read>>,
+    pub(crate) is_unpacked: bool,
     /// Enough of the first bytes to recognise a binary trace.
     pub(crate) first: Vec<u8>,
 }
 
 impl Stream {
-    /// `size` is the least that `source` must hold.
-    pub fn new(
-        source: Box<dyn Read>,
-        size: u64,
-        encoding: Option<&'static Encoding>,
-    ) -> io::Result<Stream> {
-        let mut stream = Stream::plain(source, size)?;
+    /// Reads just enough to recognise the kind of file.
+    pub fn new(source: Box<dyn Read>, encoding: Option<&'static Encoding>) -> io::Result<Stream> {
+        let mut stream = Stream::plain(source, false)?;
         if stream.first == GZIP {
             // With a small buffer, the decoder could wait for input while it still holds output.
             let unpacked =
                 BufReader::with_capacity(BUFFER_BYTES, Unpacked(MultiGzDecoder::new(stream.input)));
-            stream = Stream::plain(Box::new(unpacked), 0)?;
+            stream = Stream::plain(Box::new(unpacked), true)?;
         }
         if let Some((_, what)) = UNSUPPORTED.iter().find(|(magic, _)| stream.first == *magic) {
             return Err(io::Error::new(
@@ -80,12 +66,11 @@ impl Stream {
             decoder: Some(encoding.new_decoder()),
             decoded: Cursor::default(),
         };
-        Stream::plain(Box::new(converted), 0)
+        Stream::plain(Box::new(converted), stream.is_unpacked)
     }
 
     /// Reads no more than it takes to tell the kind of file, because a pipe may pause after any byte.
-    fn plain(source: Box<dyn Read>, size: u64) -> io::Result<Stream> {
-        let mut source = Summed::new(source);
+    fn plain(mut source: Box<dyn Read>, is_unpacked: bool) -> io::Result<Stream> {
         let mut first = Vec::new();
         let magics = UNSUPPORTED
             .iter()
@@ -99,8 +84,12 @@ impl Stream {
                 break;
             }
         }
-        let input = Input::new(first.clone(), source, size);
-        Ok(Stream { input, first })
+        let whole = Cursor::new(first.clone()).chain(source);
+        Ok(Stream {
+            input: BufReader::with_capacity(BUFFER_BYTES, Box::new(whole)),
+            is_unpacked,
+            first,
+        })
     }
 }
 

@@ -1,11 +1,7 @@
-//! Buffers that notice damage: what goes into them and what comes out is summed up, and must be the same.
-//!
-//! A flipped bit in a buffer, or in its length, would otherwise change or cut a trace without a word.
+//! A buffer for writing a file, which notices damage before the file is completed: what goes in and what comes out must have the same sum.
 
 use crc32fast::Hasher;
-use std::io::{
-    BufRead, BufReader, BufWriter, Chain, Cursor, Error, ErrorKind, Read, Result, Write,
-};
+use std::io::{BufWriter, Error, ErrorKind, Result, Write};
 
 /// The size in bytes of a buffer.
 const BUFFER_BYTES: usize = 1 << 16;
@@ -29,28 +25,17 @@ impl Sum {
 }
 
 /// A stream and the sum of what went through.
-pub(crate) struct Summed<S> {
+struct Summed<S> {
     stream: S,
     sum: Sum,
-    has_ended: bool,
 }
 
 impl<S> Summed<S> {
-    pub(crate) fn new(stream: S) -> Summed<S> {
+    fn new(stream: S) -> Summed<S> {
         Summed {
             stream,
             sum: Sum::default(),
-            has_ended: false,
         }
-    }
-}
-
-impl<S: Read> Read for Summed<S> {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        let read = self.stream.read(buffer)?;
-        self.sum.add(&buffer[..read]);
-        self.has_ended = read == 0 && !buffer.is_empty();
-        Ok(read)
     }
 }
 
@@ -63,56 +48,6 @@ impl<S: Write> Write for Summed<S> {
 
     fn flush(&mut self) -> Result<()> {
         self.stream.flush()
-    }
-}
-
-/// A buffered input.
-pub(crate) struct Input<S> {
-    buffer: BufReader<Chain<Cursor<Vec<u8>>, Summed<S>>>,
-    taken: Sum,
-    /// The least that the stream holds.
-    size: u64,
-}
-
-impl<S: Read> Input<S> {
-    /// An input of which the first bytes were read already, and that holds at least `size` bytes.
-    pub(crate) fn new(first: Vec<u8>, rest: Summed<S>, size: u64) -> Input<S> {
-        Input {
-            buffer: BufReader::with_capacity(BUFFER_BYTES, Cursor::new(first).chain(rest)),
-            taken: Sum::default(),
-            size,
-        }
-    }
-
-    /// Whether nothing is buffered.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.buffer.buffer().is_empty()
-    }
-
-    /// Whether the stream has ended and all of it was taken, as it was.
-    pub(crate) fn is_complete(&self) -> bool {
-        let stream = self.buffer.get_ref().get_ref().1;
-        stream.has_ended && stream.sum.bytes >= self.size && stream.sum.is(&self.taken)
-    }
-}
-
-impl<S: Read> Read for Input<S> {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        let read = self.buffer.read(buffer)?;
-        self.taken.add(&buffer[..read]);
-        Ok(read)
-    }
-}
-
-impl<S: Read> BufRead for Input<S> {
-    fn fill_buf(&mut self) -> Result<&[u8]> {
-        self.buffer.fill_buf()
-    }
-
-    fn consume(&mut self, bytes: usize) {
-        let buffer = self.buffer.buffer();
-        self.taken.add(&buffer[..bytes.min(buffer.len())]);
-        self.buffer.consume(bytes);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Durations and times as people write them.
 
+use crate::numbers::{calendar, confirm};
 use std::time::{Duration, UNIX_EPOCH};
 
 /// Whether a time of day may leave out its zone, and is then UTC.
@@ -46,7 +47,12 @@ pub(crate) fn duration(text: &str) -> Option<i64> {
         if unit == rest.len() && rest.len() < size.len() {
             return None;
         }
-        sum = sum.checked_add(humantime::parse_duration(term).ok()?)?;
+        let length = humantime::parse_duration(term).ok()?;
+        confirm(
+            calendar::term_micros(term)
+                .is_none_or(|micros| length == Duration::from_micros(micros.cast_unsigned())),
+        );
+        sum = sum.checked_add(length)?;
         rest = later;
         if rest.is_empty() {
             break;
@@ -86,7 +92,9 @@ fn utc(date: &str, clock: &str) -> Option<i64> {
         _ => (year, 0),
     };
     let time = humantime::parse_rfc3339_weak(&format!("{year}{rest}{clock}")).ok()?;
-    Some(i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()? - shift)
+    let micros = i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()? - shift;
+    confirm(calendar::micros(date, clock)? == micros);
+    Some(micros)
 }
 
 #[cfg(test)]

@@ -8,13 +8,17 @@ use std::path::Path;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unusable {
     text: String,
+    is_out_of_memory: bool,
 }
 
 impl Unusable {
     /// A file that cannot be used as it is.
     pub fn file(name: impl Display, problem: impl Display) -> Unusable {
         let text = format!("{name}: {problem}");
-        Unusable { text }
+        Unusable {
+            text,
+            is_out_of_memory: false,
+        }
     }
 
     /// A file that could not be read.
@@ -22,7 +26,16 @@ impl Unusable {
         if error.kind() == io::ErrorKind::FileTooLarge {
             return Unusable::file(name, error);
         }
-        Unusable::file(name, format_args!("cannot be read: {}", reason(error)))
+        Unusable {
+            is_out_of_memory: error.kind() == io::ErrorKind::OutOfMemory,
+            ..Unusable::file(name, format_args!("cannot be read: {}", reason(error)))
+        }
+    }
+
+    /// Memory can run out for only one of two parsers, so this failure is no sign of corruption.
+    #[doc(hidden)]
+    pub fn is_out_of_memory(&self) -> bool {
+        self.is_out_of_memory
     }
 }
 
@@ -62,7 +75,7 @@ pub fn reason(error: &io::Error) -> String {
 }
 
 /// Why there is no next record.
-#[derive(Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Problem {
     /// This one is malformed; the next may be read.
     Malformed(String),

@@ -1,7 +1,6 @@
 //! The part of a text stream that is being parsed, decoded to UTF-8 with `\n` as the only line ending.
 //!
-//! The window never waits for more than the parser needs. From a trace, it takes at most a line at a time, so that the
-//! remaining bytes stay in the input's buffer, which detects corruption.
+//! The window never waits for more than the parser needs.
 
 use crate::bounded::{reserve, too_large};
 use crate::text::{Decoder, Encoding, NotText};
@@ -28,16 +27,25 @@ pub(crate) struct Window {
     /// The last byte was `\r`, so a `\n` after it ends no further line.
     after_return: bool,
     has_ended: bool,
+    /// Whether it takes all that its input has ready. Otherwise it takes one line, and leaves the rest for the owner of the input.
+    is_greedy: bool,
     /// The most bytes of a record, in another system's file.
     record_limit: Option<usize>,
 }
 
 impl Window {
+    pub(crate) fn greedy() -> Window {
+        Window {
+            is_greedy: true,
+            ..Window::default()
+        }
+    }
+
     /// A window for another system's file. It takes whatever its input has ready, so that a record of many lines is parsed once.
     pub(crate) fn for_records(limit_bytes: usize) -> Window {
         Window {
             record_limit: Some(limit_bytes),
-            ..Window::default()
+            ..Window::greedy()
         }
     }
 
@@ -158,7 +166,7 @@ impl Window {
             }
             (Some(decoder), Ok(piece)) => {
                 let piece = &piece[..piece.len().min(PIECE_BYTES)];
-                let used = if self.record_limit.is_some() {
+                let used = if self.is_greedy {
                     decoder.all(piece, &mut self.bytes);
                     piece.len()
                 } else {

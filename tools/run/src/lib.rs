@@ -3,6 +3,8 @@
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
 #[doc(hidden)]
+pub mod checksums;
+#[doc(hidden)]
 pub mod cli;
 #[doc(hidden)]
 pub mod coverage;

@@ -2,7 +2,7 @@
 
 use clap::builder::styling::Styles;
 use clap::{Arg, Parser};
-use pasc_console::exit::{Code, Failed};
+use pasc_console::exit::{self, Failed};
 use pasc_console::report;
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState, run};
 use pasc_run::process::Subject;
@@ -47,7 +47,7 @@ fn needs_pasc(missing: &str) -> Failed {
 }
 
 /// People type commands of `pasc` here too. `run` is accepted, and any other is refused.
-fn run_arguments() -> Result<Code, Failed> {
+fn parse_arguments() -> Result<RunArgs, Failed> {
     let mut arguments: Vec<_> = std::env::args_os().collect();
     let is_command =
         |word: &&str| word.bytes().all(|it| it.is_ascii_lowercase()) && !Path::new(word).is_file();
@@ -64,13 +64,15 @@ fn run_arguments() -> Result<Code, Failed> {
         Some(command) if !is_followed_by_option => return Err(needs_pasc(command)),
         _ => {}
     }
-    run(&Cli::parse_from(arguments).args, &NoNode)
+    Ok(Cli::parse_from(arguments).args)
 }
 
 fn main() -> ExitCode {
     report::choose_colours(None);
     pasc_traces::inputs::track();
-    run_arguments()
+    pasc_traces::numbers::on_damage(exit::trap);
+    parse_arguments()
+        .and_then(|first| run([&first, &parse_arguments()?], &NoNode))
         .unwrap_or_else(|failed| failed.report())
         .into()
 }

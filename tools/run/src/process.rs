@@ -7,7 +7,7 @@ use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
 use pasc_vm::process::{Batch, End, Owner};
-use pasc_vm::process::{Failure, Location, Mode, Options, StartError, Statistics};
+use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::RecoverError;
@@ -111,18 +111,8 @@ pub(crate) fn resume<'p>(
     Ok(in_mode!(mode, pasc_vm::M => Box::new(Host::<M>::resume(Origin { whose, options }, state)?)))
 }
 
-/// What a process has done so far.
-pub(crate) struct Counts<'a> {
-    /// `sent` counts only messages, and not the orders that set or cancel timers.
-    pub(crate) inputs: Statistics,
-    /// How often each handler ran.
-    pub(crate) ran: &'a [u64],
-    /// Messages and timer orders, as the state counts them.
-    pub(crate) outputs: u64,
-    pub(crate) timer_orders: u64,
-    pub(crate) commits: u64,
-    pub(crate) state_words: usize,
-}
+/// The processes of a run.
+pub(crate) type Machines<'p> = [Box<dyn Process<'p> + 'p>];
 
 /// A [`Host`] whose mode is chosen at run time.
 pub(crate) trait Process<'p> {
@@ -142,7 +132,12 @@ pub(crate) trait Process<'p> {
     fn enable_repair(&mut self);
     /// A sentence for each repair since the last call.
     fn take_repairs(&mut self) -> Vec<String>;
-    fn counts(&mut self) -> Counts<'_>;
+    /// Like [`Process::handle`], for a caller that keeps the timers itself.
+    fn run(&mut self, record: &Record) -> Result<Handled<'_>, Failure>;
+    fn armed_timers(&mut self) -> Result<Vec<u8>, Failure>;
+    /// The ordinal of the last committed input and the number of outputs, as the state has them.
+    fn last_input_and_outputs(&mut self) -> (u64, u64);
+    fn commits(&self) -> u64;
 }
 
 impl<'p, M: Mode> Process<'p> for Host<'p, M> {
@@ -211,17 +206,20 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
         repairs.collect()
     }
 
-    fn counts(&mut self) -> Counts<'_> {
-        let mut inputs = self.process.statistics();
-        inputs.sent = inputs.sent.saturating_sub(self.orders);
-        Counts {
-            inputs,
-            ran: &self.ran,
-            outputs: self.process.sent(),
-            timer_orders: self.orders,
-            commits: self.process.epoch(),
-            state_words: self.process.copies().first().map_or(0, |copy| copy.len()),
-        }
+    fn run(&mut self, record: &Record) -> Result<Handled<'_>, Failure> {
+        self.process.handle(&record.input())
+    }
+
+    fn armed_timers(&mut self) -> Result<Vec<u8>, Failure> {
+        self.process.armed_timers()
+    }
+
+    fn last_input_and_outputs(&mut self) -> (u64, u64) {
+        (self.process.last_input().0, self.process.sent())
+    }
+
+    fn commits(&self) -> u64 {
+        self.process.epoch()
     }
 }
 

@@ -1,10 +1,10 @@
 //! The thread that checks the machine code.
 
-use super::code::Code;
 use crate::setup::Scrubbing;
 use crate::watchdog;
 use pasc_core::logbook::Logbook;
 use pasc_core::system::Level;
+use pasc_host::code::Pages;
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -62,9 +62,9 @@ impl Background {
 }
 
 fn check_code(period: Duration, findings: &Findings, stopped: &Receiver<()>) -> io::Result<()> {
-    let mut code = Code::open()?;
+    let mut code = Pages::open()?;
     loop {
-        if let Some(damage) = code.check()? {
+        if let Some(damage) = code.check(&watchdog::beat)? {
             findings.damaged_code.get_or_init(|| damage);
             return Ok(());
         }

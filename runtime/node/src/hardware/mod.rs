@@ -3,10 +3,8 @@
 //! The loop compares the states in small steps. A background thread checks the machine code, and the core checks the files.
 
 mod background;
-mod code;
 mod faults;
 mod pace;
-mod probes;
 
 use crate::cores;
 use crate::setup::{Restarts, Scrubbing};

@@ -12,7 +12,7 @@ mod write;
 
 pub use crate::json::members::{Member, Members, Raw, minified};
 pub use crate::json::rules::FieldOptions;
-pub use crate::stream::{Stream, open};
+pub use crate::stream::Stream;
 pub use encoding_rs::Encoding;
 pub use header::{Layout, Wanted};
 pub use messages::{find_message, named};
@@ -129,6 +129,11 @@ impl Records {
             Format::Table(table) => table.read(&mut self.stream.input, take),
             Format::Events(events) => events.read(&mut self.stream.input, take),
         }
+    }
+
+    /// Whether the last read has found no record because it skipped a line of the footer. More lines may follow.
+    pub(crate) fn is_in_footer(&self) -> bool {
+        matches!(&self.format, Format::Table(table) if table.is_in_footer)
     }
 
     /// The line on which the last record starts.

@@ -50,6 +50,7 @@ pub(super) struct Table {
     empty_rows: u64,
     repeated_headers: u64,
     footer_lines: u64,
+    pub(super) is_in_footer: bool,
     /// The lines after the start of the footer that are as wide as a row.
     rows_in_footer: u64,
     /// The rows with a line break inside quotes.
@@ -154,6 +155,7 @@ impl Table {
             empty_rows: 0,
             repeated_headers: 0,
             footer_lines: 0,
+            is_in_footer: false,
             rows_in_footer: 0,
             joined_rows: 0,
             is_header_assumed,
@@ -243,6 +245,7 @@ impl Table {
 
     /// Reads the next row that holds data. Returns false at the end.
     fn next_row(&mut self, input: &mut impl BufRead) -> Result<bool, Unusable> {
+        self.is_in_footer = false;
         let mut skipped_bytes = 0;
         let mut start = 0;
         loop {
@@ -276,8 +279,9 @@ impl Table {
                     && 2 * cells.filter(|cell| !cell.is_empty()).count() > self.names.len();
                 self.rows_in_footer += u64::from(is_row && self.footer_lines > 0);
                 self.footer_lines += 1;
+                self.is_in_footer = true;
                 self.window.skip_line(length);
-                continue;
+                return Ok(false);
             }
             self.cells
                 .push_line(&line)

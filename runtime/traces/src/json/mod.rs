@@ -215,6 +215,20 @@ mod tests {
     }
 
     #[test]
+    fn every_character_is_escaped_as_needed_at_any_position() {
+        for character in '\0'..='\u{ff}' {
+            for (before, after) in
+                (0..10).flat_map(|before| (0..10).map(move |after| (before, after)))
+            {
+                let text = format!("{}{character}{}", "a".repeat(before), "b".repeat(after));
+                let mut quoted = String::new();
+                quote(&text, &mut quoted);
+                assert_eq!(quoted, serde_json::to_string(&text).unwrap());
+            }
+        }
+    }
+
+    #[test]
     fn hexadecimal_digits_come_in_pairs() {
         assert_eq!(unhex("00fF"), Some(vec![0, 255]));
         assert_eq!(unhex(""), Some(Vec::new()));

@@ -82,9 +82,12 @@ pub(crate) fn first_object(input: impl Read) -> io::Result<Option<Json>> {
 fn whole(text: &str) -> Result<Json, SyntaxError> {
     let mut parser = serde_json::Deserializer::from_str(text);
     let parts = Cell::new(0);
-    let value = Unique(&parts)
+    let mut value = Unique(&parts)
         .deserialize(&mut parser)
         .and_then(|value| parser.end().map(|()| value));
+    if let Ok(json) = &mut value {
+        crate::numbers::check_json(json, text.as_bytes());
+    }
     value.map_err(|error| {
         let message = error.to_string();
         let message = message.split(" at line ").next().unwrap_or_default();

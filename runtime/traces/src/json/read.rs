@@ -57,7 +57,8 @@ pub fn read_stored(
 /// Like [`read_request`], from the text of an HTTP body straight to the bytes of a message.
 #[doc(hidden)]
 pub fn encode_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u8>, String> {
-    let (context, mut bytes) = (Context::of(program, Origin::Request), Vec::new());
+    let context = Context::of(program, Origin::Request).for_text();
+    let mut bytes = Vec::new();
     let mut parser = serde_json::Deserializer::from_str(text);
     if text.len() <= MAX_PARTS
         && let Ok(Ok(())) = Typed::new(&context, ty, &mut bytes).deserialize(&mut parser)

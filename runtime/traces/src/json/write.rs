@@ -1,6 +1,7 @@
 //! Writes JSON by type, straight from the bytes of a value.
 
 use super::body::{Cursor, compare, push_value};
+use crate::numbers::{confirm, push_float, push_int};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
@@ -127,11 +128,11 @@ impl<'a> Writer<'a> {
         match ty {
             Type::Int | Type::Duration => {
                 let int = self.input.int()?;
-                self.word(self.style.quotes(int), itoa::Buffer::new().format(int));
+                self.word(self.style.quotes(int), |out| push_int(int, out));
             }
             Type::Float => {
                 let float = self.input.float()?;
-                self.word(self.quotes(float), &float.to_string());
+                self.word(self.quotes(float), |out| push_float(float, out));
             }
             Type::Bool => *self.out += if self.input.bool()? { "true" } else { "false" },
             Type::Text => quote(self.input.text()?, self.out),
@@ -204,10 +205,13 @@ impl<'a> Writer<'a> {
             || self.style == Style::Portable && float.to_bits() == (-0f64).to_bits()
     }
 
-    fn word(&mut self, is_quoted: bool, word: &str) {
-        match is_quoted {
-            true => quote(word, self.out),
-            false => *self.out += word,
+    fn word(&mut self, is_quoted: bool, write: impl FnOnce(&mut String)) {
+        if is_quoted {
+            self.out.push('"');
+        }
+        write(self.out);
+        if is_quoted {
+            self.out.push('"');
         }
     }
 
@@ -274,7 +278,10 @@ impl<'a> Writer<'a> {
 
     fn key(&mut self, ty: TypeId) -> Option<()> {
         match self.types.get(ty)? {
-            Type::Int => quote(itoa::Buffer::new().format(self.input.int()?), self.out),
+            Type::Int => {
+                let int = self.input.int()?;
+                self.word(true, |out| push_int(int, out));
+            }
             Type::Bool => quote(&self.input.bool()?.to_string(), self.out),
             _ => self.value(ty)?,
         }
@@ -295,7 +302,9 @@ impl<'a> Writer<'a> {
 }
 
 fn separate(index: usize, out: &mut String) {
-    out.push_str(if index == 0 { "" } else { ", " });
+    if index > 0 {
+        out.push_str(", ");
+    }
 }
 
 /// Whether this is the record of `std.decimal`.
@@ -322,28 +331,54 @@ pub(super) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
 }
 
 /// Appends a JSON string.
+#[inline]
 pub fn quote(text: &str, out: &mut String) {
-    let is_special = |byte| matches!(byte, ..b' ' | b'"' | b'\\');
-    // Without an early exit, the compiler checks many bytes at once.
-    match text
-        .bytes()
-        .fold(false, |found, byte| found | is_special(byte))
-    {
-        true => out.push_str(&Json::from(text).to_string()),
-        false => {
-            out.push('"');
-            out.push_str(text);
-            out.push('"');
-        }
+    if needs_escapes(text.as_bytes()) {
+        return quote_with_escapes(text, out);
+    }
+    out.push('"');
+    out.push_str(text);
+    out.push('"');
+}
+
+#[cold]
+fn quote_with_escapes(text: &str, out: &mut String) {
+    out.push_str(&Json::from(text).to_string());
+}
+
+/// Most texts are short, so this tests eight bytes at once, in words that may overlap.
+#[inline]
+fn needs_escapes(text: &[u8]) -> bool {
+    let has_special = |bytes: [u8; 8]| {
+        let word = u64::from_le_bytes(bytes);
+        let all = |byte| u64::from_le_bytes([byte; 8]);
+        let below = |word: u64, limit| word.wrapping_sub(all(limit)) & !word;
+        (below(word, b' ') | below(word ^ all(b'"'), 1) | below(word ^ all(b'\\'), 1)) & all(0x80)
+            != 0
+    };
+    if let Some(last) = text.last_chunk() {
+        text.as_chunks()
+            .0
+            .iter()
+            .chain([last])
+            .any(|word| has_special(*word))
+    } else if let Some((first, last)) = text.first_chunk().zip(text.last_chunk()) {
+        has_special(
+            (u64::from(u32::from_le_bytes(*first)) << 32 | u64::from(u32::from_le_bytes(*last)))
+                .to_le_bytes(),
+        )
+    } else {
+        text.iter()
+            .any(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))
     }
 }
 
 /// Two digits for each byte.
 pub fn hex(bytes: &[u8]) -> String {
-    bytes
-        .iter()
-        .fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-            let _ = write!(text, "{byte:02x}");
-            text
-        })
+    let mut text = String::with_capacity(bytes.len() * 2);
+    for byte in bytes {
+        let _ = write!(text, "{byte:02x}");
+    }
+    confirm(super::read::unhex(&text).as_deref() == Some(bytes));
+    text
 }

@@ -9,6 +9,7 @@
 //!
 //! A [`Codec`] writes a line only if it reads it back as the same record; so nothing is lost.
 
+mod usual;
 mod values;
 
 pub(crate) use values::fits_if_open;
@@ -16,8 +17,9 @@ pub(crate) use values::fits_if_open;
 use crate::json::rules::Rules;
 use crate::json::typed::{Context, Origin};
 use crate::json::{self, Style};
-use crate::line::{Object, find_message, record_name};
+use crate::line::{Object, Time, find_message, record_name};
 use crate::near::did_you_mean;
+use crate::numbers;
 use crate::record::{Record, Whose};
 use crate::spelling::times::Durations;
 use crate::text::Encoding;
@@ -30,9 +32,11 @@ use pasc_vm::program::{HandlerKind, TimerId};
 use pasc_vm::timer::{self, Order, Setting};
 use pasc_vm::types::TypeId;
 use serde_json::{Map, Value as Json};
+use smallvec::SmallVec;
 use std::collections::HashMap;
 use std::fmt::Write;
 use std::io::{self, BufRead, ErrorKind, Read};
+use usual::{Envelope, UsualLine};
 use values::{encode, encode_open};
 
 /// The longest line in bytes.
@@ -79,13 +83,13 @@ pub struct Codec<'p> {
     /// The last record's ordinal.
     ordinal: u64,
     /// The last record's time.
-    time: u64,
+    pub(crate) time: Time,
     /// The last number of each sender.
-    numbers: HashMap<String, u64>,
+    numbers: HashMap<SmallVec<[u8; 16]>, u64, foldhash::fast::RandomState>,
     /// The messages that are marked as `open`.
     open: Vec<TypeId>,
-    /// Whether the last record's time was written as a date; `None` if it was a number.
-    pub(crate) has_date: Option<bool>,
+    /// Room for the body of a line.
+    body: Vec<u8>,
 }
 
 /// The sender of a message, and the message's number among those of the sender.
@@ -94,6 +98,7 @@ type Sent<'o> = Option<(&'o str, u64)>;
 /// What a line says.
 struct Line<'o> {
     record: Record,
+    time: Time,
     /// Nothing for a line that holds bytes.
     sent: Sent<'o>,
 }
@@ -104,14 +109,14 @@ impl<'p> Codec<'p> {
         Codec {
             whose,
             ordinal: first_ordinal(whose.program) - 1,
-            time: 0,
-            numbers: HashMap::new(),
+            time: Time::default(),
+            numbers: HashMap::default(),
             open: Marks::of(whose.program)
                 .open
                 .iter()
                 .filter_map(|name| find_message(whose.program, name))
                 .collect(),
-            has_date: None,
+            body: Vec::new(),
         }
     }
 
@@ -140,11 +145,55 @@ impl<'p> Codec<'p> {
         self.take(&object_of(json, None)?, None)
     }
 
-    /// Like [`Codec::read`], but only for the lines that [`Object::of_message`] takes.
+    /// Like [`Codec::read`], but only for a [`UsualLine`].
     pub(crate) fn read_message(&mut self, line: &[u8], rules: Option<&Rules>) -> Option<Record> {
-        let object =
-            Object::of_message(self.whose.program, &self.open, str::from_utf8(line).ok()?)?;
-        self.take(&object, rules).ok()
+        let program = self.whose.program;
+        let mut envelope = Envelope::default();
+        let usual = UsualLine {
+            program,
+            open: &self.open,
+            rules,
+            envelope: &mut envelope,
+            body: &mut self.body,
+        };
+        usual.read(line)?;
+        let time = match envelope.time {
+            None => self.time,
+            Some(json) if json.starts_with('"') => {
+                self.time.then(serde_json::from_str(json).ok()?).ok()?
+            }
+            Some(json) => Time::of_number(usual::count(json)?),
+        };
+        let sender = envelope.sender.as_deref()?;
+        let ordinal = envelope.ordinal.unwrap_or(self.next_ordinal());
+        let last_number = self.numbers.get_mut(sender.as_bytes());
+        let header = Header {
+            fingerprint: program.types.fingerprint(envelope.message?),
+            incarnation: envelope.incarnation.unwrap_or(0),
+            number: envelope
+                .number
+                .unwrap_or(last_number.as_ref().map_or(1, |last| last.wrapping_add(1))),
+            sender: sender.as_bytes(),
+            destination: envelope
+                .destination
+                .as_deref()
+                .unwrap_or(self.whose.own)
+                .as_bytes(),
+        };
+        let frame = frame::build(&header, &self.body)
+            .ok()
+            .filter(|_| time.micros <= crate::MAX_TIME)?;
+        match last_number {
+            Some(last) => *last = header.number,
+            None => {
+                _ = self
+                    .numbers
+                    .insert(SmallVec::from_slice(header.sender), header.number)
+            }
+        }
+        self.ordinal = ordinal;
+        self.time = time;
+        Some(Record::new(ordinal, time.micros, frame))
     }
 
     /// `rules` has the options for open messages.
@@ -154,7 +203,6 @@ impl<'p> Codec<'p> {
         rules: Option<&Rules>,
     ) -> Result<Record, String> {
         let line = self.parse(object, rules)?;
-        self.has_date = object.has_date(self.has_date);
         self.note(&line);
         Ok(line.record)
     }
@@ -174,21 +222,26 @@ impl<'p> Codec<'p> {
         let mut text = self.line_start(record);
         let _ = write!(text, "\"frame\": \"{}\"", json::hex(&record.frame));
         self.end_line(record, &mut text);
-        (self.ordinal, self.time) = (record.ordinal, record.time);
+        self.ordinal = record.ordinal;
+        self.go_on_at(record.time);
         text
     }
 
     /// The next line has this time if it names none.
     pub fn go_on_at(&mut self, time: u64) {
-        self.time = time;
+        self.time.micros = time;
     }
 
     fn note(&mut self, line: &Line) {
-        (self.ordinal, self.time) = (line.record.ordinal, line.record.time);
+        self.ordinal = line.record.ordinal;
+        self.time = line.time;
         if let Some((sender, number)) = line.sent {
-            match self.numbers.get_mut(sender) {
+            match self.numbers.get_mut(sender.as_bytes()) {
                 Some(last) => *last = number,
-                None => drop(self.numbers.insert(sender.to_owned(), number)),
+                None => drop(
+                    self.numbers
+                        .insert(SmallVec::from_slice(sender.as_bytes()), number),
+                ),
             }
         }
     }
@@ -199,7 +252,7 @@ impl<'p> Codec<'p> {
 
     fn next_number(&self, sender: &str) -> u64 {
         self.numbers
-            .get(sender)
+            .get(sender.as_bytes())
             .copied()
             .unwrap_or(0)
             .wrapping_add(1)
@@ -237,17 +290,17 @@ impl<'p> Codec<'p> {
             }
             None if kind.is_none() => self.parse_message(object, rules)?,
             None if object.has("timer") => (self.parse_timer(object)?, None),
-            None => match object.json("start").as_deref() {
+            None => match object.json("start") {
                 Some(Json::Bool(true)) => (timer::start_input().to_vec(), None),
                 _ => return Err("`start` must be `true`".to_owned()),
             },
         };
-        let mut record = Record::new(ordinal, time, frame);
+        let mut record = Record::new(ordinal, time.micros, frame);
         if let Some(crc) = object.number("record_crc")? {
             record.crc = u32::try_from(crc).map_err(|_| "`record_crc` must fit in 32 bits")?;
         }
         let record = record.in_time()?;
-        Ok(Line { record, sent })
+        Ok(Line { record, time, sent })
     }
 
     /// The firing of a timer, which names the timer and its key alone.
@@ -314,10 +367,10 @@ impl<'p> Codec<'p> {
             let hint = did_you_mean(name, names.iter().map(String::as_str));
             format!("the program has no message `{}`{hint}", brief(name))
         })?;
-        let body = match &object.body {
-            Some(body) => body,
-            None if self.open.contains(&message) => &encode_open(program, rules, message, object)?,
-            None => &encode(program, message, object, "body")?,
+        let body = if self.open.contains(&message) {
+            encode_open(program, rules, message, object)?
+        } else {
+            encode(program, message, object, "body")?
         };
         let number = object
             .number("number")?
@@ -329,7 +382,7 @@ impl<'p> Codec<'p> {
             sender: sender.as_bytes(),
             destination: destination.as_bytes(),
         };
-        Ok((frame::build(&header, body)?, Some((sender, number))))
+        Ok((frame::build(&header, &body)?, Some((sender, number))))
     }
 
     /// The line of a record that holds a message of the program.
@@ -366,7 +419,7 @@ impl<'p> Codec<'p> {
 
     fn line_start(&self, record: &Record) -> String {
         let mut out = "{".to_owned();
-        if record.time != self.time {
+        if record.time != self.time.micros {
             let _ = write!(out, "\"at\": {}, ", record.time);
         }
         if record.ordinal != self.next_ordinal() {
@@ -387,9 +440,10 @@ pub(crate) fn object_of(json: Json, text: Option<&[u8]>) -> Result<Object<'_>, S
     let Json::Object(keys) = json else {
         return Err("expected a JSON object, {…}".to_owned());
     };
-    let mut object = Object::from(keys);
-    object.written = text.and_then(|text| str::from_utf8(text).ok());
-    Ok(object)
+    Ok(Object {
+        fields: keys,
+        written: text.and_then(|text| str::from_utf8(text).ok()),
+    })
 }
 
 /// Whether a file starts with a line of a trace, and not with another system's record.
@@ -501,7 +555,9 @@ pub fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool,
         out.truncate(start);
         return push_raw_line(bytes, out);
     }
-    out.extend([", \"crc\": ", itoa::Buffer::new().format(frame.crc), "}\n"]);
+    out.push_str(", \"crc\": ");
+    numbers::push_int(frame.crc.into(), out);
+    out.push_str("}\n");
 }
 
 fn push_raw_line(bytes: &[u8], out: &mut String) {

@@ -15,10 +15,10 @@ pub(super) fn encode(
     object: &Object,
     key: &str,
 ) -> Result<Vec<u8>, String> {
-    let context = Context::of(program, Origin::Trace);
+    let context = || Context::of(program, Origin::Trace);
     let read = |text| {
         json::read::encode(
-            &context,
+            &context().for_text(),
             ty,
             &mut serde_json::Deserializer::from_str(text),
             key,
@@ -26,7 +26,7 @@ pub(super) fn encode(
     };
     match (object.written(key), object.json(key)) {
         (Some(text), _) => read(text),
-        (None, Some(json)) => json::read::encode(&context, ty, &*json, key),
+        (None, Some(json)) => json::read::encode(&context(), ty, json, key),
         (None, None) => read("{}").map_err(|_| format!("the key `{key}` is missing")),
     }
 }
@@ -37,14 +37,23 @@ pub(super) fn encode_open(
     message: TypeId,
     object: &Object,
 ) -> Result<Vec<u8>, String> {
-    let rules = match rules {
-        Some(rules) => rules,
-        None => &Rules::of_file(program, &FieldOptions::default()),
-    };
     let text = match (object.written("body"), object.json("body")) {
         (Some(text), _) => text,
         (None, Some(json)) => &json.to_string(),
         (None, None) => "{}",
+    };
+    encode_open_text(program, rules, message, text)
+}
+
+pub(super) fn encode_open_text(
+    program: &Program,
+    rules: Option<&Rules>,
+    message: TypeId,
+    text: &str,
+) -> Result<Vec<u8>, String> {
+    let rules = match rules {
+        Some(rules) => rules,
+        None => &Rules::of_file(program, &FieldOptions::default()),
     };
     json::read::encode_open(program, rules, message, text)
 }

@@ -3,6 +3,7 @@
 //! A number stays a string of digits until its type is known, so an amount never passes through a float.
 
 use super::{Spelling, Unreadable};
+use crate::numbers::{self, confirm, push_int};
 
 /// The digits that a `Decimal` has on each side of its point.
 const DECIMAL_PLACES: u32 = 18;
@@ -103,9 +104,14 @@ impl<'t> Number<'t> {
         self.fraction.is_empty() && self.exponent == 0
     }
 
-    fn digits(&self) -> impl Iterator<Item = u8> {
+    fn digits(&self) -> impl Iterator<Item = u8> + Clone {
         let whole = self.whole.bytes().filter(u8::is_ascii_digit);
         whole.chain(self.fraction.bytes())
+    }
+
+    /// The power of ten of the last digit.
+    fn last_place(&self) -> i64 {
+        i64::from(self.exponent) - self.fraction.len() as i64
     }
 
     /// The whole part, the first 18 places as an integer, and whether all further places are zero. It leaves out the sign.
@@ -134,6 +140,12 @@ impl<'t> Number<'t> {
                 .and_then(|scale| whole.checked_mul(scale))
                 .ok_or(Unreadable::TooLarge)?;
         }
+        let size = u128::from(whole) * u128::from(DECIMAL_ONE) + u128::from(fraction);
+        confirm(numbers::is_scaled(
+            self.digits(),
+            self.last_place() + i64::from(DECIMAL_PLACES),
+            size,
+        ));
         Ok((whole, fraction, is_exact))
     }
 
@@ -163,12 +175,9 @@ impl<'t> Number<'t> {
         let mut text = String::with_capacity(32);
         text.extend(self.digits().map(char::from));
         let length = text.len();
-        let exponent = i64::from(self.exponent) - self.fraction.len() as i64;
-        text.extend(["e", itoa::Buffer::new().format(exponent)]);
-        let size: f64 = text.parse().map_err(|_| Unreadable::NotNumber)?;
-        if size.is_infinite() {
-            return Err(Unreadable::TooLarge);
-        }
+        text.push('e');
+        push_int(self.last_place(), &mut text);
+        let size = numbers::float(&text).ok_or(Unreadable::TooLarge)?.get();
         let digits = text[..length].trim_start_matches('0');
         let may_round = self.is_written_whole() && digits.len() > f64::DIGITS as usize;
         let was_rounded = may_round && size.to_string() != digits && format!("{size:.0}") != digits;
@@ -236,13 +245,13 @@ pub(crate) fn write_decimal(whole: i64, fraction: i64, out: &mut String) -> Opti
     if whole < 0 || fraction < 0 {
         out.push('-');
     }
-    let mut digits = itoa::Buffer::new();
-    out.push_str(digits.format(size));
+    push_int(size.cast_signed(), out);
     if places > 0 {
-        out.extend([
-            ".",
-            digits.format(DECIMAL_ONE + places)[1..].trim_end_matches('0'),
-        ]);
+        // The leading 1 keeps the zeros after it, and then becomes the point.
+        let point = out.len();
+        push_int((DECIMAL_ONE + places).cast_signed(), out);
+        out.replace_range(point..=point, ".");
+        out.truncate(out.trim_end_matches('0').len());
     }
     Some(())
 }

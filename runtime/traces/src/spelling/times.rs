@@ -4,6 +4,7 @@
 
 use super::numbers::{split_digits, write_decimal};
 use super::{Spelling, Unreadable};
+use crate::numbers::{calendar, confirm, push_int};
 use chrono::format::{self, Parsed, StrftimeItems};
 use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Weekday};
 
@@ -83,6 +84,15 @@ pub fn is_format(format: &str) -> bool {
     format.contains('%') && !format.contains("%Z") && StrftimeItems::new(format).parse().is_ok()
 }
 
+fn checked_date(year: i32, month: u32, day: u32) -> Option<NaiveDate> {
+    let date = NaiveDate::from_ymd_opt(year, month, day);
+    confirm(
+        date.map(|date| date.to_epoch_days().into())
+            == calendar::days(year.into(), month.into(), day.into()),
+    );
+    date
+}
+
 fn instant(date: NaiveDate, clock: NaiveTime, offset_seconds: i32) -> i64 {
     date.and_time(clock).and_utc().timestamp_micros() - i64::from(offset_seconds) * SECOND
 }
@@ -116,7 +126,13 @@ fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
         let _ = (parsed.set_month(1), parsed.set_day(1));
     }
     let offset = parsed.offset().or(spelling.utc_offset_seconds)?;
-    Some(instant(parsed.to_naive_date().ok()?, clock.ok()?, offset))
+    let date = parsed.to_naive_date().ok()?;
+    let date = checked_date(
+        date.year(),
+        parsed.month().unwrap_or(date.month()),
+        parsed.day().unwrap_or(date.day()),
+    )?;
+    Some(instant(date, clock.ok()?, offset))
 }
 
 impl Written<'_> {
@@ -159,7 +175,7 @@ impl Written<'_> {
             _ => month.parse::<Month>().ok()?.number_from_month(),
         };
         let day = day.parse().ok().filter(|_| day.len() <= 2)?;
-        NaiveDate::from_ymd_opt(year.cast_signed(), month, day)
+        checked_date(year.cast_signed(), month, day)
     }
 }
 
@@ -343,11 +359,17 @@ pub(crate) fn write(micros: i64, form: Durations, out: &mut String) {
         Durations::Auto => micros.unsigned_abs() > YEAR,
         Durations::Time => true,
         Durations::Seconds => false,
-        Durations::Micros => return out.push_str(itoa::Buffer::new().format(micros)),
+        Durations::Micros => return push_int(micros, out),
     };
     match DateTime::from_timestamp_micros(micros) {
         Some(time) if is_time && (1..=9999).contains(&time.year()) => {
-            out.push_str(&time.to_rfc3339_opts(SecondsFormat::AutoSi, true));
+            let text = time.to_rfc3339_opts(SecondsFormat::AutoSi, true);
+            confirm(
+                text.split_at_checked(10)
+                    .and_then(|(date, clock)| calendar::micros(date, clock))
+                    == Some(micros),
+            );
+            out.push_str(&text);
         }
         _ => {
             write_decimal(micros / SECOND, micros % SECOND * SECOND * SECOND, out);

@@ -4,7 +4,7 @@ use crate::load::Build;
 use clap::Args;
 use pasc_host::cluster_file::schema;
 
-#[derive(Args, Clone, Copy, Default)]
+#[derive(Args, PartialEq, Clone, Copy, Default)]
 pub struct OptimiseArgs {
     /// Compile without optimisations: the program is slower, and uses the same saved state and messages
     #[arg(long, alias = "no-optimize")]

@@ -105,7 +105,9 @@ fn param(program: &Program, name: &str, text: &str) -> Result<Value, String> {
         format!("the parameter `{name}`: expected {expected}, found `{text}`")
     };
     match program.types.get(ty) {
-        Some(Type::Int) => text.parse().map(Value::Int).map_err(|_| wrong()),
+        Some(Type::Int) => pasc_traces::numbers::int(text)
+            .map(Value::Int)
+            .ok_or_else(wrong),
         Some(Type::Bool) => text.parse().map(Value::Bool).map_err(|_| wrong()),
         Some(Type::Text) => Ok(Value::Text(text.to_owned())),
         Some(Type::Address) => Ok(Value::Address(text.to_owned())),

@@ -5,6 +5,7 @@ use super::sources;
 use super::unloaded::Unloaded;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{coloured, say};
+use pasc_host::guard::Damaged;
 use pasc_lang::testing::{self, Extras};
 use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, SourceFile};
 use pasc_traces::bounded::Bounded;
@@ -212,19 +213,29 @@ pub fn compiled(
 ) -> Result<(Program, Option<SourceFile>), Failed> {
     // The members of a service would each print the same values, so only the simulator's model does.
     let is_member = source.modules.iter().any(|it| it.name == SERVICE_MODULE);
-    let compiled = match build {
+    let compile = || match build {
         _ if extras().debug && !is_member => {
             testing::compile(&source, build == Build::Optimised, extras())
         }
         Build::Optimised => pasc_lang::compile(&source),
         Build::Unoptimised => pasc_lang::compile_unoptimised(&source),
     };
-    let compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    // The compiler stops at its first error, which a flipped bit may have caused.
+    let compiled = compile().map_err(|diagnostics| match compile() {
+        Err(_) if is_as_read(&source) => refused(&diagnostics, &source),
+        _ => Damaged("the program").into(),
+    })?;
     if shows_warnings && !HIDES_WARNINGS.load(Ordering::Relaxed) {
         show(&compiled.warnings, &source);
     }
     intact(&compiled.program, path)?;
     Ok((compiled.program, Some(source)))
+}
+
+/// Whether a source still has the checksum of its second reading.
+fn is_as_read(source: &SourceFile) -> bool {
+    let present = SourceFile::new(&source.name, &source.text);
+    present.clone().read_again(source) == present && source.modules.iter().all(is_as_read)
 }
 
 /// Refuses a program that is not the one that both compilations gave.

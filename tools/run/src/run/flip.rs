@@ -63,13 +63,25 @@ impl Flips {
         self.all.iter().any(|flip| flip.input == input)
     }
 
-    /// Flips the bits that are due before this input of this process.
+    /// Flips the bits that are due in the input with this number, as if before the host took it.
+    pub(super) fn damage_input(&self, input: u64, record: &mut Record) {
+        for flip in self.all.iter().filter(|flip| flip.input == input) {
+            if let Place::Frame(at) = flip.place
+                && let Some(byte) = record.frame.get_mut(at)
+            {
+                *byte ^= 1 << flip.bit;
+                record.crc = record.matching_crc();
+            }
+        }
+    }
+
+    /// Flips the bits that are due in a process before this input, and reports those and the ones in the input.
     pub(super) fn apply(
         &mut self,
         input: u64,
         index: usize,
         process: &mut dyn Process,
-        record: &mut Record,
+        record: &Record,
     ) -> Result<(), Failed> {
         for flip in self.all.iter_mut().filter(|flip| flip.input == input) {
             flip.done = true;
@@ -82,18 +94,10 @@ impl Flips {
             }
             let there = match flip.place {
                 Place::Process(location) => process.flip(location, flip.bit),
-                Place::Frame(at) => match record.frame.get_mut(at) {
-                    Some(byte) => {
-                        *byte ^= 1 << flip.bit;
-                        // The damage happened before the host took the input.
-                        record.crc = record.matching_crc();
-                        true
-                    }
-                    None => false,
-                },
+                Place::Frame(at) => at < record.frame.len(),
             };
             if !there {
-                let words = process.counts().state_words;
+                let words = process.words().len();
                 return Err(Failed::usage(format!(
                     "--flip {}: no such place; the state has {words} words now, the code {}, and this \
                      input {} bytes",

@@ -1,14 +1,15 @@
 //! Gives a trace to one process or several, and writes what they send.
 //!
-//! A runtime error or a refused input is reported and the run goes on; a trap stops its process. A program with
+//! A runtime error or a refused input is reported and the run goes on; a trap ends it. A program with
 //! `on start` is started first, unless the trace does it. Timer orders are not outputs: they wait until the trace,
 //! or the time, fires their timer.
 
+pub(crate) mod code_check;
 mod flip;
 mod printer;
 mod prompt;
 mod settings;
-mod sink;
+mod side;
 mod snapshot;
 mod stats;
 mod timeline;
@@ -16,20 +17,26 @@ mod world;
 
 pub use flip::find_process;
 pub(crate) use printer::{Format, Printing};
-pub(crate) use settings::Job;
+pub(crate) use settings::{Job, Plan};
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
 #[doc(hidden)]
 pub use snapshot::Snapshots;
 
-use crate::process::{Subject, resume};
+use crate::process::{Process, Subject, resume};
 use pasc_compare::{Builds, Comparison, Verdict};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt::Deferred;
 use pasc_console::output::Standard;
 use pasc_console::review::Review;
-use pasc_traces::{Files, Reader, Whose};
-use pasc_vm::record::contents::Contents;
+use pasc_host::config::ModeName;
+use pasc_host::guard::{Damaged, twice};
+use pasc_traces::intake::{self, Opener};
+use pasc_vm::extension::observer;
+use pasc_vm::record::stream::Image;
+use side::Side;
+use snapshot::Snapshot;
 use std::path::Path;
+use std::rc::Rc;
 
 /// Runs the processes to the end of the trace, and reports everything that goes wrong on the way.
 pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Code, Failed> {
@@ -45,44 +52,45 @@ pub fn run_compared(
     trace: &Path,
     settings: &Settings,
 ) -> Result<Code, Failed> {
-    let (review, options) = (&Review::new(false, false), Vec::new());
-    let mut job = Job {
-        files: vec![trace.to_owned()],
-        ..Job::default()
+    let plan = |()| {
+        let mut job = Job {
+            files: vec![trace.to_owned()],
+            ..Job::default()
+        };
+        if settings.output == OutputForm::Frames {
+            job.printing.format = Format::Frames;
+        }
+        let copy = |subject: &Subject| Subject {
+            name: subject.name.clone(),
+            program: subject.program.clone(),
+            options: subject.options.clone(),
+        };
+        Plan {
+            subjects: subjects.iter().map(copy).collect(),
+            settings: settings.clone(),
+            job,
+            resumed_at: None,
+        }
     };
-    if settings.output == OutputForm::Frames {
-        job.printing.format = Format::Frames;
-    }
-    run_from(
-        None,
-        subjects,
-        builds,
-        &job,
-        settings,
-        &Snapshots { review, options },
-    )
+    let snapshots = Snapshots {
+        review: &Review::new(false, false),
+        options: Vec::new(),
+    };
+    run_from(None, &[(); 2].map(plan), builds, &snapshots)
 }
 
-/// Like [`run_compared`], but the first process can continue from a saved state.
+/// Like [`run_compared`], with a plan for each side. The first process can continue from a saved state.
 pub(crate) fn run_from(
-    mut state: Option<Contents>,
-    subjects: &[Subject],
+    state: Option<Image>,
+    plans: &[Plan; 2],
     builds: &[Builds],
-    job: &Job,
-    settings: &Settings,
     snapshots: &Snapshots,
 ) -> Result<Code, Failed> {
-    let resumed_at = state.as_ref().map(Contents::time);
-    let all: Vec<Whose> = subjects.iter().map(Subject::whose).collect();
-    let printer = printer::Printer::new(&job.printing, &all)?;
-    let out = printer::Shared::new(Standard::new().into());
-    let flushed = out.clone();
-    let mut files = Files::new(job.files.clone(), job.reading.clone());
-    files.open = Box::new(move |path| prompt::open(path, &flushed));
-    let mut trace = Reader::open_files(files, all.clone())?;
-    let flips = flip::Flips::read(settings.flips, &all, settings.mode)?;
+    let [plan, _] = plans;
+    let out = prompt::Shared::new(Standard::new().into());
+    let sides = open_sides(plans, &out)?;
     let mut comparisons = Vec::new();
-    for (subject, builds) in subjects.iter().zip(builds) {
+    for (subject, builds) in plan.subjects.iter().zip(builds) {
         let mut comparison = Comparison::new(*builds, &subject.options);
         if let Verdict::Differs(report) = comparison.initial_values() {
             let text = format!("{}: {report}", subject.name);
@@ -90,25 +98,62 @@ pub(crate) fn run_from(
         }
         comparisons.push(comparison);
     }
-    let processes = subjects.iter().map(|subject| match state.take() {
-        Some(state) => resume(
-            settings.mode,
-            subject.whose(),
-            &subject.options,
-            state.into_image(),
-        )
-        .map_err(|why| Failed::file(&subject.name, why)),
-        None => subject.start(settings.mode),
-    });
-    let mut processes = processes.collect::<Result<Vec<_>, _>>()?;
-    if settings.repairs {
-        processes.iter_mut().for_each(|it| it.enable_repair());
+    let machines = start_machines(plan, state);
+    // The lanes have verified their copies of the first plan's programs and options.
+    for (first, second) in plan.subjects.iter().zip(&plans[1].subjects) {
+        if first.program != second.program
+            || first.options.clone().sealed().digest != second.options.clone().sealed().digest
+            || first.options.digest != second.options.digest
+        {
+            return Err(Damaged("the program or one of its options").into());
+        }
     }
-    let sink = sink::Sink::open(out, printer, settings.expect, all, snapshots)?;
-    let mut world = world::World::new(settings, job, processes, comparisons, flips, sink);
-    world.timeline = timeline::Timeline::new(resumed_at);
-    let _deferred = job.defers_interrupt.then(Deferred::begin);
-    let ended = world.feed(&mut trace);
-    let ended = ended.and_then(|()| world.check_counts(&trace));
-    Ok(world.finish(ended, &trace, snapshots.review.project_command.is_none()))
+    let machines = machines?;
+    let snapshot = plan
+        .settings
+        .expect
+        .map(|path| Snapshot::open(path, plan.processes(), snapshots));
+    let mut world = world::World::new(sides, machines, comparisons, out, snapshot.transpose()?);
+    let _deferred = plan.job.defers_interrupt.then(Deferred::begin);
+    let ended = world.feed();
+    Ok(world.finish(ended, snapshots.review.project_command.is_none()))
+}
+
+fn open_sides<'a>(plans: &'a [Plan; 2], out: &prompt::Shared) -> Result<Vec<Side<'a>>, Failed> {
+    let out = out.clone();
+    let open: Opener = Rc::new(move |path| prompt::open(path, &out));
+    if plans[0].settings.mode == ModeName::Plain {
+        return Ok(vec![Side::open(&plans[0], open)?]);
+    }
+    let open = intake::shared(open);
+    let mut sides = Vec::new();
+    twice("an input", |side| {
+        Side::open(&plans[side], open.clone()).map(|opened| sides.push(opened))
+    })?;
+    Ok(sides)
+}
+
+fn start_machines<'a>(
+    plan: &'a Plan,
+    mut state: Option<Image>,
+) -> Result<Vec<Box<dyn Process<'a> + 'a>>, Failed> {
+    let mode = plan.settings.mode;
+    let start = |subject: &'a Subject| {
+        let mut machine = match state.take() {
+            Some(state) => resume(mode, subject.whose(), &subject.options, state)
+                .map_err(|why| Failed::file(&subject.name, why))?,
+            // A failure counts only if it happens again.
+            None => subject.start(mode).map_err(|failed| {
+                match observer::collect(|| subject.start(mode)).0 {
+                    Ok(_) => Damaged("the start of a process").into(),
+                    Err(_) => failed,
+                }
+            })?,
+        };
+        if plan.settings.repairs {
+            machine.enable_repair();
+        }
+        Ok(machine)
+    };
+    plan.subjects.iter().map(start).collect()
 }

@@ -1,8 +1,8 @@
 //! The last stage of a run: turns frames into the bytes of an output format. It depends only on those frames.
 
+use crate::checksums::Stamper;
 use clap::ValueEnum;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::Standard;
 use pasc_console::report::count_grouped;
 use pasc_traces::foreign::{CsvWriter, find_message};
 use pasc_traces::json::{self, Style};
@@ -10,11 +10,6 @@ use pasc_traces::spelling::times::Durations;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::frame::Frame;
 use pasc_vm::types::{TypeId, TypeTable};
-use std::cell::RefCell;
-use std::rc::Rc;
-
-/// Stdout, which the reader flushes too.
-pub(super) type Shared = Rc<RefCell<Standard>>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
 pub(crate) enum Format {
@@ -37,9 +32,15 @@ pub(crate) struct Printing {
     pub(crate) only: Vec<String>,
     pub(crate) durations: Durations,
     pub(crate) keeps_formulas: bool,
+    pub(crate) has_checksums: bool,
 }
 
 impl Printing {
+    pub(super) fn stamper(&self) -> Option<Stamper> {
+        self.has_checksums
+            .then(|| Stamper::new(self.format == Format::Csv))
+    }
+
     pub(super) fn style(&self) -> Style {
         match self.format {
             Format::Bodies | Format::Csv => Style::Readable(self.durations),

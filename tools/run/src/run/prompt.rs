@@ -1,19 +1,26 @@
 //! The files of a run, as the system gives them. Finished outputs leave before every call that can block, whichever stage above makes it.
 
-use super::printer::Shared;
 use pasc_console::interrupt;
+use pasc_console::output::Standard;
+use pasc_traces::intake::{Source, SystemFile};
+use std::cell::RefCell;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
+use std::rc::Rc;
+
+/// Stdout, which the files flush too.
+pub(super) type Shared = Rc<RefCell<Standard>>;
 
 struct Prompt {
-    file: File,
-    can_block: bool,
+    file: SystemFile,
     out: Shared,
+    /// Whether a peek has already waited for the next read.
+    is_ready: bool,
 }
 
 /// Opens a file, or stdin for `-`.
-pub(super) fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Read>> {
+pub(super) fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Source>> {
     // Opening a named pipe blocks too.
     flush(out)?;
     let file = if path.as_os_str() == "-" {
@@ -22,15 +29,14 @@ pub(super) fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Read>> {
         pasc_traces::inputs::note(path);
         File::open(path)?
     };
-    let can_block = !file.metadata()?.is_file();
     Ok(Box::new(Prompt {
-        file,
-        can_block,
+        file: SystemFile::new(file)?,
         out: out.clone(),
+        is_ready: false,
     }))
 }
 
-/// The error only stops the reader. The run then flushes again, and reports the real cause.
+/// The error only stops the parser. The run then flushes again, and reports the real cause.
 fn flush(out: &Shared) -> io::Result<()> {
     let mut out = out.borrow_mut();
     if out.flush().is_err() || out.is_closed() {
@@ -39,15 +45,34 @@ fn flush(out: &Shared) -> io::Result<()> {
     Ok(())
 }
 
-impl Read for Prompt {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.can_block {
+impl Prompt {
+    fn wait(&self) -> io::Result<()> {
+        if let Some(file) = self.file.blocking() {
             flush(&self.out)?;
-            interrupt::wait_for(&self.file);
+            interrupt::wait_for(file);
         }
         // Ctrl-C also ends the program that feeds the pipe, and its half-written line must not count as a record.
         if interrupt::is_requested() {
             return Err(io::Error::other("interrupted"));
+        }
+        Ok(())
+    }
+}
+
+impl Source for Prompt {
+    fn peek(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
+        if let Err(error) = self.wait() {
+            return Some(Err(error));
+        }
+        self.is_ready = true;
+        self.file.peek(buffer)
+    }
+}
+
+impl Read for Prompt {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if !std::mem::take(&mut self.is_ready) {
+            self.wait()?;
         }
         self.file.read(buffer)
     }

@@ -1,12 +1,14 @@
 //! How to run a trace, and what to show.
 
 use super::printer::Printing;
-use crate::process::TimersBy;
+use crate::process::{Subject, TimersBy};
 use clap::ValueEnum;
 use pasc_host::config::ModeName;
+use pasc_traces::Whose;
 use std::path::{Path, PathBuf};
 
 /// The options of `pasc run` that apply to all processes.
+#[derive(Clone)]
 pub struct Settings<'a> {
     /// The mode of the processes.
     pub mode: ModeName,
@@ -30,6 +32,21 @@ pub struct Settings<'a> {
     pub state: Option<StateForm>,
     /// How to print the counts.
     pub stats: Option<StatsForm>,
+}
+
+/// All that one side of a run starts from.
+pub(crate) struct Plan<'a> {
+    pub(crate) subjects: Vec<Subject>,
+    pub(crate) settings: Settings<'a>,
+    pub(crate) job: Job,
+    /// The time of the saved state that the first process continues from.
+    pub(crate) resumed_at: Option<u64>,
+}
+
+impl Plan<'_> {
+    pub(super) fn processes(&self) -> Vec<Whose<'_>> {
+        self.subjects.iter().map(Subject::whose).collect()
+    }
 }
 
 /// What a run reads and prints, and the options for which the released [`Settings`] have no field.

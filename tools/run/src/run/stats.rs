@@ -1,12 +1,22 @@
 //! States and counts as they are written: JSON lines among the results, or a table for people.
 
-use crate::process::{Counts, Process};
 use pasc_console::report::count;
-use pasc_traces::{Whose, json};
+use pasc_traces::{Whose, json, numbers};
 use pasc_vm::Value;
-use pasc_vm::program::{HandlerKind, Program};
+use pasc_vm::process::Statistics;
+use pasc_vm::program::HandlerKind;
 use serde_json::{Map, json};
 use std::fmt::Write;
+
+/// What a process has done so far.
+pub(super) struct Counts<'a> {
+    pub(super) whose: Whose<'a>,
+    pub(super) inputs: Statistics,
+    /// How often each handler ran.
+    pub(super) ran: &'a [u64],
+    pub(super) commits: u64,
+    pub(super) state_words: usize,
+}
 
 /// The line with the whole state of a process; `several` says whether it names the process.
 pub(super) fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> String {
@@ -34,8 +44,9 @@ pub(super) fn changes(
 ) -> String {
     let types = &whose.program.types;
     let mut line = start(whose, several);
-    // Writing to a String cannot fail.
-    let _ = write!(line, "\"input\": {input}, \"changes\": {{");
+    line.push_str("\"input\": ");
+    numbers::push_int(input.cast_signed(), &mut line);
+    line.push_str(", \"changes\": {");
     let (Value::Record(values), fields) = (state, types.fields(whose.program.state_record)) else {
         return line + "}}\n";
     };
@@ -67,15 +78,14 @@ fn start(whose: Whose, several: bool) -> String {
 }
 
 /// What each handler did and how large the states are, for people.
-pub(super) fn table(processes: &mut [Box<dyn Process + '_>], inputs: u64, seconds: f64) -> String {
+pub(super) fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
     let rate = inputs as f64 / seconds.max(1e-9);
     let counted = count(inputs as usize, "input");
     let mut text = format!("{counted} in {seconds:.3} s, {rate:.0} per second");
-    for process in processes {
-        let (whose, counts) = (process.whose(), process.counts());
-        let _ = write!(text, "\n{}", whose.own);
-        let totals = totals(&counts).map(|(name, number)| (name.to_owned(), number));
-        for (name, number) in handlers(whose.program, &counts).chain(totals) {
+    for counts in processes {
+        let _ = write!(text, "\n{}", counts.whose.own);
+        let totals = totals(counts).map(|(name, number)| (name.to_owned(), number));
+        for (name, number) in handlers(counts).chain(totals) {
             let _ = write!(text, "\n  {name:<30} {number:>12}");
         }
     }
@@ -83,29 +93,30 @@ pub(super) fn table(processes: &mut [Box<dyn Process + '_>], inputs: u64, second
 }
 
 /// The same as a line of JSON.
-pub(super) fn object(processes: &mut [Box<dyn Process + '_>], inputs: u64) -> String {
+pub(super) fn object(processes: &[Counts], inputs: u64) -> String {
     let mut objects = Vec::new();
-    for process in processes {
-        let (whose, counts) = (process.whose(), process.counts());
+    for counts in processes {
         let mut by_title = Map::new();
-        for (title, ran) in handlers(whose.program, &counts) {
+        for (title, ran) in handlers(counts) {
             // Several handlers of one message count together.
             let sum = by_title.entry(title).or_insert(0.into());
             *sum = (sum.as_u64().unwrap_or(0) + ran).into();
         }
-        let mut object = json!({"process": whose.own, "handlers": by_title});
-        for (name, number) in totals(&counts) {
+        let mut object = json!({"process": counts.whose.own, "handlers": by_title});
+        for (name, number) in totals(counts) {
             object[name.replace(' ', "_")] = number.into();
         }
         objects.push(object);
     }
-    let stats = json!({"stats": {"inputs": inputs, "processes": objects}});
-    format!("{stats}\n")
+    let mut stats = json!({"stats": {"inputs": inputs, "processes": objects}});
+    let line = format!("{stats}\n");
+    numbers::check_json(&mut stats, line.as_bytes());
+    line
 }
 
 /// The titles of the handlers that ran, and how often they did.
-fn handlers(program: &Program, counts: &Counts) -> impl Iterator<Item = (String, u64)> {
-    let all = program.handlers.iter().zip(counts.ran);
+fn handlers(counts: &Counts) -> impl Iterator<Item = (String, u64)> {
+    let all = counts.whose.program.handlers.iter().zip(counts.ran);
     all.filter(|(_, ran)| **ran > 0).map(|(handler, ran)| {
         let title = match handler.kind {
             HandlerKind::Timer(_) => format!("on timer {}", handler.name),

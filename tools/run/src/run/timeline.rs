@@ -12,11 +12,13 @@ pub(super) struct Timeline {
     /// Microseconds since the epoch.
     pub(super) now: u64,
     /// The time of the saved state that the first process continues from.
-    pub(super) resumed_at: Option<u64>,
+    resumed_at: Option<u64>,
     /// The inputs that ran later than their own time.
     pub(super) late: u64,
     /// The longest of those delays, and its place.
     latest: (u64, String),
+    /// Whether the trace has had a line that fires a timer.
+    pub(super) has_timer_lines: bool,
     pub(super) left_out: LeftOut,
     /// The timers that a service would have fired after the last input.
     pub(super) pending_timers: u64,

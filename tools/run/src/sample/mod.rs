@@ -73,8 +73,8 @@ impl Sample {
 
     fn open(&self, options: &Options) -> Result<Records, Failed> {
         let name = self.path.display().to_string();
-        let stream =
-            foreign::open(&self.path).and_then(|file| Stream::new(file, 0, options.encoding));
+        let stream = pasc_traces::intake::open(&self.path)
+            .and_then(|file| Stream::new(file, options.encoding));
         Ok(Records::open(
             &name,
             stream.map_err(|error| Failed::read(&name, &error))?,
@@ -187,7 +187,7 @@ impl Sample {
         while crate::trace::next_record(&mut whole, self.skips_malformed)?.is_some() {
             progress.step();
         }
-        let remarks = whole.remarks();
+        let remarks = whole.parser().remarks();
         if whole.records() + remarks.unhandled != self.records && !self.skips_malformed {
             return Err(Failed::file(
                 self.path.display(),
@@ -199,7 +199,7 @@ impl Sample {
 
         let text = self.trace.1.clone();
         let mut files = Files::new(["-".into()], options);
-        files.open = Box::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
+        files.open = std::rc::Rc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
         let mut copy = Reader::open_files(files, vec![subject.whose()])?;
         let mut process = subject.start(ModeName::Lockstep)?;
         let mut expected = options_line(&self.words());

@@ -7,7 +7,7 @@ use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
-use pasc_traces::{Files, Form, Problem, Reader, Record, Whose, jsonl};
+use pasc_traces::{Files, Form, Parser, Problem, Reader, Record, Whose, jsonl};
 use pasc_vm::program::marks::Marks;
 use std::path::Path;
 
@@ -71,7 +71,7 @@ pub fn convert_files(
         }
         progress.step();
     }
-    let remarks = reader.remarks();
+    let remarks = reader.parser().remarks();
     remarks.lines.iter().for_each(say);
     if remarks.defaults > 0 {
         say(format!(
@@ -90,20 +90,25 @@ pub(crate) fn next_record(
     loop {
         match reader.read() {
             Err(Problem::Malformed(text)) if skips_malformed => say(format!("warning: {text}")),
-            read => return read.map_err(|problem| skippable(problem, reader.advice())),
+            read => return read.map_err(|problem| skippable(problem, Some(reader.parser()))),
         }
     }
 }
 
 /// The failure of a command that has the option `--skip-malformed`.
-pub(crate) fn skippable(problem: Problem, advice: Option<String>) -> Failed {
+pub(crate) fn skippable(problem: Problem, parser: Option<&Parser>) -> Failed {
     let can_go_on = matches!(problem, Problem::Malformed(_));
     let mut failed = Failed::from(problem);
     if can_go_on {
         failed.text += "; `--skip-malformed` goes on after it";
-        failed
-            .text
-            .extend(advice.map(|advice| format!("\n   = {advice}")));
+        failed.text.extend(
+            parser
+                .and_then(Parser::advice)
+                .map(|advice| format!("\n   = {advice}")),
+        );
+    }
+    if parser.is_some_and(|parser| parser.is_unpacking() && parser.records() > 0) {
+        failed.text += "\n   = the checksum at the end of the gzip archive has not confirmed the earlier records, so all results so far are doubtful";
     }
     failed
 }

@@ -13,6 +13,7 @@ use super::members::Raw;
 use super::read::describe;
 use super::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
+use crate::numbers;
 use crate::spelling::{self, cited, names};
 use crate::time::{self, Zone};
 use crate::unusable::brief;
@@ -52,6 +53,8 @@ pub(crate) struct Context<'p> {
     pub(super) types: &'p TypeTable,
     defaults: &'p [FieldDefault],
     origin: Origin,
+    /// Whether the JSON is still text. Otherwise its numbers were checked when it was parsed.
+    is_text: bool,
     /// The memory of the defaults so far.
     default_bytes: Cell<usize>,
 }
@@ -66,12 +69,20 @@ impl<'p> Context<'p> {
             types,
             defaults,
             origin,
+            is_text: false,
             default_bytes: Cell::new(0),
         }
     }
 
     pub(crate) fn of(program: &'p Program, origin: Origin) -> Context<'p> {
         Context::new(&program.types, &program.lifetime.defaults, origin)
+    }
+
+    pub(crate) fn for_text(self) -> Context<'p> {
+        Context {
+            is_text: true,
+            ..self
+        }
     }
 
     fn is_message(&self) -> bool {
@@ -263,7 +274,7 @@ impl<'a> Typed<'a> {
                 };
                 self.push_word(time::micros(text, zone).or_else(refuse)?)
             }
-            Some(Type::Float) if let Some(float) = Float::parse(text) => {
+            Some(Type::Float) if let Some(float) = numbers::float(text) => {
                 self.push_word(float.to_bits().cast_signed())
             }
             Some(Type::Enum { .. }) => {
@@ -274,14 +285,27 @@ impl<'a> Typed<'a> {
         }
     }
 
-    /// Whether the value is a `Decimal` of a trace, or an option of one.
-    fn takes_decimal(&self) -> bool {
+    /// The type of the value, or the content of an option.
+    fn content(&self) -> Option<&'a Type> {
         let types = self.context.types;
-        let ty = match types.get(self.ty) {
-            Some(Type::Option { value }) => types.get(*value),
-            ty => ty,
+        match types.get(self.ty)? {
+            Type::Option { value } => types.get(*value),
+            ty => Some(ty),
+        }
+    }
+
+    /// Reads a value of a numeric type from its text, against which a number is checked.
+    #[inline]
+    fn written_number(mut self, ty: &Type, json: &str) -> Outcome {
+        let word = match ty {
+            Type::Float => numbers::float(json).map(|float| float.to_bits().cast_signed()),
+            _ => plain_integer(json),
         };
-        self.context.origin == Origin::Trace && ty.is_some_and(|ty| is_decimal(types, ty))
+        let Some(word) = word else {
+            return self.nested(json);
+        };
+        self.present();
+        self.push_word(word)
     }
 
     /// Reads a `Decimal` from its digits, which serde would round to a float, or else as a record.
@@ -373,8 +397,11 @@ impl<'a> Typed<'a> {
 
 /// An integer as the writer spells it, without `+` or leading zeros.
 fn plain_integer(text: &str) -> Option<i64> {
-    let int = text.parse().ok()?;
-    (itoa::Buffer::new().format(int) == text).then_some(int)
+    let is_plain = !matches!(
+        text.as_bytes(),
+        [b'+', ..] | [b'-', b'0', ..] | [b'0', _, ..]
+    );
+    numbers::int(text).filter(|_| is_plain)
 }
 
 fn check_carries(variant: &str, fields: &[TypeId], found: usize) -> Outcome {
@@ -392,11 +419,17 @@ impl<'de> DeserializeSeed<'de> for Typed<'_> {
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Outcome, D::Error> {
         if let Some(open) = self.open {
             let json = <&RawValue>::deserialize(deserializer)?;
-            Ok(self.open_element(open, Raw::Json(json.get())))
-        } else if self.takes_decimal() {
-            Ok(self.decimal(Box::<RawValue>::deserialize(deserializer)?.get()))
-        } else {
-            deserializer.deserialize_any(self)
+            return Ok(self.open_element(open, Raw::Json(json.get())));
+        }
+        let context = self.context;
+        match self.content() {
+            Some(ty @ (Type::Int | Type::Duration | Type::Float)) if context.is_text => {
+                Ok(self.written_number(ty, <&RawValue>::deserialize(deserializer)?.get()))
+            }
+            Some(ty) if context.origin == Origin::Trace && is_decimal(context.types, ty) => {
+                Ok(self.decimal(Box::<RawValue>::deserialize(deserializer)?.get()))
+            }
+            _ => deserializer.deserialize_any(self),
         }
     }
 }

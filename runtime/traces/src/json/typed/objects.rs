@@ -11,7 +11,7 @@ use crate::unusable::brief;
 use pasc_vm::types::{Field, Type, TypeId};
 use serde::de::{IgnoredAny, MapAccess};
 use serde_json::{Map, Value as Json};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::ops::Range;
 
 impl Typed<'_> {
@@ -46,7 +46,8 @@ impl Typed<'_> {
         mut entries: A,
     ) -> Result<Outcome, A::Error> {
         let start = self.out.len();
-        let mut found: SmallVec<[Option<Range<usize>>; 8]> = smallvec![None; fields.len()];
+        let mut found: SmallVec<[Option<Range<usize>>; 8]> = SmallVec::new();
+        found.resize(fields.len(), None);
         // The mismatch of the field that is declared first.
         let mut first: Option<(usize, Mismatch)> = None;
         let (mut count, mut is_in_order) = (0, true);

@@ -7,8 +7,8 @@ use super::{Mismatch, Outcome, Typed, refuse};
 use crate::json::members::{Member, Members, Raw, listed, minified};
 use crate::json::rules::{Column, Rules};
 use crate::json::write::is_decimal;
+use crate::numbers;
 use crate::spelling::{self, Unreadable, cited};
-use pasc_vm::Float;
 use pasc_vm::types::Type;
 use serde::Deserializer;
 
@@ -116,12 +116,12 @@ impl Typed<'_> {
                 self.out.push(u8::from(value));
                 return Ok(());
             }
-            Type::Int if let Ok(int) = text.parse() => Ok(int),
+            Type::Int if let Some(int) = numbers::int(text) => Ok(int),
             Type::Int => number().and_then(|number| number.int()),
             Type::Duration => column.micros(raw, text),
             Type::Float => match number() {
                 Ok(number) => number.float().map(f64::to_bits),
-                Err(Unreadable::NotNumber) if let Some(infinite) = Float::parse(text) => {
+                Err(Unreadable::NotNumber) if let Some(infinite) = numbers::float(text) => {
                     Ok(infinite.to_bits())
                 }
                 Err(why) => Err(why),

@@ -9,7 +9,7 @@ use pasc_console::review::Review;
 use pasc_traces::spelling::times::{self, Durations};
 use std::path::PathBuf;
 
-#[derive(Clone, Copy, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, ValueEnum)]
 pub(super) enum DurationForm {
     /// A time if it is longer than a year, and otherwise seconds
     Auto,
@@ -62,6 +62,7 @@ impl RunArgs {
                     Some(DurationForm::Micros) => Durations::Micros,
                 },
                 keeps_formulas: self.no_escape,
+                has_checksums: self.checksums,
             },
             // A command that writes files has its own handler, which removes the unfinished ones.
             defers_interrupt: !review.may_accept()
@@ -95,6 +96,12 @@ impl RunArgs {
             Some(
                 "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`",
             )
+        } else if self.checksums && self.output == Format::Frames {
+            Some(
+                "`--checksums` needs lines of text; each frame already has its number and a checksum of all its bytes",
+            )
+        } else if self.checksums && self.mode.len() > 1 {
+            Some("`--checksums` takes one `--mode`")
         } else if self.no_escape && !is_csv {
             Some("`--no-escape` needs `--output csv`")
         } else if self.durations.is_some() && !is_csv && self.output != Format::Bodies {

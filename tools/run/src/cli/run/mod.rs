@@ -1,6 +1,7 @@
 //! `pasc run`: gives a trace to one process or several, and prints what they send.
 
 mod job;
+mod plan;
 mod recorded;
 
 pub use recorded::{options_for, reads_foreign};
@@ -9,22 +10,20 @@ use super::coverage::CoverageArgs;
 use super::files::FileArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
-use crate::cli::process::{limits, params};
 use crate::cli::{PROGRAM, assignment, placement};
 use crate::coverage::Coverage;
 use crate::load;
 use crate::process::{Subject, TimersBy};
-use crate::run::{Format, OutputForm, Settings, Snapshots, StateForm, StatsForm, find_process};
+use crate::run::{Format, Snapshots, StateForm, StatsForm, code_check};
 use clap::Args;
 use pasc_compare::Builds;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_console::review::Review;
+use pasc_host::guard::twice;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
-use pasc_vm::process::Options;
 use pasc_vm::record::contents::Contents;
-use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 
 /// Headings in the help.
@@ -46,7 +45,7 @@ Examples:
   Flip bit 5 of the variable `total` just before the program handles the fourth input:
     pasc run bank.pasc --trace trace.jsonl --flip 4:state.total:5";
 
-#[derive(Args)]
+#[derive(Args, PartialEq)]
 #[command(after_help = RUN_EXAMPLES)]
 pub struct RunArgs {
     /// Program to run: a source file, or a file that `pasc build` wrote
@@ -98,6 +97,9 @@ pub struct RunArgs {
     /// Format for printing the messages that the program sends
     #[arg(long, value_enum, default_value_t = Format::Jsonl, value_name = "FORMAT")]
     output: Format,
+    /// End each line with a running checksum, and add a closing line, so that `pasc verify` can check the output
+    #[arg(long, conflicts_with = "expect")]
+    checksums: bool,
     /// Print only the messages of this type; can be repeated
     #[arg(long, value_name = "MESSAGE")]
     only: Vec<String>,
@@ -187,7 +189,13 @@ pub trait NodeSupport {
     fn read_state(&self, saved: &SavedState, subject: &mut Subject) -> Result<Contents, Failed>;
 }
 
-pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
+/// Takes the results of parsing the command line twice, one for each side of the run.
+pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> {
+    let compare = || twice("an argument", |side| Ok::<_, Failed>(both[side]));
+    let [args, _] = compare()?;
+    if args.mode != [ModeName::Plain] {
+        code_check::start();
+    }
     if let Some(expected) = args.expect.as_ref().filter(|_| args.accept) {
         if args.mode.len() > 1 {
             return Err(Failed::usage("`--accept` takes one `--mode`"));
@@ -195,7 +203,11 @@ pub fn run(args: &RunArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
         // If the file is also the program or the trace, reading that protects it again.
         pasc_traces::inputs::release(expected);
     }
-    let ended = run_reviewed(args, node, &Review::new(args.accept, args.full));
+    let ended = run_reviewed(both, node, &Review::new(args.accept, args.full));
+    compare()?;
+    if ended.is_err() {
+        code_check::check()?;
+    }
     match (ended, recorded::forgotten(args)) {
         (Err(failed), Some(advice)) if failed.code == Code::Io => {
             Err(Failed::io(format!("{}\n   = {advice}", failed.text)))
@@ -216,14 +228,16 @@ pub fn run_recorded(
     review: &Review,
 ) -> Result<Code, Failed> {
     pasc_traces::inputs::release(expected);
-    run_reviewed(
-        &recorded::arguments(program, trace, expected)?,
-        node,
-        review,
-    )
+    let parse = || recorded::arguments(program, trace, expected);
+    run_reviewed([&parse()?, &parse()?], node, review)
 }
 
-fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Result<Code, Failed> {
+fn run_reviewed(
+    both: [&RunArgs; 2],
+    node: &dyn NodeSupport,
+    review: &Review,
+) -> Result<Code, Failed> {
+    let [args, _] = both;
     if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
         let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
         return Err(Failed::usage(text));
@@ -236,7 +250,7 @@ fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Resu
     }
     load::keep_debug();
     if let [mode] = args.mode[..] {
-        return run_in(mode, args, node, review);
+        return run_in(mode, both, node, review);
     }
     if args.traces().any(|trace| {
         trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
@@ -248,7 +262,7 @@ fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Resu
     let mut result = Code::Done;
     for &mode in &args.mode {
         say(format!("== {}", mode.label()));
-        let code = run_in(mode, args, node, review)?;
+        let code = run_in(mode, both, node, review)?;
         if result == Code::Done {
             result = code;
         }
@@ -258,41 +272,22 @@ fn run_reviewed(args: &RunArgs, node: &dyn NodeSupport, review: &Review) -> Resu
 
 fn run_in(
     mode: ModeName,
-    args: &RunArgs,
+    both: [&RunArgs; 2],
     node: &dyn NodeSupport,
     review: &Review,
 ) -> Result<Code, Failed> {
+    let [args, _] = both;
     let snapshots = Snapshots {
         review,
         options: recorded::options(args),
     };
-    let settings = Settings {
-        mode,
-        timers: args.timers.unwrap_or(args.usual_timers()),
-        until: args.until,
-        skips_malformed: args.skip_malformed || args.malformed.as_deref() == Some("skip"),
-        checks_invariants: args.check,
-        repairs: args.repair && mode != ModeName::Plain,
-        flips: &args.flip,
-        // The job has the format.
-        output: OutputForm::Jsonl,
-        expect: args.expect.as_deref(),
-        state: args.state,
-        stats: args.stats,
-    };
-    let (paths, mut subjects) = subjects(args)?;
-    let job = args.job(&subjects, review)?;
-    let saved = args.from.as_deref().map(|path| SavedState {
-        path,
-        process: args.of.as_deref(),
-        gives_address: args.own.is_none() && args.file.is_some(),
-        forces_rollback: args.force_rollback,
-    });
-    let state = saved
-        .map(|saved| node.read_state(&saved, &mut subjects[0]))
-        .transpose()?;
-    let compared = paths.iter().zip(&subjects).filter(|_| args.compare);
-    let unoptimised = compared.map(|(path, subject)| load::unoptimised(path, &subject.program));
+    let mut plans = plan::both(both, mode, review)?;
+    let state = plan::resume(both, &mut plans, node)?;
+    let subjects = &plans[0].subjects;
+    let files = plan::files(args)?;
+    let compared = files.iter().zip(subjects).filter(|_| args.compare);
+    let unoptimised =
+        compared.map(|((_, path), subject)| load::unoptimised(path, &subject.program));
     let unoptimised = unoptimised.collect::<Result<Vec<_>, _>>()?;
     let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
         Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
@@ -309,26 +304,24 @@ fn run_in(
             "coverage needs the source of a program with handlers, and all processes must run that program",
         ));
     }
-    let (code, observed) = observer::collect(|| {
-        crate::run::run_from(state, &subjects, &builds, &job, &settings, &snapshots)
-    });
+    let (code, observed) =
+        observer::collect(|| crate::run::run_from(state, &plans, &builds, &snapshots));
     if let Some(program) = covered.filter(|_| code.is_ok()) {
         let mut coverage = Coverage::default();
         coverage.add(program, &observed.reached);
         args.coverage.report(&coverage)?;
     }
     drop(builds);
-    if matches!(code, Ok(Code::Found))
-        && !args.accept
-        && may_expect_released_layout(args, &subjects)
+    if matches!(code, Ok(Code::Found)) && !args.accept && may_expect_released_layout(args, subjects)
     {
         say(
             "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
         );
-        subjects
+        plans
             .iter_mut()
+            .flat_map(|plan| &mut plan.subjects)
             .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return crate::run::run_from(None, &subjects, &[], &job, &settings, &snapshots);
+        return crate::run::run_from(None, &plans, &[], &snapshots);
     }
     code
 }
@@ -342,89 +335,4 @@ fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject]) -> bool {
         && args.traces().all(|trace| trace.is_file())
         && !checks_more
         && subjects.iter().any(measures)
-}
-
-/// The files of the processes, and the processes with their programs and options.
-fn subjects(args: &RunArgs) -> Result<(Vec<PathBuf>, Vec<Subject>), Failed> {
-    let mut files: Vec<(String, PathBuf)> = Vec::new();
-    if let Some(file) = &args.file {
-        files.push((load::own_address(args.own.as_deref(), file)?, file.clone()));
-    } else if args.own.is_some() {
-        let text = "`--self` needs a PROGRAM; those of `--process` have an address already";
-        return Err(Failed::usage(text));
-    }
-    for (address, file) in &args.process {
-        let file = PathBuf::from(file);
-        let address = load::own_address(Some(address), &file)?;
-        if files.iter().any(|(other, _)| *other == address) {
-            let text = format!("two processes have the address `{address}`; give each its own");
-            return Err(Failed::usage(text));
-        }
-        files.push((address, file));
-    }
-    let limits = limits(&args.limit)?;
-    let mut processes = Vec::new();
-    for (index, (address, file)) in files.iter().enumerate() {
-        let program = match args.coverage.is_wanted() {
-            true => load::with_coverage(file, args.optimise.build())?,
-            false => load::runnable(file, args.optimise.build())?,
-        };
-        let options = Options {
-            limits,
-            // Each process draws numbers of its own.
-            random_seed: args.seed.wrapping_add(index as u64),
-            incarnation: args.incarnation,
-            ..options(address, !args.flip.is_empty())
-        };
-        processes.push(Subject {
-            name: file.display().to_string(),
-            program,
-            options,
-        });
-    }
-    give_params(args, &mut processes)?;
-    for process in &mut processes {
-        process.options = process.options.clone().sealed();
-    }
-    Ok((files.into_iter().map(|(_, file)| file).collect(), processes))
-}
-
-/// Options with a hash key of their own, as senders must not know it. A flipped bit has to do the same in each
-/// run, and what it does to a map depends on the key.
-fn options(address: &str, flips: bool) -> Options {
-    if flips {
-        return Options::reproducible(address);
-    }
-    let key = [0, 1].map(|half| RandomState::new().hash_one(half));
-    Options::new(address, key)
-}
-
-/// Hands each parameter to the process that `ADDRESS/` names, or to all that have one of its name.
-fn give_params(args: &RunArgs, processes: &mut [Subject]) -> Result<(), Failed> {
-    for (name, value) in &args.param {
-        let (takers, name) = match name.rsplit_once('/') {
-            Some((address, name)) => {
-                let addresses: Vec<&str> = processes.iter().map(|it| it.whose().own).collect();
-                (vec![find_process(&addresses, address)?], name)
-            }
-            None => {
-                let has =
-                    |process: &Subject| process.program.params.iter().any(|p| p.name == *name);
-                let all = 0..processes.len();
-                (
-                    all.filter(|index| has(&processes[*index])).collect(),
-                    name.as_str(),
-                )
-            }
-        };
-        // A name that nobody has is refused by the first, with what it has.
-        let takers = if takers.is_empty() { vec![0] } else { takers };
-        for index in takers {
-            let process = &mut processes[index];
-            let given = [(name.to_owned(), value.clone())];
-            let values = params(&process.program, &given)?;
-            process.options.params.extend(values);
-        }
-    }
-    Ok(())
 }

@@ -1,137 +1,137 @@
-//! What a run prints besides its outputs: states, failures, notes and counts.
+//! The end of a run: the last checks, the last lines, failures, notes and counts.
 
-use super::World;
-use crate::process::ended;
-use crate::run::settings::{StateForm, StatsForm};
-use crate::run::stats;
+use super::{World, agreed};
+use crate::run::settings::StatsForm;
+use crate::run::side::Side;
+use crate::run::{code_check, stats};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{clear_progress, say};
-use pasc_traces::{Reader, Remarks};
+use pasc_host::guard::Damaged;
+use pasc_traces::Remarks;
+use std::time::{Duration, Instant};
+
+/// If the reader takes longer than this for the last lines, the machine code is checked once more.
+const SLOW_FLUSH: Duration = Duration::from_millis(10);
 
 impl World<'_> {
-    /// Writes what changed in the states since the last time, if that was asked for.
-    pub(super) fn show_changes(&mut self) -> Result<(), Failed> {
-        if self.settings.state != Some(StateForm::Changes) {
-            return Ok(());
-        }
-        let several = self.members.len() > 1;
-        for (index, member) in self.members.iter_mut().enumerate() {
-            if self.stopped[index] {
-                continue;
-            }
-            let state = member.state();
-            let state = state.map_err(|failure| ended("reading the state", &failure))?;
-            let before = self.shown[index].as_ref();
-            if before != Some(&state) {
-                let line = stats::changes(
-                    member.whose(),
-                    self.inputs,
-                    before,
-                    &state,
-                    several,
-                    self.job.printing.style(),
-                );
-                self.sink.note(&line)?;
-                self.shown[index] = Some(state);
-            }
-        }
-        Ok(())
-    }
-
     /// Prints the final states, failures and counts. Returns the highest exit code.
-    pub(in crate::run) fn finish(
-        mut self,
-        ended: Result<(), Failed>,
-        trace: &Reader,
-        shows_counts: bool,
-    ) -> Code {
+    pub(in crate::run) fn finish(mut self, ended: Result<(), Failed>, shows_counts: bool) -> Code {
         clear_progress();
-        let broken = ended.is_err();
-        let mut failures = Vec::from_iter(ended.err());
-        if self.settings.state == Some(StateForm::Final) {
-            failures.extend(self.show_states(broken).err());
+        let mut failures = Vec::from_iter(ended.and_then(|()| self.check_end()).err());
+        if !failures.iter().any(|failed| self.is_real_damage(failed)) {
+            failures.extend(self.print_totals().err());
         }
-        if let Some(form) = self.settings.stats
-            && !self.sink.is_closed()
-        {
-            failures.extend(self.show_stats(form).err());
-        }
-        // What was sent before a failure has been sent.
-        match self
-            .sink
-            .finish(broken || self.stopped.contains(&true) && self.sink.may_accept())
-        {
-            // The runtime errors are now expected.
-            Ok(true) => self.code = Code::Done,
-            finished => failures.extend(finished.err()),
+        failures.extend(self.flush_if_code_is_intact().err());
+        let has_stopped = self.sides[0]
+            .members
+            .iter()
+            .any(|member| member.has_stopped);
+        if let Some(snapshot) = self.snapshot.take() {
+            let is_cut_off = !failures.is_empty() || has_stopped && snapshot.may_accept();
+            match snapshot.finish(is_cut_off) {
+                // The runtime errors are now expected.
+                Ok(true) => self.code = Code::Done,
+                finished => failures.extend(finished.err()),
+            }
         }
         // If a file or pipe cut the run short, a flip that it never reached is not the user's mistake.
-        if !self.sink.is_closed() && failures.iter().all(|failed| failed.code != Code::Io) {
-            failures.extend(self.flips.unused(self.inputs).err());
+        if !self.is_closed() && failures.iter().all(|failed| failed.code != Code::Io) {
+            failures.extend(
+                self.sides[0]
+                    .flips
+                    .unused(self.sides[0].counts.inputs)
+                    .err(),
+            );
+        }
+        if failures.is_empty() && !has_stopped {
+            failures.extend(self.close().err());
         }
         // Each write to a full disk fails in the same way.
         failures.dedup();
-        let code = failures
+        let codes = failures
             .iter()
             .map(Failed::report)
-            .fold(self.code, Code::max);
-        if self.sink.is_closed() {
-            return code;
+            .chain(self.sides.iter().map(Side::code));
+        let mut code = codes.fold(self.code, Code::max);
+        if failures.iter().any(|failed| self.is_real_damage(failed)) {
+            code = Code::Trap;
         }
-        let remarks = trace.remarks();
-        if shows_counts || code != Code::Done {
-            remarks.lines.iter().for_each(say);
-            let advice = trace.advice().filter(|_| self.malformed > 0);
-            let notes = self.timeline.notes().chain(self.sink.printer.note());
-            notes
-                .chain(advice.map(|advice| format!("note: {advice}")))
-                .for_each(say);
-        }
-        if shows_counts {
-            self.tally.notes().for_each(|it| say(format!("note: {it}")));
-            say(self.summary(&remarks));
+        if !self.is_closed() && (shows_counts || code != Code::Done) {
+            self.show_notes(shows_counts);
         }
         code
     }
 
-    fn show_states(&mut self, broken: bool) -> Result<(), Failed> {
-        let several = self.members.len() > 1;
-        let members = self.members.iter_mut().zip(&self.stopped);
-        for (member, stopped) in members {
-            match member.state() {
-                Ok(state) => self.sink.note(&stats::state(
-                    member.whose(),
-                    &state,
-                    several,
-                    self.job.printing.style(),
-                )),
-                // A process that has stopped says so already.
-                Err(_) if broken || *stopped => Ok(()),
-                Err(failure) => Err(ended(member.whose().own, &failure)),
-            }?;
+    fn check_end(&self) -> Result<(), Failed> {
+        if self.sides.iter().all(Side::has_ended) || self.is_closed() {
+            Ok(())
+        } else {
+            Err(Damaged("the end of the inputs").into())
+        }
+    }
+
+    fn print_totals(&mut self) -> Result<(), Failed> {
+        agreed(&mut self.sides, "the state", |side| {
+            side.print_totals(&mut self.machines)
+        })?;
+        let side = &self.sides[0];
+        if side.plan.settings.stats == Some(StatsForm::Text) && !self.is_closed() {
+            say(stats::table(
+                &side.counts_of(&mut self.machines),
+                side.counts.inputs,
+                self.since.elapsed().as_secs_f64(),
+            ));
+        }
+        self.pass_on()
+    }
+
+    fn flush_if_code_is_intact(&mut self) -> Result<(), Failed> {
+        code_check::check().inspect_err(|_| self.out.borrow_mut().discard())?;
+        let checked = Instant::now();
+        self.flush()?;
+        if checked.elapsed() > SLOW_FLUSH {
+            code_check::check()?;
         }
         Ok(())
     }
 
-    fn show_stats(&mut self, form: StatsForm) -> Result<(), Failed> {
-        if form == StatsForm::Json {
-            let line = stats::object(&mut self.members, self.inputs);
-            return self.sink.note(&line);
-        }
-        let seconds = self.since.elapsed().as_secs_f64();
-        say(stats::table(&mut self.members, self.inputs, seconds));
-        Ok(())
+    /// Prints the closing line of `--checksums`.
+    fn close(&mut self) -> Result<(), Failed> {
+        self.sides.iter_mut().for_each(Side::print_closing_line);
+        self.pass_on()?;
+        self.flush()
     }
 
-    /// The closing line of counts.
-    fn summary(&mut self, remarks: &Remarks) -> String {
-        let members = self.members.iter_mut();
-        let did: Vec<_> = members.map(|member| member.counts().inputs).collect();
-        let sum = |of: fn(&pasc_vm::process::Statistics) -> u64| did.iter().map(of).sum::<u64>();
+    fn show_notes(&self, shows_counts: bool) {
+        let side = &self.sides[0];
+        let remarks = side.parser.remarks();
+        remarks.lines.iter().for_each(say);
+        let advice = side.parser.advice().filter(|_| side.counts.malformed > 0);
+        let notes = side.timeline.notes().chain(side.printer.note());
+        notes
+            .chain(advice.map(|advice| format!("note: {advice}")))
+            .for_each(say);
+        if shows_counts {
+            self.tally
+                .notes()
+                .for_each(|note| say(format!("note: {note}")));
+            say(self.summary(&remarks));
+        }
+    }
+
+    /// The line of counts on stderr.
+    fn summary(&self, remarks: &Remarks) -> String {
+        let side = &self.sides[0];
+        let sum = |of: fn(&pasc_vm::process::Statistics) -> u64| {
+            side.members
+                .iter()
+                .map(|member| of(&member.did))
+                .sum::<u64>()
+        };
         let rare = [
-            ("malformed", self.malformed),
-            ("lost", self.lost),
-            ("late", self.timeline.late),
+            ("malformed", side.counts.malformed),
+            ("lost", side.counts.lost),
+            ("late", side.timeline.late),
             ("defaulted", remarks.defaults),
         ];
         let rare = String::from_iter(

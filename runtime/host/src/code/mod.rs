@@ -1,0 +1,225 @@
+//! Checks that the machine code and the constants of this process and its libraries do not change. Needs Linux's `/proc`.
+//!
+//! It remembers the CRC of each page when it first finds that page in memory. Reading the other pages would load them. A page that appears
+//! later as a private copy must still match its file. The probes of tracers and debuggers come and go, so they are left out of the CRC.
+
+mod probes;
+
+use probes::differs_only_by_probes;
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::ops::Range;
+
+/// The bits of an entry of `/proc/self/pagemap` that say that the page is in memory or swapped out, and that it is not a private copy.
+const LOADED: u64 = 0b11 << 62;
+const SHARED: u64 = 1 << 61;
+
+/// The read-only pages of the files that had code at the start.
+pub struct Pages {
+    memory: File,
+    page_map: File,
+    page_bytes: usize,
+    mappings: Vec<Mapping>,
+    is_first_pass: bool,
+}
+
+struct Mapping {
+    path: String,
+    /// The file that had this path at the start.
+    inode: Option<u64>,
+    offset: u64,
+    addresses: Range<u64>,
+    is_executable: bool,
+    /// Whether it is of the file that holds this code. Any other library could be unloaded during a check.
+    is_own: bool,
+    /// One for each page.
+    checksums: Vec<Option<u32>>,
+}
+
+impl Pages {
+    pub fn open() -> io::Result<Pages> {
+        let page_bytes = page_bytes()?;
+        let maps = fs::read("/proc/self/maps")?;
+        let maps = String::from_utf8_lossy(&maps);
+        let all: Vec<_> = maps.lines().filter_map(parse).collect();
+        let here = (Pages::open as *const ()).addr() as u64;
+        let code_of = |path| {
+            all.iter()
+                .filter(move |other| (other.0, other.1) == ("r-xp", path))
+        };
+        let fixed = all.iter().filter(|(mode, path, ..)| {
+            matches!(*mode, "r-xp" | "r--p") && code_of(*path).next().is_some()
+        });
+        let mappings = fixed.map(|(mode, path, offset, addresses)| Mapping {
+            path: (*path).to_owned(),
+            inode: inode(fs::metadata(path)),
+            offset: *offset,
+            addresses: addresses.clone(),
+            is_executable: *mode == "r-xp",
+            is_own: code_of(*path).any(|(.., addresses)| addresses.contains(&here)),
+            checksums: vec![None; (addresses.end - addresses.start) as usize / page_bytes],
+        });
+        Ok(Pages {
+            memory: File::open("/proc/self/mem")?,
+            page_map: File::open("/proc/self/pagemap")?,
+            page_bytes,
+            mappings: mappings.collect(),
+            is_first_pass: true,
+        })
+    }
+
+    /// Describes the first page that has changed, if one has. It calls `beat` for each page.
+    pub fn check(&mut self, beat: &dyn Fn()) -> io::Result<Option<String>> {
+        self.visit(&|_| {
+            beat();
+            true
+        })
+    }
+
+    /// Like [`Pages::check`], for only the pages that have no checksum yet.
+    pub fn add_new(&mut self) -> io::Result<Option<String>> {
+        self.visit(&|checksum| checksum.is_none())
+    }
+
+    fn visit(&mut self, is_wanted: &dyn Fn(Option<u32>) -> bool) -> io::Result<Option<String>> {
+        let is_first_pass = std::mem::take(&mut self.is_first_pass);
+        let mut page = vec![0; self.page_bytes];
+        for mapping in &mut self.mappings {
+            let first = mapping.addresses.start / self.page_bytes as u64;
+            for (index, entry) in
+                entries(&self.page_map, first, mapping.checksums.len())?.enumerate()
+            {
+                let known = mapping.checksums[index];
+                if entry & LOADED == 0 || !is_wanted(known) {
+                    continue;
+                }
+                let start = (index * self.page_bytes) as u64;
+                let crc = mapping.checksum(&self.memory, start, &mut page)?;
+                if known == Some(crc)
+                    || known.is_none()
+                        && (entry & SHARED != 0 || is_first_pass && !mapping.is_executable)
+                {
+                    mapping.checksums[index] = Some(crc);
+                    continue;
+                }
+                // A probe may come or go at any time, so the rest works on a copy.
+                at(&self.memory, mapping.addresses.start + start)?.read_exact(&mut page)?;
+                let original = mapping.original(start, page.len());
+                let crc = match &original {
+                    Some(original)
+                        if mapping.is_executable && differs_only_by_probes(&page, original) =>
+                    {
+                        crc32fast::hash(original)
+                    }
+                    // Somebody may have put probes into this private copy, and the file cannot tell.
+                    None if mapping.is_executable
+                        && entries(&self.page_map, first + index as u64, 1)?
+                            .all(|entry| entry & SHARED == 0) =>
+                    {
+                        continue;
+                    }
+                    _ => crc32fast::hash(&page),
+                };
+                let expected = original
+                    .filter(|_| !is_first_pass)
+                    .map_or(crc, |original| crc32fast::hash(&original));
+                if *mapping.checksums[index].get_or_insert(expected) != crc {
+                    return Ok(Some(format!(
+                        "the machine code of {} has changed in memory, in the page at offset {:#x}",
+                        mapping.path,
+                        mapping.offset + start
+                    )));
+                }
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl Mapping {
+    /// The CRC of the page that starts this far into the mapping.
+    #[allow(
+        unsafe_code,
+        reason = "reading through the kernel takes several times as long"
+    )]
+    fn checksum(&self, memory: &File, start: u64, buffer: &mut [u8]) -> io::Result<u32> {
+        let address = self.addresses.start + start;
+        if self.is_own {
+            let page = std::ptr::with_exposed_provenance(address as usize);
+            // SAFETY: the page is read-only, and stays mapped while this code runs. The buffer has the size of one page.
+            return Ok(crc32fast::hash(unsafe {
+                std::slice::from_raw_parts(page, buffer.len())
+            }));
+        }
+        at(memory, address)?.read_exact(buffer)?;
+        Ok(crc32fast::hash(buffer))
+    }
+
+    /// The same page from its file, unless an upgrade has replaced that. The running binary can always be opened.
+    fn original(&self, start: u64, page_bytes: usize) -> Option<Vec<u8>> {
+        let paths = [self.path.as_str(), "/proc/self/exe"].into_iter();
+        let file = paths
+            .flat_map(File::open)
+            .find(|file| inode(file.metadata()) == self.inode)?;
+        let mut page = Vec::with_capacity(page_bytes);
+        at(&file, self.offset + start)
+            .ok()?
+            .take(page_bytes as u64)
+            .read_to_end(&mut page)
+            .ok()?;
+        // The last page of a file ends in zeros.
+        page.resize(page_bytes, 0);
+        Some(page)
+    }
+}
+
+fn at(mut file: &File, offset: u64) -> io::Result<&File> {
+    file.seek(SeekFrom::Start(offset)).map(|_| file)
+}
+
+/// The entries of the page map, from the page with the number `first` on.
+fn entries(page_map: &File, first: u64, count: usize) -> io::Result<impl Iterator<Item = u64>> {
+    let mut entries = vec![[0; 8]; count];
+    at(page_map, 8 * first)?.read_exact(entries.as_flattened_mut())?;
+    Ok(entries.into_iter().map(u64::from_ne_bytes))
+}
+
+fn inode(metadata: io::Result<fs::Metadata>) -> Option<u64> {
+    #[cfg(unix)]
+    return Some(std::os::unix::fs::MetadataExt::ino(&metadata.ok()?));
+    #[cfg(not(unix))]
+    metadata.ok().and(None)
+}
+
+/// Mode, path, offset and addresses of a line of `/proc/self/maps`, if it is about a file.
+fn parse(line: &str) -> Option<(&str, &str, u64, Range<u64>)> {
+    let hex = |digits| u64::from_str_radix(digits, 16).ok();
+    let mut fields = line.split(' ');
+    let (start, end) = fields.next()?.split_once('-')?;
+    let (mode, offset) = (fields.next()?, hex(fields.next()?)?);
+    Some((
+        mode,
+        &line[line.find('/')?..],
+        offset,
+        hex(start)?..hex(end)?,
+    ))
+}
+
+fn page_bytes() -> io::Result<usize> {
+    const AT_PAGESZ: usize = 6;
+    let bytes = fs::read("/proc/self/auxv")?;
+    let words = Vec::from_iter(
+        bytes
+            .as_chunks()
+            .0
+            .iter()
+            .copied()
+            .map(usize::from_ne_bytes),
+    );
+    let found = words
+        .as_chunks()
+        .0
+        .iter()
+        .find(|[key, _]| *key == AT_PAGESZ);
+    Ok(found.ok_or(io::ErrorKind::Unsupported)?[1])
+}

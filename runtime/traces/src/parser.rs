@@ -1,0 +1,408 @@
+//! Turns one file or several into the inputs of a run. It checks nothing against flipped bits: its users run two parsers side by side.
+//!
+//! A file is a trace, as JSON ([`jsonl`], in any layout of [`Objects`]) or binary ([`frames`]); the first bytes tell which. If the
+//! options say so, it instead holds [another system's records](crate::foreign). The [`Record`]s come in the order of the files.
+
+use crate::foreign::messages::Messages;
+use crate::foreign::{Options, Records};
+use crate::frames::{self, Frames};
+use crate::intake::{self, Opener};
+use crate::json::rules::Rules;
+use crate::jsonl;
+use crate::objects::Objects;
+use crate::record::{Record, Whose};
+use crate::stream::Stream;
+use crate::unusable::{Problem, Unusable, shown};
+use crate::window::Window;
+use pasc_vm::frame::Frame;
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+/// The two forms of a trace.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Form {
+    /// A JSON object a line.
+    Jsonl,
+    /// Binary records.
+    Frames,
+}
+
+impl Form {
+    /// The form that the name of a file tells.
+    pub fn of_name(path: &Path) -> Option<Form> {
+        match path.extension()?.to_str()? {
+            "jsonl" => Some(Form::Jsonl),
+            "frames" => Some(Form::Frames),
+            _ => None,
+        }
+    }
+}
+
+/// The files to read, at least one, and how to read them.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Files {
+    pub paths: VecDeque<PathBuf>,
+    pub options: Options,
+    /// Each file is opened when its turn comes.
+    pub open: Opener,
+}
+
+impl Files {
+    pub fn new(paths: impl IntoIterator<Item = PathBuf>, options: Options) -> Files {
+        Files {
+            paths: paths.into_iter().collect(),
+            options,
+            open: Rc::new(intake::open),
+        }
+    }
+}
+
+/// What a reader has detected, skipped or filled in.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct Remarks {
+    /// Notes and warnings for people.
+    pub lines: Vec<String>,
+    /// The records whose type has no message.
+    pub unhandled: u64,
+    /// The empty values that got their field's default.
+    pub defaults: u64,
+}
+
+/// What a parser has found next.
+#[doc(hidden)]
+#[derive(PartialEq, Eq)]
+pub enum Step {
+    /// An input, after the number of its process.
+    Record(usize, Record),
+    /// Something that is no input. Returning here lets the other parser catch up, so that few bytes wait for it.
+    Skipped,
+    End,
+}
+
+/// Parses a trace of one process or of several.
+#[doc(hidden)]
+pub struct Parser<'p> {
+    /// The files after the present one.
+    files: Files,
+    /// `None` only while the first file is opened.
+    source: Option<Source>,
+    name: String,
+    /// The line, or the record of a binary trace, that was read last; from 1.
+    number: u64,
+    /// The records read so far.
+    records: u64,
+    /// Whose trace it is; the first is meant where a record names none.
+    processes: Vec<Whose<'p>>,
+    /// One for each process.
+    codecs: Vec<jsonl::Codec<'p>>,
+    rules: Vec<Rules>,
+    messages: Messages<'p>,
+    /// About the files that are finished.
+    notes: Vec<String>,
+    /// Whether this file has had a line that resembles one of a trace.
+    resembles_trace: bool,
+    /// Whether the last record may have got its CRC from the file.
+    may_be_damaged: bool,
+    /// The message whose last malformed line could be read if it were open.
+    fits_if_open: Option<String>,
+}
+
+enum Source {
+    Jsonl(Stream, Objects),
+    Frames(Stream, Frames),
+    Foreign(Records),
+}
+
+impl<'p> Parser<'p> {
+    /// Another system's records go to the first process.
+    pub fn open(files: Files, processes: Vec<Whose<'p>>) -> Result<Parser<'p>, Unusable> {
+        // A mistyped name should not come to light only after the files before it have run.
+        for path in files
+            .paths
+            .iter()
+            .skip(1)
+            .filter(|path| path.as_os_str() != "-")
+        {
+            path.metadata()
+                .map_err(|error| Unusable::read(path.display(), &error))?;
+            crate::inputs::note(path);
+        }
+        let rules = Vec::from_iter(
+            processes
+                .iter()
+                .map(|whose| Rules::of_file(whose.program, &files.options.fields)),
+        );
+        let first = processes
+            .first()
+            .ok_or_else(|| Unusable::file("a trace", "it needs a process"))?;
+        let mut parser = Parser {
+            messages: Messages::new(*first, &files.options, &rules[0])
+                .map_err(|why| Unusable::file("`--as`", why))?,
+            files,
+            source: None,
+            name: String::new(),
+            number: 0,
+            records: 0,
+            codecs: processes.iter().copied().map(jsonl::Codec::new).collect(),
+            processes,
+            rules,
+            notes: Vec::new(),
+            resembles_trace: false,
+            may_be_damaged: false,
+            fits_if_open: None,
+        };
+        parser.open_next()?;
+        Ok(parser)
+    }
+
+    /// Returns false if no file is left.
+    fn open_next(&mut self) -> Result<bool, Unusable> {
+        let Some(path) = self.files.paths.pop_front() else {
+            return Ok(false);
+        };
+        let name = shown(&path, "stdin");
+        let source = self.open_source(&path, &name)?;
+        if let Some(Source::Foreign(finished)) = self.source.replace(source) {
+            self.notes.extend(finished.notes());
+        }
+        self.rules.iter().for_each(Rules::start_file);
+        self.name = name;
+        self.number = 0;
+        self.resembles_trace = false;
+        Ok(true)
+    }
+
+    fn open_source(&mut self, path: &Path, name: &str) -> Result<Source, Unusable> {
+        let options = &self.files.options;
+        let opened =
+            (self.files.open)(path).and_then(|source| Stream::new(source, options.encoding));
+        let mut stream = opened.map_err(|error| Unusable::read(name, &error))?;
+        if options.is_foreign() {
+            let records = Records::open(
+                name,
+                stream,
+                options,
+                Some(&self.messages.wanted(&self.rules[0])),
+            )?;
+            let header = records.table().map_or(&[][..], |(_, names)| names);
+            let started = self.messages.start_file(&self.rules[0], header);
+            let absent = started
+                .map_err(|why| Unusable::file(format_args!("{name}:{}", records.line()), why))?;
+            // With one file, the warning about fields that no record had says the same.
+            if !absent.is_empty() && (self.source.is_some() || !self.files.paths.is_empty()) {
+                self.notes.push(format!(
+                    "warning: {name} has no column for `{}`",
+                    absent.join("`, `")
+                ));
+            }
+            return Ok(Source::Foreign(records));
+        }
+        let is_binary = match Form::of_name(path) {
+            Some(Form::Frames) => stream.first.first() != Some(&b'{'),
+            _ => stream.first == frames::FAMILY,
+        };
+        if is_binary {
+            let frames = Frames::open(
+                &mut stream.input,
+                name,
+                jsonl::first_ordinal(self.processes[0].program),
+            )?;
+            return Ok(Source::Frames(stream, frames));
+        }
+        let mut objects = Objects::with_window(name, Window::greedy());
+        objects.text = self
+            .codecs
+            .iter()
+            .any(jsonl::Codec::needs_text)
+            .then(Vec::new);
+        Ok(Source::Jsonl(stream, objects))
+    }
+
+    /// The form of the trace.
+    pub fn form(&self) -> Form {
+        match self.source {
+            Some(Source::Frames(..)) => Form::Frames,
+            _ => Form::Jsonl,
+        }
+    }
+
+    /// Where the last record stands.
+    pub fn place(&self) -> String {
+        match self.form() {
+            Form::Jsonl => format!("{}:{}", self.name, self.number),
+            Form::Frames => format!("{}: record {}", self.name, self.number),
+        }
+    }
+
+    /// Whether the next record may have to be waited for.
+    pub(crate) fn may_wait(&self) -> bool {
+        match &self.source {
+            Some(Source::Jsonl(stream, objects)) => {
+                objects.is_drained() && stream.input.buffer().is_empty()
+            }
+            Some(Source::Frames(stream, frames)) => {
+                frames.is_drained() && stream.input.buffer().is_empty()
+            }
+            _ => true,
+        }
+    }
+
+    /// Whether the last record's time is a date, rather than the time since some start. `None` if the trace does not say.
+    pub fn has_date(&self, process: usize) -> Option<bool> {
+        match self.source.as_ref()? {
+            Source::Jsonl(..) => self.codecs[process].time.is_date,
+            Source::Frames(..) => None,
+            Source::Foreign(_) => Some(!self.files.options.time_fields.is_empty()),
+        }
+    }
+
+    /// After a malformed line that seems to come from another system: how to read such lines.
+    pub fn advice(&self) -> Option<String> {
+        if matches!(self.source, Some(Source::Jsonl(..))) && !self.resembles_trace {
+            return Some("if this is another system's file, such as CSV or JSON events, add `--as MESSAGE` to read each record as that message".to_owned());
+        }
+        let name = self.fits_if_open.as_ref()?;
+        Some(format!(
+            "if the body comes from another system, declare `message {name} open`, which skips unknown fields and accepts more spellings"
+        ))
+    }
+
+    pub fn remarks(&self) -> Remarks {
+        let mut lines = self.notes.clone();
+        if let Some(Source::Foreign(records)) = &self.source {
+            lines.extend(records.notes());
+        }
+        for (whose, rules) in self
+            .processes
+            .iter()
+            .zip(&self.rules)
+            .filter(|_| self.records > 0)
+        {
+            let fields = rules.never_present(&whose.program.types);
+            if !fields.is_empty() {
+                let fields = crate::brief(&fields.join("`, `"));
+                lines.push(format!("warning: no record had `{fields}`; check the spelling, or name the column with `--column FIELD=COLUMN`"));
+            }
+        }
+        lines.extend(self.messages.note());
+        Remarks {
+            lines,
+            unhandled: self.messages.unknown,
+            defaults: self.rules.iter().map(Rules::defaults).sum(),
+        }
+    }
+
+    /// The records read so far.
+    pub fn records(&self) -> u64 {
+        self.records
+    }
+
+    /// Whether the present file is a gzip archive, whose checksum comes only at its end.
+    pub fn is_unpacking(&self) -> bool {
+        matches!(&self.source, Some(Source::Jsonl(stream, _) | Source::Frames(stream, _) | Source::Foreign(Records { stream, .. })) if stream.is_unpacked)
+    }
+
+    /// Like [`Record::is_intact`] for the last record, without computing a CRC that this parser has just computed.
+    #[inline]
+    pub fn is_intact(&self, last: &Record) -> bool {
+        !self.may_be_damaged || last.is_intact()
+    }
+
+    #[inline]
+    pub fn step(&mut self) -> Result<Step, Problem> {
+        Ok(match self.step_in_file()? {
+            Step::Record(index, record) => {
+                self.records += 1;
+                Step::Record(index, record.converted(self.processes[index].program))
+            }
+            Step::End if !self.open_next().map_err(Problem::Broken)? => Step::End,
+            Step::End | Step::Skipped => Step::Skipped,
+        })
+    }
+
+    fn step_in_file(&mut self) -> Result<Step, Problem> {
+        self.may_be_damaged = self.form() == Form::Frames;
+        let (input, objects) = match &mut self.source {
+            None => return Ok(Step::End),
+            Some(Source::Jsonl(stream, objects)) => (&mut stream.input, objects),
+            Some(Source::Foreign(records)) => {
+                let Some(input) =
+                    records.read(|found| self.messages.input(&self.rules[0], found.members))?
+                else {
+                    if records.is_in_footer() {
+                        return Ok(Step::Skipped);
+                    }
+                    if self.number == 0 {
+                        self.notes
+                            .push(format!("warning: {} has no records", self.name));
+                    }
+                    return Ok(Step::End);
+                };
+                self.number = records.line();
+                let record = input
+                    .map_err(|text| Problem::Malformed(format!("{}: {text}", self.place())))?;
+                return Ok(record.map_or(Step::Skipped, |record| Step::Record(0, record)));
+            }
+            Some(Source::Frames(stream, frames)) => {
+                self.number += 1;
+                let next = frames.read(&mut stream.input);
+                let next = next.map(|record| {
+                    record.map_or(Step::End, |record| {
+                        Step::Record(self.receiver(&record), record)
+                    })
+                });
+                return next.map_err(|problem| match problem {
+                    frames::Problem::Malformed(text) => {
+                        Problem::Malformed(format!("{}: {text}", self.place()))
+                    }
+                    frames::Problem::Read(error) => {
+                        Problem::Broken(Unusable::read(self.place(), &error))
+                    }
+                });
+            }
+        };
+        if let [codec] = &mut self.codecs[..]
+            && let Some(record) =
+                objects.read_line(input, |line| codec.read_message(line, self.rules.first()))?
+        {
+            self.resembles_trace = true;
+            self.number = objects.line();
+            return Ok(Step::Record(0, record));
+        }
+        self.may_be_damaged = true;
+        self.fits_if_open = None;
+        let json = objects.read(input);
+        if !matches!(json, Err(Problem::Broken(_))) {
+            self.number = objects.line();
+        }
+        let Some(json) = json? else {
+            return Ok(Step::End);
+        };
+        let malformed = |text| Problem::Malformed(format!("{}:{}: {text}", self.name, self.number));
+        let index = jsonl::receiver_of(&json, &self.processes).map_err(malformed)?;
+        let object = jsonl::object_of(json, objects.text.as_deref()).map_err(malformed)?;
+        self.resembles_trace |= jsonl::resembles_line(&object);
+        let record = self.codecs[index]
+            .take(&object, self.rules.get(index))
+            .map_err(|text| {
+                self.fits_if_open =
+                    jsonl::fits_if_open(self.processes[index].program, &object).map(str::to_owned);
+                malformed(text)
+            })?;
+        let time = self.codecs[index].time;
+        for codec in &mut self.codecs {
+            codec.time = time;
+        }
+        Ok(Step::Record(index, record))
+    }
+
+    /// The number of the process that a binary record is for.
+    fn receiver(&self, record: &Record) -> usize {
+        let frame = Frame::parse(&record.frame).ok();
+        let is_for = |whose: &Whose| frame.is_some_and(|frame| frame.destination == whose.own);
+        self.processes.iter().position(is_for).unwrap_or(0)
+    }
+}

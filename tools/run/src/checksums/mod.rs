@@ -1,0 +1,113 @@
+//! The running checksum of `pasc run --checksums`. `docs/reference/wire-format.md` describes it.
+//!
+//! Each line ends with a *check* such as `17:9a0364b9`: the number of the line, and the CRC-32 of all bytes of the output before these
+//! eight digits. The closing line has only a check, with the exit code in its middle: `18:exit-0:5c1e77d2`.
+
+mod verify;
+
+pub use verify::verify;
+
+use crc32fast::Hasher;
+use pasc_console::exit::Code;
+use pasc_traces::{json, numbers};
+
+/// The name of the last key or column.
+const NAME: &str = "pasc_check";
+const JSON_KEY: &[u8] = b"\"pasc_check\": \"";
+const EXIT: &str = "exit-";
+
+/// What follows the digits of a check.
+fn line_end(is_csv: bool) -> &'static [u8] {
+    if is_csv { b"\n" } else { b"\"}\n" }
+}
+
+fn line_breaks(bytes: &[u8]) -> i64 {
+    bytes.iter().filter(|byte| **byte == b'\n').count() as i64
+}
+
+/// The digits of a check, after the earlier lines and the first bytes of its own.
+fn digits(earlier: &Hasher, own: &[u8]) -> String {
+    let mut crc = earlier.clone();
+    crc.update(own);
+    json::hex(&crc.finalize().to_be_bytes())
+}
+
+/// Adds the checks to the lines of one output.
+#[derive(Default)]
+pub(crate) struct Stamper {
+    is_csv: bool,
+    /// The number of columns before that of the checks.
+    columns: usize,
+    lines: i64,
+    crc: Hasher,
+}
+
+impl Stamper {
+    pub(crate) fn new(is_csv: bool) -> Stamper {
+        Stamper {
+            is_csv,
+            ..Stamper::default()
+        }
+    }
+
+    /// Takes a JSON object or a row with its line break, or nothing. The header of CSV may come before the first row.
+    pub(crate) fn push(&mut self, mut text: &[u8], out: &mut Vec<u8>) {
+        if self.lacks_header()
+            && let Some(end) = text.iter().position(|byte| *byte == b'\n')
+        {
+            self.push_header(&[&text[..end], b","].concat(), out);
+            text = &text[end + 1..];
+        }
+        match text {
+            [row @ .., b'\n'] if self.is_csv => self.push_line(&[row, b","], "", out),
+            b"{}\n" => self.push_line(&[b"{", JSON_KEY], "", out),
+            [members @ .., b'}', b'\n'] => self.push_line(&[members, b", ", JSON_KEY], "", out),
+            other => out.extend_from_slice(other),
+        }
+    }
+
+    pub(crate) fn close(mut self, code: Code, out: &mut Vec<u8>) {
+        if self.lacks_header() {
+            self.push_header(b"", out);
+        }
+        let start = if self.is_csv {
+            b",".repeat(self.columns)
+        } else {
+            [b"{", JSON_KEY].concat()
+        };
+        self.push_line(&[&start], &format!("{EXIT}{}:", code as u8), out);
+    }
+
+    fn lacks_header(&self) -> bool {
+        self.is_csv && self.lines == 0
+    }
+
+    /// Each of the `names` has a comma after it.
+    fn push_header(&mut self, names: &[u8], out: &mut Vec<u8>) {
+        let header = [names, NAME.as_bytes(), b"\n"].concat();
+        self.columns = names.iter().filter(|byte| **byte == b',').count();
+        self.count(&header);
+        out.extend(header);
+    }
+
+    fn push_line(&mut self, parts: &[&[u8]], ending: &str, out: &mut Vec<u8>) {
+        let start = out.len();
+        let mut number = String::new();
+        numbers::push_int(self.lines + 1, &mut number);
+        for part in parts
+            .iter()
+            .copied()
+            .chain([number.as_bytes(), b":", ending.as_bytes()])
+        {
+            out.extend_from_slice(part);
+        }
+        out.extend(digits(&self.crc, &out[start..]).as_bytes());
+        out.extend(line_end(self.is_csv));
+        self.count(&out[start..]);
+    }
+
+    fn count(&mut self, bytes: &[u8]) {
+        self.lines += line_breaks(bytes);
+        self.crc.update(bytes);
+    }
+}
