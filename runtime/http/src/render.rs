@@ -4,6 +4,7 @@ use crate::catalog::Catalog;
 use crate::problem::{Page, Problem};
 use hyper::StatusCode;
 use pasc_service::calls::{Answer, Mail, Outcome};
+use pasc_traces::numbers;
 
 /// The response to a call.
 pub(crate) fn reply(catalog: &Catalog, answer: &Answer, quotes_integers: bool) -> Page {
@@ -98,7 +99,10 @@ pub(crate) fn mailbox(
         ""
     };
     let readable = letters.iter().filter_map(|letter| {
-        let mut text = format!("{{\"cursor\": {}, \"message\": ", letter.cursor);
+        let mut text = format!(
+            "{{\"cursor\": {}, \"message\": ",
+            numbers::to_text(letter.cursor)
+        );
         catalog.write_converted(letter.fingerprint, letter.body, quotes_integers, &mut text)?;
         Some(text + "}")
     });
@@ -107,6 +111,7 @@ pub(crate) fn mailbox(
         has_gap || readable.len() < letters.len(),
         readable.join(", "),
     );
+    let cursor = numbers::to_text(cursor);
     let body = format!(
         "{{\"letters\": [{letters}], \"cursor\": {cursor}, \"dropped\": {dropped}{restored}}}\n"
     );

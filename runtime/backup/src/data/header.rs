@@ -8,6 +8,7 @@
 use super::invalid::Invalid;
 use super::line::whole_number;
 use pasc_traces::json;
+use pasc_traces::numbers;
 use pasc_vm::upgrade::Ancestry;
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
@@ -61,7 +62,7 @@ impl OwnLines {
 fn portable(number: u64) -> Json {
     match number < 1 << 53 {
         true => number.into(),
-        false => number.to_string().into(),
+        false => numbers::to_text(number).into(),
     }
 }
 
@@ -86,7 +87,7 @@ impl Header {
             .map(|it| json::hex(&it.to_bytes()))
             .into();
         line[CHECKSUM] = own_lines.finish(&line);
-        line.to_string()
+        numbers::to_text(line)
     }
 
     pub(super) fn read(line: &Json) -> Result<Header, Invalid> {

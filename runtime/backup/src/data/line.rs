@@ -59,7 +59,8 @@ pub(super) fn subject(line: &Json) -> Result<String, Invalid> {
 
 /// A large number is in quotes.
 pub(super) fn whole_number(json: &Json) -> Option<u64> {
-    json.as_u64().or_else(|| json.as_str()?.parse().ok())
+    json.as_u64()
+        .or_else(|| pasc_traces::numbers::unsigned(json.as_str()?))
 }
 
 /// A timer without an order gets 0.

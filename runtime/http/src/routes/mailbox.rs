@@ -116,9 +116,7 @@ fn numbers<const N: usize>(
             )));
         };
         let most = known[index].1;
-        let number = text
-            .parse()
-            .ok()
+        let number = pasc_traces::numbers::unsigned(text)
             .filter(|number| *number <= most && values[index].is_none());
         values[index] = Some(number.ok_or_else(|| {
             Problem::invalid(format!(

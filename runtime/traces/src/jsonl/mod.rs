@@ -162,7 +162,7 @@ impl<'p> Codec<'p> {
             Some(json) if json.starts_with('"') => {
                 self.time.then(serde_json::from_str(json).ok()?).ok()?
             }
-            Some(json) => Time::of_number(usual::count(json)?),
+            Some(json) => Time::of_number(numbers::unsigned(json)?),
         };
         let sender = envelope.sender.as_deref()?;
         let ordinal = envelope.ordinal.unwrap_or(self.next_ordinal());

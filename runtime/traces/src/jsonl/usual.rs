@@ -65,9 +65,18 @@ impl<'t> UsualLine<'_, 't> {
                     find_message(self.program, entries.next_value().ok()?)?,
                 ),
                 "at" => set(&mut envelope.time, written(&mut entries)?),
-                "ordinal" => set(&mut envelope.ordinal, count(written(&mut entries)?)?),
-                "incarnation" => set(&mut envelope.incarnation, count(written(&mut entries)?)?),
-                "number" => set(&mut envelope.number, count(written(&mut entries)?)?),
+                "ordinal" => set(
+                    &mut envelope.ordinal,
+                    numbers::unsigned(written(&mut entries)?)?,
+                ),
+                "incarnation" => set(
+                    &mut envelope.incarnation,
+                    numbers::unsigned(written(&mut entries)?)?,
+                ),
+                "number" => set(
+                    &mut envelope.number,
+                    numbers::unsigned(written(&mut entries)?)?,
+                ),
                 "body" if !has_body => {
                     has_body = true;
                     self.encode_body(&mut entries)
@@ -110,12 +119,6 @@ fn set<T>(place: &mut Option<T>, value: T) -> Option<()> {
 
 fn written<'t>(entries: &mut impl MapAccess<'t>) -> Option<&'t str> {
     entries.next_value().ok().map(RawValue::get)
-}
-
-pub(super) fn count(json: &str) -> Option<u64> {
-    numbers::int(json)
-        .filter(|_| !json.starts_with('-'))
-        .map(i64::cast_unsigned)
 }
 
 impl<'t> Visitor<'t> for UsualLine<'_, 't> {

@@ -45,6 +45,21 @@ pub fn int(text: &str) -> Option<i64> {
         .inspect(|int: &i64| confirm(spells(text, *int < 0, int.unsigned_abs())))
 }
 
+/// Like `str::parse`.
+pub fn unsigned(text: &str) -> Option<u64> {
+    text.parse()
+        .ok()
+        .inspect(|size| confirm(spells(text, false, *size)))
+}
+
+/// Like `to_string`, for JSON whose numbers are all integers.
+pub fn to_text(json: impl Into<Json>) -> String {
+    let mut json = json.into();
+    let text = json.to_string();
+    check_json(&mut json, text.as_bytes());
+    text
+}
+
 /// Appends an integer.
 #[inline]
 pub fn push_int(int: i64, out: &mut String) {
@@ -98,7 +113,7 @@ pub(crate) fn is_scaled(
 }
 
 /// Checks the numbers of a JSON value against its text, which has them in the same order.
-pub fn check_json(json: &mut Json, mut text: &[u8]) {
+pub(crate) fn check_json(json: &mut Json, mut text: &[u8]) {
     check_part(json, &mut text);
 }
 

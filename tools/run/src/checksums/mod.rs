@@ -1,4 +1,4 @@
-//! The running checksum of `pasc run --checksums`. `docs/reference/wire-format.md` describes it.
+//! The running checksum of `pasc run --checksums`. `docs/reference/checksums.md` describes it.
 //!
 //! Each line ends with a *check* such as `17:9a0364b9`: the number of the line, and the CRC-32 of all bytes of the output before these
 //! eight digits. The closing line has only a check, with the exit code in its middle: `18:exit-0:5c1e77d2`.

@@ -108,10 +108,8 @@ pub(super) fn object(processes: &[Counts], inputs: u64) -> String {
         }
         objects.push(object);
     }
-    let mut stats = json!({"stats": {"inputs": inputs, "processes": objects}});
-    let line = format!("{stats}\n");
-    numbers::check_json(&mut stats, line.as_bytes());
-    line
+    let stats = json!({"stats": {"inputs": inputs, "processes": objects}});
+    numbers::to_text(stats) + "\n"
 }
 
 /// The titles of the handlers that ran, and how often they did.

@@ -67,10 +67,12 @@ impl Side<'_> {
     pub(in crate::run) fn print_totals(&mut self, machines: &mut Machines) -> Result<(), Failed> {
         let several = self.members.len() > 1;
         for (member, machine) in self.members.iter().zip(&mut *machines) {
-            if self.plan.settings.state == Some(StateForm::Final) && !member.has_stopped {
-                let state = machine
-                    .state()
-                    .map_err(|failure| ended(member.whose.own, &failure))?;
+            if self.plan.settings.state == Some(StateForm::Final) {
+                let state = match machine.state() {
+                    // Its trap has been reported.
+                    Err(_) if member.has_stopped => continue,
+                    state => state.map_err(|failure| ended(member.whose.own, &failure))?,
+                };
                 let line = stats::state(
                     member.whose,
                     &state,

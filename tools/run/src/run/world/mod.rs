@@ -23,6 +23,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
+use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, twice};
 use pasc_testing::expected;
 use pasc_traces::Problem;
@@ -172,7 +173,9 @@ impl<'a> World<'a> {
             Err(failure) => return self.stop_process(&failure),
         }
         agreed(&mut self.sides, "an output", |side| {
-            side.check_counts(&mut self.machines)?;
+            if side.plan.settings.mode != ModeName::Plain {
+                side.check_counts(&mut self.machines)?;
+            }
             side.print_changes(&mut self.machines)
         })?;
         self.pass_on()?;
